@@ -9,7 +9,7 @@
 //! - `caller` calls one node and no other. `writes` reports the outcome of a write.
 //! - `cli` runs the command line, and the console in a `terminal`. `frames` finds whole frames in its output, `keys` translates
 //!   names of keys, and `picture` draws a screen for the docs.
-//! - `checks` and `stream` send checks and writes while a test does something else.
+//! - `checks` and `stream` send checks and writes while a test does something else. `flood` attacks with the credential of an org.
 //! - `gateway` asks as gateways do, over the HTTP client in `web`.
 //! - `seed` and `ask` have constructors for commands and checks.
 //! - `restored` sends a state by snapshot without a cluster.
@@ -23,6 +23,7 @@ pub mod clock;
 pub mod cluster;
 pub mod disk;
 mod ended;
+pub mod flood;
 mod frames;
 pub mod gateway;
 mod keys;
