@@ -79,11 +79,13 @@ pub struct Shares {
     pub questions: u32,
     /// Its changes a second, as long as this node leads. One counts once more for each 64 KiB.
     pub changes_per_s: u32,
+    /// Per cent of one processor for the connections of a throttled credential, and as much for its other work. 100 makes no pauses.
+    pub throttled_percent: u32,
 }
 
 impl Default for Shares {
     fn default() -> Self {
-        Self { memory_mib: 64, questions: 4, changes_per_s: 200 }
+        Self { memory_mib: 64, questions: 4, changes_per_s: 200, throttled_percent: 1 }
     }
 }
 
@@ -242,6 +244,9 @@ impl Config {
         if self.shares.memory_mib < 32 || self.shares.questions < 2 || self.shares.changes_per_s < 2 {
             return Err("`shares`: needs 32 ≤ memory_mib, 2 ≤ questions, 2 ≤ changes_per_s".to_owned());
         }
+        if !(1..=100).contains(&self.shares.throttled_percent) {
+            return Err("`shares.throttled_percent` must be from 1 to 100".to_owned());
+        }
         if self.freshness_interval_ms == 0 || self.staleness_bound_ms < 2 * self.freshness_interval_ms {
             return Err("`staleness_bound_ms` must be at least twice `freshness_interval_ms`, and that above 0".to_owned());
         }
@@ -296,8 +301,8 @@ mod tests {
 
     #[test]
     fn nonsense_is_refused() {
-        let no_share = "[shares]\nquestions = 1\n[tls]";
-        for (from, to) in [("\"dev\"", "\"Dev!\""), ("node = 1", "node = 0"), ("[{ id = 1", "[{ id = 0"), (r#"peer = "127.0.0.1:1""#, r#"peer = "0.0.0.0:1""#), ("[tls]", no_share)] {
+        let (no_share, no_time) = ("[shares]\nquestions = 1\n[tls]", "[shares]\nthrottled_percent = 0\n[tls]");
+        for (from, to) in [("\"dev\"", "\"Dev!\""), ("node = 1", "node = 0"), ("[{ id = 1", "[{ id = 0"), (r#"peer = "127.0.0.1:1""#, r#"peer = "0.0.0.0:1""#), ("[tls]", no_share), ("[tls]", no_time)] {
             assert!(load(&GOOD.replace(from, to)).is_err(), "{to}");
         }
     }

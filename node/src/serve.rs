@@ -12,7 +12,6 @@ use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use bailiwick_storage::{Fault, Folders, IdentityExpectation, Opened, Storage, UsageStore};
 use rustix::process::{getpid, getpriority_process, setpriority_process};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
-use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
@@ -62,19 +61,17 @@ pub fn serve(config: Config, moved: bool) -> Result<(), ServeError> {
     };
     let raft_runtime = runtime("raft", RAFT_THREADS).build()?;
     let doors_runtime = runtime("doors", DOOR_THREADS).build()?;
-    let patient_runtimes = |priority: fn() -> std::io::Result<()>| -> std::io::Result<[Runtime; 2]> {
-        let start = move || {
-            for error in [priority(), leave_a_processor()].into_iter().filter_map(Result::err) {
-                warn!(%error, "long questions hold up checks more than they need to");
-            }
-        };
-        let questions = runtime("questions", 1).max_blocking_threads(QUESTION_THREADS).on_thread_start(start).build()?;
-        Ok([questions, runtime("messages", 2).max_blocking_threads(MESSAGE_THREADS).on_thread_start(start).build()?])
+    let be_patient = || {
+        for error in [give_way(), leave_a_processor()].into_iter().filter_map(Result::err) {
+            warn!(%error, "long questions hold up checks more than they need to");
+        }
     };
-    let patient = [patient_runtimes(give_way)?, patient_runtimes(take_what_is_left)?];
-    let threads = patient.each_ref().map(|[questions, messages]| PatientThreads { questions: questions.handle().clone(), messages: messages.handle().clone() });
+    let questions = runtime("questions", 1).max_blocking_threads(QUESTION_THREADS).on_thread_start(be_patient).build()?;
+    let messages = runtime("messages", 2).max_blocking_threads(MESSAGE_THREADS).on_thread_start(be_patient).build()?;
+    let threads = PatientThreads { questions: questions.handle().clone(), messages: messages.handle().clone() };
     let result = raft_runtime.block_on(run(config, moved, doors_runtime.handle().clone(), threads));
-    patient.into_iter().flatten().for_each(Runtime::shutdown_background);
+    questions.shutdown_background();
+    messages.shutdown_background();
     doors_runtime.shutdown_timeout(Duration::from_secs(1));
     raft_runtime.shutdown_timeout(Duration::from_secs(2));
     result
@@ -104,15 +101,7 @@ fn give_way() -> std::io::Result<()> {
     Ok(())
 }
 
-/// Lets this thread run only while no others would.
-fn take_what_is_left() -> std::io::Result<()> {
-    #[expect(unsafe_code, reason = "the standard library sets no priorities")]
-    // SAFETY: the kernel reads one `sched_param`, which lives until the call is over. 0 is this thread alone.
-    let set = unsafe { libc::sched_setscheduler(0, libc::SCHED_IDLE, &libc::sched_param { sched_priority: 0 }) };
-    if set == 0 { Ok(()) } else { Err(std::io::Error::last_os_error()) }
-}
-
-async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads: [PatientThreads; 2]) -> Result<(), ServeError> {
+async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads: PatientThreads) -> Result<(), ServeError> {
     // Before anything that takes time: until it is received, SIGHUP ends a process.
     let hangup = signal(SignalKind::hangup())?;
     let files = NodeFiles { ca: config.tls.ca.clone(), own: KeyFiles { certificate: config.tls.certificate.clone(), key: config.tls.key.clone() } };

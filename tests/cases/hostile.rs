@@ -1,10 +1,11 @@
-//! One org attacks two of three nodes with every call that its credentials allow, as fast as it can. Checks and changes of another
+//! One org attacks nodes with every call that its credentials allow, as fast as it can. Checks and changes of another
 //! org go on. `scripts/bench hostile` measures how long they take.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bailiwick_client::{Client, ClientConfig};
+use bailiwick_node::config::Shares;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::outcome::Change;
@@ -12,53 +13,38 @@ use bailiwick_rpc::api::{ApiError, At, OutcomeReply, SubmitReply, SubmitRequest}
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::flood::{self, Attack, Flood, HONEST, HOSTILE, written};
-use bailiwick_tests::harness::stats::percentile;
 use bailiwick_tests::harness::*;
+use futures::future::join_all;
 
 use crate::support::settings;
 
-/// Attacks, and how often is measured before and during each. The medians are told.
-const TURNS: usize = if cfg!(debug_assertions) { 1 } else { 4 };
-const MEASURED: usize = if cfg!(debug_assertions) { 1 } else { 8 };
 /// Checks and changes of the honest org that must be answered during the attack.
 const CHECKS: usize = 1_000;
 const CHANGES: usize = 50;
 /// The memory that a node may use at the end. Without limits on requests, nodes used several times as much.
 const RESIDENT_BYTES_MAX: u64 = 3 << 30;
 
-/// Checks of the honest org on one node, one after the other: each is permitted. Returns how long they took.
-async fn checks(caller: &Caller, count: usize) -> Vec<Duration> {
-    let mut times = Vec::with_capacity(count);
+/// Checks of an org on one node, one after the other: each is permitted.
+async fn checks(caller: &Caller, org: &str, count: usize) {
     for _ in 0..count {
-        let asked = Instant::now();
-        let reply = caller.check(check_of(HONEST, "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.expect("an answer");
+        let reply = caller.check(check_of(org, "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.expect("an answer");
         assert_eq!(reply.decision, "permit", "{reply:?}");
-        times.push(asked.elapsed());
     }
-    times
 }
 
-/// Changes of the honest org, one after the other, by the client: each is committed. Returns how long they took.
-async fn changes(cluster: &Cluster, owner: &Token, count: usize) -> Vec<Duration> {
+/// Changes of the honest org, one after the other, by the client: each is committed.
+async fn changes(cluster: &Cluster, owner: &Token, count: usize) {
     let owner = bailiwick_client::Credential::Token(owner.clone());
     let client = Client::connect(ClientConfig::new(cluster.addresses(), cluster.ca(), owner)).expect("a client");
-    let mut times = Vec::with_capacity(count);
     for group in ["Instore", "Admin"].into_iter().cycle().take(count) {
-        let asked = Instant::now();
         let tried = writes::by_client(&client, new_id(), &seed::allocate(HONEST, &["s2"], Some(group))).await;
         assert!(matches!(tried, writes::Tried::Committed { changed: true, .. }), "{tried:?}");
-        times.push(asked.elapsed());
     }
-    times
 }
 
-/// Runs [`checks`] and [`changes`] on all nodes at once. Returns the p99 of the checks on each node, then that of the changes.
-async fn honest(cluster: &Cluster, (tills, owner): (&Token, &Token)) -> Vec<Duration> {
-    let callers: Vec<Caller> = cluster.nodes().iter().map(|node| cluster.caller(node.id, &Credential::Token(tills.clone()))).collect();
-    let (mut times, changed) =
-        futures::join!(futures::future::join_all(callers.iter().map(|caller| checks(caller, CHECKS))), changes(cluster, owner, CHANGES));
-    times.push(changed);
-    times.iter_mut().map(|times| percentile(times, 99.0)).collect()
+/// Whether one of a node's alarms has this text in it.
+async fn has_alarm(node: &Node, text: &str) -> bool {
+    node.caller.status(false).await.expect("a status").alarms.iter().any(|alarm| alarm.contains(text))
 }
 
 /// The processors that threads of this name may use, in the kernel's words.
@@ -97,29 +83,20 @@ async fn an_org_at_full_speed_stops_no_other() {
     assert!(matches!(no_undo, Ok(SubmitReply::Rejected(_))), "{no_undo:?}");
     assert!(matches!(owner_of_hostile.outcome(id).await, Ok(OutcomeReply::NotApplied)), "it isn't in the log");
 
-    story.phase("with and without an org that does what it can");
+    story.phase("beside an org that does what it can");
     let spared = cluster.others(cluster.leader().await)[0].id;
     let attacked: Vec<String> = cluster.others(spared).into_iter().map(|node| node.client_addr.clone()).collect();
-    let (mut alone, mut beside) = (Vec::new(), Vec::new());
-    for _ in 0..TURNS {
-        for _ in 0..MEASURED {
-            alone.push(honest(&cluster, (&tills, &owner)).await);
-        }
-        let flood = Flood::start(Path::new(env!("CARGO_BIN_EXE_bench_hostile")), &cluster, &attacked, &hostile, Attack::all()).await;
-        for _ in 0..MEASURED {
-            beside.push(honest(&cluster, (&tills, &owner)).await);
-        }
-        story.note(&format!("the other org {:?}", flood.end().await));
-    }
-    for at in 0..=cluster.nodes().len() {
-        let median = |turns: &[Vec<Duration>]| percentile(&mut turns.iter().map(|p99| p99[at]).collect::<Vec<_>>(), 50.0);
-        let what = match at as u64 + 1 {
-            node if node == spared => format!("checks on node {node}, which is spared"),
-            node if at < cluster.nodes().len() => format!("checks on node {node}"),
-            _ => "changes".to_owned(),
-        };
-        story.note(&format!("{what}: p99 {:?} alone, {:?} beside it", median(&alone), median(&beside)));
-    }
+    let flood = Flood::start(Path::new(env!("CARGO_BIN_EXE_bench_hostile")), &cluster, &attacked, &hostile, Attack::all()).await;
+    let callers: Vec<Caller> = cluster.nodes().iter().map(|node| cluster.caller(node.id, &Credential::Token(tills.clone()))).collect();
+    let refused = until("a refusal", BOUND, async || match has_alarm(cluster.others(spared)[0], "is refused").await {
+        true => Ok(()),
+        false => Err("no alarm".to_owned()),
+    });
+    let honest = async || futures::join!(join_all(callers.iter().map(|caller| checks(caller, HONEST, CHECKS))), changes(&cluster, &owner, CHANGES));
+    futures::join!(refused, honest());
+    honest().await;
+    let (answered, overloaded) = flood.end().await;
+    story.note(&format!("{answered} calls of the other org were answered, {overloaded} of them by `overloaded`"));
 
     story.phase("afterwards");
     for status in cluster.status(false).await {
@@ -128,4 +105,58 @@ async fn an_org_at_full_speed_stops_no_other() {
     }
     cluster.fresh().await;
     cluster.equal().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_credential_that_ignores_refusals_is_throttled() {
+    let story = Story::begin("hostile::a_credential_that_ignores_refusals_is_throttled");
+    story.phase("establish: an org with two credentials, each of which may make ten changes a second");
+    let cluster = Cluster::start(Settings { nodes: 1, shares: Shares { changes_per_s: 20, ..Shares::default() }, ..settings() }).await;
+    let node = cluster.node(1);
+    seed::retailer(&node.caller, HOSTILE, 4).await;
+    let [leaked, owner] = [flood::owner(&cluster, HOSTILE).await, flood::owner(&cluster, HOSTILE).await].map(Credential::Token);
+    let (thief, owner) = (cluster.caller(1, &leaked), cluster.caller(1, &owner));
+    let id = thief.whoami().await.expect("a credential").credential;
+    let change = seed::allocate(HOSTILE, &["s2"], Some("Admin"));
+
+    story.phase("one of them sends hundreds at once");
+    join_all((0..250).map(|_| thief.submit(request(new_id(), &change)))).await;
+    assert!(has_alarm(node, "is throttled").await);
+    until("the log names it", BOUND, async || {
+        let log = node.process.log_text();
+        log.lines().any(|line| line.contains("is throttled") && line.contains(&id)).then_some(()).ok_or(log)
+    })
+    .await;
+
+    story.phase("a new connection doesn't help it; it is told why, and its checks are still answered");
+    let again = cluster.caller(1, &leaked);
+    until("a refusal", BOUND, async || {
+        let answers = join_all((0..20).map(|_| again.submit(request(new_id(), &change)))).await;
+        let is_told = answers.iter().any(|answer| answer.as_ref().is_err_and(|why| why.to_string().contains("is throttled on this node")));
+        is_told.then_some(()).ok_or(format!("{answers:?}"))
+    })
+    .await;
+    checks(&again, HOSTILE, 3).await;
+
+    story.phase("a flood of its checks takes little of the node's time");
+    let flooding = async { join_all((0..200).map(|_| checks(&again, HOSTILE, usize::MAX))).await };
+    let measured = async {
+        let (began, before) = (Instant::now(), node.process.processor_time());
+        // This is the time that is measured.
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        (node.process.processor_time() - before).div_duration_f64(began.elapsed())
+    };
+    let used = tokio::select! {
+        used = measured => used,
+        _never = flooding => unreachable!("the flood has no end"),
+    };
+    assert!(used < 0.25, "the node used {used:.2} processors");
+
+    story.phase("the org's other credential isn't held back, and revokes it");
+    checks(&owner, HOSTILE, CHECKS).await;
+    owner.change(&Command::RevokeCredential { id: code(&id) }).await;
+    assert!(cluster.caller(1, &leaked).whoami().await.is_err_and(|why| why.to_string().contains("revoked")));
+
+    story.phase("messages that are held back don't keep the node from stopping");
+    cluster.stop(1);
 }

@@ -15,6 +15,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use futures::future::BoxFuture;
 use futures::{FutureExt, Sink, Stream, StreamExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -36,15 +37,30 @@ use crate::net::BoxIo;
 /// millisecond.
 const TURN_BYTES: usize = 64 * 1024;
 /// From how many bytes on a message that arrives is a large one.
-const LARGE_BYTES: usize = 64 * 1024;
+pub const LARGE_BYTES: usize = 64 * 1024;
 
 /// What the messages of a connection may take: large ones that arrive, until they are read, and answers, until they are sent.
 #[derive(Clone)]
 pub struct MessageMemory {
-    /// Their memory, in KiB; several connections share it. A message needs room in each.
+    /// Their memory, in KiB; several connections share it. A message needs room in each. The first is that of whoever sends them.
     pub rooms: Vec<Arc<Semaphore>>,
-    /// Says of each large one whose threads read it. To read a message of 8 MiB may take a tenth of a second.
-    pub reader: Arc<dyn Fn() -> Handle + Send + Sync>,
+    /// The threads that read large ones. To read a message of 8 MiB may take a tenth of a second.
+    pub reader: Handle,
+    /// What may hold them back.
+    pub pacer: Option<Arc<dyn Pacer>>,
+}
+
+/// Holds back the messages of a sender that costs too much. While one waits no more is read, but calls under way go on: they may
+/// hold what others wait for.
+pub trait Pacer: Send + Sync {
+    /// What a message that has arrived waits for before it is decoded; none if it needn't wait.
+    fn pause(&self) -> Option<BoxFuture<'static, ()>>;
+
+    /// Reading a large message took so long.
+    fn took(&self, time: Duration);
+
+    /// A message of so many bytes found no room in the first of the rooms.
+    fn refused(&self, bytes: usize);
 }
 
 /// The room that one message takes.
@@ -53,9 +69,14 @@ type Room = Vec<OwnedSemaphorePermit>;
 impl MessageMemory {
     /// Room for a message of so many bytes. Less than a KiB counts for nothing: a check takes no lock.
     fn hold(&self, bytes: usize) -> Result<Room, CodecError> {
-        match u32::try_from(bytes.min(FRAME_BYTES_MAX) / 1_024).unwrap_or(u32::MAX) {
+        let bytes = bytes.min(FRAME_BYTES_MAX);
+        let refuse = |at| {
+            self.pacer.iter().filter(|_| at == 0).for_each(|pacer| pacer.refused(bytes));
+            CodecError::NoRoom
+        };
+        match u32::try_from(bytes / 1_024).unwrap_or(u32::MAX) {
             0 => Ok(Room::new()),
-            kib => self.rooms.iter().map(|room| room.clone().try_acquire_many_owned(kib).map_err(|_full| CodecError::NoRoom)).collect(),
+            kib => self.rooms.iter().enumerate().map(|(at, room)| room.clone().try_acquire_many_owned(kib).map_err(|_full| refuse(at))).collect(),
         }
     }
 }
@@ -93,6 +114,8 @@ pub type SecureIo = TlsStream<BoxIo>;
 pub struct ServerTransport<Req> {
     frames: Framed<InTurns, BoundedFrames>,
     memory: Option<MessageMemory>,
+    /// A message that is held back, and what it waits for. A refusal of its length waits too, or its sender would connect again at once.
+    held_back: Option<(io::Result<BytesMut>, BoxFuture<'static, ()>)>,
     /// A large message that is being read. No other is taken in meanwhile.
     reading: Option<JoinHandle<Result<Incoming<Req>, CodecError>>>,
     /// Room of answers that aren't sent yet.
@@ -111,6 +134,7 @@ impl<Req> ServerTransport<Req> {
         Self {
             frames: Framed::new(InTurns { io, moved: 0 }, BoundedFrames { frames: frames(), memory: memory.clone(), held: None, begun: false }),
             memory,
+            held_back: None,
             reading: None,
             unsent: Vec::new(),
             refusals: VecDeque::new(),
@@ -129,6 +153,19 @@ impl<Req> ServerTransport<Req> {
         if self.frames.write_buffer().is_empty() {
             self.unsent.clear();
         }
+    }
+
+    /// The bytes of the next message, once the pacer lets it pass.
+    fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<io::Result<BytesMut>>> {
+        if self.held_back.is_none() {
+            let Some(frame) = ready!(self.frames.poll_next_unpin(cx)) else { return Poll::Ready(None) };
+            let Some(pause) = self.memory.as_ref().and_then(|memory| memory.pacer.as_ref()?.pause()) else { return Poll::Ready(Some(frame)) };
+            self.held_back = Some((frame, pause));
+        }
+        if let Some((_, pause)) = &mut self.held_back {
+            ready!(pause.poll_unpin(cx));
+        }
+        Poll::Ready(self.held_back.take().map(|(frame, _)| frame))
     }
 
     fn poll_refusals(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -158,14 +195,17 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
                 self.reading = None;
                 read??
             } else {
-                let Poll::Ready(read) = self.frames.poll_next_unpin(cx) else {
+                let Poll::Ready(read) = self.poll_frame(cx) else {
                     return self.idle.poll(cx).map(|error| Some(Err(error)));
                 };
                 let Some(bytes) = read.transpose()? else { return Poll::Ready(None) };
                 self.idle.touch();
                 if let (Some(held), Some(memory)) = (self.frames.codec_mut().held.take(), &self.memory) {
-                    self.reading = Some((memory.reader)().spawn_blocking(move || {
+                    let pacer = memory.pacer.clone();
+                    self.reading = Some(memory.reader.spawn_blocking(move || {
+                        let began = Instant::now();
                         let read = decode_request(&bytes);
+                        pacer.inspect(|pacer| pacer.took(began.elapsed()));
                         drop(held);
                         read
                     }));

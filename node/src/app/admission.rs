@@ -8,8 +8,8 @@
 //!   comes to its turn beside an org that asks as fast as it can.
 //!
 //! A credential has half of what its org has. Operators of the platform are bound by none of this. Who is refused is told
-//! `overloaded`: nothing was done, and trying again later is safe. If the credential had taken its own share, its long questions get only the
-//! time of the processor that nobody else wants, for a minute. A check of the present view takes no lock and counts nothing here.
+//! `overloaded`: nothing was done, and trying again later is safe. A credential that goes on regardless is [throttled](super::throttle), but
+//! never for calls that wait for other nodes, which aren't its fault. A check of the present view takes no lock and counts nothing here.
 
 use std::collections::HashMap;
 use std::future::poll_fn;
@@ -21,14 +21,15 @@ use std::time::{Duration, Instant};
 use bailiwick_policy::ids::{CredentialId, OrgCode};
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, At};
-use bailiwick_rpc::transport::MessageMemory;
+use bailiwick_rpc::transport::{LARGE_BYTES, MessageMemory, Pacer};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinError;
+use tokio::time::timeout_at;
 use tokio_util::sync::PollSemaphore;
-use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
+use super::throttle::{Throttle, Turn};
 use super::{App, time_left};
 use crate::config::Shares;
 
@@ -87,7 +88,23 @@ impl Work {
 
 /// What a call holds until it ends.
 #[derive(Debug, Default)]
-pub struct Place(Vec<OwnedSemaphorePermit>);
+pub struct Place {
+    permits: Vec<OwnedSemaphorePermit>,
+    /// Its turn, if its credential is throttled.
+    throttled: Option<Turn>,
+}
+
+impl Place {
+    fn of(permits: Vec<OwnedSemaphorePermit>) -> Self {
+        Self { permits, throttled: None }
+    }
+
+    /// Adds the memory that a request holds.
+    fn with(mut self, memory: Self) -> Self {
+        self.permits.extend(memory.permits);
+        self
+    }
+}
 
 /// What is left for one org, or for one credential.
 #[derive(Debug)]
@@ -104,19 +121,12 @@ struct Account {
     change_every: Duration,
     /// When the changes of before have had their time.
     next_change: Mutex<Instant>,
+    /// An org as a whole has none.
+    throttle: Option<Arc<Throttle>>,
 }
 
 /// Whose an account is. Without a credential it is that of the org as a whole.
 type Holder = (OrgCode, Option<CredentialId>);
-
-/// A credential that was refused something.
-#[derive(Clone, Copy, Default, Debug)]
-struct Refused {
-    /// When that was logged.
-    logged: Option<Instant>,
-    /// When it had last taken its own share. Otherwise others of its org had taken theirs.
-    asked_too_much: Option<Instant>,
-}
 
 /// What each org has under way on this node.
 #[derive(Debug)]
@@ -124,9 +134,10 @@ pub struct Admission {
     shares: Shares,
     accounts: Mutex<HashMap<Holder, Arc<Account>>>,
     connections: Mutex<HashMap<Option<OrgCode>, Connections>>,
-    /// Where what takes long is done, and where for credentials that were refused lately.
-    threads: [PatientThreads; 2],
-    refused: Mutex<HashMap<CredentialId, Refused>>,
+    /// Where what takes long is done.
+    pub threads: PatientThreads,
+    /// When it was logged that a credential is refused.
+    refused: Mutex<HashMap<CredentialId, Instant>>,
     /// By org, since when its refused changes are counted, and how many they are.
     refusals: Mutex<HashMap<Option<OrgCode>, (Instant, u32)>>,
 }
@@ -149,7 +160,7 @@ struct Connections {
     served_patiently: Arc<Semaphore>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     // What is under these locks is right after every statement.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -159,8 +170,9 @@ fn kib(bytes: usize) -> u32 {
 }
 
 impl Account {
-    /// An account with a whole share, or half of one.
-    fn new(shares: &Shares, part: u32) -> Self {
+    /// The account of an org, with a whole share, or of a credential, with half of one.
+    fn new(shares: &Shares, (org, credential): &Holder) -> Self {
+        let part = if credential.is_some() { 2 } else { 1 };
         let part_of = |all: usize| Arc::new(Semaphore::new((all / part as usize).max(1)));
         Self {
             memory_kib: part_of(shares.memory_mib as usize * 1_024),
@@ -171,13 +183,18 @@ impl Account {
             messages_kib: part_of(shares.memory_mib as usize * 1_024),
             change_every: Duration::from_secs(1) * part / shares.changes_per_s.max(1),
             next_change: Mutex::new(Instant::now()),
+            throttle: credential.clone().map(|credential| Arc::new(Throttle::new(org.clone(), credential, shares.throttled_percent))),
         }
     }
 
     /// Whether it is as a new one would be.
     fn is_idle(&self) -> bool {
         let held = [&self.memory_kib, &self.questions, &self.remote, &self.changes, &self.connections, &self.messages_kib];
-        held.into_iter().all(|permits| Arc::strong_count(permits) == 1) && lock(&self.next_change).elapsed() > Duration::from_secs(1)
+        held.into_iter().all(|permits| Arc::strong_count(permits) == 1) && lock(&self.next_change).elapsed() > Duration::from_secs(1) && self.throttled_until().is_none()
+    }
+
+    fn throttled_until(&self) -> Option<tokio::time::Instant> {
+        self.throttle.as_ref()?.ends()
     }
 
     fn turns(&self, work: Work) -> &Arc<Semaphore> {
@@ -203,7 +220,7 @@ impl Account {
 
 impl Admission {
     /// Admission with these shares.
-    pub fn new(shares: Shares, threads: [PatientThreads; 2]) -> Self {
+    pub fn new(shares: Shares, threads: PatientThreads) -> Self {
         Self {
             shares,
             accounts: Mutex::default(),
@@ -220,36 +237,43 @@ impl Admission {
         if accounts.len() > ACCOUNTS_MAX {
             accounts.retain(|_, account| !account.is_idle());
         }
-        [(Some(credential.clone()), 2), (None, 1)]
-            .map(|(whose, part)| accounts.entry((org.clone(), whose)).or_insert_with(|| Arc::new(Account::new(&self.shares, part))).clone())
+        [Some(credential.clone()), None]
+            .map(|whose| accounts.entry((org.clone(), whose)).or_insert_with_key(|holder| Arc::new(Account::new(&self.shares, holder))).clone())
     }
 
-    /// Refuses a credential something. `is_own` says whether its own share is taken; otherwise others of its org have taken theirs.
-    fn refuse(&self, org: &OrgCode, credential: &CredentialId, what: &str, is_own: bool) -> ApiError {
-        let (mut refused, now) = (lock(&self.refused), Instant::now());
-        if !refused.get(credential).is_some_and(|before| is_recent(before.logged)) {
+    /// Refuses a credential something. `counted` has the bytes of the request, if the refusal counts towards its throttle.
+    fn refuse(&self, org: &OrgCode, credential: &CredentialId, what: &str, counted: Option<usize>) -> ApiError {
+        let [own, _org] = self.accounts(org, credential);
+        if let (Some(bytes), Some(throttle)) = (counted, &own.throttle) {
+            throttle.refused(bytes);
+        }
+        let mut refused = lock(&self.refused);
+        if !refused.get(credential).is_some_and(is_recent) {
             warn!(%org, %credential, what, "an org asks for more than its share, and is refused");
-            refused.retain(|_, before| is_recent(before.logged) || is_recent(before.asked_too_much));
-            refused.entry(credential.clone()).or_default().logged = Some(now);
+            refused.retain(|_, logged| is_recent(logged));
+            refused.insert(credential.clone(), Instant::now());
         }
-        let entry = refused.entry(credential.clone()).or_default();
-        if is_own {
-            entry.asked_too_much = Some(now);
-        }
-        ApiError::new(ApiError::OVERLOADED, format!("{what} of `{org}`, or of this credential, are under way on this node: nothing was done; try again later"))
+        let message = match own.throttled_until() {
+            Some(ends) => {
+                let seconds = ends.duration_since(tokio::time::Instant::now()).as_secs() + 1;
+                format!("this credential went on asking although it was refused, and is throttled on this node for {seconds} s more: nothing was done; ask for less at once")
+            }
+            None => format!("{what} of `{org}`, or of this credential, are under way on this node: nothing was done; try again later"),
+        };
+        ApiError::new(ApiError::OVERLOADED, message)
     }
 
-    /// The threads for long work of a credential, or for what others may have to wait for. A credential that asks for more than its
-    /// share has those that run only when no others would: beside many questions, even threads of a low priority delay each check by
-    /// milliseconds.
-    pub fn threads(&self, credential: Option<&CredentialId>) -> &PatientThreads {
-        let [usual, idle] = &self.threads;
-        if credential.is_some_and(|credential| self.asks_too_much(credential)) { idle } else { usual }
+    /// The throttle of a credential; an operator has none.
+    pub fn throttle(&self, viewer: &Viewer) -> Option<Arc<Throttle>> {
+        let [own, _org] = self.accounts(viewer.org()?, &viewer.credential);
+        own.throttle.clone()
     }
 
-    /// Whether a credential was refused something within the last minute, because it had taken its own share.
-    pub fn asks_too_much(&self, credential: &CredentialId) -> bool {
-        lock(&self.refused).get(credential).is_some_and(|refused| is_recent(refused.asked_too_much))
+    /// What messages on the connections of a credential, and of its org, may take together.
+    pub fn message_memory(&self, viewer: &Viewer) -> MessageMemory {
+        let accounts = viewer.org().into_iter().flat_map(|org| self.accounts(org, &viewer.credential));
+        let rooms = accounts.map(|account| account.messages_kib.clone()).collect();
+        MessageMemory { rooms, reader: self.threads.messages.clone(), pacer: self.throttle(viewer).map(|throttle| throttle as Arc<dyn Pacer>) }
     }
 
     /// Room for a request of so many bytes, now or not at all.
@@ -257,29 +281,39 @@ impl Admission {
         let (Some(org), credential) = (viewer.org(), &viewer.credential) else { return Ok(Place::default()) };
         let room = |(account, is_own): (Arc<Account>, bool)| {
             let room = account.memory_kib.clone().try_acquire_many_owned(kib(bytes));
-            room.map_err(|_full| self.refuse(org, credential, "too many requests, or too large ones,", is_own))
+            // Small ones fill it only while they wait for other nodes.
+            room.map_err(|_full| self.refuse(org, credential, "too many requests, or too large ones,", (is_own && bytes >= LARGE_BYTES).then_some(bytes)))
         };
-        self.accounts(org, credential).into_iter().zip([true, false]).map(room).collect::<Result<_, _>>().map(Place)
+        self.accounts(org, credential).into_iter().zip([true, false]).map(room).collect::<Result<_, _>>().map(Place::of)
     }
 
     /// The same, and a turn for its work.
     pub async fn enter(&self, viewer: &Viewer, bytes: usize, work: Work) -> Result<Place, ApiError> {
         let (Some(org), credential) = (viewer.org(), &viewer.credential) else { return Ok(Place::default()) };
-        let Place(mut held) = self.hold(viewer, bytes)?;
-        held.extend(self.turn(org, credential, work, TURN_WAIT).await.map_err(|is_own| self.refuse(org, credential, work.too_many(), is_own))?.0);
-        Ok(Place(held))
+        let memory = self.hold(viewer, bytes)?;
+        let turn = self.turn(org, credential, work, TURN_WAIT).await.map_err(|is_own| self.refuse_turn(org, credential, work, is_own))?;
+        Ok(turn.with(memory))
     }
 
     /// A turn for some work, if it comes within this time and within a second. Otherwise returns whether the credential itself has
     /// all of its turns.
     async fn turn(&self, org: &OrgCode, credential: &CredentialId, work: Work, wait: Duration) -> Result<Place, bool> {
-        let (until, mut held) = (tokio::time::Instant::now() + wait.min(TURN_WAIT), Vec::new());
+        let (until, mut place) = (tokio::time::Instant::now() + wait.min(TURN_WAIT), Place::default());
         for (account, is_own) in self.accounts(org, credential).into_iter().zip([true, false]) {
             let turn = account.turns(work).clone().acquire_many_owned(work.places());
             // Never closed.
-            held.extend(tokio::time::timeout_at(until, turn).await.map_err(|_late| is_own)?);
+            place.permits.extend(timeout_at(until, turn).await.map_err(|_late| is_own)?);
+            // Before it takes turns of its org.
+            if let Some(throttle) = &account.throttle {
+                place.throttled = timeout_at(until, throttle.turn()).await.map_err(|_late| is_own)?;
+            }
         }
-        Ok(Place(held))
+        Ok(place)
+    }
+
+    /// Refuses a turn. `is_own` says whether the credential has taken all of its own; otherwise others of its org have taken theirs.
+    fn refuse_turn(&self, org: &OrgCode, credential: &CredentialId, work: Work, is_own: bool) -> ApiError {
+        self.refuse(org, credential, work.too_many(), (is_own && work != Work::Remote).then_some(0))
     }
 
     /// Waits until a change of so many bytes may enter the log.
@@ -287,7 +321,7 @@ impl Admission {
         let Some(org) = org else { return Ok(()) };
         let count = u32::try_from(1 + bytes / CHANGE_BYTES).unwrap_or(u32::MAX);
         for (account, is_own) in self.accounts(org, credential).into_iter().zip([true, false]) {
-            let at = account.change_at(Instant::now(), count).ok_or_else(|| self.refuse(org, credential, "too many changes", is_own))?;
+            let at = account.change_at(Instant::now(), count).ok_or_else(|| self.refuse(org, credential, "too many changes", is_own.then_some(0)))?;
             tokio::time::sleep_until(at.into()).await;
         }
         Ok(())
@@ -314,7 +348,7 @@ impl Admission {
             let [own, _org] = self.accounts(org, &viewer.credential);
             held.push(own.connections.clone().try_acquire_owned().ok()?);
         }
-        Some(Place(held))
+        Some(Place::of(held))
     }
 
     /// Serves a connection of an org, or does other work for it, in turns: however many have something to do, a few at a time stand in
@@ -351,24 +385,22 @@ impl Admission {
 
     /// What the node's status says while somebody is refused. It names nobody: whoever sees it may not know of all orgs.
     pub fn alarm(&self) -> Option<String> {
-        let is_refused = lock(&self.refused).values().any(|refused| is_recent(refused.logged));
-        is_refused.then(|| "an org asks for more than its share and is refused: the log of this node names it, `[shares]` in its configuration sets the share".to_owned())
+        let is_throttled = lock(&self.accounts).values().any(|account| account.throttled_until().is_some());
+        let is_refused = lock(&self.refused).values().any(is_recent);
+        let what = match (is_throttled, is_refused) {
+            (true, _) => "a credential goes on asking although it is refused, and is throttled: the log of this node names it; correct its program, or revoke it",
+            (false, true) => "an org asks for more than its share and is refused: the log of this node names it, `[shares]` in its configuration sets the share",
+            (false, false) => return None,
+        };
+        Some(what.to_owned())
     }
 }
 
-fn is_recent(at: Option<Instant>) -> bool {
-    at.is_some_and(|at| at.elapsed() < TOLD_EVERY)
+fn is_recent(at: &Instant) -> bool {
+    at.elapsed() < TOLD_EVERY
 }
 
 impl App {
-    /// What messages on the connections of a credential, and of its org, may take together.
-    pub fn message_memory(&self, viewer: &Viewer) -> MessageMemory {
-        let accounts = viewer.org().into_iter().flat_map(|org| self.admission.accounts(org, &viewer.credential));
-        let rooms = accounts.map(|account| account.messages_kib.clone()).collect();
-        let (app, credential) = (self.clone(), viewer.credential.clone());
-        MessageMemory { rooms, reader: Arc::new(move || app.admission.threads(Some(&credential)).messages.clone()) }
-    }
-
     /// Answers a question that takes long: in its turn, and on threads that leave the processor to checks. It keeps its place
     /// until it has ended, whether its caller is there or not.
     pub async fn ask<T, F>(&self, viewer: Viewer, bytes: usize, question: impl FnOnce(Self, Viewer) -> F) -> Result<T, ApiError>
@@ -377,9 +409,8 @@ impl App {
         F: Future<Output = Result<T, ApiError>> + Send + 'static,
     {
         let place = self.admission.enter(&viewer, bytes, Work::Question).await?;
-        let threads = self.admission.threads(Some(&viewer.credential)).questions.clone();
         let answer = question(self.clone(), viewer);
-        let asked = threads.spawn(async move {
+        let asked = self.admission.threads.questions.spawn(async move {
             let answer = answer.await;
             drop(place);
             answer
@@ -401,29 +432,18 @@ impl App {
             if self.fresh.staleness().is_none_or(|by| by > TURN_WAIT) {
                 return ApiError::new(ApiError::UNAVAILABLE, "earlier calls wait for a majority of the nodes: try again, a change with the same id");
             }
-            self.admission.refuse(org, credential, work.too_many(), is_own)
+            self.admission.refuse_turn(org, credential, work, is_own)
         })
     }
 
     /// Does work that others wait for, once it has one of some turns. The turn is the work's: a caller who goes away doesn't free it.
     pub(super) async fn in_its_turn<T: Send + 'static>(&self, turns: &Arc<Semaphore>, work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
-        let (turns, threads) = (turns.clone(), self.admission.threads(None).questions.clone());
-        // The caller's own threads may have to wait for the processor, and the turn with them.
-        let waiting = threads.clone().spawn(async move {
-            let turn = turns.acquire_owned().await;
-            let working = threads.spawn_blocking(move || {
-                let _turn = turn;
-                work()
-            });
-            working.await
+        let turn = turns.clone().acquire_owned().await;
+        let working = self.admission.threads.questions.spawn_blocking(move || {
+            let _turn = turn;
+            work()
         });
-        AbortOnDropHandle::new(waiting).await?
-    }
-
-    /// Does work that all orgs depend on. The caller's thread may have the lowest priority, and would give it to each thread that it starts.
-    pub(super) async fn for_all<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
-        let threads = self.admission.threads(None).questions.clone();
-        threads.clone().spawn(async move { threads.spawn_blocking(work).await }).await?
+        working.await
     }
 
     /// What a check holds while it waits for the view that it is asked of; nothing if it needn't wait. Callers who get no turn are
@@ -437,9 +457,8 @@ impl App {
             At::AtExactly(_) => Work::Question,
         };
         let Some(org) = viewer.org() else { return Ok(Place::default()) };
-        let Place(mut held) = self.admission.hold(viewer, bytes)?;
-        held.extend(self.turn(org, &viewer.credential, work, time_left(deadline)).await?.0);
-        Ok(Place(held))
+        let memory = self.admission.hold(viewer, bytes)?;
+        Ok(self.turn(org, &viewer.credential, work, time_left(deadline)).await?.with(memory))
     }
 }
 
@@ -453,8 +472,8 @@ mod tests {
     use super::*;
 
     fn admission() -> Admission {
-        let threads = || PatientThreads { questions: Handle::current(), messages: Handle::current() };
-        Admission::new(Shares { memory_mib: 32, questions: 2, changes_per_s: 100 }, [threads(), threads()])
+        let threads = PatientThreads { questions: Handle::current(), messages: Handle::current() };
+        Admission::new(Shares { memory_mib: 32, questions: 2, changes_per_s: 100, ..Shares::default() }, threads)
     }
 
     fn viewer(org: &str, credential: &str) -> Viewer {
@@ -490,24 +509,51 @@ mod tests {
         assert!(admission.stand(&leaked).is_some(), "what has ended holds nothing");
     }
 
-    #[tokio::test]
-    async fn long_work_of_a_credential_that_was_refused_has_threads_of_its_own() {
+    fn is_throttled(admission: &Admission, viewer: &Viewer) -> bool {
+        admission.throttle(viewer).is_some_and(|throttle| throttle.ends().is_some())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_credential_that_goes_on_asking_is_throttled_and_told_so() {
         let (admission, [mine, others]) = (admission(), [viewer("acme", "a"), viewer("acme", "b")]);
-        let usual: *const PatientThreads = admission.threads(None);
-        let has_usual = |viewer: &Viewer| std::ptr::eq(admission.threads(Some(&viewer.credential)), usual);
-        assert!(has_usual(&mine));
-        assert!(admission.hold(&mine, 1 << 30).is_err());
-        assert!(!has_usual(&mine) && has_usual(&others));
+        (0..100).for_each(|_| drop(admission.hold(&mine, 1 << 30)));
+        assert!(is_throttled(&admission, &mine) && admission.alarm().is_some_and(|told| told.contains("throttled")));
+        let first = admission.enter(&mine, 0, Work::Question).await.expect("a turn");
+        tokio::time::advance(Duration::from_millis(100)).await;
+        drop(first);
+        let refused = admission.enter(&mine, 0, Work::Change(0)).await.expect_err("ten seconds' pause");
+        assert!(refused.code == ApiError::OVERLOADED && refused.message.contains("throttled on this node for 59 s"), "{refused}");
+        admission.enter(&others, 0, Work::Change(0)).await.expect("another credential of its org");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn very_many_other_credentials_end_no_throttle() {
+        let (admission, mine) = (admission(), viewer("acme", "a"));
+        (0..100).for_each(|_| drop(admission.hold(&mine, 1 << 30)));
+        lock(&admission.accounts).values().for_each(|account| *lock(&account.next_change) -= Duration::from_secs(2));
+        (0..=ACCOUNTS_MAX).for_each(|number| drop(admission.hold(&viewer("beta", &format!("b{number}")), 0)));
+        assert!(is_throttled(&admission, &mine));
     }
 
     #[tokio::test]
-    async fn who_is_refused_because_of_others_does_not_count_as_one_who_asks_for_too_much() {
+    async fn nobody_is_throttled_for_what_others_of_the_org_have_taken() {
         let (admission, large) = (admission(), (16 << 20) - 1_024 * CALL_KIB as usize);
         let [first, second, owner] = ["a", "b", "owner"].map(|credential| viewer("acme", credential));
         let _all = [&first, &second].map(|viewer| admission.hold(viewer, large).expect("half of the org's share"));
-        assert_eq!(admission.hold(&owner, 0).expect_err("the org has no more").code, ApiError::OVERLOADED);
-        assert!(!admission.asks_too_much(&owner.credential));
-        assert!(admission.hold(&first, 0).is_err() && admission.asks_too_much(&first.credential));
+        for _ in 0..100 {
+            assert_eq!(admission.hold(&owner, LARGE_BYTES).expect_err("the org has no more").code, ApiError::OVERLOADED);
+            admission.hold(&first, LARGE_BYTES).expect_err("it has no more itself");
+        }
+        assert!(!is_throttled(&admission, &owner) && is_throttled(&admission, &first));
+    }
+
+    /// Checks pile up like this while no leader is known, and anybody can make a gateway wait for the keys of an identity provider.
+    #[tokio::test(start_paused = true)]
+    async fn nobody_is_throttled_for_calls_that_wait_for_others() {
+        let (admission, gateway) = (admission(), viewer("acme", "a"));
+        let calls = futures::future::join_all((0..5_000).map(|_| admission.enter(&gateway, 100, Work::Remote))).await;
+        assert_eq!(calls.iter().filter(|call| call.is_ok()).count(), REMOTE_MAX / 2);
+        assert!(!is_throttled(&admission, &gateway));
     }
 
     #[tokio::test]
@@ -547,7 +593,7 @@ mod tests {
     #[test]
     fn changes_come_at_their_pace_after_those_that_a_second_left_over() {
         let shares = Shares { changes_per_s: 10, ..Shares::default() };
-        let (account, began) = (Account::new(&shares, 1), Instant::now());
+        let (account, began) = (Account::new(&shares, &("acme".parse().expect("a code"), None)), Instant::now());
         let now = began + Duration::from_secs(5);
         let at: Vec<Instant> = std::iter::from_fn(|| account.change_at(now, 1)).take(100).collect();
         assert_eq!(at.len(), 21, "ten of the last second, one now, ten that wait for a second at most");

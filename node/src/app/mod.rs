@@ -17,6 +17,7 @@ pub mod past_views;
 pub mod who_can;
 pub mod disk_space;
 pub mod status;
+pub mod throttle;
 pub mod usage;
 pub mod write;
 
@@ -165,7 +166,7 @@ impl App {
     ///
     /// # Errors
     /// Says which file of the configuration can't be used.
-    pub fn new(config: Config, views: Views, consensus: Consensus, storage: Storage, audit: AuditReader, usage: Usage, threads: [PatientThreads; 2]) -> Result<Self, ServeError> {
+    pub fn new(config: Config, views: Views, consensus: Consensus, storage: Storage, audit: AuditReader, usage: Usage, threads: PatientThreads) -> Result<Self, ServeError> {
         let differs = arc_swap::ArcSwapOption::from(consensus.peers.folders().wrong().map(Arc::new));
         let issuer_keys = IssuerKeys::new(config.issuer_ca.as_deref(), &config.data)?;
         let decisions = Decisions::start(config.decision_log.as_ref()).map_err(|why| format!("`decision_log`: {why}"))?;

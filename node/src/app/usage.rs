@@ -228,7 +228,7 @@ impl App {
     async fn look_at_use(&self, patience: Duration) -> usize {
         let app = self.clone();
         // All nodes' questions wait for the lock on the counts.
-        let looked = self.for_all(move || {
+        let looked = self.admission.threads.questions.spawn_blocking(move || {
             // The present state may no longer permit it. It judges only if too much has changed for the earlier one to be kept.
             let state_at = |revision| app.views.at(revision).unwrap_or_else(|| app.views.load()).state.clone();
             app.usage.look(state_at, patience)
@@ -259,7 +259,7 @@ impl App {
         let pending = self.look_at_use(LOOK_MAX).await;
         let app = self.clone();
         // It takes the lock on the counts, too.
-        self.for_all(move || app.usage.told(app.config.node, &asked, pending)).await
+        self.admission.threads.questions.spawn_blocking(move || app.usage.told(app.config.node, &asked, pending)).await
     }
 
     /// A page of an org's grants with the marks of every node that answers in time; those that don't are named.

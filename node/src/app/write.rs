@@ -232,13 +232,12 @@ impl App {
         }
     }
 
-    /// Reads or writes a command. One that takes long is left to the threads that give way to checks and heartbeats. Meanwhile it has
-    /// places of its org, so it never has those that run only when no others would.
+    /// Reads or writes a command. One that takes long is left to the threads that give way to checks and heartbeats.
     async fn aside<T: Send + 'static>(&self, bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> Result<T, ApiError> {
         if bytes <= COMMAND_BYTES_IN_PASSING {
             return Ok(work());
         }
-        self.admission.threads(None).messages.spawn_blocking(work).await.map_err(|ended| ApiError::new(ApiError::UNAVAILABLE, format!("reading the change ended early: {ended}")))
+        self.admission.threads.messages.spawn_blocking(work).await.map_err(|ended| ApiError::new(ApiError::UNAVAILABLE, format!("reading the change ended early: {ended}")))
     }
 
     /// While the disk of a voter is nearly full, only small changes are taken; then only urgent ones, and in the end none.
@@ -262,7 +261,7 @@ impl App {
         let (view, time) = (self.views.load(), self.time());
         let actor = Actor::Credential(credential.clone());
         // A large org's takes a while: Raft's threads have other things to do.
-        let task = self.for_all(move || {
+        let task = self.admission.threads.questions.spawn_blocking(move || {
             let present = preview(&view.state, &actor, std::slice::from_ref(&command), time, true);
             let is_same = present.rejected.is_some() || digest(&view.state, std::slice::from_ref(&command), &present) == expect;
             is_same.then_some(command)

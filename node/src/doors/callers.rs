@@ -21,7 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::app::admission::{Place, Work};
 use crate::app::write::now;
-use crate::app::{App, CREDENTIAL_LOOK, only_redeemed};
+use crate::app::{App, CREDENTIAL_LOOK, only_redeemed, throttle};
 
 /// Hands connections to the service they ask for.
 pub struct CallersDoor(pub App);
@@ -50,15 +50,16 @@ impl Handler<CallerIdentity> for CallersDoor {
         Box::pin(async move {
             // Its credential may have been revoked since it was admitted.
             let Ok(viewer) = viewer else { return };
-            connection.memory = Some(app.message_memory(&viewer));
+            connection.memory = Some(app.admission.message_memory(&viewer));
             // Its long answers are written by whoever serves it.
-            let patient = (connection.hello.service == "browse").then(|| app.admission.threads(None).messages.clone());
+            let patient = (connection.hello.service == "browse").then(|| app.admission.threads.messages.clone());
             let patiently = patient.is_some();
             let served = async move {
                 // Those that were let in at the same moment may be a few too many.
                 let _stands = app.admission.stand(&viewer);
+                let metered = throttle::metered(app.admission.throttle(&viewer), run(connection, caller));
                 tokio::select! {
-                    () = app.admission.in_turn(viewer.org(), patiently, run(connection, caller)) => {}
+                    () = app.admission.in_turn(viewer.org(), patiently, metered) => {}
                     () = refused(&app, &viewer.credential, ends) => {}
                 }
             };

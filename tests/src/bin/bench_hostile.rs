@@ -21,11 +21,11 @@ struct Options {
     /// Nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: u64,
-    /// Seconds of each measurement. That of a flood begins with the flood's first answer
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=600))]
+    /// Seconds of each measurement. That of a flood begins with the flood's first answer; a throttle lasts 60
+    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=600))]
     seconds: u32,
     /// Pairs of measurements. Each flood has a new credential
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
     pairs: u32,
     /// Checks a second of the measured org, on each node
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u32).range(1..=1_000))]
@@ -96,7 +96,7 @@ async fn run(options: Options) -> Result<(), String> {
     } else {
         let head = format!("{:<34} {:>9} {:>9} {:>6}\n", format!("medians of {} pairs, µs", options.pairs), "alone", "beside", "×");
         let rows: String = rows.map(|(name, alone, beside)| format!("{name:<34} {alone:>9} {beside:>9} {:>6.2}\n", beside as f64 / alone as f64)).collect();
-        format!("{head}{rows}the floods made {calls} calls, of which {refused} were refused as too many")
+        format!("{head}{rows}{calls} calls of the floods were answered, {refused} of them by `overloaded`")
     };
     writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string())
 }

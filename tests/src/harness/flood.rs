@@ -1,5 +1,7 @@
 //! A credential of one org floods nodes with calls, from a process of its own, while another org goes about its business.
 
+use std::cell::Cell;
+use std::io;
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,16 +10,29 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::Change;
-use bailiwick_policy::query::List;
+use bailiwick_policy::query::{List, ListQuery};
 use bailiwick_rpc::api::{ApiError, At, CHECKS_MAX, CheckContext, CheckManyRequest, CheckRequest, PreviewRequest, Receipt, SubmitRequest, WatchRequest, encode_command};
+use bailiwick_rpc::codec::encode;
+use bailiwick_rpc::preface::ClientHello;
+use bailiwick_rpc::services::{self, AdminRequest, BrowseRequest, ClusterRequest};
+use bailiwick_rpc::tls::server_name_of;
 use bailiwick_rpc::token::Token;
+use bytes::Bytes;
 use clap::ValueEnum;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use serde::Serialize;
 use serde_bytes::ByteBuf;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Lines};
+use serde_json::json;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, BufStream, Lines};
+use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout};
+use tokio::sync::Semaphore;
+use tokio_rustls::TlsConnector;
 
 use super::caller::request;
-use super::{BOUND, CallFailed, Caller, Cluster, Credential, check_of, code, new_id, seed};
+use super::cluster::NAME;
+use super::{BOUND, Caller, Cluster, check_of, code, new_id, seed, web};
 
 /// The org that is measured.
 pub const HONEST: &str = "acme";
@@ -41,11 +56,16 @@ const PARTS: usize = if cfg!(debug_assertions) { 2_000 } else { 130_000 };
 pub async fn establish(operator: &Caller) {
     seed::retailer(operator, HONEST, 4).await;
     seed::retailer(operator, HOSTILE, STORES).await;
+    for command in allocations().iter().cycle().take(HISTORY) {
+        operator.change(command).await;
+    }
+}
+
+/// Two commands, each of which changes all stores of the hostile org if it follows the other.
+fn allocations() -> [Command; 2] {
     let stores = seed::codes(STORES);
     let stores: Vec<&str> = stores.iter().map(String::as_str).collect();
-    for group in ["Instore", "Admin"].into_iter().cycle().take(HISTORY) {
-        operator.change(&seed::allocate(HOSTILE, &stores, Some(group))).await;
-    }
+    ["Instore", "Admin"].map(|group| seed::allocate(HOSTILE, &stores, Some(group)))
 }
 
 /// Creates a credential of an org's owner, and waits until every node knows it.
@@ -83,7 +103,9 @@ pub enum Attack {
     Changes,
     /// Short commands that change all stores.
     LongChanges,
+    /// Changes with as many empty parts as fit into an entry. Each is judged, and rejected.
     LargeChanges,
+    /// Undos with three times as many.
     LargeUndos,
     /// Watches from the first revision.
     Watches,
@@ -105,47 +127,63 @@ impl Attack {
         self.to_possible_value().expect("none is hidden").get_name().to_owned()
     }
 
-    async fn strike(self, caller: &Caller, large: &[ByteBuf; 2]) -> Result<(), CallFailed> {
+    fn service(self) -> &'static str {
+        match self {
+            Self::Checks | Self::ChecksThatWait | Self::ManyContexts => "check",
+            Self::Changes | Self::LongChanges | Self::LargeChanges | Self::LargeUndos | Self::Previews => "admin",
+            Self::Watches | Self::Lists => "browse",
+            Self::Status | Self::Hashes => "cluster",
+        }
+    }
+
+    /// Returns what makes the message of each call, by its number. The costly part is done once, here.
+    fn messages(self) -> Box<dyn Fn(u64) -> Bytes> {
+        fn same(message: impl Serialize) -> Box<dyn Fn(u64) -> Bytes> {
+            let bytes = encode(&message).expect("a message");
+            Box::new(move |_| bytes.clone())
+        }
+        fn in_turns(commands: &[Command]) -> Box<dyn Fn(u64) -> Bytes> {
+            let (commands, blank): (Vec<_>, _) = (commands.iter().map(written).collect(), request(new_id(), &seed::default(HOSTILE, None)));
+            Box::new(move |number| {
+                let command = commands[number as usize % commands.len()].clone();
+                encode(&AdminRequest::Submit { request: SubmitRequest { request_id: new_id(), command, ..blank.clone() } }).expect("a message")
+            })
+        }
         let check = |at| check_of(HOSTILE, "till:s1/t1", "GET", "/v2/customers/42", at);
         let default = seed::default(HOSTILE, Some("Admin"));
+        let empty = |count| vec![Change { before: None, after: None }; count];
         match self {
-            Self::Checks => caller.check(check(At::Local)).await.map(drop),
+            Self::Checks => same(services::CheckRequest::Check { request: check(At::Local) }),
             Self::ChecksThatWait => {
-                let later = CheckRequest { resource: format!("/{}", "x".repeat(1 << 20)), ..check(At::AtLeast(Receipt::new("tests", 1, Revision(1 << 40)))) };
-                caller.check(later).await.map(drop)
+                let later = check(At::AtLeast(Receipt::new(NAME, 1, Revision(1 << 40))));
+                same(services::CheckRequest::Check { request: CheckRequest { resource: format!("/{}", "x".repeat(1 << 20)), ..later } })
             }
             Self::ManyContexts => {
                 let contexts = vec![CheckContext::default(); 10 * CHECKS_MAX];
-                caller.check_many(CheckManyRequest { org: Some(HOSTILE.into()), contexts, ..CheckManyRequest::default() }).await.map(drop)
+                same(services::CheckRequest::CheckMany { request: CheckManyRequest { org: Some(HOSTILE.into()), contexts, ..CheckManyRequest::default() } })
             }
-            Self::Changes => caller.submit(request(new_id(), &default)).await.map(drop),
-            Self::LongChanges => {
-                let stores = seed::codes(STORES);
-                let stores: Vec<&str> = stores.iter().map(String::as_str).collect();
-                for group in ["Instore", "Admin"] {
-                    caller.submit(request(new_id(), &seed::allocate(HOSTILE, &stores, Some(group)))).await?;
-                }
-                Ok(())
-            }
-            Self::LargeChanges => caller.submit(SubmitRequest { command: large[0].clone(), ..request(new_id(), &default) }).await.map(drop),
-            Self::LargeUndos => caller.submit(SubmitRequest { command: large[1].clone(), ..request(new_id(), &default) }).await.map(drop),
-            Self::Watches => caller.watch(WatchRequest { from: Some(Revision(1)), max: 1_000, wait_ms: 0, ..WatchRequest::default() }).await.map(drop),
+            Self::Changes => in_turns(&[default]),
+            Self::LongChanges => in_turns(&allocations()),
+            Self::LargeChanges => in_turns(&[Command::Apply { org: code(HOSTILE), changes: empty(PARTS) }]),
+            Self::LargeUndos => in_turns(&[Command::Revert { of: Revision(1), changes: empty(3 * PARTS) }]),
+            Self::Watches => same(BrowseRequest::Watch { request: WatchRequest { from: Some(Revision(1)), max: 1_000, wait_ms: 0, ..WatchRequest::default() } }),
             Self::Previews => {
                 let commands = vec![encode_command(&default).expect("a command"); 8];
-                caller.preview(PreviewRequest { commands, without_impact: false, at_least: None }).await.map(drop)
+                same(AdminRequest::Preview { request: PreviewRequest { commands, without_impact: false, at_least: None } })
             }
             Self::Lists => {
-                let stores = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
-                caller.rows(HOSTILE, stores, At::Linearizable).await.map(drop)
+                let list = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+                let query = ListQuery { org: Some(code(HOSTILE)), list, text: String::new(), anchor: Default::default(), limit: 1_000 };
+                same(BrowseRequest::List { query, at: At::Linearizable })
             }
-            Self::Status => caller.cluster_status(false).await.map(drop),
-            Self::Hashes => caller.cluster_status(true).await.map(drop),
+            Self::Status => same(ClusterRequest::Status { hashes: false }),
+            Self::Hashes => same(ClusterRequest::Status { hashes: true }),
         }
     }
 }
 
-/// A process that attacks. The system prefers all others to it: those who attack have machines of their own, and what their calls cost
-/// them isn't what is measured.
+/// A process that attacks. Those who attack have machines of their own, and what their calls cost them isn't what is measured. So the
+/// system prefers all other processes to this one, and it sends bytes that are ready, and decodes no answer.
 pub struct Flood {
     process: Child,
     told: Lines<BufReader<ChildStdout>>,
@@ -176,7 +214,7 @@ impl Flood {
         line.expect("text").expect("the flood goes on")
     }
 
-    /// Ends the attacks. Returns how many calls have ended, and how many of them were refused as too many.
+    /// Ends the attacks. Returns how many calls were answered, and how many of them were refused as too many.
     pub async fn end(mut self) -> (u64, u64) {
         drop(self.process.stdin.take());
         let counts = serde_json::from_str(&self.line().await).expect("two numbers");
@@ -189,29 +227,73 @@ impl Flood {
 pub async fn attack_if_ordered() {
     let Ok(order) = std::env::var(ORDER) else { return };
     let [ca, token, attacks, nodes] = order.lines().collect::<Vec<_>>()[..] else { panic!("`{ORDER}` has four lines") };
-    let owner = Credential::Token(Token::parse(token).expect("a token"));
-    let attacks: Vec<Attack> = attacks.split(',').map(|name| Attack::from_str(name, false).expect("an attack")).collect();
-    // A change with as many empty parts as fit into an entry, and an undo with three times as many. Each is checked, and refused.
-    let empty = |count| vec![Change { before: None, after: None }; count];
-    let change = Command::Apply { org: code(HOSTILE), changes: empty(PARTS) };
-    let large = [change, Command::Revert { of: Revision(1), changes: empty(3 * PARTS) }].map(|command| written(&command));
-    let (calls, overloaded) = (&AtomicU64::new(0), &AtomicU64::new(0));
-    let callers: Vec<(Attack, Caller)> =
-        nodes.split(',').flat_map(|node| attacks.repeat(CALLERS).into_iter().map(|attack| (attack, Caller::new(node, Path::new(ca), &owner)))).collect();
-    let strikes = callers.iter().flat_map(|(attack, caller)| std::iter::repeat_n((attack, caller), AT_ONCE)).map(async |(attack, caller)| {
+    let (tls, owner) = (web::tls(Path::new(ca), false), Token::parse(token).expect("a token"));
+    let attacks: Vec<_> = attacks.split(',').map(|name| Attack::from_str(name, false).expect("an attack")).map(|attack| (attack, attack.messages())).collect();
+    let counts = Counts::default();
+    let strikes = nodes.split(',').flat_map(|node| attacks.iter().flat_map(move |attack| [(node, attack); CALLERS])).map(async |(node, (attack, messages))| {
+        let hello = ClientHello::new(attack.service(), "flood").with_token(Some(owner.clone()));
+        // A connection that the node ends or refuses is made anew at once.
         loop {
-            let answered = attack.strike(caller, &large).await;
-            overloaded.fetch_add(answered.is_err_and(|why| why.code() == Some(ApiError::OVERLOADED)).into(), Ordering::Relaxed);
-            if calls.fetch_add(1, Ordering::Relaxed) == 0 {
-                println!("answered");
-            }
+            drop(strike(node, &tls, &hello, messages, &counts).await);
         }
     });
     let (mut input, mut rest) = (tokio::io::stdin(), Vec::new());
     tokio::select! {
         biased;
-        _ended = input.read_to_end(&mut rest) => println!("{:?}", [calls, overloaded]),
-        _never = futures::future::join_all(strikes) => {}
+        _ended = input.read_to_end(&mut rest) => println!("{:?}", [counts.answered.get(), counts.overloaded.get()]),
+        _never = FuturesUnordered::from_iter(strikes).count() => {}
     }
     std::process::exit(0);
+}
+
+#[derive(Default)]
+struct Counts {
+    answered: Cell<u64>,
+    overloaded: Cell<u64>,
+}
+
+/// Keeps [`AT_ONCE`] calls under way on one connection, until it breaks.
+async fn strike(node: &str, tls: &TlsConnector, hello: &ClientHello, messages: &dyn Fn(u64) -> Bytes, counts: &Counts) -> io::Result<()> {
+    let tcp = TcpStream::connect(node).await?;
+    tcp.set_nodelay(true)?;
+    let mut io = tls.connect(server_name_of(node).expect("a name"), tcp).await?;
+    let hello = encode(hello).expect("a preface");
+    io.write_all(&[&(hello.len() as u32).to_be_bytes()[..], &hello].concat()).await?;
+    let mut accepted = vec![0; io.read_u32().await? as usize];
+    io.read_exact(&mut accepted).await?;
+    let ((mut answers, mut calls), places) = (tokio::io::split(BufStream::new(io)), Semaphore::new(AT_ONCE));
+    let send = async {
+        for id in 0.. {
+            places.acquire().await.expect("never closed").forget();
+            // The message comes last: it takes the place of this `null`, which is one byte.
+            let head = encode(&json!({ "Request": { "context": { "deadline": { "secs": 15 } }, "id": id, "message": null } })).expect("a request");
+            let (head, message) = (&head[..head.len() - 1], messages(id));
+            calls.write_u32((head.len() + message.len()) as u32).await?;
+            calls.write_all(head).await?;
+            calls.write_all(&message).await?;
+            if places.available_permits() == 0 {
+                calls.flush().await?;
+            }
+        }
+        io::Result::Ok(())
+    };
+    let receive = async {
+        let mut answer = Vec::new();
+        loop {
+            answer.resize(answers.read_u32().await? as usize, 0);
+            answers.read_exact(&mut answer).await?;
+            places.add_permits(1);
+            // Errors are short.
+            let text = if answer.len() < 512 { String::from_utf8_lossy(&answer) } else { "".into() };
+            assert!(!text.contains("could not be understood"), "{text}");
+            counts.overloaded.update(|count| count + u64::from(text.contains(ApiError::OVERLOADED)));
+            if counts.answered.replace(counts.answered.get() + 1) == 0 {
+                println!("answered");
+            }
+        }
+    };
+    tokio::select! {
+        sent = send => sent,
+        received = receive => received,
+    }
 }

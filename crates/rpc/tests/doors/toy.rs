@@ -76,7 +76,7 @@ impl<I: Debug + Send + Sync + 'static> Handler<I> for ToyHandler<I> {
         (self.admit)(who)
     }
     fn serve(&self, mut connection: Connection<I>) -> BoxFuture<'static, ()> {
-        connection.memory = Some(MessageMemory { rooms: vec![self.room.clone()], reader: Arc::new(Handle::current) });
+        connection.memory = Some(MessageMemory { rooms: vec![self.room.clone()], reader: Handle::current(), pacer: None });
         let server = ToyServer(format!("{:?}", connection.who));
         Box::pin(connection.run(server.serve()))
     }

@@ -1,0 +1,265 @@
+//! Throttling: a credential that goes on asking although it is refused gets little of the node's time, for a minute.
+//!
+//! Limits on what is under way don't bound that time: the next call begins when one ends, and a refusal takes time too. Low priorities
+//! don't hide it from checks either, since a thread that has the processor may keep it for milliseconds.
+//!
+//! A throttled credential has two budgets, each a percentage of one processor. One is for serving its connections: while it is used
+//! up they aren't read, and TCP holds the sender back. The other is for its long questions, its changes and its questions to other
+//! nodes. So its checks of the present view go on slowly, however long its other work takes.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bailiwick_policy::ids::{CredentialId, OrgCode};
+use bailiwick_rpc::transport::{LARGE_BYTES, Pacer};
+use futures::future::BoxFuture;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, sleep_until};
+use tracing::warn;
+
+use super::admission::lock;
+
+/// How long a credential is throttled. Refusals meanwhile don't prolong that: the throttle causes them, and would never end.
+const LASTS: Duration = Duration::from_secs(60);
+/// Refusals at once that a credential isn't throttled for. One counts once more for each 64 KiB of a message that found no room.
+const REFUSALS_MAX: u32 = 50;
+/// The time after which one of them is forgotten. A client that waits after a refusal isn't refused more often.
+const FORGOTTEN_AFTER: Duration = Duration::from_millis(100);
+/// The time that a new connection counts for. Its handshake is over before its credential is known.
+const HANDSHAKE: Duration = Duration::from_millis(1);
+
+/// The throttle of one credential on this node.
+#[derive(Debug)]
+pub struct Throttle {
+    org: OrgCode,
+    credential: CredentialId,
+    percent: u32,
+    /// False if it is off. Then checks take no lock.
+    may_be_on: AtomicBool,
+    refusals: Mutex<Refusals>,
+    connections: Budget,
+    work: Budget,
+}
+
+#[derive(Debug)]
+struct Refusals {
+    /// When all of them are forgotten.
+    forgotten_at: Instant,
+    throttled_until: Instant,
+}
+
+/// Time that is given in turns, each followed by a pause in proportion to its length.
+#[derive(Clone, Debug)]
+struct Budget {
+    turn: Arc<Semaphore>,
+    paused_until: Arc<Mutex<Instant>>,
+}
+
+impl Budget {
+    fn new() -> Self {
+        Self { turn: Arc::new(Semaphore::new(1)), paused_until: Arc::new(Mutex::new(Instant::now())) }
+    }
+
+    /// Waits for the turns of those who came earlier, and for the pause after them.
+    async fn turn(&self) -> Option<OwnedSemaphorePermit> {
+        // Never closed.
+        let turn = self.turn.clone().acquire_owned().await.ok();
+        loop {
+            let until = *lock(&self.paused_until);
+            if until <= Instant::now() {
+                return turn;
+            }
+            sleep_until(until).await;
+        }
+    }
+}
+
+/// The turn of one piece of work. The time until it is dropped counts.
+#[derive(Debug)]
+pub struct Turn {
+    throttle: Arc<Throttle>,
+    began: Instant,
+    _permit: Option<OwnedSemaphorePermit>,
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        self.throttle.charge(&self.throttle.work, self.began.elapsed());
+    }
+}
+
+impl Throttle {
+    /// A throttle that is off. While it is on, each budget has `percent` of one processor, from 1 to 100.
+    pub fn new(org: OrgCode, credential: CredentialId, percent: u32) -> Self {
+        let now = Instant::now();
+        let refusals = Mutex::new(Refusals { forgotten_at: now, throttled_until: now });
+        Self { org, credential, percent, may_be_on: AtomicBool::new(false), refusals, connections: Budget::new(), work: Budget::new() }
+    }
+
+    /// When it ends; none if it is off.
+    pub fn ends(&self) -> Option<Instant> {
+        if !self.may_be_on.load(Ordering::Relaxed) {
+            return None;
+        }
+        let refusals = lock(&self.refusals);
+        let is_on = refusals.throttled_until > Instant::now();
+        self.may_be_on.store(is_on, Ordering::Relaxed);
+        is_on.then_some(refusals.throttled_until)
+    }
+
+    /// Adds the pause that follows so much time. No pause outlasts the throttle.
+    fn charge(&self, budget: &Budget, time: Duration) {
+        let Some(ends) = self.ends() else { return };
+        let mut until = lock(&budget.paused_until);
+        *until = ends.min((*until).max(Instant::now()) + time * (100 - self.percent) / self.percent);
+    }
+
+    /// Waits until a piece of work may begin. Returns none at once if the throttle is off.
+    pub async fn turn(self: &Arc<Self>) -> Option<Turn> {
+        self.ends()?;
+        let permit = self.work.turn().await;
+        // Whoever has waited for the throttle's end holds up no others.
+        self.ends()?;
+        Some(Turn { throttle: self.clone(), began: Instant::now(), _permit: permit })
+    }
+}
+
+/// Serves a connection, and counts the time that this takes while its credential's throttle is on.
+pub async fn metered(throttle: Option<Arc<Throttle>>, connection: impl Future<Output = ()>) {
+    let mut connection = pin!(connection);
+    throttle.iter().for_each(|throttle| throttle.took(HANDSHAKE));
+    poll_fn(|cx| {
+        let timed = throttle.as_ref().filter(|throttle| throttle.ends().is_some()).map(|throttle| (throttle, Instant::now()));
+        let polled = connection.as_mut().poll(cx);
+        timed.inspect(|(throttle, began)| throttle.took(began.elapsed()));
+        polled
+    })
+    .await;
+}
+
+impl Pacer for Throttle {
+    fn pause(&self) -> Option<BoxFuture<'static, ()>> {
+        self.ends()?;
+        let budget = self.connections.clone();
+        Some(Box::pin(async move { drop(budget.turn().await) }))
+    }
+
+    fn took(&self, time: Duration) {
+        self.charge(&self.connections, time);
+    }
+
+    fn refused(&self, bytes: usize) {
+        let (mut refusals, now) = (lock(&self.refusals), Instant::now());
+        if refusals.throttled_until > now {
+            return;
+        }
+        // One alone throttles nobody, however large it is.
+        let count = u32::try_from(1 + bytes / LARGE_BYTES).unwrap_or(u32::MAX).min(REFUSALS_MAX);
+        refusals.forgotten_at = refusals.forgotten_at.max(now) + FORGOTTEN_AFTER * count;
+        if refusals.forgotten_at > now + FORGOTTEN_AFTER * REFUSALS_MAX {
+            refusals.throttled_until = now + LASTS;
+            self.may_be_on.store(true, Ordering::Relaxed);
+            warn!(org = %self.org, credential = %self.credential, seconds = LASTS.as_secs(), "a credential goes on asking although it is refused, and is throttled");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::{advance, sleep};
+
+    use super::*;
+
+    const MS: Duration = Duration::from_millis(1);
+
+    fn throttle() -> Arc<Throttle> {
+        Arc::new(Throttle::new("acme".parse().expect("a code"), "a".parse().expect("an id"), 1))
+    }
+
+    fn throttled() -> Arc<Throttle> {
+        let throttle = throttle();
+        (0..=REFUSALS_MAX).for_each(|_| throttle.refused(0));
+        throttle
+    }
+
+    /// How long the next message is held back.
+    async fn pause(throttle: &Throttle) -> Duration {
+        let began = Instant::now();
+        futures::future::OptionFuture::from(throttle.pause()).await;
+        began.elapsed()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_credential_that_waits_after_refusals_is_never_throttled() {
+        let throttle = throttle();
+        (0..REFUSALS_MAX).for_each(|_| throttle.refused(0));
+        for _ in 0..1_000 {
+            advance(FORGOTTEN_AFTER).await;
+            throttle.refused(0);
+            throttle.took(MS);
+            assert!(throttle.pause().is_none() && throttle.turn().await.is_none());
+        }
+        throttle.refused(0);
+        assert!(throttle.ends().is_some(), "one that doesn't wait");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn large_messages_count_for_more_but_one_alone_throttles_nobody() {
+        let throttle = throttle();
+        throttle.refused(8 << 20);
+        assert!(throttle.ends().is_none());
+        throttle.refused(8 << 20);
+        assert!(throttle.ends().is_some());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn refusals_that_a_throttle_causes_do_not_prolong_it() {
+        let (throttle, began) = (throttled(), Instant::now());
+        while began.elapsed() < LASTS {
+            assert!(throttle.ends().is_some());
+            (0..100).for_each(|_| throttle.refused(0));
+            advance(100 * MS).await;
+        }
+        throttle.refused(0);
+        assert_eq!(throttle.ends(), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn work_has_its_percentage_however_many_ask_at_once_and_each_gets_turns() {
+        let (throttle, end) = (throttled(), Instant::now() + Duration::from_secs(20));
+        let worker = async || {
+            let mut turns = 0;
+            while let Ok(_turn) = tokio::time::timeout_at(end, throttle.turn()).await {
+                sleep(2 * MS).await;
+                turns += 1;
+            }
+            turns
+        };
+        let turns = futures::future::join_all((0..10).map(|_| worker())).await;
+        assert!(turns.iter().all(|turns| (10..=11).contains(turns)), "a hundredth of 20 s is 100 turns of 2 ms: {turns:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn long_work_holds_back_no_messages_and_nothing_beyond_the_end() {
+        let (throttle, began) = (throttled(), Instant::now());
+        let turn = throttle.turn().await;
+        sleep(Duration::from_secs(10)).await;
+        drop(turn);
+        assert_eq!(pause(&throttle).await, Duration::ZERO);
+        assert!(throttle.turn().await.is_none());
+        assert_eq!(began.elapsed(), LASTS);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_idle_time_saves_nothing_up_and_a_new_connection_counts() {
+        let throttle = throttled();
+        advance(Duration::from_secs(30)).await;
+        throttle.took(2 * MS);
+        assert_eq!(pause(&throttle).await, 198 * MS);
+        metered(Some(throttle.clone()), async {}).await;
+        assert_eq!(pause(&throttle).await, 99 * HANDSHAKE);
+    }
+}
