@@ -79,13 +79,15 @@ pub struct Shares {
     pub questions: u32,
     /// Its changes a second, as long as this node leads. One counts once more for each 64 KiB.
     pub changes_per_s: u32,
+    /// Mebibytes of its large messages, those from 64 KiB on, that are read in a second.
+    pub large_mib_per_s: u32,
     /// Per cent of one processor for the connections of a throttled credential, and as much for its other work. 100 makes no pauses.
     pub throttled_percent: u32,
 }
 
 impl Default for Shares {
     fn default() -> Self {
-        Self { memory_mib: 64, questions: 4, changes_per_s: 200, throttled_percent: 1 }
+        Self { memory_mib: 64, questions: 4, changes_per_s: 200, large_mib_per_s: 16, throttled_percent: 1 }
     }
 }
 
@@ -241,8 +243,8 @@ impl Config {
             return Err("`raft`: needs 0 < heartbeat_ms, 2 × heartbeat_ms ≤ election_ms_min < election_ms_max".to_owned());
         }
         // Half of it must hold the largest request.
-        if self.shares.memory_mib < 32 || self.shares.questions < 2 || self.shares.changes_per_s < 2 {
-            return Err("`shares`: needs 32 ≤ memory_mib, 2 ≤ questions, 2 ≤ changes_per_s".to_owned());
+        if self.shares.memory_mib < 32 || self.shares.questions < 2 || self.shares.changes_per_s < 2 || self.shares.large_mib_per_s < 2 {
+            return Err("`shares`: needs 32 ≤ memory_mib, 2 ≤ questions, 2 ≤ changes_per_s, 2 ≤ large_mib_per_s".to_owned());
         }
         if !(1..=100).contains(&self.shares.throttled_percent) {
             return Err("`shares.throttled_percent` must be from 1 to 100".to_owned());

@@ -88,12 +88,9 @@ async fn an_org_at_full_speed_stops_no_other() {
     let attacked: Vec<String> = cluster.others(spared).into_iter().map(|node| node.client_addr.clone()).collect();
     let flood = Flood::start(Path::new(env!("CARGO_BIN_EXE_bench_hostile")), &cluster, &attacked, &hostile, Attack::all()).await;
     let callers: Vec<Caller> = cluster.nodes().iter().map(|node| cluster.caller(node.id, &Credential::Token(tills.clone()))).collect();
-    let refused = until("a refusal", BOUND, async || match has_alarm(cluster.others(spared)[0], "is refused").await {
-        true => Ok(()),
-        false => Err("no alarm".to_owned()),
-    });
+    let throttled = until("a throttle", BOUND, async || has_alarm(cluster.others(spared)[0], "is throttled").await.then_some(()).ok_or("no alarm".to_owned()));
     let honest = async || futures::join!(join_all(callers.iter().map(|caller| checks(caller, HONEST, CHECKS))), changes(&cluster, &owner, CHANGES));
-    futures::join!(refused, honest());
+    futures::join!(throttled, honest());
     honest().await;
     let (answered, overloaded) = flood.end().await;
     story.note(&format!("{answered} calls of the other org were answered, {overloaded} of them by `overloaded`"));

@@ -3,7 +3,8 @@
 //! Five things that a plain framed transport doesn't do. A request that makes no sense here is answered with an error
 //! and the connection lives on. A stop ends the reading, so that what is under way is still answered. A connection on
 //! which nothing moves for long is given up, since its other end may be gone or stuck. Messages take no more memory than they
-//! have room for, and large ones are read on other threads. While their bytes are on their way, other connections have turns.
+//! have room for, and large ones are read on other threads. While their bytes are on their way, other connections have turns. A [`Pacer`]
+//! may hold messages back.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -53,8 +54,8 @@ pub struct MessageMemory {
 /// Holds back the messages of a sender that costs too much. While one waits no more is read, but calls under way go on: they may
 /// hold what others wait for.
 pub trait Pacer: Send + Sync {
-    /// What a message that has arrived waits for before it is decoded; none if it needn't wait.
-    fn pause(&self) -> Option<BoxFuture<'static, ()>>;
+    /// What a message of so many bytes waits for, once it has arrived; none if it needn't wait.
+    fn pause(&self, bytes: usize) -> Option<BoxFuture<'static, ()>>;
 
     /// Reading a large message took so long.
     fn took(&self, time: Duration);
@@ -159,7 +160,8 @@ impl<Req> ServerTransport<Req> {
     fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<io::Result<BytesMut>>> {
         if self.held_back.is_none() {
             let Some(frame) = ready!(self.frames.poll_next_unpin(cx)) else { return Poll::Ready(None) };
-            let Some(pause) = self.memory.as_ref().and_then(|memory| memory.pacer.as_ref()?.pause()) else { return Poll::Ready(Some(frame)) };
+            let bytes = frame.as_ref().map_or(0, BytesMut::len);
+            let Some(pause) = self.memory.as_ref().and_then(|memory| memory.pacer.as_ref()?.pause(bytes)) else { return Poll::Ready(Some(frame)) };
             self.held_back = Some((frame, pause));
         }
         if let Some((_, pause)) = &mut self.held_back {

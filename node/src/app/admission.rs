@@ -4,6 +4,7 @@
 //! - So many of its long questions, of its questions to other nodes, and of its changes are worked on at once. The others
 //!   wait for their turn, and are refused after a second, or in time for their caller's deadline if that is sooner.
 //! - So many of its changes enter the log each second. Those above that wait as well, and are refused after a second.
+//! - So many bytes of its large messages are read each second. The others wait, and their connections aren't read meanwhile.
 //! - So many of its connections are served at the same moment. The others wait for microseconds: that is how a check
 //!   comes to its turn beside an org that asks as fast as it can.
 //!
@@ -22,6 +23,7 @@ use bailiwick_policy::ids::{CredentialId, OrgCode};
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::transport::{LARGE_BYTES, MessageMemory, Pacer};
+use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinError;
@@ -121,6 +123,10 @@ struct Account {
     change_every: Duration,
     /// When the changes of before have had their time.
     next_change: Mutex<Instant>,
+    /// What a MiB of large messages counts for.
+    mib_every: Duration,
+    /// When the large messages of before have had their time.
+    next_message: Mutex<tokio::time::Instant>,
     /// An org as a whole has none.
     throttle: Option<Arc<Throttle>>,
 }
@@ -183,6 +189,8 @@ impl Account {
             messages_kib: part_of(shares.memory_mib as usize * 1_024),
             change_every: Duration::from_secs(1) * part / shares.changes_per_s.max(1),
             next_change: Mutex::new(Instant::now()),
+            mib_every: Duration::from_secs(1) * part / shares.large_mib_per_s.max(1),
+            next_message: Mutex::new(tokio::time::Instant::now()),
             throttle: credential.clone().map(|credential| Arc::new(Throttle::new(org.clone(), credential, shares.throttled_percent))),
         }
     }
@@ -215,6 +223,43 @@ impl Account {
         }
         *next = begins + self.change_every * count;
         Some(begins)
+    }
+
+    /// When a large message may be read. The memory for messages bounds how many wait.
+    fn message_at(&self, bytes: usize) -> tokio::time::Instant {
+        let mut next = lock(&self.next_message);
+        let begins = (*next).max(tokio::time::Instant::now());
+        *next = begins + self.mib_every * kib(bytes) / 1_024;
+        begins
+    }
+}
+
+/// Paces the messages of a credential, by its own account and by that of its org.
+struct Sender {
+    accounts: [Arc<Account>; 2],
+    throttle: Arc<Throttle>,
+}
+
+impl Pacer for Sender {
+    fn pause(&self, bytes: usize) -> Option<BoxFuture<'static, ()>> {
+        if bytes < LARGE_BYTES && self.throttle.ends().is_none() {
+            return None;
+        }
+        let (accounts, throttle) = (self.accounts.clone(), self.throttle.clone());
+        Some(Box::pin(async move {
+            for account in accounts.iter().filter(|_| bytes >= LARGE_BYTES) {
+                tokio::time::sleep_until(account.message_at(bytes)).await;
+            }
+            throttle.pause().await;
+        }))
+    }
+
+    fn took(&self, time: Duration) {
+        self.throttle.took(time);
+    }
+
+    fn refused(&self, bytes: usize) {
+        self.throttle.refused(bytes);
     }
 }
 
@@ -271,9 +316,10 @@ impl Admission {
 
     /// What messages on the connections of a credential, and of its org, may take together.
     pub fn message_memory(&self, viewer: &Viewer) -> MessageMemory {
-        let accounts = viewer.org().into_iter().flat_map(|org| self.accounts(org, &viewer.credential));
-        let rooms = accounts.map(|account| account.messages_kib.clone()).collect();
-        MessageMemory { rooms, reader: self.threads.messages.clone(), pacer: self.throttle(viewer).map(|throttle| throttle as Arc<dyn Pacer>) }
+        let accounts = viewer.org().map(|org| self.accounts(org, &viewer.credential));
+        let rooms = accounts.iter().flatten().map(|account| account.messages_kib.clone()).collect();
+        let pacer = accounts.zip(self.throttle(viewer)).map(|(accounts, throttle)| Arc::new(Sender { accounts, throttle }) as Arc<dyn Pacer>);
+        MessageMemory { rooms, reader: self.threads.messages.clone(), pacer }
     }
 
     /// Room for a request of so many bytes, now or not at all.
@@ -473,7 +519,7 @@ mod tests {
 
     fn admission() -> Admission {
         let threads = PatientThreads { questions: Handle::current(), messages: Handle::current() };
-        Admission::new(Shares { memory_mib: 32, questions: 2, changes_per_s: 100, ..Shares::default() }, threads)
+        Admission::new(Shares { memory_mib: 32, questions: 2, changes_per_s: 100, large_mib_per_s: 32, ..Shares::default() }, threads)
     }
 
     fn viewer(org: &str, credential: &str) -> Viewer {
@@ -554,6 +600,21 @@ mod tests {
         let calls = futures::future::join_all((0..5_000).map(|_| admission.enter(&gateway, 100, Work::Remote))).await;
         assert_eq!(calls.iter().filter(|call| call.is_ok()).count(), REMOTE_MAX / 2);
         assert!(!is_throttled(&admission, &gateway));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn large_messages_are_read_at_the_rate_of_the_credential_and_of_its_org() {
+        const MIB: usize = (1 << 20) - 1_024 * CALL_KIB as usize;
+        let admission = admission();
+        let pacer = |org, credential| admission.message_memory(&viewer(org, credential)).pacer.expect("a pacer");
+        let seconds = async |senders: &[Arc<dyn Pacer>]| {
+            let began = tokio::time::Instant::now();
+            futures::future::join_all(senders.iter().flat_map(|sender| (0..32).filter_map(|_| sender.pause(MIB)))).await;
+            began.elapsed().as_secs_f64().round()
+        };
+        assert_eq!(seconds(&[pacer("acme", "a"), pacer("beta", "b")]).await, 2.0, "32 MiB each, at 16 a second");
+        assert_eq!(seconds(&["c", "d", "e", "f"].map(|credential| pacer("acme", credential))).await, 4.0, "128 MiB, at 32 a second");
+        assert!(pacer("acme", "a").pause(LARGE_BYTES - 1).is_none());
     }
 
     #[tokio::test]

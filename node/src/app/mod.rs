@@ -30,7 +30,7 @@ use bailiwick_policy::ids::{CredentialId, Revision};
 use bailiwick_policy::object::{Credential, CredentialKind, Secret};
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
-use bailiwick_rpc::api::{ApiError, At, Receipt};
+use bailiwick_rpc::api::{ApiError, At, ClusterStatus, Receipt};
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::{AuditReader, Storage, View, Views};
 use tokio::sync::Semaphore;
@@ -111,6 +111,8 @@ pub struct Inner {
     pub differs: arc_swap::ArcSwapOption<String>,
     /// Whose history differs from this node's, where too few nodes answer to tell which is wrong.
     pub disagrees: arc_swap::ArcSwapOption<String>,
+    /// The status of the cluster as orgs were last told it, and when it was made.
+    pub recent_status: arc_swap::ArcSwapOption<(Instant, ClusterStatus)>,
     /// Backups that are being read from it.
     pub backups: Backups,
     /// Public keys of identity providers.
@@ -191,6 +193,7 @@ impl App {
             outside: arc_swap::ArcSwapOption::empty(),
             differs,
             disagrees: arc_swap::ArcSwapOption::empty(),
+            recent_status: arc_swap::ArcSwapOption::empty(),
             backups: Backups::default(),
             issuer_keys,
             decisions,

@@ -1,6 +1,6 @@
 //! How this node is, and, by asking each, how the others are.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bailiwick_rpc::api::{ClusterStatus, Member, NodeStatus};
 use bailiwick_storage::{PeerNode, content_hash};
@@ -18,6 +18,8 @@ use crate::renewal;
 const STATUS_WAIT: Duration = Duration::from_secs(1);
 /// The same when it must hash its content first.
 const HASH_WAIT: Duration = Duration::from_secs(30);
+/// How long the status of the cluster is given to orgs before the members are asked again.
+const STATUS_KEPT: Duration = Duration::from_millis(100);
 
 impl App {
     /// How this node is.
@@ -102,6 +104,16 @@ impl App {
             members,
             alarms,
         }
+    }
+
+    /// The status of the cluster without hashes, kept for a tenth of a second. However often orgs ask, the other nodes have little to do.
+    pub async fn recent_cluster_status(&self) -> ClusterStatus {
+        if let Some(recent) = self.recent_status.load_full().filter(|recent| recent.0.elapsed() < STATUS_KEPT) {
+            return recent.1.clone();
+        }
+        let status = self.cluster_status(false).await;
+        self.recent_status.store(Some((Instant::now(), status.clone()).into()));
+        status
     }
 
     /// How every member is. One that doesn't answer in time is said not to.

@@ -1,4 +1,4 @@
-//! Throttling: a credential that goes on asking although it is refused gets little of the node's time, for a minute.
+//! Throttling: a credential that goes on asking although it is refused gets little of the node's time, for a minute or more.
 //!
 //! Limits on what is under way don't bound that time: the next call begins when one ends, and a refusal takes time too. Low priorities
 //! don't hide it from checks either, since a thread that has the processor may keep it for milliseconds.
@@ -14,8 +14,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bailiwick_policy::ids::{CredentialId, OrgCode};
-use bailiwick_rpc::transport::{LARGE_BYTES, Pacer};
-use futures::future::BoxFuture;
+use bailiwick_rpc::transport::LARGE_BYTES;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep_until};
 use tracing::warn;
@@ -24,6 +23,8 @@ use super::admission::lock;
 
 /// How long a credential is throttled. Refusals meanwhile don't prolong that: the throttle causes them, and would never end.
 const LASTS: Duration = Duration::from_secs(60);
+/// That time doubles, up to this, whenever a credential is throttled again within a minute after the end.
+const LASTS_MAX: Duration = Duration::from_secs(8 * 60);
 /// Refusals at once that a credential isn't throttled for. One counts once more for each 64 KiB of a message that found no room.
 const REFUSALS_MAX: u32 = 50;
 /// The time after which one of them is forgotten. A client that waits after a refusal isn't refused more often.
@@ -49,18 +50,20 @@ struct Refusals {
     /// When all of them are forgotten.
     forgotten_at: Instant,
     throttled_until: Instant,
+    /// How long the last throttle lasted; zero before the first.
+    lasted: Duration,
 }
 
 /// Time that is given in turns, each followed by a pause in proportion to its length.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct Budget {
     turn: Arc<Semaphore>,
-    paused_until: Arc<Mutex<Instant>>,
+    paused_until: Mutex<Instant>,
 }
 
 impl Budget {
     fn new() -> Self {
-        Self { turn: Arc::new(Semaphore::new(1)), paused_until: Arc::new(Mutex::new(Instant::now())) }
+        Self { turn: Arc::new(Semaphore::new(1)), paused_until: Mutex::new(Instant::now()) }
     }
 
     /// Waits for the turns of those who came earlier, and for the pause after them.
@@ -95,7 +98,7 @@ impl Throttle {
     /// A throttle that is off. While it is on, each budget has `percent` of one processor, from 1 to 100.
     pub fn new(org: OrgCode, credential: CredentialId, percent: u32) -> Self {
         let now = Instant::now();
-        let refusals = Mutex::new(Refusals { forgotten_at: now, throttled_until: now });
+        let refusals = Mutex::new(Refusals { forgotten_at: now, throttled_until: now, lasted: Duration::ZERO });
         Self { org, credential, percent, may_be_on: AtomicBool::new(false), refusals, connections: Budget::new(), work: Budget::new() }
     }
 
@@ -125,6 +128,36 @@ impl Throttle {
         self.ends()?;
         Some(Turn { throttle: self.clone(), began: Instant::now(), _permit: permit })
     }
+
+    /// Waits until the next message may be read.
+    pub async fn pause(&self) {
+        if self.ends().is_some() {
+            drop(self.connections.turn().await);
+        }
+    }
+
+    /// Counts time that its connections have taken.
+    pub fn took(&self, time: Duration) {
+        self.charge(&self.connections, time);
+    }
+
+    /// Counts a refusal, of a message of so many bytes that found no room, or of anything else with 0.
+    pub fn refused(&self, bytes: usize) {
+        let (mut refusals, now) = (lock(&self.refusals), Instant::now());
+        if refusals.throttled_until > now {
+            return;
+        }
+        // One alone throttles nobody, however large it is.
+        let count = u32::try_from(1 + bytes / LARGE_BYTES).unwrap_or(u32::MAX).min(REFUSALS_MAX);
+        refusals.forgotten_at = refusals.forgotten_at.max(now) + FORGOTTEN_AFTER * count;
+        if refusals.forgotten_at > now + FORGOTTEN_AFTER * REFUSALS_MAX {
+            let is_again = now < refusals.throttled_until + LASTS;
+            refusals.lasted = if is_again { (2 * refusals.lasted).clamp(LASTS, LASTS_MAX) } else { LASTS };
+            refusals.throttled_until = now + refusals.lasted;
+            self.may_be_on.store(true, Ordering::Relaxed);
+            warn!(org = %self.org, credential = %self.credential, seconds = refusals.lasted.as_secs(), "a credential goes on asking although it is refused, and is throttled");
+        }
+    }
 }
 
 /// Serves a connection, and counts the time that this takes while its credential's throttle is on.
@@ -138,33 +171,6 @@ pub async fn metered(throttle: Option<Arc<Throttle>>, connection: impl Future<Ou
         polled
     })
     .await;
-}
-
-impl Pacer for Throttle {
-    fn pause(&self) -> Option<BoxFuture<'static, ()>> {
-        self.ends()?;
-        let budget = self.connections.clone();
-        Some(Box::pin(async move { drop(budget.turn().await) }))
-    }
-
-    fn took(&self, time: Duration) {
-        self.charge(&self.connections, time);
-    }
-
-    fn refused(&self, bytes: usize) {
-        let (mut refusals, now) = (lock(&self.refusals), Instant::now());
-        if refusals.throttled_until > now {
-            return;
-        }
-        // One alone throttles nobody, however large it is.
-        let count = u32::try_from(1 + bytes / LARGE_BYTES).unwrap_or(u32::MAX).min(REFUSALS_MAX);
-        refusals.forgotten_at = refusals.forgotten_at.max(now) + FORGOTTEN_AFTER * count;
-        if refusals.forgotten_at > now + FORGOTTEN_AFTER * REFUSALS_MAX {
-            refusals.throttled_until = now + LASTS;
-            self.may_be_on.store(true, Ordering::Relaxed);
-            warn!(org = %self.org, credential = %self.credential, seconds = LASTS.as_secs(), "a credential goes on asking although it is refused, and is throttled");
-        }
-    }
 }
 
 #[cfg(test)]
@@ -188,7 +194,7 @@ mod tests {
     /// How long the next message is held back.
     async fn pause(throttle: &Throttle) -> Duration {
         let began = Instant::now();
-        futures::future::OptionFuture::from(throttle.pause()).await;
+        throttle.pause().await;
         began.elapsed()
     }
 
@@ -200,7 +206,7 @@ mod tests {
             advance(FORGOTTEN_AFTER).await;
             throttle.refused(0);
             throttle.took(MS);
-            assert!(throttle.pause().is_none() && throttle.turn().await.is_none());
+            assert!(pause(&throttle).await.is_zero() && throttle.turn().await.is_none());
         }
         throttle.refused(0);
         assert!(throttle.ends().is_some(), "one that doesn't wait");
@@ -225,6 +231,22 @@ mod tests {
         }
         throttle.refused(0);
         assert_eq!(throttle.ends(), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_throttle_doubles_while_its_credential_begins_again_at_once() {
+        let throttle = throttle();
+        let minutes = async |after| {
+            advance(after).await;
+            (0..=REFUSALS_MAX).for_each(|_| throttle.refused(0));
+            let lasts = throttle.ends().expect("it is on") - Instant::now();
+            advance(lasts).await;
+            lasts.as_secs() / 60
+        };
+        for expected in [1, 2, 4, 8, 8] {
+            assert_eq!(minutes(MS).await, expected);
+        }
+        assert_eq!(minutes(LASTS).await, 1);
     }
 
     #[tokio::test(start_paused = true)]

@@ -51,9 +51,14 @@ impl Handler<CallerIdentity> for CallersDoor {
             // Its credential may have been revoked since it was admitted.
             let Ok(viewer) = viewer else { return };
             connection.memory = Some(app.admission.message_memory(&viewer));
-            // Its long answers are written by whoever serves it.
-            let patient = (connection.hello.service == "browse").then(|| app.admission.threads.messages.clone());
-            let patiently = patient.is_some();
+            let patiently = match connection.hello.service.as_str() {
+                // Its long answers are written by whoever serves it.
+                "browse" => true,
+                // A status takes as long as many checks. Operators ask for it when the node is busy.
+                "cluster" => viewer.org().is_some(),
+                _other => false,
+            };
+            let patient = patiently.then(|| app.admission.threads.messages.clone());
             let served = async move {
                 // Those that were let in at the same moment may be a few too many.
                 let _stands = app.admission.stand(&viewer);
@@ -112,10 +117,14 @@ impl Caller {
 
     /// The same for how the cluster is, which operators ask when it is ill. Also returns whether the caller is one.
     async fn watcher(&self, hashes: bool) -> Result<(Place, bool), ApiError> {
-        match self.app.viewer(&self.who)?.kind {
+        let viewer = self.app.viewer(&self.who)?;
+        match &viewer.kind {
             CredentialKind::Operator => Ok((Place::default(), true)),
             // Each node reads its whole state for it.
-            _other if hashes => Err(ApiError::new(ApiError::FORBIDDEN, "only an operator of the platform may have the state hashed")),
+            _other if hashes => {
+                self.app.admission.throttle(&viewer).inspect(|throttle| throttle.refused(0));
+                Err(ApiError::new(ApiError::FORBIDDEN, "only an operator of the platform may have the state hashed"))
+            }
             _other => Ok((self.app.admission.enter(&self.browser().await?, 0, Work::Remote).await?, false)),
         }
     }
@@ -302,7 +311,7 @@ impl Browse for Caller {
 impl Cluster for Caller {
     async fn status(self, _: Context, hashes: bool) -> Result<ClusterStatus, ApiError> {
         let (_place, is_operator) = self.watcher(hashes).await?;
-        let status = self.app.cluster_status(hashes).await;
+        let status = if is_operator { self.app.cluster_status(hashes).await } else { self.app.recent_cluster_status().await };
         Ok(ClusterStatus { nodes: status.nodes.into_iter().map(|node| seen(node, is_operator)).collect(), ..status })
     }
 

@@ -3,7 +3,7 @@
 
 use std::io::Write;
 use std::path::PathBuf;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
 use bailiwick_rpc::api::At;
@@ -21,7 +21,7 @@ struct Options {
     /// Nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: u64,
-    /// Seconds of each measurement. That of a flood begins with the flood's first answer; a throttle lasts 60
+    /// Seconds of each measurement. That of a flood begins with the flood's first answer; a first throttle lasts 60
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=600))]
     seconds: u32,
     /// Pairs of measurements. Each flood has a new credential
@@ -36,6 +36,9 @@ struct Options {
     /// The kinds of calls in the flood [default: all]
     #[arg(long, value_delimiter = ',')]
     attacks: Vec<Attack>,
+    /// Give the measured callers a real-time priority, as if they had a machine of their own. Needs root
+    #[arg(long)]
+    callers_first: bool,
     /// The node's program [default: `bailiwick-node` beside this one]: another version can be measured in turns
     #[arg(long)]
     node: Option<PathBuf>,
@@ -66,6 +69,10 @@ async fn run(options: Options) -> Result<(), String> {
         settings.node_program = node.clone();
     }
     let program = std::env::current_exe().map_err(|why| why.to_string())?;
+    if options.callers_first {
+        let set = Command::new("chrt").args(["--fifo", "--reset-on-fork", "--all-tasks", "--pid", "1", &std::process::id().to_string()]).status();
+        set.is_ok_and(|status| status.success()).then_some(()).ok_or("--callers-first needs root, and `chrt` of util-linux")?;
+    }
     let attacks = if options.attacks.is_empty() { Attack::all() } else { &options.attacks };
     let cluster = Cluster::start(settings).await;
     flood::establish(&cluster.node(1).caller).await;
