@@ -2,6 +2,7 @@
 //! org go on. `scripts/bench hostile` measures how long they take.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bailiwick_client::{Client, ClientConfig};
@@ -75,11 +76,11 @@ async fn an_org_at_full_speed_stops_no_other() {
     story.phase("a change that all others would wait for is refused");
     let owner_of_hostile = cluster.caller(1, &Credential::Token(hostile.clone()));
     let submit = async |id, command| owner_of_hostile.submit(SubmitRequest { command: written(&command), ..request(id, &seed::default(HOSTILE, None)) }).await;
-    let changes = vec![Change { before: None, after: None }; 400_000];
-    let refused = submit(new_id(), Command::Apply { org: code(HOSTILE), changes: changes.clone() }).await;
+    let parts = vec![Change { before: None, after: None }; 400_000];
+    let refused = submit(new_id(), Command::Apply { org: code(HOSTILE), changes: parts.clone() }).await;
     assert!(refused.as_ref().is_err_and(|why| why.code() == Some(ApiError::BAD_REQUEST) && why.to_string().contains("make it in parts")), "{refused:?}");
     let id = new_id();
-    let no_undo = submit(id, Command::Revert { of: Revision(1), changes }).await;
+    let no_undo = submit(id, Command::Revert { of: Revision(1), changes: parts }).await;
     assert!(matches!(no_undo, Ok(SubmitReply::Rejected(_))), "{no_undo:?}");
     assert!(matches!(owner_of_hostile.outcome(id).await, Ok(OutcomeReply::NotApplied)), "it isn't in the log");
 
@@ -116,9 +117,12 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
     let id = thief.whoami().await.expect("a credential").credential;
     let change = seed::allocate(HOSTILE, &["s2"], Some("Admin"));
 
-    story.phase("one of them sends hundreds at once");
-    join_all((0..250).map(|_| thief.submit(request(new_id(), &change)))).await;
-    assert!(has_alarm(node, "is throttled").await);
+    story.phase("one of them sends hundreds at once, again and again");
+    until("a throttle", BOUND, async || {
+        join_all((0..250).map(|_| thief.submit(request(new_id(), &change)))).await;
+        has_alarm(node, "is throttled").await.then_some(()).ok_or("no alarm".to_owned())
+    })
+    .await;
     until("the log names it", BOUND, async || {
         let log = node.process.log_text();
         log.lines().any(|line| line.contains("is throttled") && line.contains(&id)).then_some(()).ok_or(log)
@@ -136,7 +140,13 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
     checks(&again, HOSTILE, 3).await;
 
     story.phase("a flood of its checks takes little of the node's time");
-    let flooding = async { join_all((0..200).map(|_| checks(&again, HOSTILE, usize::MAX))).await };
+    let answered = AtomicU64::new(0);
+    let flooding = join_all((0..20).map(async |_| {
+        loop {
+            checks(&again, HOSTILE, 1).await;
+            answered.fetch_add(1, Ordering::Relaxed);
+        }
+    }));
     let measured = async {
         let (began, before) = (Instant::now(), node.process.processor_time());
         // This is the time that is measured.
@@ -147,7 +157,7 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
         used = measured => used,
         _never = flooding => unreachable!("the flood has no end"),
     };
-    assert!(used < 0.25, "the node used {used:.2} processors");
+    assert!(used < 0.25 && answered.load(Ordering::Relaxed) > 0, "the node used {used:.2} processors for {answered:?} checks");
 
     story.phase("the org's other credential isn't held back, and revokes it");
     checks(&owner, HOSTILE, CHECKS).await;

@@ -51,8 +51,8 @@ pub struct MessageMemory {
     pub pacer: Option<Arc<dyn Pacer>>,
 }
 
-/// Holds back the messages of a sender that costs too much. While one waits no more is read, but calls under way go on: they may
-/// hold what others wait for.
+/// Holds back the messages of a sender that costs too much. While a message waits, its connection isn't read. Calls under way are still
+/// served, so that what they hold is freed.
 pub trait Pacer: Send + Sync {
     /// What a message of so many bytes waits for, once it has arrived; none if it needn't wait.
     fn pause(&self, bytes: usize) -> Option<BoxFuture<'static, ()>>;
@@ -60,7 +60,7 @@ pub trait Pacer: Send + Sync {
     /// Reading a large message took so long.
     fn took(&self, time: Duration);
 
-    /// A message of so many bytes found no room in the first of the rooms.
+    /// A large message of so many bytes was refused, because its sender's own room is full.
     fn refused(&self, bytes: usize);
 }
 
@@ -68,17 +68,20 @@ pub trait Pacer: Send + Sync {
 type Room = Vec<OwnedSemaphorePermit>;
 
 impl MessageMemory {
-    /// Room for a message of so many bytes. Less than a KiB counts for nothing: a check takes no lock.
-    fn hold(&self, bytes: usize) -> Result<Room, CodecError> {
-        let bytes = bytes.min(FRAME_BYTES_MAX);
-        let refuse = |at| {
-            self.pacer.iter().filter(|_| at == 0).for_each(|pacer| pacer.refused(bytes));
-            CodecError::NoRoom
-        };
-        match u32::try_from(bytes / 1_024).unwrap_or(u32::MAX) {
+    /// Room for a message of so many bytes, or the index of the room that is full. Less than a KiB counts for nothing: a check takes no lock.
+    fn hold(&self, bytes: usize) -> Result<Room, usize> {
+        match u32::try_from(bytes.min(FRAME_BYTES_MAX) / 1_024).unwrap_or(u32::MAX) {
             0 => Ok(Room::new()),
-            kib => self.rooms.iter().enumerate().map(|(at, room)| room.clone().try_acquire_many_owned(kib).map_err(|_full| refuse(at))).collect(),
+            kib => self.rooms.iter().enumerate().map(|(at, room)| room.clone().try_acquire_many_owned(kib).map_err(|_full| at)).collect(),
         }
+    }
+
+    /// The same for a message that arrives.
+    fn let_in(&self, bytes: usize) -> Result<Room, CodecError> {
+        self.hold(bytes).map_err(|full| {
+            self.pacer.iter().filter(|_| full == 0).for_each(|pacer| pacer.refused(bytes));
+            CodecError::NoRoom
+        })
     }
 }
 
@@ -101,7 +104,7 @@ impl AnswerWriter {
     /// An answer in bytes. Fails if those before it, which wait to be sent, leave it no room.
     pub fn write<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
         let written = encode_response(response, self.compressed).and_then(|bytes| {
-            let room = self.memory.as_ref().map_or_else(|| Ok(Room::new()), |memory| memory.hold(bytes.len()))?;
+            let room = self.memory.as_ref().map_or_else(|| Ok(Room::new()), |memory| memory.hold(bytes.len())).map_err(|_full| CodecError::NoRoom)?;
             Ok(Answer { bytes, room })
         });
         written.map_err(|error| error.told())
@@ -115,7 +118,7 @@ pub type SecureIo = TlsStream<BoxIo>;
 pub struct ServerTransport<Req> {
     frames: Framed<InTurns, BoundedFrames>,
     memory: Option<MessageMemory>,
-    /// A message that is held back, and what it waits for. A refusal of its length waits too, or its sender would connect again at once.
+    /// A message that is held back, and what it waits for. An error that ends the connection is held back too: the sender would connect again at once.
     held_back: Option<(io::Result<BytesMut>, BoxFuture<'static, ()>)>,
     /// A large message that is being read. No other is taken in meanwhile.
     reading: Option<JoinHandle<Result<Incoming<Req>, CodecError>>>,
@@ -277,7 +280,7 @@ impl Decoder for BoundedFrames {
     fn decode(&mut self, bytes: &mut BytesMut) -> io::Result<Option<BytesMut>> {
         if let (false, Some(memory), Some(length)) = (self.begun, &self.memory, bytes.first_chunk()) {
             let length = u32::from_be_bytes(*length) as usize;
-            self.held = (length >= LARGE_BYTES).then(|| memory.hold(length)).transpose()?;
+            self.held = (length >= LARGE_BYTES).then(|| memory.let_in(length)).transpose()?;
             self.begun = true;
         }
         let frame = self.frames.decode(bytes)?;

@@ -9,8 +9,9 @@
 //!   comes to its turn beside an org that asks as fast as it can.
 //!
 //! A credential has half of what its org has. Operators of the platform are bound by none of this. Who is refused is told
-//! `overloaded`: nothing was done, and trying again later is safe. A credential that goes on regardless is [throttled](super::throttle), but
-//! never for calls that wait for other nodes, which aren't its fault. A check of the present view takes no lock and counts nothing here.
+//! `overloaded`: nothing was done, and trying again later is safe. A credential that goes on regardless is [throttled](super::throttle).
+//! Refusals don't count for that if others of its org have caused them, or while the node hears no leader, nor do those of small checks.
+//! A check of the present view takes no lock and counts nothing here.
 
 use std::collections::HashMap;
 use std::future::poll_fn;
@@ -31,12 +32,15 @@ use tokio::time::timeout_at;
 use tokio_util::sync::PollSemaphore;
 use tracing::warn;
 
+use super::freshness::Fresh;
 use super::throttle::{Throttle, Turn};
 use super::{App, time_left};
 use crate::config::Shares;
 
 /// How long a call waits for its turn.
 const TURN_WAIT: Duration = Duration::from_secs(1);
+/// How long a large message waits at most, whatever came before it.
+const MESSAGE_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Memory that every call counts for, in KiB: what it holds beside its request.
 const CALL_KIB: u32 = 16;
 /// Questions of one org to other nodes at once. Raft's threads answer them.
@@ -138,6 +142,7 @@ type Holder = (OrgCode, Option<CredentialId>);
 #[derive(Debug)]
 pub struct Admission {
     shares: Shares,
+    fresh: Arc<Fresh>,
     accounts: Mutex<HashMap<Holder, Arc<Account>>>,
     connections: Mutex<HashMap<Option<OrgCode>, Connections>>,
     /// Where what takes long is done.
@@ -195,7 +200,7 @@ impl Account {
         }
     }
 
-    /// Whether it is as a new one would be.
+    /// Whether it holds nothing and holds nobody back, so that it may be forgotten.
     fn is_idle(&self) -> bool {
         let held = [&self.memory_kib, &self.questions, &self.remote, &self.changes, &self.connections, &self.messages_kib];
         held.into_iter().all(|permits| Arc::strong_count(permits) == 1) && lock(&self.next_change).elapsed() > Duration::from_secs(1) && self.throttled_until().is_none()
@@ -225,10 +230,10 @@ impl Account {
         Some(begins)
     }
 
-    /// When a large message may be read. The memory for messages bounds how many wait.
+    /// When a large message may be read. What wasn't used within the last second may be used at once.
     fn message_at(&self, bytes: usize) -> tokio::time::Instant {
-        let mut next = lock(&self.next_message);
-        let begins = (*next).max(tokio::time::Instant::now());
+        let (mut next, now) = (lock(&self.next_message), tokio::time::Instant::now());
+        let begins = (*next).clamp(now.checked_sub(Duration::from_secs(1)).unwrap_or(now), now + MESSAGE_WAIT_MAX);
         *next = begins + self.mib_every * kib(bytes) / 1_024;
         begins
     }
@@ -265,9 +270,10 @@ impl Pacer for Sender {
 
 impl Admission {
     /// Admission with these shares.
-    pub fn new(shares: Shares, threads: PatientThreads) -> Self {
+    pub fn new(shares: Shares, threads: PatientThreads, fresh: Arc<Fresh>) -> Self {
         Self {
             shares,
+            fresh,
             accounts: Mutex::default(),
             connections: Mutex::default(),
             threads,
@@ -289,7 +295,9 @@ impl Admission {
     /// Refuses a credential something. `counted` has the bytes of the request, if the refusal counts towards its throttle.
     fn refuse(&self, org: &OrgCode, credential: &CredentialId, what: &str, counted: Option<usize>) -> ApiError {
         let [own, _org] = self.accounts(org, credential);
-        if let (Some(bytes), Some(throttle)) = (counted, &own.throttle) {
+        if let (Some(bytes), Some(throttle)) = (counted, &own.throttle)
+            && self.fresh.staleness().is_none_or(|by| by <= TURN_WAIT)
+        {
             throttle.refused(bytes);
         }
         let mut refused = lock(&self.refused);
@@ -327,7 +335,7 @@ impl Admission {
         let (Some(org), credential) = (viewer.org(), &viewer.credential) else { return Ok(Place::default()) };
         let room = |(account, is_own): (Arc<Account>, bool)| {
             let room = account.memory_kib.clone().try_acquire_many_owned(kib(bytes));
-            // Small ones fill it only while they wait for other nodes.
+            // Small requests fill this memory only while they wait for other nodes, which isn't the credential's fault.
             room.map_err(|_full| self.refuse(org, credential, "too many requests, or too large ones,", (is_own && bytes >= LARGE_BYTES).then_some(bytes)))
         };
         self.accounts(org, credential).into_iter().zip([true, false]).map(room).collect::<Result<_, _>>().map(Place::of)
@@ -349,7 +357,7 @@ impl Admission {
             let turn = account.turns(work).clone().acquire_many_owned(work.places());
             // Never closed.
             place.permits.extend(timeout_at(until, turn).await.map_err(|_late| is_own)?);
-            // Before it takes turns of its org.
+            // While a call waits for its throttle, it holds no turn of its org.
             if let Some(throttle) = &account.throttle {
                 place.throttled = timeout_at(until, throttle.turn()).await.map_err(|_late| is_own)?;
             }
@@ -519,7 +527,7 @@ mod tests {
 
     fn admission() -> Admission {
         let threads = PatientThreads { questions: Handle::current(), messages: Handle::current() };
-        Admission::new(Shares { memory_mib: 32, questions: 2, changes_per_s: 100, large_mib_per_s: 32, ..Shares::default() }, threads)
+        Admission::new(Shares { memory_mib: 32, questions: 2, changes_per_s: 100, large_mib_per_s: 32, ..Shares::default() }, threads, Arc::default())
     }
 
     fn viewer(org: &str, credential: &str) -> Viewer {
@@ -559,37 +567,46 @@ mod tests {
         admission.throttle(viewer).is_some_and(|throttle| throttle.ends().is_some())
     }
 
+    /// Makes calls that are refused, for two seconds.
+    async fn insist(call: impl Fn()) {
+        for _ in 0..200 {
+            call();
+            tokio::time::advance(Duration::from_millis(10)).await;
+        }
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_credential_that_goes_on_asking_is_throttled_and_told_so() {
         let (admission, [mine, others]) = (admission(), [viewer("acme", "a"), viewer("acme", "b")]);
-        (0..100).for_each(|_| drop(admission.hold(&mine, 1 << 30)));
+        insist(|| drop(admission.hold(&mine, 1 << 30))).await;
         assert!(is_throttled(&admission, &mine) && admission.alarm().is_some_and(|told| told.contains("throttled")));
         let first = admission.enter(&mine, 0, Work::Question).await.expect("a turn");
         tokio::time::advance(Duration::from_millis(100)).await;
         drop(first);
         let refused = admission.enter(&mine, 0, Work::Change(0)).await.expect_err("ten seconds' pause");
-        assert!(refused.code == ApiError::OVERLOADED && refused.message.contains("throttled on this node for 59 s"), "{refused}");
+        assert!(refused.code == ApiError::OVERLOADED && refused.message.contains("throttled on this node for 58 s"), "{refused}");
         admission.enter(&others, 0, Work::Change(0)).await.expect("another credential of its org");
     }
 
     #[tokio::test(start_paused = true)]
     async fn very_many_other_credentials_end_no_throttle() {
         let (admission, mine) = (admission(), viewer("acme", "a"));
-        (0..100).for_each(|_| drop(admission.hold(&mine, 1 << 30)));
+        insist(|| drop(admission.hold(&mine, 1 << 30))).await;
         lock(&admission.accounts).values().for_each(|account| *lock(&account.next_change) -= Duration::from_secs(2));
         (0..=ACCOUNTS_MAX).for_each(|number| drop(admission.hold(&viewer("beta", &format!("b{number}")), 0)));
         assert!(is_throttled(&admission, &mine));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn nobody_is_throttled_for_what_others_of_the_org_have_taken() {
         let (admission, large) = (admission(), (16 << 20) - 1_024 * CALL_KIB as usize);
         let [first, second, owner] = ["a", "b", "owner"].map(|credential| viewer("acme", credential));
         let _all = [&first, &second].map(|viewer| admission.hold(viewer, large).expect("half of the org's share"));
-        for _ in 0..100 {
+        insist(|| {
             assert_eq!(admission.hold(&owner, LARGE_BYTES).expect_err("the org has no more").code, ApiError::OVERLOADED);
             admission.hold(&first, LARGE_BYTES).expect_err("it has no more itself");
-        }
+        })
+        .await;
         assert!(!is_throttled(&admission, &owner) && is_throttled(&admission, &first));
     }
 
@@ -597,9 +614,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn nobody_is_throttled_for_calls_that_wait_for_others() {
         let (admission, gateway) = (admission(), viewer("acme", "a"));
-        let calls = futures::future::join_all((0..5_000).map(|_| admission.enter(&gateway, 100, Work::Remote))).await;
-        assert_eq!(calls.iter().filter(|call| call.is_ok()).count(), REMOTE_MAX / 2);
+        for _ in 0..5 {
+            let calls = futures::future::join_all((0..2_000).map(|_| admission.enter(&gateway, 100, Work::Remote))).await;
+            assert_eq!(calls.iter().filter(|call| call.is_ok()).count(), REMOTE_MAX / 2);
+        }
         assert!(!is_throttled(&admission, &gateway));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn nobody_is_throttled_while_the_node_hears_no_leader() {
+        let (admission, mine) = (admission(), viewer("acme", "a"));
+        admission.fresh.note(crate::app::freshness::Moment::ago(2 * TURN_WAIT), Duration::ZERO);
+        insist(|| drop(admission.hold(&mine, 1 << 30))).await;
+        assert!(!is_throttled(&admission, &mine));
     }
 
     #[tokio::test(start_paused = true)]
@@ -613,7 +640,12 @@ mod tests {
             began.elapsed().as_secs_f64().round()
         };
         assert_eq!(seconds(&[pacer("acme", "a"), pacer("beta", "b")]).await, 2.0, "32 MiB each, at 16 a second");
-        assert_eq!(seconds(&["c", "d", "e", "f"].map(|credential| pacer("acme", credential))).await, 4.0, "128 MiB, at 32 a second");
+        assert_eq!(seconds(&["c", "d", "e", "f"].map(|credential| pacer("gamma", credential))).await, 4.0, "128 MiB, at 32 a second");
+        assert_eq!(seconds(&[pacer("acme", "a")]).await, 1.0, "after a while without any, 16 MiB pass at once");
+        // Messages whose connections end while they wait.
+        let dropped = (0..1_000).filter_map(|_| pacer("acme", "a").pause(MIB)).map(futures::FutureExt::now_or_never).filter(Option::is_none).count();
+        assert!(dropped > 900);
+        assert_eq!(seconds(&[pacer("acme", "a")]).await, 5.0, "nothing waits longer");
         assert!(pacer("acme", "a").pause(LARGE_BYTES - 1).is_none());
     }
 

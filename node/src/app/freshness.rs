@@ -25,6 +25,13 @@ impl Moment {
         Self { boot: since_boot(), wall: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default() }
     }
 
+    /// The moment that lies so long before the present.
+    #[cfg(test)]
+    pub fn ago(time: Duration) -> Self {
+        let Self { boot, wall } = Self::now();
+        Self { boot: boot.saturating_sub(time), wall: wall.saturating_sub(time) }
+    }
+
     /// The time since then. Setting the wall clock doesn't change it.
     pub fn elapsed(self) -> Duration {
         Self::now().boot.saturating_sub(self.boot)

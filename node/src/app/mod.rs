@@ -78,7 +78,7 @@ pub struct Inner {
     /// Raft, and the way to its other members.
     pub consensus: Consensus,
     /// How stale the view can be.
-    pub fresh: Fresh,
+    pub fresh: Arc<Fresh>,
     /// What a majority's clocks say.
     pub clock: MajorityClock,
     /// What each org may have under way here.
@@ -172,8 +172,9 @@ impl App {
         let differs = arc_swap::ArcSwapOption::from(consensus.peers.folders().wrong().map(Arc::new));
         let issuer_keys = IssuerKeys::new(config.issuer_ca.as_deref(), &config.data)?;
         let decisions = Decisions::start(config.decision_log.as_ref()).map_err(|why| format!("`decision_log`: {why}"))?;
+        let fresh = Arc::new(Fresh::default());
         Ok(Self(Arc::new(Inner {
-            admission: Admission::new(config.shares.clone(), threads),
+            admission: Admission::new(config.shares.clone(), threads, fresh.clone()),
             disk: DiskWatch::default(),
             config,
             views,
@@ -184,7 +185,7 @@ impl App {
             older: Older::default(),
             denies: Feed::default(),
             usage,
-            fresh: Fresh::default(),
+            fresh,
             clock: MajorityClock::default(),
             audit_readers: Arc::new(Semaphore::new(AUDIT_READERS)),
             metrics: Metrics::default(),

@@ -25,10 +25,16 @@ use super::admission::lock;
 const LASTS: Duration = Duration::from_secs(60);
 /// That time doubles, up to this, whenever a credential is throttled again within a minute after the end.
 const LASTS_MAX: Duration = Duration::from_secs(8 * 60);
-/// Refusals at once that a credential isn't throttled for. One counts once more for each 64 KiB of a message that found no room.
+/// Refusals that a credential may have on its count. A refusal counts once more for each 64 KiB of a request that found no room.
 const REFUSALS_MAX: u32 = 50;
-/// The time after which one of them is forgotten. A client that waits after a refusal isn't refused more often.
+/// The time after which one refusal is taken off the count.
 const FORGOTTEN_AFTER: Duration = Duration::from_millis(100);
+/// Refusals beyond the limit that are counted. They are forgotten a little later than a call that is sent again is refused again.
+const EXCESS_MAX: u32 = 15;
+/// How long the count may stay above the limit. A single burst throttles nobody: its sender hadn't been told yet.
+const TOLERATED: Duration = Duration::from_secs(1);
+/// The longest pause of connections: shorter than the time after which the client library takes a node for failed.
+const PAUSE_MAX: Duration = Duration::from_millis(250);
 /// The time that a new connection counts for. Its handshake is over before its credential is known.
 const HANDSHAKE: Duration = Duration::from_millis(1);
 
@@ -49,6 +55,8 @@ pub struct Throttle {
 struct Refusals {
     /// When all of them are forgotten.
     forgotten_at: Instant,
+    /// The last refusal before which the count was within the limit.
+    within_limit_at: Instant,
     throttled_until: Instant,
     /// How long the last throttle lasted; zero before the first.
     lasted: Duration,
@@ -59,11 +67,12 @@ struct Refusals {
 struct Budget {
     turn: Arc<Semaphore>,
     paused_until: Mutex<Instant>,
+    pause_max: Duration,
 }
 
 impl Budget {
-    fn new() -> Self {
-        Self { turn: Arc::new(Semaphore::new(1)), paused_until: Mutex::new(Instant::now()) }
+    fn new(pause_max: Duration) -> Self {
+        Self { turn: Arc::new(Semaphore::new(1)), paused_until: Mutex::new(Instant::now()), pause_max }
     }
 
     /// Waits for the turns of those who came earlier, and for the pause after them.
@@ -98,8 +107,8 @@ impl Throttle {
     /// A throttle that is off. While it is on, each budget has `percent` of one processor, from 1 to 100.
     pub fn new(org: OrgCode, credential: CredentialId, percent: u32) -> Self {
         let now = Instant::now();
-        let refusals = Mutex::new(Refusals { forgotten_at: now, throttled_until: now, lasted: Duration::ZERO });
-        Self { org, credential, percent, may_be_on: AtomicBool::new(false), refusals, connections: Budget::new(), work: Budget::new() }
+        let refusals = Mutex::new(Refusals { forgotten_at: now, within_limit_at: now, throttled_until: now, lasted: Duration::ZERO });
+        Self { org, credential, percent, may_be_on: AtomicBool::new(false), refusals, connections: Budget::new(PAUSE_MAX), work: Budget::new(LASTS) }
     }
 
     /// When it ends; none if it is off.
@@ -116,8 +125,8 @@ impl Throttle {
     /// Adds the pause that follows so much time. No pause outlasts the throttle.
     fn charge(&self, budget: &Budget, time: Duration) {
         let Some(ends) = self.ends() else { return };
-        let mut until = lock(&budget.paused_until);
-        *until = ends.min((*until).max(Instant::now()) + time * (100 - self.percent) / self.percent);
+        let (mut until, now) = (lock(&budget.paused_until), Instant::now());
+        *until = ((*until).max(now) + time * (100 - self.percent) / self.percent).min(now + budget.pause_max).min(ends);
     }
 
     /// Waits until a piece of work may begin. Returns none at once if the throttle is off.
@@ -141,16 +150,26 @@ impl Throttle {
         self.charge(&self.connections, time);
     }
 
-    /// Counts a refusal, of a message of so many bytes that found no room, or of anything else with 0.
+    /// Counts a call that was refused as too much. `bytes` are those of a request that found no room, and 0 for anything else.
     pub fn refused(&self, bytes: usize) {
+        self.count(u32::try_from(1 + bytes / LARGE_BYTES).unwrap_or(u32::MAX), TOLERATED);
+    }
+
+    /// Counts a call that the credential may never make. No working program sends a burst of these.
+    pub fn forbidden(&self) {
+        self.count(1, Duration::ZERO);
+    }
+
+    fn count(&self, count: u32, tolerated: Duration) {
         let (mut refusals, now) = (lock(&self.refusals), Instant::now());
         if refusals.throttled_until > now {
             return;
         }
-        // One alone throttles nobody, however large it is.
-        let count = u32::try_from(1 + bytes / LARGE_BYTES).unwrap_or(u32::MAX).min(REFUSALS_MAX);
-        refusals.forgotten_at = refusals.forgotten_at.max(now) + FORGOTTEN_AFTER * count;
-        if refusals.forgotten_at > now + FORGOTTEN_AFTER * REFUSALS_MAX {
+        let (before, limit) = (refusals.forgotten_at.max(now), now + FORGOTTEN_AFTER * REFUSALS_MAX);
+        refusals.forgotten_at = (before + FORGOTTEN_AFTER * count).min(limit + FORGOTTEN_AFTER * EXCESS_MAX);
+        if before <= limit {
+            refusals.within_limit_at = now;
+        } else if now >= refusals.within_limit_at + tolerated {
             let is_again = now < refusals.throttled_until + LASTS;
             refusals.lasted = if is_again { (2 * refusals.lasted).clamp(LASTS, LASTS_MAX) } else { LASTS };
             refusals.throttled_until = now + refusals.lasted;
@@ -187,7 +206,7 @@ mod tests {
 
     fn throttled() -> Arc<Throttle> {
         let throttle = throttle();
-        (0..=REFUSALS_MAX).for_each(|_| throttle.refused(0));
+        (0..2 * REFUSALS_MAX).for_each(|_| throttle.forbidden());
         throttle
     }
 
@@ -198,27 +217,26 @@ mod tests {
         began.elapsed()
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_credential_that_waits_after_refusals_is_never_throttled() {
+    /// Whether a credential is throttled that is refused so many requests of so many bytes at once, again and again after a time.
+    async fn is_throttled_by(at_once: u32, bytes: usize, every: Duration) -> bool {
         let throttle = throttle();
-        (0..REFUSALS_MAX).for_each(|_| throttle.refused(0));
-        for _ in 0..1_000 {
-            advance(FORGOTTEN_AFTER).await;
-            throttle.refused(0);
-            throttle.took(MS);
-            assert!(pause(&throttle).await.is_zero() && throttle.turn().await.is_none());
+        for _ in 0..200 {
+            (0..at_once).for_each(|_| throttle.refused(bytes));
+            if throttle.ends().is_some() {
+                return true;
+            }
+            advance(every).await;
         }
-        throttle.refused(0);
-        assert!(throttle.ends().is_some(), "one that doesn't wait");
+        false
     }
 
     #[tokio::test(start_paused = true)]
-    async fn large_messages_count_for_more_but_one_alone_throttles_nobody() {
-        let throttle = throttle();
-        throttle.refused(8 << 20);
-        assert!(throttle.ends().is_none());
-        throttle.refused(8 << 20);
-        assert!(throttle.ends().is_some());
+    async fn a_credential_is_throttled_only_for_refusals_that_go_on() {
+        assert!(!is_throttled_by(1, 0, 100 * MS).await, "ten a second");
+        assert!(is_throttled_by(2, 0, 100 * MS).await, "twenty a second");
+        assert!(!is_throttled_by(10_000, 8 << 20, 2_000 * MS).await, "bursts, however large");
+        assert!(is_throttled_by(100, 0, 1_010 * MS).await, "calls that are sent again at once, and wait for a second");
+        assert!(is_throttled_by(1, 1 << 20, 500 * MS).await, "few large ones");
     }
 
     #[tokio::test(start_paused = true)]
@@ -238,7 +256,7 @@ mod tests {
         let throttle = throttle();
         let minutes = async |after| {
             advance(after).await;
-            (0..=REFUSALS_MAX).for_each(|_| throttle.refused(0));
+            (0..2 * REFUSALS_MAX).for_each(|_| throttle.forbidden());
             let lasts = throttle.ends().expect("it is on") - Instant::now();
             advance(lasts).await;
             lasts.as_secs() / 60
@@ -283,5 +301,12 @@ mod tests {
         assert_eq!(pause(&throttle).await, 198 * MS);
         metered(Some(throttle.clone()), async {}).await;
         assert_eq!(pause(&throttle).await, 99 * HANDSHAKE);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_thread_that_stood_still_does_not_silence_the_node() {
+        let throttle = throttled();
+        throttle.took(Duration::from_secs(1));
+        assert_eq!(pause(&throttle).await, PAUSE_MAX);
     }
 }

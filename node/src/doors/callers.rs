@@ -54,8 +54,8 @@ impl Handler<CallerIdentity> for CallersDoor {
             let patiently = match connection.hello.service.as_str() {
                 // Its long answers are written by whoever serves it.
                 "browse" => true,
-                // A status takes as long as many checks. Operators ask for it when the node is busy.
-                "cluster" => viewer.org().is_some(),
+                // A status takes as long as many checks. Operators need theirs when the node is busy, and programs are told none.
+                "cluster" => matches!(viewer.kind, CredentialKind::User { .. }),
                 _other => false,
             };
             let patient = patiently.then(|| app.admission.threads.messages.clone());
@@ -122,7 +122,7 @@ impl Caller {
             CredentialKind::Operator => Ok((Place::default(), true)),
             // Each node reads its whole state for it.
             _other if hashes => {
-                self.app.admission.throttle(&viewer).inspect(|throttle| throttle.refused(0));
+                self.app.admission.throttle(&viewer).inspect(|throttle| throttle.forbidden());
                 Err(ApiError::new(ApiError::FORBIDDEN, "only an operator of the platform may have the state hashed"))
             }
             _other => Ok((self.app.admission.enter(&self.browser().await?, 0, Work::Remote).await?, false)),

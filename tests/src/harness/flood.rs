@@ -278,7 +278,8 @@ async fn strike(node: &str, tls: &TlsConnector, hello: &ClientHello, messages: &
         io::Result::Ok(())
     };
     let receive = async {
-        let mut answer = Vec::new();
+        // Its memory is used again for each answer.
+        let mut answer = Vec::with_capacity(64 * 1_024);
         loop {
             answer.resize(answers.read_u32().await? as usize, 0);
             answers.read_exact(&mut answer).await?;
