@@ -43,9 +43,13 @@ async fn changes(cluster: &Cluster, owner: &Token, count: usize) {
     }
 }
 
-/// Whether one of a node's alarms has this text in it.
-async fn has_alarm(node: &Node, text: &str) -> bool {
-    node.caller.status(false).await.expect("a status").alarms.iter().any(|alarm| alarm.contains(text))
+/// Waits until a node's status says that a credential is throttled.
+async fn throttled(node: &Node) {
+    until("a throttle", BOUND, async || {
+        let alarms = node.caller.status(false).await.expect("a status").alarms;
+        alarms.iter().any(|alarm| alarm.contains("is throttled")).then_some(()).ok_or(format!("{alarms:?}"))
+    })
+    .await;
 }
 
 /// The processors that threads of this name may use, in the kernel's words.
@@ -89,9 +93,8 @@ async fn an_org_at_full_speed_stops_no_other() {
     let attacked: Vec<String> = cluster.others(spared).into_iter().map(|node| node.client_addr.clone()).collect();
     let flood = Flood::start(Path::new(env!("CARGO_BIN_EXE_bench_hostile")), &cluster, &attacked, &hostile, Attack::all()).await;
     let callers: Vec<Caller> = cluster.nodes().iter().map(|node| cluster.caller(node.id, &Credential::Token(tills.clone()))).collect();
-    let throttled = until("a throttle", BOUND, async || has_alarm(cluster.others(spared)[0], "is throttled").await.then_some(()).ok_or("no alarm".to_owned()));
     let honest = async || futures::join!(join_all(callers.iter().map(|caller| checks(caller, HONEST, CHECKS))), changes(&cluster, &owner, CHANGES));
-    futures::join!(throttled, honest());
+    futures::join!(throttled(cluster.others(spared)[0]), honest());
     honest().await;
     let (answered, overloaded) = flood.end().await;
     story.note(&format!("{answered} calls of the other org were answered, {overloaded} of them by `overloaded`"));
@@ -117,12 +120,16 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
     let id = thief.whoami().await.expect("a credential").credential;
     let change = seed::allocate(HOSTILE, &["s2"], Some("Admin"));
 
-    story.phase("one of them sends hundreds at once, again and again");
-    until("a throttle", BOUND, async || {
-        join_all((0..250).map(|_| thief.submit(request(new_id(), &change)))).await;
-        has_alarm(node, "is throttled").await.then_some(()).ok_or("no alarm".to_owned())
-    })
-    .await;
+    story.phase("one of them keeps a hundred under way, whatever it is told");
+    let insisting = join_all((0..100).map(async |_| {
+        loop {
+            drop(thief.submit(request(new_id(), &change)).await);
+        }
+    }));
+    tokio::select! {
+        () = throttled(node) => {}
+        _never = insisting => unreachable!("it has no end"),
+    }
     until("the log names it", BOUND, async || {
         let log = node.process.log_text();
         log.lines().any(|line| line.contains("is throttled") && line.contains(&id)).then_some(()).ok_or(log)
