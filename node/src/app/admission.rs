@@ -255,7 +255,7 @@ impl Pacer for Sender {
             for account in accounts.iter().filter(|_| bytes >= LARGE_BYTES) {
                 tokio::time::sleep_until(account.message_at(bytes)).await;
             }
-            throttle.pause().await;
+            throttle.pause(bytes).await;
         }))
     }
 

@@ -33,7 +33,7 @@ const FORGOTTEN_AFTER: Duration = Duration::from_millis(100);
 const EXCESS_MAX: u32 = 15;
 /// How long the count may stay above the limit. A single burst throttles nobody: its sender hadn't been told yet.
 const TOLERATED: Duration = Duration::from_secs(1);
-/// The longest pause of connections: shorter than the time after which the client library takes a node for failed.
+/// The longest pause before a small message: shorter than the time after which the client library takes a node for failed.
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 /// The time that a new connection counts for. Its handshake is over before its credential is known.
 const HANDSHAKE: Duration = Duration::from_millis(1);
@@ -48,6 +48,8 @@ pub struct Throttle {
     may_be_on: AtomicBool,
     refusals: Mutex<Refusals>,
     connections: Budget,
+    /// The same time, with pauses of their full length. Large messages wait for these: each takes more than a short pause makes up for.
+    large_messages: Budget,
     work: Budget,
 }
 
@@ -108,7 +110,8 @@ impl Throttle {
     pub fn new(org: OrgCode, credential: CredentialId, percent: u32) -> Self {
         let now = Instant::now();
         let refusals = Mutex::new(Refusals { forgotten_at: now, within_limit_at: now, throttled_until: now, lasted: Duration::ZERO });
-        Self { org, credential, percent, may_be_on: AtomicBool::new(false), refusals, connections: Budget::new(PAUSE_MAX), work: Budget::new(LASTS) }
+        let [connections, large_messages, work] = [PAUSE_MAX, LASTS, LASTS].map(Budget::new);
+        Self { org, credential, percent, may_be_on: AtomicBool::new(false), refusals, connections, large_messages, work }
     }
 
     /// When it ends; none if it is off.
@@ -138,16 +141,18 @@ impl Throttle {
         Some(Turn { throttle: self.clone(), began: Instant::now(), _permit: permit })
     }
 
-    /// Waits until the next message may be read.
-    pub async fn pause(&self) {
+    /// Waits until a message of so many bytes may be read.
+    pub async fn pause(&self, bytes: usize) {
         if self.ends().is_some() {
-            drop(self.connections.turn().await);
+            let budget = if bytes < LARGE_BYTES { &self.connections } else { &self.large_messages };
+            drop(budget.turn().await);
         }
     }
 
     /// Counts time that its connections have taken.
     pub fn took(&self, time: Duration) {
         self.charge(&self.connections, time);
+        self.charge(&self.large_messages, time);
     }
 
     /// Counts a call that was refused as too much. `bytes` are those of a request that found no room, and 0 for anything else.
@@ -213,7 +218,7 @@ mod tests {
     /// How long the next message is held back.
     async fn pause(throttle: &Throttle) -> Duration {
         let began = Instant::now();
-        throttle.pause().await;
+        throttle.pause(0).await;
         began.elapsed()
     }
 
@@ -304,9 +309,12 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_thread_that_stood_still_does_not_silence_the_node() {
+    async fn only_large_messages_wait_for_the_whole_of_a_long_pause() {
         let throttle = throttled();
-        throttle.took(Duration::from_secs(1));
+        let began = Instant::now();
+        throttle.took(100 * MS);
         assert_eq!(pause(&throttle).await, PAUSE_MAX);
+        throttle.pause(LARGE_BYTES).await;
+        assert_eq!(began.elapsed(), 9_900 * MS);
     }
 }
