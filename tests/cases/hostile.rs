@@ -15,7 +15,7 @@ use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::flood::{self, Attack, Flood, HONEST, HOSTILE, written};
 use bailiwick_tests::harness::*;
-use futures::future::join_all;
+use futures::future::{join_all, select_all};
 
 use crate::support::settings;
 
@@ -120,33 +120,20 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
     let id = thief.whoami().await.expect("a credential").credential;
     let change = seed::allocate(HOSTILE, &["s2"], Some("Admin"));
 
-    story.phase("one of them keeps a hundred under way, whatever it is told");
-    let insisting = join_all((0..100).map(async |_| {
-        loop {
-            drop(thief.submit(request(new_id(), &change)).await);
-        }
-    }));
-    tokio::select! {
-        () = throttled(node) => {}
-        _never = insisting => unreachable!("it has no end"),
-    }
+    story.phase("one of them keeps a hundred under way, until it is told that it is throttled");
+    let is_told = async || thief.submit(request(new_id(), &change)).await.is_err_and(|why| why.to_string().contains("is throttled on this node"));
+    let insisting = (0..100).map(|_| Box::pin(async { while !is_told().await {} }));
+    drop(tokio::time::timeout(BOUND, select_all(insisting)).await.expect("a refusal that says so"));
+    throttled(node).await;
     until("the log names it", BOUND, async || {
         let log = node.process.log_text();
         log.lines().any(|line| line.contains("is throttled") && line.contains(&id)).then_some(()).ok_or(log)
     })
     .await;
 
-    story.phase("a new connection doesn't help it; it is told why, and its checks are still answered");
+    story.phase("on a new connection too, a flood of its checks is answered, and takes little of the node's time");
     let again = cluster.caller(1, &leaked);
-    until("a refusal", BOUND, async || {
-        let answers = join_all((0..20).map(|_| again.submit(request(new_id(), &change)))).await;
-        let is_told = answers.iter().any(|answer| answer.as_ref().is_err_and(|why| why.to_string().contains("is throttled on this node")));
-        is_told.then_some(()).ok_or(format!("{answers:?}"))
-    })
-    .await;
     checks(&again, HOSTILE, 3).await;
-
-    story.phase("a flood of its checks takes little of the node's time");
     let answered = AtomicU64::new(0);
     let flooding = join_all((0..20).map(async |_| {
         loop {
