@@ -81,13 +81,12 @@ impl Budget {
     async fn turn(&self) -> Option<OwnedSemaphorePermit> {
         // Never closed.
         let turn = self.turn.clone().acquire_owned().await.ok();
-        loop {
-            let until = *lock(&self.paused_until);
-            if until <= Instant::now() {
-                return turn;
-            }
+        // What is counted meanwhile is left to the next turn. Waking up counts too, and would put this one off for ever.
+        let until = *lock(&self.paused_until);
+        if until > Instant::now() {
             sleep_until(until).await;
         }
+        turn
     }
 }
 
