@@ -1,6 +1,7 @@
 //! One org attacks nodes with every call that its credentials allow, as fast as it can. Checks and changes of another
 //! org go on. `scripts/bench hostile` measures how long they take.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -160,4 +161,26 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
 
     story.phase("messages that are held back don't keep the node from stopping");
     cluster.stop(1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn orgs_are_given_a_recent_copy_of_the_status() {
+    let story = Story::begin("hostile::orgs_are_given_a_recent_copy_of_the_status");
+    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+    let operator = &cluster.node(1).caller;
+    let mut last = seed::retailer(operator, HOSTILE, 4).await;
+    let owner = cluster.caller(1, &Credential::Token(flood::owner(&cluster, HOSTILE).await));
+    let shown = async |caller: &Caller| caller.cluster_status(false).await.expect("a status").nodes[0].revision;
+
+    story.phase("operators see every change at once; the copy is made ten times a second at most");
+    let (mut copies, began) = (BTreeSet::new(), Instant::now());
+    for group in ["Instore", "Admin"].into_iter().cycle().take(CHANGES) {
+        last = operator.change(&seed::allocate(HOSTILE, &["s2"], Some(group))).await.1;
+        assert!(shown(operator).await >= last);
+        copies.insert(shown(&owner).await);
+    }
+    assert!(copies.len() as u128 <= 1 + began.elapsed().as_millis() / 100, "{} copies in {:?}", copies.len(), began.elapsed());
+
+    story.phase("the copy doesn't stay");
+    until("the last change", BOUND, async || (shown(&owner).await >= last).then_some(()).ok_or_else(|| "an older one".to_owned())).await;
 }

@@ -3,9 +3,9 @@
 //! Limits on what is under way don't bound that time: the next call begins when one ends, and a refusal takes time too. Low priorities
 //! don't hide it from checks either, since a thread that has the processor may keep it for milliseconds.
 //!
-//! A throttled credential has two budgets, each a percentage of one processor. One is for serving its connections: while it is used
-//! up they aren't read, and TCP holds the sender back. The other is for its long questions, its changes and its questions to other
-//! nodes. So its checks of the present view go on slowly, however long its other work takes.
+//! A throttled credential has a percentage of one processor for serving its connections: while that is used up they aren't read, and
+//! TCP holds the sender back. It has as much again for its long questions, its changes and its questions to other nodes. So its checks
+//! of the present view go on slowly, however long its other work takes.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -305,6 +305,22 @@ mod tests {
         assert_eq!(pause(&throttle).await, 198 * MS);
         metered(Some(throttle.clone()), async {}).await;
         assert_eq!(pause(&throttle).await, 99 * HANDSHAKE);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn time_that_is_counted_during_a_pause_does_not_prolong_it() {
+        let throttle = throttled();
+        throttle.took(2 * MS);
+        let others = async {
+            loop {
+                sleep(10 * MS).await;
+                throttle.took(MS);
+            }
+        };
+        tokio::select! {
+            paused = pause(&throttle) => assert_eq!(paused, 198 * MS),
+            () = others => {}
+        }
     }
 
     #[tokio::test(start_paused = true)]
