@@ -37,7 +37,7 @@ install_packages() {
     # Debian starts servers as soon as they are installed, and after each boot. Here they are only programs.
     local package
     for package in "$@"; do
-        case "$package" in nginx | caddy) [ ! -d /run/systemd/system ] || "${as_root[@]}" systemctl disable --now --quiet "$package" || true ;; esac
+        case "$package" in nginx | caddy | etcd-server) [ ! -d /run/systemd/system ] || "${as_root[@]}" systemctl disable --now --quiet "${package%-server}" || true ;; esac
     done
 }
 

@@ -1,9 +1,10 @@
 //! Measures synced and replicated writes on real processes, and how soon each node shows them.
 //!
 //! Every figure is reported with the speed of the disk in the same run. Nothing else makes two machines, or two days on
-//! one machine, comparable. Another system can be compared as one more [`Row::system`], loaded in turn.
+//! one machine, comparable.
 
 pub mod disk;
+pub mod etcd;
 pub mod load;
 pub mod recovery;
 pub mod visible;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use super::load;
+use super::load::{self, Load};
 use crate::harness::stream::write;
 use crate::harness::{CallFailed, Cluster, Route};
 
@@ -31,7 +31,7 @@ impl Recovery {
 pub async fn run(cluster: &Cluster, org: &'static str, stores: usize) -> Result<Recovery, CallFailed> {
     let mut took = Vec::new();
     for group in [Some("POS"), None].into_iter().cycle().take(ROUNDS) {
-        load::run(cluster, cluster.leader().await, org, stores, CLIENTS, LOADED).await?;
+        load::run(cluster, cluster.leader().await, org, Load { clients: CLIENTS, stores, time: LOADED }).await?;
         cluster.nodes().iter().for_each(|node| node.process.kill());
         let began = Instant::now();
         for node in cluster.nodes() {

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use bailiwick_tests::bench::etcd::Etcd;
+use bailiwick_tests::bench::load::Load;
 use bailiwick_tests::bench::{Report, disk, load, recovery, visible};
 use bailiwick_tests::harness::{CallFailed, Cluster, Settings, seed};
 use clap::Parser;
@@ -28,6 +30,9 @@ struct Options {
     /// The folder below which the nodes' data lies [default: the system's for temporary files]
     #[arg(long)]
     data: Option<PathBuf>,
+    /// Afterwards, put three nodes of etcd under the same loads
+    #[arg(long)]
+    etcd: bool,
     /// Print JSON
     #[arg(long)]
     json: bool,
@@ -54,6 +59,7 @@ async fn run(options: Options) -> Result<(), String> {
     }
     let settings = Settings { under: options.data, ..Settings::shipped(node_program, PathBuf::new()) };
     let time = Duration::from_secs(options.seconds);
+    let loads: Vec<Load> = options.clients.iter().map(|clients| Load { clients: (*clients).max(1), stores: options.stores, time }).collect();
     let failed = |why: CallFailed| why.to_string();
 
     let cluster = Cluster::start(settings).await;
@@ -62,8 +68,8 @@ async fn run(options: Options) -> Result<(), String> {
     cluster.reached(revision).await;
     let leader = cluster.leader().await;
     let mut rows = Vec::new();
-    for clients in options.clients {
-        rows.push(load::run(&cluster, leader, ORG, options.stores, clients.max(1), time).await.map_err(failed)?);
+    for load in &loads {
+        rows.push(load::run(&cluster, leader, ORG, *load).await.map_err(failed)?);
     }
     let visible = visible::run(&cluster, leader, ORG, time).await.map_err(failed)?;
     // Make sure that all nodes have the same state before their figures are reported.
@@ -74,6 +80,13 @@ async fn run(options: Options) -> Result<(), String> {
 
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let recovery = recovery::run(&cluster, ORG, options.stores).await.map_err(failed)?;
+    if options.etcd {
+        cluster.nodes().iter().for_each(|node| node.process.kill());
+        let etcd = Etcd::start(cluster.folder(), &cluster.ca()).await?;
+        for load in loads {
+            rows.push(etcd.run(load).await);
+        }
+    }
     let report = Report { processors, fsync, rows, visible, recovery };
     let text = if options.json {
         serde_json::to_string(&report).map_err(|why| why.to_string())?

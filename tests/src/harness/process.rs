@@ -141,12 +141,7 @@ impl NodeProcess {
 
     /// Processor time it has used since it started, user and system.
     pub fn processor_time(&self) -> Duration {
-        let Some(pid) = self.pid() else { return Duration::ZERO };
-        let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-        // The command's name may contain spaces. The text after its closing parenthesis starts with the third field.
-        let fields: Vec<&str> = text.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace().collect();
-        let ticks: u64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
-        Duration::from_millis(ticks * 1_000 / ticks_per_second())
+        self.pid().map_or(Duration::ZERO, processor_time)
     }
 
     /// The last lines of the log.
@@ -177,6 +172,15 @@ impl Drop for NodeProcess {
     }
 }
 
+/// Processor time that a process has used since it started, user and system.
+pub fn processor_time(pid: u32) -> Duration {
+    let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+    // The command's name may contain spaces. The text after its closing parenthesis starts with the third field.
+    let fields: Vec<&str> = text.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace().collect();
+    let ticks: u64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
+    Duration::from_millis(ticks * 1_000 / ticks_per_second())
+}
+
 /// Sends a signal to a process that a test has started.
 #[expect(unsafe_code, reason = "the standard library sends no signal but SIGKILL")]
 pub fn signal(pid: u32, signal: i32) {
@@ -186,8 +190,9 @@ pub fn signal(pid: u32, signal: i32) {
     assert_eq!(sent, 0, "signal {signal} to process {pid}: {}", std::io::Error::last_os_error());
 }
 
+/// Gives a process the usual limit of open files, and has it killed when the thread that starts it ends.
 #[expect(unsafe_code, reason = "only the child itself can ask for this, between fork and exec")]
-fn prepare(command: &mut Command) {
+pub fn prepare(command: &mut Command) {
     // SAFETY: all three calls are async-signal-safe, and the closure touches only its own limit.
     unsafe {
         command.pre_exec(|| {
