@@ -199,13 +199,8 @@ pub async fn snapshots(app: App, stop: CancellationToken) {
 /// Returns when Raft has stopped by itself, with why: the process must not outlive it, for its figures would still
 /// name it leader.
 pub async fn death(app: App) -> String {
-    let mut metrics = app.consensus.raft.metrics();
-    loop {
-        if let Err(fatal) = &metrics.borrow_watched().running_state {
-            return fatal.to_string();
-        }
-        if metrics.changed().await.is_err() {
-            return "raft has stopped".to_owned();
-        }
-    }
+    // These change with the leader or the members only, and end with Raft. The others would wake this thread six times for each entry.
+    let mut metrics = app.consensus.raft.server_metrics();
+    while metrics.changed().await.is_ok() {}
+    app.consensus.metrics().running_state.err().map_or_else(|| "raft has stopped".to_owned(), |fatal| fatal.to_string())
 }
