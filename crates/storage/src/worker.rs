@@ -3,6 +3,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use tokio::sync::mpsc;
@@ -48,6 +49,8 @@ pub(crate) trait Step: Send + 'static {
     const NAME: &'static str;
     /// How much the system prefers other threads to this one: 0, not at all, to 19.
     const NICENESS: i32 = 0;
+    /// How long its thread waits after a request for more, so that one step answers them all.
+    const LINGER: Duration = Duration::ZERO;
     /// Answers all of them, in order.
     fn step(&mut self, requests: Vec<Self::Request>);
     /// Nothing will be asked any more.
@@ -162,6 +165,7 @@ fn run<S: Step>(mut step: S, mut rx: mpsc::Receiver<S::Request>, health: &Health
         tracing::warn!(%error, thread = S::NAME, "it has the same priority as checks");
     }
     while let Some(first) = rx.blocking_recv() {
+        std::thread::sleep(S::LINGER);
         let mut requests = vec![first];
         while requests.len() < QUEUE_MAX
             && let Ok(next) = rx.try_recv()

@@ -219,6 +219,8 @@ impl<E: Engine> Persister<E> {
 impl<E: Engine> Step for Persister<E> {
     type Request = Request<E>;
     const NAME: &'static str = "state persister";
+    // No answer waits for it.
+    const LINGER: Duration = Duration::from_millis(10);
 
     fn step(&mut self, requests: Vec<Request<E>>) {
         let mut coalesced = Coalesced::default();
