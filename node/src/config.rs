@@ -79,7 +79,7 @@ pub struct Shares {
     pub questions: u32,
     /// Its changes a second, as long as this node leads. One counts once more for each 64 KiB.
     pub changes_per_s: u32,
-    /// Mebibytes of its large messages, those from 64 KiB on, that are read in a second.
+    /// Mebibytes of its large messages, those from 256 KiB on, that are read in a second.
     pub large_mib_per_s: u32,
     /// Per cent of one processor for the connections of a throttled credential, and as much for its other work. 100 makes no pauses.
     pub throttled_percent: u32,

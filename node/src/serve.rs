@@ -37,6 +37,8 @@ pub type ServeError = Box<dyn std::error::Error + Send + Sync>;
 const RAFT_THREADS: usize = 2;
 /// Threads for callers: a flood of checks can't starve heartbeats.
 pub(crate) const DOOR_THREADS: usize = 2;
+/// Turns of connections after which such a thread looks for what has arrived on others. Until then a busy one doesn't notice a check.
+const DOOR_TURNS: u32 = 4;
 /// Questions that take long and are worked on at once; the system prefers all other threads to theirs.
 const QUESTION_THREADS: usize = 8;
 /// Large messages that are read, and large changes that are tried, at once: by such threads too. One org has two or three changes there.
@@ -60,7 +62,7 @@ pub fn serve(config: Config, moved: bool) -> Result<(), ServeError> {
         builder
     };
     let raft_runtime = runtime("raft", RAFT_THREADS).build()?;
-    let doors_runtime = runtime("doors", DOOR_THREADS).build()?;
+    let doors_runtime = runtime("doors", DOOR_THREADS).event_interval(DOOR_TURNS).build()?;
     let be_patient = || {
         for error in [give_way(), leave_a_processor()].into_iter().filter_map(Result::err) {
             warn!(%error, "long questions hold up checks more than they need to");

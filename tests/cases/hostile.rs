@@ -11,7 +11,8 @@ use bailiwick_node::config::Shares;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::outcome::Change;
-use bailiwick_rpc::api::{ApiError, At, OutcomeReply, SubmitReply, SubmitRequest};
+use bailiwick_rpc::api::{AdminClient, ApiError, At, OutcomeReply, SubmitReply, SubmitRequest};
+use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::flood::{self, Attack, Flood, HONEST, HOSTILE, written};
@@ -161,6 +162,29 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
 
     story.phase("messages that are held back don't keep the node from stopping");
     cluster.stop(1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_that_is_held_back_beyond_its_deadline_is_not_made() {
+    let story = Story::begin("hostile::a_change_that_is_held_back_beyond_its_deadline_is_not_made");
+    story.phase("establish: a credential whose large messages are read at 1 MiB a second has just sent 3 MiB");
+    let cluster = Cluster::start(Settings { nodes: 1, shares: Shares { large_mib_per_s: 2, ..Shares::default() }, ..settings() }).await;
+    seed::retailer(&cluster.node(1).caller, HOSTILE, 4).await;
+    let owner = cluster.caller(1, &Credential::Token(flood::owner(&cluster, HOSTILE).await));
+    let connected = owner.connect("admin").await.expect("a connection");
+    let admin = AdminClient::new(connected.client_config(), connected.transport()).spawn();
+    let large = |id| SubmitRequest {
+        reads: vec![(seed::store_id(HOSTILE, &"s".repeat(50)), Revision(0)); 5_000],
+        ..request(id, &seed::allocate(HOSTILE, &["s2"], Some("Admin")))
+    };
+    admin.submit(context_within(BOUND), SubmitRequest { command: vec![0; 3 << 20].into(), ..large(new_id()) }).await.expect("an answer").expect_err("no command");
+
+    story.phase("the sender of the next one gives up while it waits");
+    let (late, next) = (new_id(), new_id());
+    admin.submit(context_within(Duration::from_millis(200)), large(late)).await.expect_err("no answer in time");
+    let made = admin.submit(context_within(BOUND), large(next)).await.expect("an answer");
+    assert!(matches!(made, Ok(SubmitReply::Committed { changed: true, .. })), "{made:?}");
+    assert!(matches!(owner.outcome(late).await, Ok(OutcomeReply::NotApplied)));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -20,7 +20,7 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, Sink, Stream, StreamExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tarpc::{ClientMessage, Response, ServerError};
+use tarpc::{ClientMessage, Request, Response, ServerError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -120,6 +120,8 @@ pub struct ServerTransport<Req> {
     memory: Option<MessageMemory>,
     /// A message that is held back, and what it waits for. An error that ends the connection is held back too: the sender would connect again at once.
     held_back: Option<(io::Result<BytesMut>, BoxFuture<'static, ()>)>,
+    /// When the present message arrived, if it is or was held back.
+    held_since: Option<Instant>,
     /// A large message that is being read. No other is taken in meanwhile.
     reading: Option<JoinHandle<Result<Incoming<Req>, CodecError>>>,
     /// Room of answers that aren't sent yet.
@@ -139,6 +141,7 @@ impl<Req> ServerTransport<Req> {
             frames: Framed::new(InTurns { io, moved: 0 }, BoundedFrames { frames: frames(), memory: memory.clone(), held: None, begun: false }),
             memory,
             held_back: None,
+            held_since: None,
             reading: None,
             unsent: Vec::new(),
             refusals: VecDeque::new(),
@@ -165,7 +168,7 @@ impl<Req> ServerTransport<Req> {
             let Some(frame) = ready!(self.frames.poll_next_unpin(cx)) else { return Poll::Ready(None) };
             let bytes = frame.as_ref().map_or(0, BytesMut::len);
             let Some(pause) = self.memory.as_ref().and_then(|memory| memory.pacer.as_ref()?.pause(bytes)) else { return Poll::Ready(Some(frame)) };
-            self.held_back = Some((frame, pause));
+            (self.held_back, self.held_since) = (Some((frame, pause)), Some(Instant::now()));
         }
         if let Some((_, pause)) = &mut self.held_back {
             ready!(pause.poll_unpin(cx));
@@ -218,8 +221,15 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
                 }
                 decode_request(&bytes)?
             };
+            let held_since = self.held_since.take();
             match incoming {
-                Incoming::Message(message) => return Poll::Ready(Some(Ok(message))),
+                Incoming::Message(mut message) => {
+                    // Its sender's time has run meanwhile.
+                    if let (ClientMessage::Request(Request { context, .. }), Some(since)) = (&mut message, held_since) {
+                        context.deadline = context.deadline.checked_sub(since.elapsed()).unwrap_or(context.deadline);
+                    }
+                    return Poll::Ready(Some(Ok(message)));
+                }
                 Incoming::Unreadable { request_id, error } => {
                     tracing::debug!(request_id, %error, "request refused unread");
                     self.refusals.push_back(encode(&refusal(request_id, &error))?);

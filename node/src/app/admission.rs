@@ -11,6 +11,7 @@
 //! A credential has half of what its org has. Operators of the platform are bound by none of this. Who is refused is told
 //! `overloaded`: nothing was done, and trying again later is safe. A credential that goes on regardless is [throttled](super::throttle).
 //! Refusals don't count for that if others of its org have caused them, or while the node hears no leader, nor do those of small checks.
+//! Turns can also be late because of other orgs or a slow disk, so these refusals count only for users: no till depends on their checks.
 //! A check of the present view takes no lock and counts nothing here.
 
 use std::collections::HashMap;
@@ -21,6 +22,7 @@ use std::task::{Poll, ready};
 use std::time::{Duration, Instant};
 
 use bailiwick_policy::ids::{CredentialId, OrgCode};
+use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::transport::{LARGE_BYTES, MessageMemory, Pacer};
@@ -41,6 +43,8 @@ use crate::config::Shares;
 const TURN_WAIT: Duration = Duration::from_secs(1);
 /// How long a large message waits at most, whatever came before it.
 const MESSAGE_WAIT_MAX: Duration = Duration::from_secs(5);
+/// From how many bytes on a message counts towards the rate of large ones. A call with a thousand checks has fewer.
+const PACED_BYTES: usize = 256 * 1024;
 /// Memory that every call counts for, in KiB: what it holds beside its request.
 const CALL_KIB: u32 = 16;
 /// Questions of one org to other nodes at once. Raft's threads answer them.
@@ -147,6 +151,8 @@ pub struct Admission {
     connections: Mutex<HashMap<Option<OrgCode>, Connections>>,
     /// Where what takes long is done.
     pub threads: PatientThreads,
+    /// Each question that waits for a turn which all orgs share holds a clone.
+    queued: Arc<()>,
     /// When it was logged that a credential is refused.
     refused: Mutex<HashMap<CredentialId, Instant>>,
     /// By org, since when its refused changes are counted, and how many they are.
@@ -247,12 +253,12 @@ struct Sender {
 
 impl Pacer for Sender {
     fn pause(&self, bytes: usize) -> Option<BoxFuture<'static, ()>> {
-        if bytes < LARGE_BYTES && self.throttle.ends().is_none() {
+        if bytes < PACED_BYTES && self.throttle.ends().is_none() {
             return None;
         }
         let (accounts, throttle) = (self.accounts.clone(), self.throttle.clone());
         Some(Box::pin(async move {
-            for account in accounts.iter().filter(|_| bytes >= LARGE_BYTES) {
+            for account in accounts.iter().filter(|_| bytes >= PACED_BYTES) {
                 tokio::time::sleep_until(account.message_at(bytes)).await;
             }
             throttle.pause(bytes).await;
@@ -277,6 +283,7 @@ impl Admission {
             accounts: Mutex::default(),
             connections: Mutex::default(),
             threads,
+            queued: Arc::default(),
             refused: Mutex::default(),
             refusals: Mutex::default(),
         }
@@ -345,8 +352,9 @@ impl Admission {
     pub async fn enter(&self, viewer: &Viewer, bytes: usize, work: Work) -> Result<Place, ApiError> {
         let (Some(org), credential) = (viewer.org(), &viewer.credential) else { return Ok(Place::default()) };
         let memory = self.hold(viewer, bytes)?;
-        let turn = self.turn(org, credential, work, TURN_WAIT).await.map_err(|is_own| self.refuse_turn(org, credential, work, is_own))?;
-        Ok(turn.with(memory))
+        let is_user = matches!(viewer.kind, CredentialKind::User { .. });
+        let turn = self.turn(org, credential, work, TURN_WAIT).await;
+        Ok(turn.map_err(|is_own| self.refuse_turn(org, credential, work, is_own && is_user))?.with(memory))
     }
 
     /// A turn for some work, if it comes within this time and within a second. Otherwise returns whether the credential itself has
@@ -357,17 +365,31 @@ impl Admission {
             let turn = account.turns(work).clone().acquire_many_owned(work.places());
             // Never closed.
             place.permits.extend(timeout_at(until, turn).await.map_err(|_late| is_own)?);
-            // While a call waits for its throttle, it holds no turn of its org.
-            if let Some(throttle) = &account.throttle {
+            // While a call waits for its throttle, it holds no turn of its org. Questions to other nodes take little of this one's time.
+            if let Some(throttle) = account.throttle.as_ref().filter(|_| work != Work::Remote) {
                 place.throttled = timeout_at(until, throttle.turn()).await.map_err(|_late| is_own)?;
             }
         }
+        place.throttled.iter_mut().for_each(Turn::begin);
         Ok(place)
     }
 
     /// Refuses a turn. `is_own` says whether the credential has taken all of its own; otherwise others of its org have taken theirs.
     fn refuse_turn(&self, org: &OrgCode, credential: &CredentialId, work: Work, is_own: bool) -> ApiError {
-        self.refuse(org, credential, work.too_many(), (is_own && work != Work::Remote).then_some(0))
+        let may_count = match work {
+            // Questions that wait for those of other orgs keep their turns meanwhile.
+            Work::Question => Arc::strong_count(&self.queued) == 1,
+            Work::Remote => false,
+            Work::Change(_) => true,
+        };
+        self.refuse(org, credential, work.too_many(), (is_own && may_count).then_some(0))
+    }
+
+    /// Waits for one of some turns that all orgs share.
+    async fn shared_turn(&self, turns: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
+        let _queued = self.queued.clone();
+        // Never closed.
+        turns.clone().acquire_owned().await.ok()
     }
 
     /// Waits until a change of so many bytes may enter the log.
@@ -492,7 +514,7 @@ impl App {
 
     /// Does work that others wait for, once it has one of some turns. The turn is the work's: a caller who goes away doesn't free it.
     pub(super) async fn in_its_turn<T: Send + 'static>(&self, turns: &Arc<Semaphore>, work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
-        let turn = turns.clone().acquire_owned().await;
+        let turn = self.admission.shared_turn(turns).await;
         let working = self.admission.threads.questions.spawn_blocking(move || {
             let _turn = turn;
             work()

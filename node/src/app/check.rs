@@ -19,9 +19,8 @@ use bailiwick_rpc::api::*;
 
 use super::{App, Chosen, NoView, millis_up};
 
-/// Checks of one call that are decided before other connections have their turn.
-const CHECKS_AT_ONCE: usize = 256;
-
+/// Checks of one call that take one unit of their task's budget, which tokio sets at 128.
+const CHECKS_PER_UNIT: usize = 2;
 /// Places that the permits of one answer name at most, all together.
 pub(super) const PLACES_MAX: usize = 50_000;
 
@@ -132,6 +131,13 @@ fn told<'a>(asked: &Request<'a>, resource: &'a str) -> (Cow<'a, str>, Cow<'a, st
     }
 }
 
+/// Lets other connections have their turn after so many checks. All calls under way on a connection count together.
+async fn take_turns(place: usize) {
+    if place.is_multiple_of(CHECKS_PER_UNIT) {
+        tokio::task::coop::consume_budget().await;
+    }
+}
+
 impl App {
     /// Decides one, before the caller's deadline. What the asker refuses although it is permitted is recorded as refused.
     pub async fn check(&self, viewer: &Viewer, request: &CheckRequest, deadline: Instant, refuses: Option<Refuses>) -> Result<CheckReply, ApiError> {
@@ -184,6 +190,7 @@ impl App {
         let blank = CheckContext::default();
         let mut all = Vec::with_capacity(request.checks.len());
         for (place, ((subject, _, resource), action)) in request.checks.iter().zip(&actions).enumerate() {
+            take_turns(place).await;
             let context = request.contexts.get(place).unwrap_or(&blank);
             all.push(question(org, subject, action, resource, context).map_err(|why| bad(format!("check {place}: {why}")))?);
         }
@@ -194,9 +201,7 @@ impl App {
                 let mut named = 0;
                 let mut reply = CheckManyReply { revision: chosen.view.revision, staleness_ms: millis_up(chosen.staleness), ..CheckManyReply::default() };
                 for (place, (asked, (_, _, resource))) in all.iter().zip(&request.checks).enumerate() {
-                    if place % CHECKS_AT_ONCE == CHECKS_AT_ONCE - 1 {
-                        tokio::task::yield_now().await;
-                    }
+                    take_turns(place).await;
                     let decision = self.decide(&viewer, asked, (resource, is_present(&request.at)), &chosen);
                     if let Some(denied) = decision.would_deny {
                         reply.would_deny.push((place as u64, denied.as_str().to_owned()));

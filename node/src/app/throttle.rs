@@ -4,8 +4,8 @@
 //! don't hide it from checks either, since a thread that has the processor may keep it for milliseconds.
 //!
 //! A throttled credential has a percentage of one processor for serving its connections: while that is used up they aren't read, and
-//! TCP holds the sender back. It has as much again for its long questions, its changes and its questions to other nodes. So its checks
-//! of the present view go on slowly, however long its other work takes.
+//! TCP holds the sender back. It has as much again for its long questions and its changes. So its checks go on slowly, however long
+//! its other work takes.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -33,7 +33,8 @@ const FORGOTTEN_AFTER: Duration = Duration::from_millis(100);
 const EXCESS_MAX: u32 = 15;
 /// How long the count may stay above the limit. A single burst throttles nobody: its sender hadn't been told yet.
 const TOLERATED: Duration = Duration::from_secs(1);
-/// The longest pause before a small message: shorter than the time after which the client library takes a node for failed.
+/// The longest pause between small messages. A single connection waits for less than the time after which the client library takes a
+/// node for failed; several wait one after the other.
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 /// The time that a new connection counts for. Its handshake is over before its credential is known.
 const HANDSHAKE: Duration = Duration::from_millis(1);
@@ -90,17 +91,24 @@ impl Budget {
     }
 }
 
-/// The turn of one piece of work. The time until it is dropped counts.
+/// The turn of one piece of work. The time from [`begin`](Self::begin) until it is dropped counts.
 #[derive(Debug)]
 pub struct Turn {
     throttle: Arc<Throttle>,
-    began: Instant,
+    began: Option<Instant>,
     _permit: Option<OwnedSemaphorePermit>,
+}
+
+impl Turn {
+    /// Notes that the work begins.
+    pub fn begin(&mut self) {
+        self.began = Some(Instant::now());
+    }
 }
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        self.throttle.charge(&self.throttle.work, self.began.elapsed());
+        self.throttle.charge(&self.throttle.work, self.began.map_or(Duration::ZERO, |began| began.elapsed()));
     }
 }
 
@@ -137,7 +145,7 @@ impl Throttle {
         let permit = self.work.turn().await;
         // Whoever has waited for the throttle's end holds up no others.
         self.ends()?;
-        Some(Turn { throttle: self.clone(), began: Instant::now(), _permit: permit })
+        Some(Turn { throttle: self.clone(), began: None, _permit: permit })
     }
 
     /// Waits until a message of so many bytes may be read.
@@ -276,7 +284,8 @@ mod tests {
         let (throttle, end) = (throttled(), Instant::now() + Duration::from_secs(20));
         let worker = async || {
             let mut turns = 0;
-            while let Ok(_turn) = tokio::time::timeout_at(end, throttle.turn()).await {
+            while let Ok(Some(mut turn)) = tokio::time::timeout_at(end, throttle.turn()).await {
+                turn.begin();
                 sleep(2 * MS).await;
                 turns += 1;
             }
@@ -289,7 +298,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn long_work_holds_back_no_messages_and_nothing_beyond_the_end() {
         let (throttle, began) = (throttled(), Instant::now());
-        let turn = throttle.turn().await;
+        let mut turn = throttle.turn().await.expect("it is on");
+        turn.begin();
         sleep(Duration::from_secs(10)).await;
         drop(turn);
         assert_eq!(pause(&throttle).await, Duration::ZERO);

@@ -211,8 +211,12 @@ impl Check for Caller {
 }
 
 impl Admin for Caller {
-    async fn submit(self, _: Context, request: SubmitRequest) -> Result<SubmitReply, ApiError> {
+    async fn submit(self, context: Context, request: SubmitRequest) -> Result<SubmitReply, ApiError> {
         let viewer = self.viewer().await?;
+        // It was held back for so long that its sender may have asked for its outcome already.
+        if context.deadline <= Instant::now() {
+            return Err(ApiError::new(ApiError::UNAVAILABLE, "the change was read after its deadline: nothing was done; try again with the same id"));
+        }
         // Only operators may send it.
         if viewer.org().is_none() && self.rules < RULES && matches!(decode_command(&request.command), Ok(Command::SetPlatform { .. })) {
             // It sends the catalogue whole, without the parts that it doesn't know.

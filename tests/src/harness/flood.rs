@@ -98,6 +98,8 @@ pub enum Attack {
     Checks,
     /// Checks of a megabyte that wait for a revision.
     ChecksThatWait,
+    /// Calls with a check for each store. They are too short to be large messages.
+    ManyChecks,
     /// Calls with more contexts than one call may have: small ones, which take many times their bytes in memory.
     ManyContexts,
     Changes,
@@ -129,7 +131,7 @@ impl Attack {
 
     fn service(self) -> &'static str {
         match self {
-            Self::Checks | Self::ChecksThatWait | Self::ManyContexts => "check",
+            Self::Checks | Self::ChecksThatWait | Self::ManyChecks | Self::ManyContexts => "check",
             Self::Changes | Self::LongChanges | Self::LargeChanges | Self::LargeUndos | Self::Previews => "admin",
             Self::Watches | Self::Lists => "browse",
             Self::Status | Self::Hashes => "cluster",
@@ -157,6 +159,10 @@ impl Attack {
             Self::ChecksThatWait => {
                 let later = check(At::AtLeast(Receipt::new(NAME, 1, Revision(1 << 40))));
                 same(services::CheckRequest::Check { request: CheckRequest { resource: format!("/{}", "x".repeat(1 << 20)), ..later } })
+            }
+            Self::ManyChecks => {
+                let checks = seed::codes(STORES).iter().map(|store| (format!("till:{store}/t1"), "GET".into(), "/v2/customers/42".into())).collect();
+                same(services::CheckRequest::CheckMany { request: CheckManyRequest { org: Some(HOSTILE.into()), checks, ..CheckManyRequest::default() } })
             }
             Self::ManyContexts => {
                 let contexts = vec![CheckContext::default(); 10 * CHECKS_MAX];

@@ -1,8 +1,6 @@
 use std::cell::Cell;
 use std::task::Poll;
 
-use bailiwick_policy::object::CredentialKind;
-
 use super::*;
 
 fn admission() -> Admission {
@@ -101,6 +99,41 @@ async fn nobody_is_throttled_for_calls_that_wait_for_others() {
     assert!(!is_throttled(&admission, &gateway));
 }
 
+/// Whether a credential is throttled that asks 100 questions a second while its first one doesn't end.
+async fn is_throttled_for_questions(admission: &Admission, viewer: &Viewer) -> bool {
+    let _first = admission.enter(viewer, 0, Work::Question).await.expect("a turn");
+    for _ in 0..5 {
+        futures::future::join_all((0..100).map(|_| admission.enter(viewer, 0, Work::Question))).await;
+    }
+    is_throttled(admission, viewer)
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_turns_throttle_only_users_and_not_while_questions_wait_for_other_orgs() {
+    let admission = admission();
+    let user = |credential| Viewer { kind: CredentialKind::User { org: "acme".parse().expect("a code"), user: "ada".parse().expect("an id") }, ..viewer("acme", credential) };
+    assert!(is_throttled_for_questions(&admission, &user("a")).await);
+    assert!(!is_throttled_for_questions(&admission, &viewer("acme", "tills")).await);
+    let (taken, user) = (Arc::new(Semaphore::new(0)), user("b"));
+    tokio::select! {
+        _never = admission.shared_turn(&taken) => unreachable!("there is no turn"),
+        is_throttled = is_throttled_for_questions(&admission, &user) => assert!(!is_throttled),
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_throttle_counts_no_time_that_is_spent_waiting_for_others() {
+    let (admission, [mine, second, third]) = (admission(), ["a", "b", "c"].map(|credential| viewer("acme", credential)));
+    insist(|| drop(admission.hold(&mine, 1 << 30))).await;
+    let enter = async |viewer, work| admission.enter(viewer, 0, work).await;
+    let all_of_the_org = [enter(&second, Work::Question).await, enter(&third, Work::Question).await];
+    let _remote = enter(&mine, Work::Remote).await.expect("a question to other nodes");
+    enter(&mine, Work::Question).await.expect_err("the org has no turn left");
+    drop(all_of_the_org);
+    let _question = enter(&mine, Work::Question).await.expect("a turn without a pause");
+    enter(&mine, Work::Remote).await.expect("another question to other nodes");
+}
+
 #[tokio::test(start_paused = true)]
 async fn nobody_is_throttled_while_the_node_hears_no_leader() {
     let (admission, mine) = (admission(), viewer("acme", "a"));
@@ -126,7 +159,7 @@ async fn large_messages_are_read_at_the_rate_of_the_credential_and_of_its_org() 
     let dropped = (0..1_000).filter_map(|_| pacer("acme", "a").pause(MIB)).map(futures::FutureExt::now_or_never).filter(Option::is_none).count();
     assert!(dropped > 900);
     assert_eq!(seconds(&[pacer("acme", "a")]).await, 5.0, "nothing waits longer");
-    assert!(pacer("acme", "a").pause(LARGE_BYTES - 1).is_none());
+    assert!(pacer("acme", "a").pause(PACED_BYTES - 1).is_none());
 }
 
 #[tokio::test]
