@@ -15,6 +15,8 @@ use crate::harness::web::Web;
 use crate::harness::{BOUND, ports, process, until};
 
 const NODES: usize = 3;
+/// Bytes of a value: about those of an allocation in the nodes' log.
+const VALUE_BYTES: usize = 256;
 /// Bytes before a message of gRPC.
 const HEAD: usize = 5;
 
@@ -98,7 +100,7 @@ impl Drop for Etcd {
 
 impl Writer for Web {
     async fn write(&self, store: &str, group: &str) -> Option<bool> {
-        call(self, "KV/Put", &PutRequest { key: store.into(), value: group.into() }).await.ok().map(|()| true)
+        call(self, "KV/Put", &PutRequest { key: store.into(), value: format!("{group:VALUE_BYTES$}").into() }).await.ok().map(|()| true)
     }
 }
 
