@@ -4,6 +4,7 @@ pub mod incoming_snapshots;
 pub mod background;
 pub mod network;
 pub mod peers;
+mod proposals;
 pub mod time;
 pub mod watchdog;
 pub mod wire;
@@ -18,14 +19,17 @@ use bailiwick_rpc::peer::{ForwardRequest, PeerClient, PeerFaultCode};
 use bailiwick_storage::{Payload, PeerNode, Reply, TypeConfig};
 use bytes::Bytes;
 use futures::future::join_all;
+use futures::{StreamExt, TryFutureExt};
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
-use openraft::errors::{ClientWriteError, RaftError};
+use openraft::errors::{ClientWriteError, Fatal};
 use openraft::metrics::RaftMetrics;
+use openraft::raft::WriteResult;
 
 use crate::app::admission::Place;
 use crate::config::RaftTiming;
 use peers::{PeerError, Peers, Purpose};
+use proposals::Proposals;
 
 /// Raft as it runs here.
 pub type Raft = openraft::Raft<TypeConfig, bailiwick_storage::StateMachine<bailiwick_storage::engine::RocksEngine>>;
@@ -40,6 +44,7 @@ pub struct Consensus {
     pub raft: Raft,
     /// Links to the others.
     pub peers: Peers,
+    proposals: Proposals<Payload, Proposed>,
     us: u64,
 }
 
@@ -80,9 +85,14 @@ pub fn raft_config(cluster: &str, timing: &RaftTiming) -> Result<Arc<openraft::C
 }
 
 impl Consensus {
-    /// Consensus by this Raft and these links to the other members.
+    /// Consensus by this Raft and these links to the other members. Proposals are made on the runtime that this is called on.
     pub fn new(raft: Raft, peers: Peers, us: u64) -> Self {
-        Self { raft, peers, us }
+        let writer = raft.clone();
+        let proposals = Proposals::start(move |payloads: Vec<Payload>| {
+            let raft = writer.clone();
+            async move { raft.client_write_many(payloads).await }.try_flatten_stream().map(proposed).boxed()
+        });
+        Self { raft, peers, proposals, us }
     }
 
     /// Raft's figures as they are now.
@@ -158,24 +168,9 @@ impl Consensus {
     /// Proposes an entry and waits until it is applied here. Its `place` is free again once Raft is done with it, which may be after
     /// that time.
     pub async fn propose(&self, payload: Payload, within: Duration, place: Place) -> Proposed {
-        let raft = self.raft.clone();
-        let writing = tokio::spawn(async move {
-            let written = raft.client_write(payload).await;
-            drop(place);
-            written
-        });
-        let written = match tokio::time::timeout(within, writing).await {
-            Ok(Ok(written)) => written,
-            Ok(Err(ended)) => return Proposed::Unknown(format!("the proposal ended early: {ended}")),
-            Err(_) => return Proposed::Unknown(format!("no quorum within {} s: ask for its outcome by its id", within.as_secs())),
-        };
-        match written {
-            Ok(response) => match response.data {
-                Reply::Applied { outcome, cost_bytes, .. } => Proposed::Applied { outcome, cost_bytes },
-                Reply::Blank { .. } | Reply::Membership { .. } => Proposed::Unknown("the entry was applied as something else".to_owned()),
-            },
-            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => Proposed::NotLeader,
-            Err(error) => Proposed::Unknown(error.to_string()),
+        match tokio::time::timeout(within, self.proposals.propose(payload, place)).await {
+            Ok(proposed) => proposed.unwrap_or_else(|| Proposed::Unknown("raft has stopped".to_owned())),
+            Err(_) => Proposed::Unknown(format!("no quorum within {} s: ask for its outcome by its id", within.as_secs())),
         }
     }
 
@@ -200,6 +195,18 @@ impl Consensus {
             Err(error) => return Ok(SubmitReply::Unknown { message: format!("forwarded to node {leader}: {error}") }),
         };
         answer.unwrap_or_else(|garbled| Ok(SubmitReply::Unknown { message: garbled.to_string() }))
+    }
+}
+
+fn proposed(written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> Proposed {
+    match written {
+        Ok(Ok(written)) => match written.response {
+            Reply::Applied { outcome, cost_bytes, .. } => Proposed::Applied { outcome, cost_bytes },
+            Reply::Blank { .. } | Reply::Membership { .. } => Proposed::Unknown("the entry was applied as something else".to_owned()),
+        },
+        Ok(Err(ClientWriteError::ForwardToLeader(_))) => Proposed::NotLeader,
+        Ok(Err(error)) => Proposed::Unknown(error.to_string()),
+        Err(fatal) => Proposed::Unknown(fatal.to_string()),
     }
 }
 
