@@ -43,7 +43,7 @@ use crate::config::Shares;
 const TURN_WAIT: Duration = Duration::from_secs(1);
 /// How long a large message waits at most, whatever came before it.
 const MESSAGE_WAIT_MAX: Duration = Duration::from_secs(5);
-/// From how many bytes on a message counts towards the rate of large ones. A call with a thousand checks has fewer.
+/// From how many bytes on a message counts towards the rate of large ones. A thousand checks of up to 250 bytes each have fewer.
 const PACED_BYTES: usize = 256 * 1024;
 /// Memory that every call counts for, in KiB: what it holds beside its request.
 const CALL_KIB: u32 = 16;

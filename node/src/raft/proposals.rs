@@ -34,7 +34,7 @@ impl<P, R> Clone for Proposals<P, R> {
 impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
     /// Starts a task that lasts as long as the queue. `write` gives the results of a batch in its order.
     pub fn start(write: impl Fn(Vec<P>) -> BoxStream<'static, R> + Send + 'static) -> Self {
-        // Admission bounds what is in it.
+        // Admission bounds what orgs put into it; only the limits of their connections bound operators.
         let (queue, mut queued) = mpsc::unbounded_channel::<(P, Waiter<R>)>();
         tokio::spawn(async move {
             let turns = Arc::new(Semaphore::new(BATCHES_MAX));
