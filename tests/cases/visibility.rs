@@ -8,6 +8,7 @@ use bailiwick_policy::query::{Item, List};
 use bailiwick_rpc::api::{At, CheckContext, CheckRequest, PreviewRequest, WatchRequest, WhatCanRequest, WhoCanRequest, encode_command};
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::*;
+use futures::future::join_all;
 
 use crate::support::settings;
 
@@ -62,6 +63,33 @@ async fn another_org_is_unknown() {
     }
     let stranger = cluster.caller(1, &Credential::Token(Token::generate()));
     stranger.whoami().await.expect_err("a token of nobody");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn calls_that_cross_a_revocation_are_told_of_it() {
+    let story = Story::begin("visibility::calls_that_cross_a_revocation_are_told_of_it");
+    let cluster = Cluster::start(settings()).await;
+    let operator = &cluster.node(1).caller;
+    seed::retailer(operator, "acme", 1).await;
+    for round in 0..20 {
+        story.phase(&format!("round {round}: connections are being opened, and a watch waits, while their credential is revoked"));
+        let (id, token) = (format!("ada-{round}"), Token::generate());
+        let (_, created) = operator.change(&credential(&id, CredentialKind::User { org: code("acme"), user: code("ada") }, &token)).await;
+        let connect = || cluster.caller(1, &Credential::Token(token.clone()));
+        let watcher = connect();
+        until("the node knows the credential", BOUND, async || watcher.whoami().await.map_err(|why| why.to_string())).await;
+        let calling = (0..8).map(async |_| {
+            until("a call is refused", BOUND, async || connect().whoami().await.map_or_else(Ok, |who| Err(format!("{who:?}")))).await
+        });
+        let (watched, refusals, _) = tokio::join!(
+            watcher.watch(WatchRequest { from: Some(created), max: 10, wait_ms: 10_000, ..WatchRequest::default() }),
+            join_all(calling),
+            async { operator.change(&Command::RevokeCredential { id: code(&id) }).await },
+        );
+        for refusal in refusals.into_iter().chain([watched.expect_err("nothing from the revocation on")]) {
+            assert!(refusal.to_string().contains("it was revoked"), "{refusal}");
+        }
+    }
 }
 
 async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {

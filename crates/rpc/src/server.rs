@@ -85,15 +85,18 @@ pub struct NodeName {
 
 /// What a node does with new connections. `I` is what the door's TLS has found out about the other end.
 pub trait Handler<I>: Send + Sync + 'static {
+    /// What was found out or reserved when a connection was admitted.
+    type Admitted: Send;
+
     /// The services of this door.
     fn services(&self) -> &[&'static str];
 
     /// Whether this one may use this service, of those there are. Asked once for each connection; what may change
     /// while it stands (a credential that is revoked) is asked again at each request.
-    fn admit(&self, hello: &ClientHello, who: &I) -> Result<(), Refusal>;
+    fn admit(&self, hello: &ClientHello, who: &I) -> Result<Self::Admitted, Refusal>;
 
     /// Serves the connection until it ends: finds the service by its name and calls [`Connection::run`].
-    fn serve(&self, connection: Connection<I>) -> BoxFuture<'static, ()>;
+    fn serve(&self, connection: Connection<I>, admitted: Self::Admitted) -> BoxFuture<'static, ()>;
 }
 
 /// Counts of one door, for metrics.
@@ -127,9 +130,10 @@ pub struct Connection<I> {
     pub from: String,
     /// What messages may take. None is as much as they like.
     pub memory: Option<MessageMemory>,
+    /// Once this is cancelled, no more requests are read; those under way have their grace. The door's stop cancels it too.
+    pub stop: CancellationToken,
     io: SecureIo,
     limits: Limits,
-    stop: CancellationToken,
 }
 
 impl<I> Connection<I> {
@@ -255,8 +259,8 @@ struct Door<T, H> {
     stop: CancellationToken,
 }
 
-/// A connection that passed the preface, and its place among those that stand.
-type LetIn<I> = (Connection<I>, OwnedSemaphorePermit);
+/// A connection that passed the preface, what its handler has admitted it as, and its place among those that stand.
+type LetIn<I, A> = (Connection<I>, A, OwnedSemaphorePermit);
 
 impl<T, H> Door<T, H>
 where
@@ -271,7 +275,7 @@ where
             () = self.stop.cancelled() => Err(io::Error::other("the node is stopping")),
         };
         self.waiting.leave(number);
-        let (connection, place) = match greeted {
+        let (connection, admitted, place) = match greeted {
             Ok(Some(let_in)) => let_in,
             Ok(None) => return,
             Err(error) => {
@@ -285,13 +289,13 @@ where
         // Also when the service panics: the count must not drift.
         let stands = Stands(&self.stats);
         debug!(service = connection.hello.service, client = connection.hello.client_name(), from, who = ?connection.who, "connection let in");
-        self.handler.serve(connection).await;
+        self.handler.serve(connection, admitted).await;
         drop(stands);
         drop(place);
     }
 
     /// TLS and preface. None when it was refused, and told so.
-    async fn greet(&self, io: BoxIo, from: String) -> io::Result<Option<LetIn<T::Identity>>> {
+    async fn greet(&self, io: BoxIo, from: String) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
         let late = |what: &str| io::Error::new(io::ErrorKind::TimedOut, what.to_owned());
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(io);
         let handshaken = timeout(self.limits.handshake_timeout, handshake).await.map_err(|_| late("no TLS handshake in time"))?;
@@ -299,17 +303,17 @@ where
         timeout(self.limits.preface_timeout, self.preface(io, from)).await.map_err(|_| late("no preface in time"))?
     }
 
-    async fn preface(&self, mut io: SecureIo, from: String) -> io::Result<Option<LetIn<T::Identity>>> {
+    async fn preface(&self, mut io: SecureIo, from: String) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
         let asked = match preface::receive::<ClientHello>(&mut io).await {
-            Ok(hello) => self.judge(&io, &hello).map(|(protocol, who, place)| (hello, protocol, who, place)),
+            Ok(hello) => self.judge(&io, &hello).map(|judged| (hello, judged)),
             Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(Refusal::new(RefusalCode::PREFACE, error.to_string())),
             Err(error) => return Err(error),
         };
         match asked {
-            Ok((hello, protocol, who, place)) => {
+            Ok((hello, (protocol, who, admitted, place))) => {
                 preface::send(&mut io, &ServerHello::Accepted(self.accepted(protocol))).await?;
-                let (limits, stop) = (self.limits.clone(), self.stop.clone());
-                Ok(Some((Connection { hello, who, protocol, from, memory: None, io, limits, stop }, place)))
+                let (limits, stop) = (self.limits.clone(), self.stop.child_token());
+                Ok(Some((Connection { hello, who, protocol, from, memory: None, stop, io, limits }, admitted, place)))
             }
             Err(refusal) => {
                 count(&self.stats.refused_total);
@@ -322,19 +326,19 @@ where
     }
 
     /// Who it is and whether it may; the last thing taken is a place, so that a stranger never holds one.
-    fn judge(&self, io: &SecureIo, hello: &ClientHello) -> Result<(u16, T::Identity, OwnedSemaphorePermit), Refusal> {
+    fn judge(&self, io: &SecureIo, hello: &ClientHello) -> Result<(u16, T::Identity, H::Admitted, OwnedSemaphorePermit), Refusal> {
         let protocol = hello.agree()?;
         let who = self.tls.identify(io.get_ref().1.peer_certificates(), hello)?;
         let services = self.handler.services();
         if !services.contains(&hello.service.as_str()) {
             return Err(Refusal::unknown_service(&hello.service, services));
         }
-        self.handler.admit(hello, &who)?;
+        let admitted = self.handler.admit(hello, &who)?;
         let place = self.connections.clone().try_acquire_owned().map_err(|_| {
             let told = format!("the node's {} connections are taken: try another node", self.limits.connections_max);
             Refusal::new(RefusalCode::BUSY, told)
         })?;
-        Ok((protocol, who, place))
+        Ok((protocol, who, admitted, place))
     }
 
     fn accepted(&self, protocol: u16) -> Accepted {

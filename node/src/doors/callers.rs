@@ -1,6 +1,7 @@
 //! The door for callers: the four services of `rpc::api`, each request judged by the credential as it is then.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::Instant;
 
 use bailiwick_policy::command::Command;
@@ -27,29 +28,28 @@ use crate::app::{App, CREDENTIAL_LOOK, only_redeemed, throttle};
 pub struct CallersDoor(pub App);
 
 impl Handler<CallerIdentity> for CallersDoor {
+    /// Who calls, and the connection's place in their share.
+    type Admitted = (Viewer, Place);
+
     fn services(&self) -> &[&'static str] {
         &SERVICES
     }
 
-    fn admit(&self, _hello: &ClientHello, who: &CallerIdentity) -> Result<(), Refusal> {
-        match self.0.viewer(who) {
-            Ok(viewer) if self.0.admission.stand(&viewer).is_none() => {
-                Err(Refusal::new(RefusalCode::BUSY, "the node has as many connections as it takes, from this credential, from its org or from all: close some, or try another node"))
-            }
-            Ok(_) => Ok(()),
-            Err(error) if error.code == ApiError::UNAVAILABLE => Err(Refusal::new(RefusalCode::UNAVAILABLE, error.message)),
-            Err(error) => Err(Refusal::new(RefusalCode::CREDENTIAL, error.message)),
-        }
+    fn admit(&self, _hello: &ClientHello, who: &CallerIdentity) -> Result<Self::Admitted, Refusal> {
+        let viewer = self.0.viewer(who).map_err(|error| {
+            Refusal::new(if error.code == ApiError::UNAVAILABLE { RefusalCode::UNAVAILABLE } else { RefusalCode::CREDENTIAL }, error.message)
+        })?;
+        let place = self.0.admission.stand(&viewer).ok_or_else(|| {
+            Refusal::new(RefusalCode::BUSY, "the node has as many connections as it takes, from this credential, from its org or from all: close some, or try another node")
+        })?;
+        Ok((viewer, place))
     }
 
-    fn serve(&self, mut connection: Connection<CallerIdentity>) -> BoxFuture<'static, ()> {
+    fn serve(&self, mut connection: Connection<CallerIdentity>, (viewer, place): Self::Admitted) -> BoxFuture<'static, ()> {
         let app = self.0.clone();
         let caller = Caller { app: app.clone(), who: connection.who.clone(), rules: connection.hello.rules };
-        let viewer = app.viewer(&connection.who);
-        let ends = connection.certificate_ends();
+        let (ends, stop) = (connection.certificate_ends(), connection.stop.clone());
         Box::pin(async move {
-            // Its credential may have been revoked since it was admitted.
-            let Ok(viewer) = viewer else { return };
             connection.memory = Some(app.admission.message_memory(&viewer));
             let patiently = match connection.hello.service.as_str() {
                 // Its long answers are written by whoever serves it.
@@ -60,13 +60,15 @@ impl Handler<CallerIdentity> for CallersDoor {
             };
             let patient = patiently.then(|| app.admission.threads.messages.clone());
             let served = async move {
-                // Those that were let in at the same moment may be a few too many.
-                let _stands = app.admission.stand(&viewer);
+                let _stands = place;
                 let metered = throttle::metered(app.admission.throttle(&viewer), run(connection, caller));
+                let mut serving = pin!(app.admission.in_turn(viewer.org(), patiently, metered));
                 tokio::select! {
-                    () = app.admission.in_turn(viewer.org(), patiently, metered) => {}
-                    () = refused(&app, &viewer.credential, ends) => {}
+                    () = &mut serving => return,
+                    () = refused(&app, &viewer.credential, ends) => stop.cancel(),
                 }
+                // A call under way may be the one that has ended the credential.
+                serving.await;
             };
             match patient {
                 Some(threads) => drop(AbortOnDropHandle::new(threads.spawn(served)).await),
@@ -79,8 +81,12 @@ impl Handler<CallerIdentity> for CallersDoor {
 /// Waits until a credential lets nobody in any more, or its certificate has ended, at a number of seconds since 1970. Its
 /// connections end then, and make room for others of the org.
 async fn refused(app: &App, credential: &CredentialId, ends: Option<u64>) {
-    while app.lets_in(credential) && ends.is_none_or(|at| now().0 / 1_000 < at) {
+    loop {
+        // Not at once: a caller who was let in a moment ago is told why by the answer to their first call.
         sleep(CREDENTIAL_LOOK).await;
+        if !app.lets_in(credential) || ends.is_some_and(|at| now().0 / 1_000 >= at) {
+            return;
+        }
     }
 }
 
@@ -264,6 +270,8 @@ impl Browse for Caller {
         let viewer = self.browser().await?;
         let _place = self.app.admission.hold(&viewer, request.receipt.as_ref().map_or(0, |receipt| receipt.0.len()))?;
         let reply = self.app.watch(&viewer, &request).await?;
+        // Its credential may have ended while it waited.
+        self.app.viewer(&self.who)?;
         Ok(WatchReply { receipt: Some(self.app.receipt(reply.next)), ..reply })
     }
 

@@ -48,6 +48,8 @@ impl PeersDoor {
 }
 
 impl Handler<PeerIdentity> for PeersDoor {
+    type Admitted = ();
+
     fn services(&self) -> &[&'static str] {
         &[PEER_SERVICE]
     }
@@ -72,7 +74,7 @@ impl Handler<PeerIdentity> for PeersDoor {
         folders.meet(who.node, &hello.folder, (own, hello.incarnation)).map_err(|why| Refusal::new(RefusalCode::FORGOT, why))
     }
 
-    fn serve(&self, connection: Connection<PeerIdentity>) -> BoxFuture<'static, ()> {
+    fn serve(&self, connection: Connection<PeerIdentity>, (): ()) -> BoxFuture<'static, ()> {
         let peer = FromPeer { app: self.app.clone(), from: connection.who.node, arriving: self.arriving.clone() };
         let (hello, from, copies) = (connection.hello.clone(), connection.from.clone(), self.copies.clone());
         Box::pin(async move {

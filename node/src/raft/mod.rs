@@ -2,6 +2,7 @@
 
 pub mod incoming_snapshots;
 pub mod background;
+mod commits;
 pub mod network;
 pub mod peers;
 mod proposals;

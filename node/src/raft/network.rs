@@ -6,12 +6,16 @@ use std::time::{Duration, Instant};
 use bailiwick_rpc::peer::SnapshotChunk;
 use bailiwick_storage::{Snapshot, SnapshotFile, PeerNode, TypeConfig, Vote};
 use bytes::Bytes;
+use futures::future::BoxFuture;
+use futures::stream::{BoxStream, Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
+use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 
+use super::commits::piggyback;
 use super::peers::{PeerError, Peers, Purpose};
 use super::wire;
 
@@ -154,6 +158,14 @@ impl RaftNetworkV2<TypeConfig> for Link {
             (AppendEntriesResponse::Success, Some(last_sent)) => AppendEntriesResponse::PartialSuccess(Some(last_sent)),
             (response, _) => response,
         })
+    }
+
+    fn stream_append<'s, S>(&'s mut self, requests: S, option: RPCOption) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
+    {
+        // An answer stands for all requests before it, so Raft misses none that was left out.
+        stream_append_sequential(self, piggyback(requests, |request| !request.entries.is_empty()).boxed(), option)
     }
 
     async fn vote(&mut self, request: VoteRequest<TypeConfig>, option: RPCOption) -> Rpc<VoteResponse<TypeConfig>> {

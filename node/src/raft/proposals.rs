@@ -34,7 +34,7 @@ impl<P, R> Clone for Proposals<P, R> {
 impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
     /// Starts a task that lasts as long as the queue. `write` gives the results of a batch in its order.
     pub fn start(write: impl Fn(Vec<P>) -> BoxStream<'static, R> + Send + 'static) -> Self {
-        // Admission bounds what orgs put into it; only the limits of their connections bound operators.
+        // Admission bounds what orgs put into it. Operators have no share.
         let (queue, mut queued) = mpsc::unbounded_channel::<(P, Waiter<R>)>();
         tokio::spawn(async move {
             let turns = Arc::new(Semaphore::new(BATCHES_MAX));
@@ -42,6 +42,11 @@ impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
                 let mut batch = Vec::new();
                 if queued.recv_many(&mut batch, BATCH_MAX).await == 0 {
                     return;
+                }
+                // Whoever has given up may have done something else since.
+                batch.retain(|(_, (answer, _))| !answer.is_closed());
+                if batch.is_empty() {
+                    continue;
                 }
                 let (proposals, waiters): (_, Vec<_>) = batch.into_iter().unzip();
                 let mut answering = answer(write(proposals), waiters).boxed();
@@ -58,7 +63,7 @@ impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
     }
 
     /// Proposes something, and returns its result; none if its batch has ended without. Its `place` is held until the result is
-    /// there, also if the caller has gone.
+    /// there, also if the caller has gone. What is given up before its batch begins is left out.
     pub async fn propose(&self, proposal: P, place: Place) -> Option<R> {
         let (answer, result) = oneshot::channel();
         self.0.send((proposal, (answer, place))).ok()?;
@@ -107,6 +112,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn slow_batches_keep_the_next_one_waiting_for_a_moment_only() {
         assert_eq!(batches(3, Duration::from_secs(60)).await, [(1, Duration::ZERO), (1, MS), (1, WAIT_MAX)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_is_given_up_while_it_waits_is_not_proposed() {
+        let (write, mut written) = mpsc::unbounded_channel();
+        let proposals = Proposals::start(move |numbers: Vec<u32>| {
+            write.send(numbers).expect("a receiver");
+            futures::stream::pending::<()>().boxed()
+        });
+        for (number, patience) in [(1, MS), (2, MS), (3, MS), (4, 2 * WAIT_MAX)] {
+            tokio::time::timeout(patience, proposals.propose(number, Place::default())).await.expect_err("no result");
+        }
+        assert_eq!(std::iter::from_fn(|| written.try_recv().ok()).collect::<Vec<_>>(), [[1], [2], [4]]);
     }
 
     #[tokio::test]

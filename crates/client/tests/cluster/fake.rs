@@ -182,6 +182,8 @@ struct Mind {
 }
 
 impl Handler<CallerIdentity> for Mind {
+    type Admitted = ();
+
     fn services(&self) -> &[&'static str] {
         &SERVICES
     }
@@ -194,7 +196,7 @@ impl Handler<CallerIdentity> for Mind {
         }
     }
 
-    fn serve(&self, connection: Connection<CallerIdentity>) -> BoxFuture<'static, ()> {
+    fn serve(&self, connection: Connection<CallerIdentity>, (): ()) -> BoxFuture<'static, ()> {
         let mind = self.clone();
         match connection.hello.service.as_str() {
             "check" => Box::pin(connection.run(Check::serve(mind))),

@@ -86,13 +86,15 @@ pub struct ToyHandler<I> {
 }
 
 impl<I: Debug + Send + Sync + 'static> Handler<I> for ToyHandler<I> {
+    type Admitted = ();
+
     fn services(&self) -> &[&'static str] {
         &["toy", "game"]
     }
     fn admit(&self, _: &ClientHello, who: &I) -> Result<(), Refusal> {
         (self.admit)(who)
     }
-    fn serve(&self, mut connection: Connection<I>) -> BoxFuture<'static, ()> {
+    fn serve(&self, mut connection: Connection<I>, (): ()) -> BoxFuture<'static, ()> {
         let pacer = (connection.hello.service == "game").then(|| Arc::new(Slow) as Arc<dyn Pacer>);
         connection.memory = Some(MessageMemory { rooms: vec![self.room.clone()], reader: Handle::current(), pacer });
         let server = ToyServer(format!("{:?}", connection.who));
