@@ -13,6 +13,7 @@ pub mod open_files;
 pub mod operator;
 pub mod raft;
 pub mod renewal;
+mod scheduling;
 pub mod serve;
 pub mod verify;
 

@@ -10,8 +10,6 @@ use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use bailiwick_storage::{Fault, Folders, IdentityExpectation, Opened, Storage, UsageStore};
-use rustix::process::{getpid, getpriority_process, setpriority_process};
-use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
@@ -29,6 +27,7 @@ use crate::doors::web;
 use crate::open_files;
 use crate::raft::{Consensus, background, network::Network, peers::Peers, raft_config, time, watchdog::Watchdog};
 use crate::renewal::renewals;
+use crate::scheduling::{be_patient, be_prompt};
 
 /// Why a node didn't start, or ended.
 pub type ServeError = Box<dyn std::error::Error + Send + Sync>;
@@ -62,12 +61,7 @@ pub fn serve(config: Config, moved: bool) -> Result<(), ServeError> {
         builder
     };
     let raft_runtime = runtime("raft", RAFT_THREADS).build()?;
-    let doors_runtime = runtime("doors", DOOR_THREADS).event_interval(DOOR_TURNS).build()?;
-    let be_patient = || {
-        for error in [give_way(), leave_a_processor()].into_iter().filter_map(Result::err) {
-            warn!(%error, "long questions hold up checks more than they need to");
-        }
-    };
+    let doors_runtime = runtime("doors", DOOR_THREADS).event_interval(DOOR_TURNS).on_thread_start(be_prompt).build()?;
     let questions = runtime("questions", 1).max_blocking_threads(QUESTION_THREADS).on_thread_start(be_patient).build()?;
     let messages = runtime("messages", 2).max_blocking_threads(MESSAGE_THREADS).on_thread_start(be_patient).build()?;
     let threads = PatientThreads { questions: questions.handle().clone(), messages: messages.handle().clone() };
@@ -77,30 +71,6 @@ pub fn serve(config: Config, moved: bool) -> Result<(), ServeError> {
     doors_runtime.shutdown_timeout(Duration::from_secs(1));
     raft_runtime.shutdown_timeout(Duration::from_secs(2));
     result
-}
-
-/// Leaves the first processor of this process to other threads, if it has several. A thread of low priority runs for a few
-/// milliseconds once it has its turn, and checks that wait for its processor wait that long.
-fn leave_a_processor() -> std::io::Result<()> {
-    // Those of the main thread: whoever started this one may have left the first already.
-    let mut processors = sched_getaffinity(Some(getpid()))?;
-    if let Some(first) = (0..CpuSet::MAX_CPU).find(|at| processors.is_set(*at))
-        && processors.count() > 1
-    {
-        processors.unset(first);
-        sched_setaffinity(None, &processors)?;
-    }
-    Ok(())
-}
-
-/// Lets the system prefer other threads to this one.
-fn give_way() -> std::io::Result<()> {
-    const NICENESS: i32 = 10;
-    // On Linux, that of this thread alone. It begins with that of whoever started it.
-    if getpriority_process(None)? < NICENESS {
-        setpriority_process(None, NICENESS)?;
-    }
-    Ok(())
 }
 
 async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads: PatientThreads) -> Result<(), ServeError> {

@@ -27,6 +27,8 @@ const LASTS: Duration = Duration::from_secs(60);
 const LASTS_MAX: Duration = Duration::from_secs(8 * 60);
 /// Refusals that a credential may have on its count. A refusal counts once more for each 64 KiB of a request that found no room.
 const REFUSALS_MAX: u32 = 50;
+/// Refusals that a call counts for which the credential may never make.
+const FORBIDDEN_WEIGHT: u32 = 5;
 /// The time after which one refusal is taken off the count.
 const FORGOTTEN_AFTER: Duration = Duration::from_millis(100);
 /// Refusals beyond the limit that are counted. They are forgotten a little later than a call that is sent again is refused again.
@@ -169,7 +171,7 @@ impl Throttle {
 
     /// Counts a call that the credential may never make. No working program sends a burst of these.
     pub fn forbidden(&self) {
-        self.count(1, Duration::ZERO);
+        self.count(FORBIDDEN_WEIGHT, Duration::ZERO);
     }
 
     fn count(&self, count: u32, tolerated: Duration) {
@@ -261,6 +263,18 @@ mod tests {
         }
         throttle.refused(0);
         assert_eq!(throttle.ends(), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_forbidden_call_each_second_is_borne_and_a_dozen_at_once_are_not() {
+        let throttle = throttle();
+        for _ in 0..100 {
+            throttle.forbidden();
+            advance(Duration::from_secs(1)).await;
+        }
+        assert_eq!(throttle.ends(), None);
+        (0..12).for_each(|_| throttle.forbidden());
+        assert!(throttle.ends().is_some());
     }
 
     #[tokio::test(start_paused = true)]
