@@ -5,17 +5,16 @@
 //! the same pipe.
 
 use std::io::{self, Write};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Lines that may wait to be written: more than a node logs at once, and about a mebibyte.
 const LINES_MAX: usize = 4_096;
-/// How long a process that ends waits for its last lines to be written, and how often it looks.
+/// How long a process that ends waits for its last lines to be written.
 const FLUSH_MAX: Duration = Duration::from_secs(1);
-const LOOK: Duration = Duration::from_millis(5);
 
 /// Takes one whole line with each write. Clones share the queue.
 #[derive(Clone)]
@@ -27,9 +26,26 @@ pub struct LogWriter {
 #[derive(Default)]
 struct Counts {
     /// Lines that are in the queue, or being written.
-    waiting: AtomicU64,
+    waiting: Mutex<u64>,
+    /// Notified when none are left.
+    written: Condvar,
     /// Lines that were dropped since the last one that found room.
     dropped: AtomicU64,
+}
+
+impl Counts {
+    fn waiting(&self) -> MutexGuard<'_, u64> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that a line was written or dropped.
+    fn line_done(&self) {
+        let mut waiting = self.waiting();
+        *waiting -= 1;
+        if *waiting == 0 {
+            self.written.notify_all();
+        }
+    }
 }
 
 impl LogWriter {
@@ -42,7 +58,7 @@ impl LogWriter {
             for line in lines {
                 // A terminal that is gone can't be written to, and is no reason to end.
                 drop(output.write_all(&line));
-                shared.waiting.fetch_sub(1, Ordering::Release);
+                shared.line_done();
             }
         });
         Self { queue, counts }
@@ -50,16 +66,16 @@ impl LogWriter {
 }
 
 impl Write for LogWriter {
-    /// Never waits, and never fails. The next line that finds room says how many were dropped before it.
+    /// Never waits for the output, and never fails. The next line that finds room says how many were dropped before it.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let dropped = self.counts.dropped.swap(0, Ordering::Relaxed);
         let text = match dropped {
             0 => line.to_vec(),
             _ => [format!("log lines that could not be written in time: {dropped}\n").as_bytes(), line].concat(),
         };
-        self.counts.waiting.fetch_add(1, Ordering::Relaxed);
+        *self.counts.waiting() += 1;
         if self.queue.try_send(text).is_err() {
-            self.counts.waiting.fetch_sub(1, Ordering::Relaxed);
+            self.counts.line_done();
             self.counts.dropped.fetch_add(dropped + 1, Ordering::Relaxed);
         }
         Ok(line.len())
@@ -67,14 +83,8 @@ impl Write for LogWriter {
 
     /// Waits until all lines are written, for a second at most.
     fn flush(&mut self) -> io::Result<()> {
-        let began = Instant::now();
-        while self.counts.waiting.load(Ordering::Acquire) > 0 {
-            if began.elapsed() > FLUSH_MAX {
-                return Err(io::ErrorKind::TimedOut.into());
-            }
-            thread::sleep(LOOK);
-        }
-        Ok(())
+        let waited = self.counts.written.wait_timeout_while(self.counts.waiting(), FLUSH_MAX, |waiting| *waiting > 0);
+        if waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() { Err(io::ErrorKind::TimedOut.into()) } else { Ok(()) }
     }
 }
 

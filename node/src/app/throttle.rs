@@ -27,7 +27,7 @@ const LASTS: Duration = Duration::from_secs(60);
 const LASTS_MAX: Duration = Duration::from_secs(8 * 60);
 /// Refusals that a credential may have on its count. A refusal counts once more for each 64 KiB of a request that found no room.
 const REFUSALS_MAX: u32 = 50;
-/// Refusals that a call counts for which the credential may never make.
+/// A call that the credential may never make counts as so many refusals.
 const FORBIDDEN_WEIGHT: u32 = 5;
 /// The time after which one refusal is taken off the count.
 const FORGOTTEN_AFTER: Duration = Duration::from_millis(100);
