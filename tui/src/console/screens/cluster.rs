@@ -201,6 +201,10 @@ fn about(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &ClusterSta
     if let Some(error) = &node.error {
         return canvas.lines(inner, &folded([(error.clone(), theme.bad)], usize::from(inner.width)));
     }
+    // An alarm ends with its remedy, so it is never cut to a column.
+    let alarms = folded(node.alarms.iter().map(|alarm| (format!("alarm: {alarm}"), theme.bad)), usize::from(inner.width));
+    let [top, inner] = Layout::vertical([Constraint::Length(u16::try_from(alarms.len()).unwrap_or(u16::MAX)), Constraint::Fill(1)]).areas(inner);
+    canvas.lines(top, &alarms);
     let facts = facts(model, status, node);
     let columns = if inner.width >= 150 { 3 } else if inner.width >= 76 { 2 } else { 1 };
     // Fill the columns one after the other, with about the same number of facts in each.
@@ -229,6 +233,5 @@ fn facts(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<TextLi
     reasons.sort_by_key(|(_, times)| Reverse(**times));
     facts.extend(reasons.into_iter().take(4).map(|(reason, times)| ("", format!("{reason} {}", count(*times)))));
     facts.extend(node.members.iter().map(|member| ("member", format!("n{}: {} {} (peers {})", member.id, member.role, member.client, member.peer))));
-    let alarms = node.alarms.iter().map(|alarm| (format!("{:<12} {alarm}", "alarm"), model.theme.bad));
-    alarms.chain(facts.into_iter().map(|(name, value)| (format!("{name:<12} {value}"), model.theme.text))).collect()
+    facts.into_iter().map(|(name, value)| (format!("{name:<12} {value}"), model.theme.text)).collect()
 }
