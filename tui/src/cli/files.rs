@@ -150,8 +150,7 @@ fn load(path: &Path) -> Result<PolicyFile, CliError> {
     } else {
         std::fs::read_to_string(path).map_err(failed)?
     };
-    // People add to an export behind its last line too.
-    if text.starts_with(HEAD) && !text.lines().any(|line| line.trim_end() == END) {
+    if is_truncated_export(&text) {
         let why = "the end of this export is missing, and what stood there could be taken away";
         return Err(CliError::Local(format!("{}: {why}: export it anew, or add the line `{END}` if nothing else is missing", path.display())));
     }
@@ -164,6 +163,20 @@ fn load(path: &Path) -> Result<PolicyFile, CliError> {
         })
     });
     unknown.map_or(file, Err).map_err(|error| unreadable(path, &error))
+}
+
+/// Whether the text has an export's header without a footer after it. Editors and templating tools put a byte order mark,
+/// comments or `---` above the header, and users append after the footer, so both may be on any line.
+fn is_truncated_export(text: &str) -> bool {
+    let mut is_open = false;
+    for line in text.split(['\n', '\r']) {
+        if line.contains(HEAD) {
+            is_open = true;
+        } else if line.trim() == END {
+            is_open = false;
+        }
+    }
+    is_open
 }
 
 /// The error for a file that isn't as it must be: its place and its cause on one line.

@@ -101,6 +101,26 @@ fn an_export_that_was_cut_off_takes_nothing_away() {
 }
 
 #[test]
+fn a_truncated_export_is_refused_whatever_precedes_its_header() {
+    let fake = furnished();
+    let file = path(&fake, "acme.yaml");
+    bailiwick(&fake, &format!("--org acme export org {file}"));
+    let (before, whole) = (document(&fake), std::fs::read_to_string(&file).expect("written"));
+    let truncated = &whole[..whole.find("\nusers:").expect("a users section")];
+    let prefixes = ["\u{feff}", "# Reviewed\n", "---\n", "--- ", "\n\n", "  ", "\u{feff}---\r\n# Reviewed\r\n", "# End of the policy\n"];
+    for prefix in prefixes {
+        std::fs::write(&file, format!("{prefix}{truncated}\nusers: {{}}\n")).expect("written");
+        let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
+        assert!(seen.exit == Exit::Failed && seen.stderr.contains("# End of the policy"), "{prefix:?}: {}", seen.stderr);
+
+        std::fs::write(&file, format!("{prefix}{whole}")).expect("written");
+        let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
+        assert_eq!(seen.exit, Exit::Done, "{prefix:?}: {}", seen.stderr);
+    }
+    assert_eq!(document(&fake), before);
+}
+
+#[test]
 fn what_is_too_large_for_a_preview_removes_nothing() {
     let fake = furnished();
     let (file, before) = (path(&fake, "large.yaml"), document(&fake));
