@@ -1,5 +1,6 @@
 # APISIX in its standalone mode (conf/apisix.yaml): the route asks Bailiwick before each call.
-# `extra_headers` needs APISIX 3.14 or later. In conf/config.yaml, the authority of the nodes goes into
+# Requires APISIX 3.16 or later: earlier versions copy a decoded line break into the headers of the check.
+# In conf/config.yaml, the authority of the nodes goes into
 # `apisix.ssl.ssl_trusted_certificate`, and `nginx_config.http.underscores_in_headers` has to be "off": some servers take
 # `X_Bailiwick_Subject` for the same with dashes.
 routes:
@@ -14,9 +15,13 @@ routes:
         request_headers: [Authorization]
         extra_headers:
           X-Bailiwick-Key: ${{BAILIWICK_KEY}}
+          # By default APISIX sends the decoded path, so `/orders/42%3F/payment` would be checked as `/orders/42`.
+          X-Forwarded-Uri: $real_request_uri
         upstream_headers: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places]
         client_headers: [X-Bailiwick-Reason, WWW-Authenticate]
       proxy-rewrite:
+        # Passes the API exactly the URI that was checked, instead of decoding and re-encoding it.
+        use_real_request_uri_unsafe: true
         headers:
           remove:
             # Some frameworks take these for the method or the path, which would then be others than were judged.

@@ -1,6 +1,7 @@
 # Envoy Gateway (Kubernetes Gateway API): every route of the gateway `eg` asks Bailiwick by gRPC, unless it has a SecurityPolicy of its own.
 # Such a policy takes the place of this one, and its route is open to everybody: give it `mergeType: StrategicMerge`, and no `extAuth`.
 # Whoever may create a SecurityPolicy can switch Bailiwick off.
+# Requires Envoy Gateway 1.8 or later, which introduced `mergeType`.
 #
 # The gateway proves itself by a certificate that the cluster's authority has signed, so no key is in here:
 #   bailiwick-node certs --dir authority --operator envoy-gateway
@@ -28,7 +29,8 @@ spec:
         retry:
           numRetries: 2
           retryOn: { triggers: [connect-failure, refused-stream, reset] }
-          perRetry: { backOff: { baseInterval: 1ms } }
+          # Keep `maxInterval`: without it the controller drops the whole update, and the proxy runs without authorization.
+          perRetry: { backOff: { baseInterval: 1ms, maxInterval: 10ms } }
 ---
 # Callers can't say where they come from. Where another balancer stands before the gateway, leave `X-Forwarded-For` out, and let
 # `clientIPDetection` tell of it. A gateway has one such policy: add this to yours if there is one.

@@ -15,6 +15,7 @@ mod dev;
 mod disk_hangs;
 mod disks;
 mod faults;
+mod gateway_configs;
 mod gateways;
 mod hostile;
 mod imports;
