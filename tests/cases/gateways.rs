@@ -442,6 +442,21 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     let bound = json!({"email": "bob@acme.example", "cnf": {"jkt": "k"}});
     assert_eq!(by_mail(bound).await.status, 401, "a token that counts only together with its holder's key");
 
+    story.phase("Entra ID's and Auth0's ways to say that an address is unverified");
+    for verified in [json!(false), json!("0"), json!(null)] {
+        assert_eq!(by_mail(json!({"email": "bob@acme.example", "xms_edov": verified})).await.status, 401, "{verified}");
+    }
+    for verified in [json!(true), json!("1")] {
+        let answer = by_mail(json!({"email": "bob@acme.example", "xms_edov": verified})).await;
+        assert_eq!(answer.subject.as_deref(), Some("user:bob"), "{verified}");
+    }
+    let namespaced = Issuer { subject: TokenSubject::User("https://shop/email".into()), ..mailing(&second) };
+    changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: namespaced }).await;
+    let by_namespaced = async |address: &str, verified: bool| by_mail(json!({"https://shop/email": address, "https://shop/email_verified": verified})).await;
+    assert_eq!(by_namespaced("bob@acme.example", true).await.subject.as_deref(), Some("user:bob"));
+    assert_eq!(by_namespaced("bob@acme.example", false).await.status, 401);
+    assert_eq!(by_namespaced("bob", true).await.status, 401, "an ID that was entered as an address");
+
     story.phase("a name that its user has chosen is no address, unless the issuer says that it is theirs");
     let named = Issuer { subject: TokenSubject::User("preferred_username".into()), ..mailing(&second) };
     changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: named }).await;

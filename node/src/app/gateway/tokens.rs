@@ -26,6 +26,9 @@ const OTHER_TYPES: [&str; 3] = ["logout+jwt", "dpop+jwt", "secevent+jwt"];
 /// Claims that name the application through which a token was got. Tokens of people who signed in there have them too.
 const CLIENT_CLAIMS: [&str; 4] = ["azp", "client_id", "cid", "appid"];
 
+/// Entra ID's counterpart of `email_verified`: whether the owner of the address's domain is verified.
+const ENTRA_EMAIL_VERIFIED: &str = "xms_edov";
+
 /// The claims of a token.
 type Claims = Map<String, Value>;
 
@@ -203,6 +206,21 @@ fn is_own(claims: &Claims, application: &str) -> bool {
     names_itself || claims.contains_key("clientHost") || claims.get("idtyp").is_some_and(|kind| *kind == "app")
 }
 
+/// Whether a verification claim is present with any value other than true.
+fn is_denied(claims: &Claims, claim: &str) -> bool {
+    match claims.get(claim) {
+        None | Some(Value::Bool(true)) => false,
+        // Some issuers send booleans as strings.
+        Some(Value::String(text)) => text != "true" && !(claim == ENTRA_EMAIL_VERIFIED && text == "1"),
+        Some(_) => true,
+    }
+}
+
+/// Whether the claim is `email`, or a namespaced form such as `https://shop.example/email`.
+fn is_email_claim(claim: &str) -> bool {
+    claim.rsplit(['/', ':']).next() == Some("email")
+}
+
 /// Whom the claims name. Whether that one is there, the check says.
 fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<String, String> {
     let text = |claim: &str| match claims.get(claim) {
@@ -216,16 +234,21 @@ fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<Stri
     match subject {
         TokenSubject::User(claim) => {
             let user = text(claim)?;
+            if is_denied(claims, &format!("{claim}_verified")) {
+                return Err(format!("the issuer has not verified the token's `{claim}`"));
+            }
             if !user.contains('@') {
-                // An identity provider may take any text for an address. It must not pass for a user's id.
-                return if **claim == *"email" { Err("the token's `email` is no e-mail address".to_owned()) } else { Ok(format!("user:{user}")) };
+                // An issuer may accept any text as an address. That text must not pass for a user ID.
+                if is_email_claim(claim) {
+                    return Err(format!("the token's `{claim}` is not an e-mail address"));
+                }
+                return Ok(format!("user:{user}"));
             }
             if subject.is_chosen() && text("email") != Ok(user) {
                 return Err(format!("`{claim}` looks like an e-mail address, and need not be the caller's: have the issuer's `--user` name `email`"));
             }
-            // An address that the issuer hasn't seen answered is what its user has typed.
-            let is_verified = claims.get("email_verified").is_none_or(|said| *said == Value::Bool(true) || *said == "true");
-            if !is_verified {
+            // An unverified address is whatever its user typed in.
+            if is_denied(claims, "email_verified") || is_denied(claims, ENTRA_EMAIL_VERIFIED) {
                 return Err("the issuer has not verified the e-mail address".to_owned());
             }
             let id = org.user_with_email(user).ok_or("no user has the e-mail address of the token")?;
