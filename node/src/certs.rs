@@ -45,9 +45,21 @@ struct Named {
 
 fn parse_node(text: &str) -> Result<Named, String> {
     let (id, hosts) = text.split_once('=').unwrap_or((text, ""));
-    let id = id.parse().ok().filter(|id| *id > 0).ok_or("write ID=HOST[,HOST]…, for instance 4=10.0.0.4,db4.example: ids start at 1")?;
-    let hosts: Vec<String> = hosts.split(',').map(str::trim).filter(|host| !host.is_empty()).map(str::to_owned).collect();
-    if let Some(wrong) = hosts.iter().find(|host| host.contains([' ', '/']) || (host.contains(':') && host.parse::<std::net::IpAddr>().is_err())) {
+    let id = id
+        .parse()
+        .ok()
+        .filter(|id| *id > 0)
+        .ok_or("write ID=HOST[,HOST]…, for instance 4=10.0.0.4,db4.example: ids start at 1")?;
+    let hosts: Vec<String> = hosts
+        .split(',')
+        .map(str::trim)
+        .filter(|host| !host.is_empty())
+        .map(str::to_owned)
+        .collect();
+    if let Some(wrong) = hosts.iter().find(|host| {
+        host.contains([' ', '/'])
+            || (host.contains(':') && host.parse::<std::net::IpAddr>().is_err())
+    }) {
         return Err(format!("`{wrong}` is no name or address: leave the port out"));
     }
     Ok(Named { id, hosts })
@@ -55,7 +67,8 @@ fn parse_node(text: &str) -> Result<Named, String> {
 
 /// Makes the certificates and says where they are.
 pub fn run(options: &Options) -> Result<(), ServeError> {
-    fs::create_dir_all(&options.dir).map_err(|source| CertError::File { path: options.dir.clone(), source })?;
+    fs::create_dir_all(&options.dir)
+        .map_err(|source| CertError::File { path: options.dir.clone(), source })?;
     for line in make(options)? {
         println!("{line}");
     }
@@ -66,7 +79,12 @@ fn make(options: &Options) -> Result<Vec<String>, ServeError> {
     let dir = &options.dir;
     let mut lines = Vec::new();
     // Nothing is made if one of them is there already.
-    let stems = options.nodes.iter().filter(|_| !options.renew).map(|node| format!("n{}", node.id)).chain(options.operator.clone());
+    let stems = options
+        .nodes
+        .iter()
+        .filter(|_| !options.renew)
+        .map(|node| format!("n{}", node.id))
+        .chain(options.operator.clone());
     for stem in stems {
         free(dir, &stem)?;
     }
@@ -75,11 +93,19 @@ fn make(options: &Options) -> Result<Vec<String>, ServeError> {
     if options.renew_authority && !is_new {
         authority = authority.renew()?;
         let path = authority.write(dir)?;
-        lines.push(format!("authority of cluster {}: {}, which lasts longer now (goes to every node and caller)", authority.cluster(), path.display()));
+        lines.push(format!(
+            "authority of cluster {}: {}, which lasts longer now (goes to every node and caller)",
+            authority.cluster(),
+            path.display()
+        ));
     }
     if is_new {
         let path = authority.write(dir)?;
-        lines.push(format!("authority of cluster {}: {} (goes to every node and caller; ca.key to none)", authority.cluster(), path.display()));
+        lines.push(format!(
+            "authority of cluster {}: {} (goes to every node and caller; ca.key to none)",
+            authority.cluster(),
+            path.display()
+        ));
     }
     let operator = match &options.operator {
         Some(name) => Some(name.as_str()),
@@ -92,8 +118,12 @@ fn make(options: &Options) -> Result<Vec<String>, ServeError> {
     }
     for node in &nodes {
         let hosts: Vec<&str> = node.hosts.iter().map(String::as_str).collect();
-        let (certificate, _) = authority.issue_node(node.id, &hosts)?.write(dir, &format!("n{}", node.id))?;
-        let names = std::iter::once(node_dns_name(node.id, authority.cluster())).chain(node.hosts.iter().cloned()).collect::<Vec<_>>().join(", ");
+        let (certificate, _) =
+            authority.issue_node(node.id, &hosts)?.write(dir, &format!("n{}", node.id))?;
+        let names = std::iter::once(node_dns_name(node.id, authority.cluster()))
+            .chain(node.hosts.iter().cloned())
+            .collect::<Vec<_>>()
+            .join(", ");
         lines.push(format!("node {}: {} and its key, for {names}", node.id, certificate.display()));
     }
     if lines.is_empty() {
@@ -106,9 +136,13 @@ fn make(options: &Options) -> Result<Vec<String>, ServeError> {
 fn renewed(dir: &Path, nodes: &[Named]) -> Result<Vec<Named>, ServeError> {
     let named = |node: &Named| {
         let path = dir.join(format!("n{}.pem", node.id));
-        let present = read_certificates(&path).map_err(|why| format!("{why}: to make a first certificate, leave --renew out"))?;
+        let present = read_certificates(&path)
+            .map_err(|why| format!("{why}: to make a first certificate, leave --renew out"))?;
         let had = present.first().map(|der| hosts_of(der)).unwrap_or_default();
-        Ok(Named { id: node.id, hosts: if node.hosts.is_empty() { had } else { node.hosts.clone() } })
+        Ok(Named {
+            id: node.id,
+            hosts: if node.hosts.is_empty() { had } else { node.hosts.clone() },
+        })
     };
     match nodes {
         [] => Err("name the nodes whose certificates are to be renewed: --node ID".into()),
@@ -119,7 +153,11 @@ fn renewed(dir: &Path, nodes: &[Named]) -> Result<Vec<Named>, ServeError> {
 fn free(dir: &Path, stem: &str) -> Result<(), ServeError> {
     for path in [dir.join(format!("{stem}.pem")), dir.join(format!("{stem}.key"))] {
         if path.exists() {
-            return Err(format!("`{}` is there already: --renew puts a new one in its place, if it is a node's", path.display()).into());
+            return Err(format!(
+                "`{}` is there already: --renew puts a new one in its place, if it is a node's",
+                path.display()
+            )
+            .into());
         }
     }
     Ok(())
@@ -130,13 +168,18 @@ fn authority(dir: &Path, cluster: Option<&str>) -> Result<(Authority, bool), Ser
     if dir.join("ca.pem").exists() || dir.join("ca.key").exists() {
         let authority = Authority::load(dir)?;
         return match cluster {
-            Some(other) if other != authority.cluster() => {
-                Err(format!("the authority in `{}` is of cluster `{}`, not `{other}`: give another --dir", dir.display(), authority.cluster()).into())
-            }
+            Some(other) if other != authority.cluster() => Err(format!(
+                "the authority in `{}` is of cluster `{}`, not `{other}`: give another --dir",
+                dir.display(),
+                authority.cluster()
+            )
+            .into()),
             Some(_) | None => Ok((authority, false)),
         };
     }
-    let cluster = cluster.ok_or_else(|| format!("`{}` has no authority yet: name the cluster by --cluster", dir.display()))?;
+    let cluster = cluster.ok_or_else(|| {
+        format!("`{}` has no authority yet: name the cluster by --cluster", dir.display())
+    })?;
     free(dir, "operator")?;
     Ok((Authority::create(cluster)?, true))
 }
@@ -148,7 +191,12 @@ mod tests {
     use bailiwick_rpc::renewal::NodeTls;
     use bailiwick_rpc::tls::{KeyFiles, NodeFiles, PeerTls};
 
-    fn options(dir: &Path, cluster: Option<&str>, nodes: &[&str], operator: Option<&str>) -> Options {
+    fn options(
+        dir: &Path,
+        cluster: Option<&str>,
+        nodes: &[&str],
+        operator: Option<&str>,
+    ) -> Options {
         Options {
             dir: dir.to_owned(),
             cluster: cluster.map(str::to_owned),
@@ -163,14 +211,25 @@ mod tests {
     fn a_node_that_comes_later_has_the_same_authority() {
         let folder = tempfile::tempdir().expect("a folder");
         let dir = folder.path();
-        let first = make(&options(dir, Some("shop"), &["1=10.0.0.1", "2=10.0.0.2,db2.example"], None)).expect("made");
+        let first =
+            make(&options(dir, Some("shop"), &["1=10.0.0.1", "2=10.0.0.2,db2.example"], None))
+                .expect("made");
         assert_eq!(first.len(), 4, "{first:?}");
-        assert!(first.iter().any(|line| line.contains("n2.shop.bailiwick.internal, 10.0.0.2, db2.example")), "{first:?}");
+        assert!(
+            first
+                .iter()
+                .any(|line| line.contains("n2.shop.bailiwick.internal, 10.0.0.2, db2.example")),
+            "{first:?}"
+        );
         make(&options(dir, None, &["4=10.0.0.4"], None)).expect("made");
         let own = KeyFiles { certificate: dir.join("n4.pem"), key: dir.join("n4.key") };
         let der = read_certificates(&own.certificate).expect("a certificate").remove(0);
-        assert_eq!(PeerIdentity::of_certificate(&der).expect("a node"), PeerIdentity { node: 4, cluster: "shop".to_owned() });
-        PeerTls::load(&NodeFiles { ca: dir.join("ca.pem"), own }, "shop", 4).expect("a node can start with it");
+        assert_eq!(
+            PeerIdentity::of_certificate(&der).expect("a node"),
+            PeerIdentity { node: 4, cluster: "shop".to_owned() }
+        );
+        PeerTls::load(&NodeFiles { ca: dir.join("ca.pem"), own }, "shop", 4)
+            .expect("a node can start with it");
     }
 
     #[test]
@@ -186,7 +245,12 @@ mod tests {
         assert!(!dir.join("n2.pem").exists());
         assert_eq!(fs::read(dir.join("n1.pem")).expect("there"), before);
         assert!(make(&options(dir, Some("other"), &["3"], None)).is_err());
-        assert!(make(&options(dir, Some("shop"), &[], None)).expect_err("refused").to_string().contains("--node"));
+        assert!(
+            make(&options(dir, Some("shop"), &[], None))
+                .expect_err("refused")
+                .to_string()
+                .contains("--node")
+        );
         for wrong in ["", "0", "x=1.2.3.4", "1=10.0.0.1:7400", "1=a b"] {
             assert!(parse_node(wrong).is_err(), "{wrong}");
         }
@@ -196,22 +260,32 @@ mod tests {
     fn a_renewed_certificate_names_what_the_old_one_did() {
         let folder = tempfile::tempdir().expect("a folder");
         let dir = folder.path();
-        make(&options(dir, Some("shop"), &["1=10.0.0.1,db1.example", "2=10.0.0.2"], None)).expect("made");
+        make(&options(dir, Some("shop"), &["1=10.0.0.1,db1.example", "2=10.0.0.2"], None))
+            .expect("made");
         let read = |name: &str| fs::read(dir.join(name)).expect("there");
         let (before, second, authority) = (read("n1.pem"), read("n2.pem"), read("ca.pem"));
-        let renew = |nodes: &[&str]| make(&Options { renew: true, ..options(dir, None, nodes, None) });
+        let renew =
+            |nodes: &[&str]| make(&Options { renew: true, ..options(dir, None, nodes, None) });
         let told = renew(&["1"]).expect("renewed");
-        assert!(told.iter().any(|line| line.ends_with("n1.shop.bailiwick.internal, 10.0.0.1, db1.example")), "{told:?}");
+        assert!(
+            told.iter()
+                .any(|line| line.ends_with("n1.shop.bailiwick.internal, 10.0.0.1, db1.example")),
+            "{told:?}"
+        );
         assert_ne!(read("n1.pem"), before);
         assert_eq!((read("n2.pem"), read("ca.pem")), (second, authority.clone()));
         renew(&["2=10.0.0.22"]).expect("renewed for another address");
-        assert_eq!(hosts_of(&read_certificates(&dir.join("n2.pem")).expect("a certificate").remove(0)), ["10.0.0.22"]);
+        assert_eq!(
+            hosts_of(&read_certificates(&dir.join("n2.pem")).expect("a certificate").remove(0)),
+            ["10.0.0.22"]
+        );
         assert!(renew(&["3"]).expect_err("refused").to_string().contains("leave --renew out"));
         assert!(renew(&[]).expect_err("refused").to_string().contains("--node ID"));
 
         make(&Options { renew_authority: true, ..options(dir, None, &[], None) }).expect("renewed");
         assert_ne!(read("ca.pem"), authority);
         let own = KeyFiles { certificate: dir.join("n1.pem"), key: dir.join("n1.key") };
-        NodeTls::load(NodeFiles { ca: dir.join("ca.pem"), own }, "shop", 1).expect("what the authority signed before holds");
+        NodeTls::load(NodeFiles { ca: dir.join("ca.pem"), own }, "shop", 1)
+            .expect("what the authority signed before holds");
     }
 }

@@ -23,7 +23,12 @@ pub struct Cli {
     verb: Verb,
     /// What is logged to standard error, as `tracing` filters have it.
     // A heartbeat that fails is tried again ten times a second, and logged each time. Calls that take too long are the caller's to know.
-    #[arg(long, global = true, env = "BAILIWICK_LOG", default_value = "info,openraft=warn,openraft::core::heartbeat=error,tarpc=warn,tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,rustls=warn")]
+    #[arg(
+        long,
+        global = true,
+        env = "BAILIWICK_LOG",
+        default_value = "info,openraft=warn,openraft::core::heartbeat=error,tarpc=warn,tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,rustls=warn"
+    )]
     log: String,
 }
 
@@ -54,7 +59,9 @@ Examples:
   bailiwick-node certs --dir certs --operator night-shift             (`bailiwick credential create operator` registers it)")]
     Certs(certs::Options),
     /// Lets a platform operator in again when none can sign in, by a new credential.
-    #[command(after_help = "Example, beside a running node:\n  bailiwick-node operator night-shift --config /etc/bailiwick/node.toml --token-out night-shift.token")]
+    #[command(
+        after_help = "Example, beside a running node:\n  bailiwick-node operator night-shift --config /etc/bailiwick/node.toml --token-out night-shift.token"
+    )]
     Operator(operator::Options),
     /// Backups: from a stopped node's data, verified, restored into a new cluster
     #[command(subcommand, arg_required_else_help = true)]
@@ -99,25 +106,37 @@ pub fn main() -> ExitCode {
     };
     let mut log = LogWriter::start(std::io::stderr());
     let writer = log.clone();
-    tracing_subscriber::fmt().with_env_filter(filter).with_writer(move || writer.clone()).with_ansi(false).init();
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(move || writer.clone())
+        .with_ansi(false)
+        .init();
     let is_node = matches!(cli.verb, Verb::Serve { .. });
     let result = match cli.verb {
-        Verb::Serve { config, overrides, moved } => {
-            Config::load(&config, &overrides).map_err(serve::ServeError::from).and_then(|config| serve::serve(config, moved))
-        }
+        Verb::Serve { config, overrides, moved } => Config::load(&config, &overrides)
+            .map_err(serve::ServeError::from)
+            .and_then(|config| serve::serve(config, moved)),
         Verb::Dev(options) => dev::run(options),
         Verb::Certs(options) => certs::run(&options),
         Verb::Operator(options) => operator::run(&options).map(|token| println!("{token}")),
         Verb::Backup(verb) => backup::run(&verb).map(|said| println!("{said}")),
-        Verb::ForceNewCluster { target, confirm } => backup::force_new_cluster(&target, confirm.as_deref()).map(|said| println!("{said}")),
-        Verb::Audit(AuditVerb::Verify { data }) => verify::verify(&data).map(|said| println!("{said}")),
+        Verb::ForceNewCluster { target, confirm } => {
+            backup::force_new_cluster(&target, confirm.as_deref()).map(|said| println!("{said}"))
+        }
+        Verb::Audit(AuditVerb::Verify { data }) => {
+            verify::verify(&data).map(|said| println!("{said}"))
+        }
     };
     let code = match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
             // Not by `eprintln`, which would wait for whoever reads the log.
             drop(log.write_all(format!("bailiwick-node: {why}\n").as_bytes()));
-            if is_node && is_for_a_person(why) { ExitCode::from(FOR_A_PERSON) } else { ExitCode::FAILURE }
+            if is_node && is_for_a_person(why) {
+                ExitCode::from(FOR_A_PERSON)
+            } else {
+                ExitCode::FAILURE
+            }
         }
     };
     drop(log.flush());

@@ -87,7 +87,13 @@ pub struct Shares {
 
 impl Default for Shares {
     fn default() -> Self {
-        Self { memory_mib: 64, questions: 4, changes_per_s: 200, large_mib_per_s: 16, throttled_percent: 1 }
+        Self {
+            memory_mib: 64,
+            questions: 4,
+            changes_per_s: 200,
+            large_mib_per_s: 16,
+            throttled_percent: 1,
+        }
     }
 }
 
@@ -193,7 +199,8 @@ impl Config {
     /// Reads a file, lays the overrides over it, and checks the whole.
     pub fn load(file: &Path, overrides: &Overrides) -> Result<Self, ConfigError> {
         let fail = |why: String| ConfigError { file: file.to_owned(), why };
-        let text = std::fs::read_to_string(file).map_err(|e| fail(format!("can't be read: {e}")))?;
+        let text =
+            std::fs::read_to_string(file).map_err(|e| fail(format!("can't be read: {e}")))?;
         let mut config: Self = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
         let o = overrides.clone();
         config.data = o.data.unwrap_or(config.data);
@@ -211,19 +218,30 @@ impl Config {
             Some(("0.0.0.0" | "[::]" | "", port)) => format!("HOST:{port}"),
             Some(_) | None => listen.to_owned(),
         };
-        format!("`bailiwick cluster add {} --peer {} --client {}`", self.node, place(&self.peer_listen), place(&self.client_listen))
+        format!(
+            "`bailiwick cluster add {} --peer {} --client {}`",
+            self.node,
+            place(&self.peer_listen),
+            place(&self.client_listen)
+        )
     }
 
     fn check(&self) -> Result<(), String> {
         let word = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         if self.cluster.is_empty() || self.cluster.len() > 40 || !self.cluster.chars().all(word) {
-            return Err(format!("`cluster = {:?}`: 1 to 40 lower-case letters, digits and dashes", self.cluster));
+            return Err(format!(
+                "`cluster = {:?}`: 1 to 40 lower-case letters, digits and dashes",
+                self.cluster
+            ));
         }
         if self.node == 0 {
             return Err("`node = 0`: ids start at 1".to_owned());
         }
         if self.initial_members.is_empty() {
-            return Err("`initial_members` is empty: list every first member, the same on every node".to_owned());
+            return Err(
+                "`initial_members` is empty: list every first member, the same on every node"
+                    .to_owned(),
+            );
         }
         let mut ids: Vec<u64> = self.initial_members.iter().map(|m| m.id).collect();
         ids.sort_unstable();
@@ -234,22 +252,33 @@ impl Config {
         for member in &self.initial_members {
             let others = || self.initial_members.iter().filter(|other| other.id != member.id);
             let peer = addresses::fault(&member.peer, others().map(|other| &*other.peer));
-            if let Some(told) = peer.or_else(|| addresses::fault(&member.client, others().map(|other| &*other.client))) {
+            if let Some(told) = peer
+                .or_else(|| addresses::fault(&member.client, others().map(|other| &*other.client)))
+            {
                 return Err(format!("`initial_members`, node {}: {told}", member.id));
             }
         }
         let r = &self.raft;
-        if r.heartbeat_ms == 0 || r.election_ms_min < 2 * r.heartbeat_ms || r.election_ms_max <= r.election_ms_min {
+        if r.heartbeat_ms == 0
+            || r.election_ms_min < 2 * r.heartbeat_ms
+            || r.election_ms_max <= r.election_ms_min
+        {
             return Err("`raft`: needs 0 < heartbeat_ms, 2 × heartbeat_ms ≤ election_ms_min < election_ms_max".to_owned());
         }
         // Half of it must hold the largest request.
-        if self.shares.memory_mib < 32 || self.shares.questions < 2 || self.shares.changes_per_s < 2 || self.shares.large_mib_per_s < 2 {
+        if self.shares.memory_mib < 32
+            || self.shares.questions < 2
+            || self.shares.changes_per_s < 2
+            || self.shares.large_mib_per_s < 2
+        {
             return Err("`shares`: needs 32 ≤ memory_mib, 2 ≤ questions, 2 ≤ changes_per_s, 2 ≤ large_mib_per_s".to_owned());
         }
         if !(1..=100).contains(&self.shares.throttled_percent) {
             return Err("`shares.throttled_percent` must be from 1 to 100".to_owned());
         }
-        if self.freshness_interval_ms == 0 || self.staleness_bound_ms < 2 * self.freshness_interval_ms {
+        if self.freshness_interval_ms == 0
+            || self.staleness_bound_ms < 2 * self.freshness_interval_ms
+        {
             return Err("`staleness_bound_ms` must be at least twice `freshness_interval_ms`, and that above 0".to_owned());
         }
         Ok(())
@@ -289,10 +318,17 @@ mod tests {
 
     #[test]
     fn a_node_knows_the_command_that_adds_it() {
-        let mut config = load(&GOOD.replace("node = 1", "node = 4")).expect("good: not every node is among the first");
-        assert_eq!(config.adding(), "`bailiwick cluster add 4 --peer 127.0.0.1:1 --client 127.0.0.1:2`");
+        let mut config = load(&GOOD.replace("node = 1", "node = 4"))
+            .expect("good: not every node is among the first");
+        assert_eq!(
+            config.adding(),
+            "`bailiwick cluster add 4 --peer 127.0.0.1:1 --client 127.0.0.1:2`"
+        );
         config.peer_listen = "0.0.0.0:7400".to_owned();
-        assert_eq!(config.adding(), "`bailiwick cluster add 4 --peer HOST:7400 --client 127.0.0.1:2`");
+        assert_eq!(
+            config.adding(),
+            "`bailiwick cluster add 4 --peer HOST:7400 --client 127.0.0.1:2`"
+        );
     }
 
     #[test]
@@ -303,8 +339,16 @@ mod tests {
 
     #[test]
     fn nonsense_is_refused() {
-        let (no_share, no_time) = ("[shares]\nquestions = 1\n[tls]", "[shares]\nthrottled_percent = 0\n[tls]");
-        for (from, to) in [("\"dev\"", "\"Dev!\""), ("node = 1", "node = 0"), ("[{ id = 1", "[{ id = 0"), (r#"peer = "127.0.0.1:1""#, r#"peer = "0.0.0.0:1""#), ("[tls]", no_share), ("[tls]", no_time)] {
+        let (no_share, no_time) =
+            ("[shares]\nquestions = 1\n[tls]", "[shares]\nthrottled_percent = 0\n[tls]");
+        for (from, to) in [
+            ("\"dev\"", "\"Dev!\""),
+            ("node = 1", "node = 0"),
+            ("[{ id = 1", "[{ id = 0"),
+            (r#"peer = "127.0.0.1:1""#, r#"peer = "0.0.0.0:1""#),
+            ("[tls]", no_share),
+            ("[tls]", no_time),
+        ] {
             assert!(load(&GOOD.replace(from, to)).is_err(), "{to}");
         }
     }

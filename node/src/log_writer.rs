@@ -71,7 +71,11 @@ impl Write for LogWriter {
         let dropped = self.counts.dropped.swap(0, Ordering::Relaxed);
         let text = match dropped {
             0 => line.to_vec(),
-            _ => [format!("log lines that could not be written in time: {dropped}\n").as_bytes(), line].concat(),
+            _ => [
+                format!("log lines that could not be written in time: {dropped}\n").as_bytes(),
+                line,
+            ]
+            .concat(),
         };
         *self.counts.waiting() += 1;
         if self.queue.try_send(text).is_err() {
@@ -83,8 +87,15 @@ impl Write for LogWriter {
 
     /// Waits until all lines are written, for a second at most.
     fn flush(&mut self) -> io::Result<()> {
-        let waited = self.counts.written.wait_timeout_while(self.counts.waiting(), FLUSH_MAX, |waiting| *waiting > 0);
-        if waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() { Err(io::ErrorKind::TimedOut.into()) } else { Ok(()) }
+        let waited =
+            self.counts
+                .written
+                .wait_timeout_while(self.counts.waiting(), FLUSH_MAX, |waiting| *waiting > 0);
+        if waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() {
+            Err(io::ErrorKind::TimedOut.into())
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -101,7 +112,9 @@ mod tests {
 
     impl Write for Output {
         fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-            self.lines.send(String::from_utf8_lossy(line).into_owned()).expect("the test takes lines");
+            self.lines
+                .send(String::from_utf8_lossy(line).into_owned())
+                .expect("the test takes lines");
             let _dropped = self.reads.recv();
             Ok(line.len())
         }
@@ -125,6 +138,9 @@ mod tests {
         assert!(written.iter().take(LINES_MAX).all(|line| line == "more\n"));
         log.write_all(b"last\n").unwrap();
         log.flush().unwrap();
-        assert_eq!(written.try_iter().collect::<Vec<_>>(), ["log lines that could not be written in time: 3\nlast\n"]);
+        assert_eq!(
+            written.try_iter().collect::<Vec<_>>(),
+            ["log lines that could not be written in time: 3\nlast\n"]
+        );
     }
 }

@@ -21,7 +21,8 @@ const CHECK_US: [u64; 12] = [1, 2, 5, 10, 25, 50, 100, 250, 1_000, 10_000, 100_0
 /// Protocols by which gateways ask.
 const DOORS: [&str; 2] = ["http", "grpc"];
 /// Answers that gateways are given.
-const OUTCOMES: [Outcome; 4] = [Outcome::Permit, Outcome::Deny, Outcome::Indeterminate, Outcome::Unauthenticated];
+const OUTCOMES: [Outcome; 4] =
+    [Outcome::Permit, Outcome::Deny, Outcome::Indeterminate, Outcome::Unauthenticated];
 
 #[repr(align(128))]
 struct Stripe {
@@ -115,23 +116,41 @@ impl Metrics {
         let us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         let bucket = CHECK_US.partition_point(|end| *end <= us);
         if let Some(mine) = self.mine() {
-            mine.checks.iter().skip(bucket).take(1).for_each(|count| { count.fetch_add(1, Ordering::Relaxed); });
-            mine.check_ns.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Ordering::Relaxed);
+            mine.checks.iter().skip(bucket).take(1).for_each(|count| {
+                count.fetch_add(1, Ordering::Relaxed);
+            });
+            mine.check_ns
+                .fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Ordering::Relaxed);
         }
     }
 
     /// How long checks took.
     pub fn check_time(&self) -> Histogram {
-        let in_bucket = |bucket: usize| self.stripes.iter().filter_map(|s| s.checks.get(bucket)).map(|c| c.load(Ordering::Relaxed)).sum::<u64>();
-        let ends = CHECK_US.iter().map(|us| Duration::from_micros(*us).as_secs_f64()).chain([f64::MAX]);
-        let buckets: Vec<(f64, u64)> = ends.enumerate().map(|(bucket, end)| (end, in_bucket(bucket))).collect();
+        let in_bucket = |bucket: usize| {
+            self.stripes
+                .iter()
+                .filter_map(|s| s.checks.get(bucket))
+                .map(|c| c.load(Ordering::Relaxed))
+                .sum::<u64>()
+        };
+        let ends =
+            CHECK_US.iter().map(|us| Duration::from_micros(*us).as_secs_f64()).chain([f64::MAX]);
+        let buckets: Vec<(f64, u64)> =
+            ends.enumerate().map(|(bucket, end)| (end, in_bucket(bucket))).collect();
         let ns = self.stripes.iter().map(|s| s.check_ns.load(Ordering::Relaxed)).sum();
-        Histogram { count: buckets.iter().map(|(_, count)| count).sum(), buckets, sum_s: Duration::from_nanos(ns).as_secs_f64() }
+        Histogram {
+            count: buckets.iter().map(|(_, count)| count).sum(),
+            buckets,
+            sum_s: Duration::from_nanos(ns).as_secs_f64(),
+        }
     }
 
     /// Counts an answer to a gateway.
     pub fn answered(&self, door: &str, outcome: Outcome) {
-        let place = (DOORS.iter().position(|known| *known == door), OUTCOMES.iter().position(|known| *known == outcome));
+        let place = (
+            DOORS.iter().position(|known| *known == door),
+            OUTCOMES.iter().position(|known| *known == outcome),
+        );
         if let ((Some(door), Some(outcome)), Some(mine)) = (place, self.mine())
             && let Some(count) = mine.answers.get(door).and_then(|of| of.get(outcome))
         {
@@ -141,8 +160,16 @@ impl Metrics {
 
     /// Answers to gateways, by what they ask by.
     pub fn answers(&self) -> Vec<(&'static str, Outcome, u64)> {
-        let all = DOORS.iter().enumerate().flat_map(|(at, door)| OUTCOMES.iter().enumerate().map(move |(place, outcome)| (at, *door, place, *outcome)));
-        let sum = |at: usize, place: usize| self.stripes.iter().filter_map(|s| s.answers.get(at)?.get(place)).map(|c| c.load(Ordering::Relaxed)).sum();
+        let all = DOORS.iter().enumerate().flat_map(|(at, door)| {
+            OUTCOMES.iter().enumerate().map(move |(place, outcome)| (at, *door, place, *outcome))
+        });
+        let sum = |at: usize, place: usize| {
+            self.stripes
+                .iter()
+                .filter_map(|s| s.answers.get(at)?.get(place))
+                .map(|c| c.load(Ordering::Relaxed))
+                .sum()
+        };
         all.map(|(at, door, place, outcome)| (door, outcome, sum(at, place))).collect()
     }
 
@@ -183,7 +210,12 @@ impl Metrics {
             .iter()
             .enumerate()
             .map(|(place, reason)| {
-                let sum = self.stripes.iter().filter_map(|s| s.decisions.get(place)).map(|c| c.load(Ordering::Relaxed)).sum::<u64>();
+                let sum = self
+                    .stripes
+                    .iter()
+                    .filter_map(|s| s.decisions.get(place))
+                    .map(|c| c.load(Ordering::Relaxed))
+                    .sum::<u64>();
                 (reason.as_str().to_owned(), sum)
             })
             .filter(|(_, sum)| *sum > 0)
@@ -194,7 +226,9 @@ impl Metrics {
     pub fn writes(&self) -> (u64, u64, u64) {
         let mut recent = self.write_us.lock().map(|kept| kept.clone()).unwrap_or_default();
         recent.sort_unstable();
-        let at = |percent: usize| recent.get(recent.len().saturating_sub(1) * percent / 100).copied().unwrap_or(0);
+        let at = |percent: usize| {
+            recent.get(recent.len().saturating_sub(1) * percent / 100).copied().unwrap_or(0)
+        };
         (self.writes.load(Ordering::Relaxed), at(50), at(99))
     }
 }
@@ -212,16 +246,22 @@ mod tests {
             }
         });
         metrics.decided(Reason::NeedsWrite);
-        assert_eq!(metrics.decisions(), BTreeMap::from([("permit_group".to_owned(), 4_000), ("needs_write".to_owned(), 1)]));
+        assert_eq!(
+            metrics.decisions(),
+            BTreeMap::from([("permit_group".to_owned(), 4_000), ("needs_write".to_owned(), 1)])
+        );
         assert!(Reason::ALL.len() <= REASONS_MAX);
     }
 
     #[test]
     fn checks_are_counted_where_they_belong() {
         let metrics = Metrics::default();
-        [500, 1_500, 1_500, 2_000_000_000].into_iter().for_each(|ns| metrics.checked(Duration::from_nanos(ns)));
+        [500, 1_500, 1_500, 2_000_000_000]
+            .into_iter()
+            .for_each(|ns| metrics.checked(Duration::from_nanos(ns)));
         let Histogram { buckets, count, sum_s } = metrics.check_time();
-        let counted: Vec<(f64, u64)> = buckets.into_iter().filter(|(_, count)| *count > 0).collect();
+        let counted: Vec<(f64, u64)> =
+            buckets.into_iter().filter(|(_, count)| *count > 0).collect();
         assert_eq!(counted, [(1e-6, 1), (2e-6, 2), (f64::MAX, 1)]);
         assert!(count == 4 && (sum_s - 2.000_003_5).abs() < 1e-9, "{count} in {sum_s} s");
     }
@@ -230,7 +270,10 @@ mod tests {
     fn answers_and_leaders_are_counted() {
         let metrics = Metrics::default();
         metrics.answered("grpc", Outcome::Deny);
-        assert!(metrics.answers().contains(&("grpc", Outcome::Deny, 1)) && metrics.answers().contains(&("http", Outcome::Deny, 0)));
+        assert!(
+            metrics.answers().contains(&("grpc", Outcome::Deny, 1))
+                && metrics.answers().contains(&("http", Outcome::Deny, 0))
+        );
         [1, 1, 2, 0].into_iter().for_each(|leader| metrics.led_by(leader));
         assert_eq!(metrics.leader_changes(), 3);
     }

@@ -21,5 +21,7 @@ pub fn raise_limit() {
 /// What the node's status says while the limit is too low.
 pub fn alarm() -> Option<String> {
     let allowed = getrlimit(Resource::Nofile).current.filter(|allowed| *allowed < NEEDED)?;
-    Some(format!("{allowed} files may be open, and {NEEDED} can be needed: raise the limit of this process (`LimitNOFILE=` of its service, `ulimit -Hn`)"))
+    Some(format!(
+        "{allowed} files may be open, and {NEEDED} can be needed: raise the limit of this process (`LimitNOFILE=` of its service, `ulimit -Hn`)"
+    ))
 }

@@ -65,11 +65,16 @@ pub fn run(options: &Options) -> Result<String, ServeError> {
         opened.map(|file| (path, file)).map_err(|why| format!("`{}`: {why}", path.display()))
     });
     let kept = kept.transpose()?;
-    let asked = tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(ask(&config, &options.id));
+    let asked = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?
+        .block_on(ask(&config, &options.id));
     match (kept, asked) {
         (None, token) => token,
         (Some((path, mut file)), Ok(token)) => {
-            writeln!(file, "{token}").and_then(|()| file.sync_all()).map_err(|why| format!("`{}`: {why}: ask for another id", path.display()))?;
+            writeln!(file, "{token}")
+                .and_then(|()| file.sync_all())
+                .map_err(|why| format!("`{}`: {why}: ask for another id", path.display()))?;
             Ok(format!("the token of `{}` is in `{}`", options.id, path.display()))
         }
         (Some((path, _)), Err(why)) => {
@@ -81,19 +86,32 @@ pub fn run(options: &Options) -> Result<String, ServeError> {
 
 async fn ask(config: &Config, id: &str) -> Result<String, ServeError> {
     let own = KeyFiles { certificate: config.tls.certificate.clone(), key: config.tls.key.clone() };
-    let tls = PeerTls::load(&NodeFiles { ca: config.tls.ca.clone(), own }, &config.cluster, config.node)?;
+    let tls =
+        PeerTls::load(&NodeFiles { ca: config.tls.ca.clone(), own }, &config.cluster, config.node)?;
     // Where a node listens on every address, it does on this machine's own.
     let addr = config.peer_listen.replace("0.0.0.0:", "127.0.0.1:").replace("[::]:", "[::1]:");
-    let hello = ClientHello::new(PEER_SERVICE, concat!("bailiwick-node operator ", env!("CARGO_PKG_VERSION")));
-    let connected = connect(&Tcp, &addr, tls.client_config(), tls.server_name(config.node)?, &hello).await?;
+    let hello = ClientHello::new(
+        PEER_SERVICE,
+        concat!("bailiwick-node operator ", env!("CARGO_PKG_VERSION")),
+    );
+    let connected =
+        connect(&Tcp, &addr, tls.client_config(), tls.server_name(config.node)?, &hello).await?;
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();
     let token = Token::generate();
-    let asked = Asked { id: id.to_owned(), token_hash: token.hash(), request_id: RequestId(ulid::Ulid::new().0) };
-    let answer = client.ask(context_within(WAIT), TOPIC.to_owned(), wire::encode(&asked)?).await??;
+    let asked = Asked {
+        id: id.to_owned(),
+        token_hash: token.hash(),
+        request_id: RequestId(ulid::Ulid::new().0),
+    };
+    let answer =
+        client.ask(context_within(WAIT), TOPIC.to_owned(), wire::encode(&asked)?).await??;
     match wire::decode::<Result<SubmitReply, ApiError>>(&answer)?? {
         SubmitReply::Committed { .. } => Ok(token.reveal().to_owned()),
         SubmitReply::Rejected(no) => Err(format!("{}: {}", no.code, no.message).into()),
-        SubmitReply::Unknown { message } => Err(format!("{message}: it may have been made, but its token is lost; ask for another id").into()),
+        SubmitReply::Unknown { message } => Err(format!(
+            "{message}: it may have been made, but its token is lost; ask for another id"
+        )
+        .into()),
     }
 }
 
@@ -101,15 +119,38 @@ impl App {
     /// Makes a credential of an operator in the name of one that is in force.
     pub async fn let_operator_in(&self, asked: &Asked) -> Result<SubmitReply, ApiError> {
         let wrong = |why: String| ApiError::new(ApiError::BAD_REQUEST, why);
-        let id: CredentialId = asked.id.parse().map_err(|why| wrong(format!("`{}`: {why}", asked.id.escape_debug())))?;
-        let label = asked.id.parse().map_err(|why| wrong(format!("`{}`: {why}", asked.id.escape_debug())))?;
+        let id: CredentialId = asked
+            .id
+            .parse()
+            .map_err(|why| wrong(format!("`{}`: {why}", asked.id.escape_debug())))?;
+        let label = asked
+            .id
+            .parse()
+            .map_err(|why| wrong(format!("`{}`: {why}", asked.id.escape_debug())))?;
         let view = self.views.load();
-        let mut operators = view.state.credentials.values().filter(|known| known.kind == CredentialKind::Operator);
+        let mut operators =
+            view.state.credentials.values().filter(|known| known.kind == CredentialKind::Operator);
         let acting = operators.find_map(|known| Viewer::of_credential(&view.state, &known.id));
-        let acting = acting.ok_or_else(|| wrong("no operator's credential is in force on this node".to_owned()))?;
-        let command = Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret: Secret::TokenHash(asked.token_hash) };
-        let reason = Some(format!("made by `bailiwick-node operator` on node {}, not by the credential named", self.config.node));
-        let request = SubmitRequest { request_id: asked.request_id, command: encode_command(&command)?, reads: Vec::new(), expect: None, reason, job: None };
+        let acting = acting
+            .ok_or_else(|| wrong("no operator's credential is in force on this node".to_owned()))?;
+        let command = Command::CreateCredential {
+            id,
+            label,
+            kind: CredentialKind::Operator,
+            secret: Secret::TokenHash(asked.token_hash),
+        };
+        let reason = Some(format!(
+            "made by `bailiwick-node operator` on node {}, not by the credential named",
+            self.config.node
+        ));
+        let request = SubmitRequest {
+            request_id: asked.request_id,
+            command: encode_command(&command)?,
+            reads: Vec::new(),
+            expect: None,
+            reason,
+            job: None,
+        };
         self.submit(&acting, request).await
     }
 }

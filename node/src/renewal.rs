@@ -32,10 +32,14 @@ pub async fn renewals(tls: Arc<NodeTls>, mut hangup: Signal, stop: CancellationT
                 info!(until = tls.expiry().day(), "new connections use the new certificate");
                 reminded = None;
             }
-            Ok(Ok(false)) if asked => info!(until = tls.expiry().day(), "the certificate has not changed"),
+            Ok(Ok(false)) if asked => {
+                info!(until = tls.expiry().day(), "the certificate has not changed")
+            }
             Ok(Ok(false)) => {}
             Ok(Err(_)) if !asked && known == tls.fault() => {}
-            Ok(Err(why)) => error!(%why, "the new certificate can't be used: the old one stays in use"),
+            Ok(Err(why)) => {
+                error!(%why, "the new certificate can't be used: the old one stays in use")
+            }
             Err(ended) => error!(%ended, "certificates could not be read"),
         }
         if reminded.is_none_or(|at| at.elapsed() >= REMIND) {
@@ -49,13 +53,16 @@ pub async fn renewals(tls: Arc<NodeTls>, mut hangup: Signal, stop: CancellationT
 
 /// What an operator should know about the node's certificate and its authority.
 pub fn alarms(tls: &NodeTls) -> impl Iterator<Item = String> {
-    let fault = tls.fault().map(|why| format!("the new certificate can't be used, and the old one stays in use: {why}"));
+    let fault = tls.fault().map(|why| {
+        format!("the new certificate can't be used, and the old one stays in use: {why}")
+    });
     fault.into_iter().chain(endings(tls, SystemTime::now()))
 }
 
 /// What ends soon, each with what to do.
 fn endings(tls: &NodeTls, now: SystemTime) -> impl Iterator<Item = String> {
-    let (node, soon) = (tls.peers().node(), |expiry: Expiry| expiry.notice(now).filter(|_| expiry.is_late(now)));
+    let (node, soon) =
+        (tls.peers().node(), |expiry: Expiry| expiry.notice(now).filter(|_| expiry.is_late(now)));
     let own = soon(tls.expiry()).map(|told| {
         format!("the certificate {told}: `bailiwick-node certs --dir DIR --renew --node {node}` makes another; put in its place, it is taken without a restart")
     });
@@ -78,11 +85,17 @@ mod tests {
         let authority = Authority::create("shop").expect("an authority");
         let ca = authority.write(folder.path()).expect("written");
         let end = SystemTime::now() + AUTHORITY_VALID_FOR;
-        let issued = authority.issue_node_for(1, &["127.0.0.1"], (SystemTime::now() - DAY, end + 690 * DAY)).expect("issued");
+        let issued = authority
+            .issue_node_for(1, &["127.0.0.1"], (SystemTime::now() - DAY, end + 690 * DAY))
+            .expect("issued");
         let (certificate, key) = issued.write(folder.path(), "n1").expect("written");
-        let tls = NodeTls::load(NodeFiles { ca, own: KeyFiles { certificate, key } }, "shop", 1).expect("loaded");
+        let tls = NodeTls::load(NodeFiles { ca, own: KeyFiles { certificate, key } }, "shop", 1)
+            .expect("loaded");
         assert_eq!(endings(&tls, end - 40 * DAY).count(), 0);
         let told: Vec<String> = endings(&tls, end - 10 * DAY - DAY / 2).collect();
-        assert!(matches!(&told[..], [one] if one.starts_with("the authority") && one.contains("ca.pem` ends in 10 days") && one.contains("--renew-authority")), "{told:?}");
+        assert!(
+            matches!(&told[..], [one] if one.starts_with("the authority") && one.contains("ca.pem` ends in 10 days") && one.contains("--renew-authority")),
+            "{told:?}"
+        );
     }
 }

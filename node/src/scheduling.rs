@@ -14,7 +14,8 @@ const PATIENT_SLICE: Duration = Duration::from_millis(4);
 
 /// Marks this thread as one that answers checks.
 pub fn be_prompt() {
-    set_slice(PROMPT_SLICE).unwrap_or_else(|error| debug!(%error, "checks keep the system's time slice"));
+    set_slice(PROMPT_SLICE)
+        .unwrap_or_else(|error| debug!(%error, "checks keep the system's time slice"));
 }
 
 /// Marks this thread as one whose work can wait.
@@ -22,7 +23,8 @@ pub fn be_patient() {
     for error in [give_way(), leave_a_processor()].into_iter().filter_map(Result::err) {
         warn!(%error, "long questions hold up checks more than they need to");
     }
-    set_slice(PATIENT_SLICE).unwrap_or_else(|error| debug!(%error, "long questions keep the system's time slice"));
+    set_slice(PATIENT_SLICE)
+        .unwrap_or_else(|error| debug!(%error, "long questions keep the system's time slice"));
 }
 
 /// Leaves the first processor of this process to other threads, if it has several. A thread of low priority runs for a few
@@ -63,7 +65,8 @@ fn set_slice(slice: Duration) -> io::Result<()> {
     };
     // SAFETY: the call only reads `attributes`, which outlives it and states its own size.
     #[expect(unsafe_code, reason = "neither std nor rustix has this call")]
-    let failed = unsafe { libc::syscall(libc::SYS_sched_setattr, 0, &raw const attributes, 0) } != 0;
+    let failed =
+        unsafe { libc::syscall(libc::SYS_sched_setattr, 0, &raw const attributes, 0) } != 0;
     if failed { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 

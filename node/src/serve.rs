@@ -16,16 +16,18 @@ use tracing::{error, info, warn};
 
 use crate::app::App;
 use crate::app::admission::PatientThreads;
-use crate::app::{history, disk_space};
 use crate::app::gateway::keys;
 use crate::app::usage::{self, Usage};
 use crate::app::write::now;
+use crate::app::{disk_space, history};
 use crate::config::Config;
 use crate::doors::callers::CallersDoor;
 use crate::doors::peers::PeersDoor;
 use crate::doors::web;
 use crate::open_files;
-use crate::raft::{Consensus, background, network::Network, peers::Peers, raft_config, time, watchdog::Watchdog};
+use crate::raft::{
+    Consensus, background, network::Network, peers::Peers, raft_config, time, watchdog::Watchdog,
+};
 use crate::renewal::renewals;
 use crate::scheduling::{be_patient, be_prompt};
 
@@ -61,10 +63,22 @@ pub fn serve(config: Config, moved: bool) -> Result<(), ServeError> {
         builder
     };
     let raft_runtime = runtime("raft", RAFT_THREADS).build()?;
-    let doors_runtime = runtime("doors", DOOR_THREADS).event_interval(DOOR_TURNS).on_thread_start(be_prompt).build()?;
-    let questions = runtime("questions", 1).max_blocking_threads(QUESTION_THREADS).on_thread_start(be_patient).build()?;
-    let messages = runtime("messages", 2).max_blocking_threads(MESSAGE_THREADS).on_thread_start(be_patient).build()?;
-    let threads = PatientThreads { questions: questions.handle().clone(), messages: messages.handle().clone() };
+    let doors_runtime = runtime("doors", DOOR_THREADS)
+        .event_interval(DOOR_TURNS)
+        .on_thread_start(be_prompt)
+        .build()?;
+    let questions = runtime("questions", 1)
+        .max_blocking_threads(QUESTION_THREADS)
+        .on_thread_start(be_patient)
+        .build()?;
+    let messages = runtime("messages", 2)
+        .max_blocking_threads(MESSAGE_THREADS)
+        .on_thread_start(be_patient)
+        .build()?;
+    let threads = PatientThreads {
+        questions: questions.handle().clone(),
+        messages: messages.handle().clone(),
+    };
     let result = raft_runtime.block_on(run(config, moved, doors_runtime.handle().clone(), threads));
     questions.shutdown_background();
     messages.shutdown_background();
@@ -73,18 +87,32 @@ pub fn serve(config: Config, moved: bool) -> Result<(), ServeError> {
     result
 }
 
-async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads: PatientThreads) -> Result<(), ServeError> {
+async fn run(
+    config: Config,
+    moved: bool,
+    doors: tokio::runtime::Handle,
+    threads: PatientThreads,
+) -> Result<(), ServeError> {
     // Before anything that takes time: until it is received, SIGHUP ends a process.
     let hangup = signal(SignalKind::hangup())?;
-    let files = NodeFiles { ca: config.tls.ca.clone(), own: KeyFiles { certificate: config.tls.certificate.clone(), key: config.tls.key.clone() } };
+    let files = NodeFiles {
+        ca: config.tls.ca.clone(),
+        own: KeyFiles { certificate: config.tls.certificate.clone(), key: config.tls.key.clone() },
+    };
     let tls = Arc::new(NodeTls::load(files, &config.cluster, config.node)?);
 
     crate::backup::refuse_unfinished(&config.data)?;
     // Listening comes before the disk is opened: a port that is taken must not cost a recovery.
     let net: Arc<dyn Net> = Arc::new(Tcp);
-    let taken = |what: &str, addr: &str, e: std::io::Error| format!("can't listen for {what} on `{addr}`: {e}");
-    let peer_listener = net.bind(&config.peer_listen).await.map_err(|e| taken("nodes", &config.peer_listen, e))?;
-    let client_listener = net.bind(&config.client_listen).await.map_err(|e| taken("callers", &config.client_listen, e))?;
+    let taken = |what: &str, addr: &str, e: std::io::Error| {
+        format!("can't listen for {what} on `{addr}`: {e}")
+    };
+    let peer_listener =
+        net.bind(&config.peer_listen).await.map_err(|e| taken("nodes", &config.peer_listen, e))?;
+    let client_listener = net
+        .bind(&config.client_listen)
+        .await
+        .map_err(|e| taken("callers", &config.client_listen, e))?;
 
     let web_listener = match &config.web_listen {
         Some(addr) => Some(net.bind(addr).await.map_err(|e| taken("gateways", addr, e))?),
@@ -96,10 +124,19 @@ async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads
     let opening = tokio::task::spawn_blocking(move || {
         // The state first: a folder that is another node's is nobody's to write to.
         let opened = Storage::open(&data, &expected)?;
-        Ok::<_, Fault>((opened, Usage::new(UsageStore::open(&data, now())), Folders::start(&data, moved)?))
+        Ok::<_, Fault>((
+            opened,
+            Usage::new(UsageStore::open(&data, now())),
+            Folders::start(&data, moved)?,
+        ))
     });
     let (mut opened, used, folders) = opening.await??;
-    let name = NodeName { node: config.node, cluster: config.cluster.clone(), version: env!("CARGO_PKG_VERSION").to_owned(), folder: folders.own().to_owned() };
+    let name = NodeName {
+        node: config.node,
+        cluster: config.cluster.clone(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        folder: folders.own().to_owned(),
+    };
     if opened.log.has_other_rules()? {
         info!("this version has other rules: a snapshot takes the place of what was logged before");
         crate::backup::replace_log(&mut opened).await?;
@@ -110,14 +147,27 @@ async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads
     // Only the first entry needs it: years later that certificate may be gone.
     let first_operator = match views.load().state.cluster {
         Some(_) => None,
-        None => Some(Secret::CertificateFingerprint(crate::dev::fingerprint_of(&config.first_operator)?)),
+        None => Some(Secret::CertificateFingerprint(crate::dev::fingerprint_of(
+            &config.first_operator,
+        )?)),
     };
 
-    let configured = config.initial_members.iter().map(|member| (member.id, member.peer.clone())).collect();
+    let configured =
+        config.initial_members.iter().map(|member| (member.id, member.peer.clone())).collect();
     let peers = Peers::new(net, tls.clone(), folders, configured, views.clone());
     let settings = raft_config(&config.cluster, &config.raft)?;
-    let raft = openraft::Raft::new(config.node, settings, Network::new(peers.clone()), log, machine).await?;
-    let app = App::new(config, views, Consensus::new(raft, peers, name.node), storage, audit, used, threads)?;
+    let raft =
+        openraft::Raft::new(config.node, settings, Network::new(peers.clone()), log, machine)
+            .await?;
+    let app = App::new(
+        config,
+        views,
+        Consensus::new(raft, peers, name.node),
+        storage,
+        audit,
+        used,
+        threads,
+    )?;
 
     let (stop, stop_raft) = (CancellationToken::new(), CancellationToken::new());
     let watchdog = Watchdog::start(app.clone(), [stop.clone(), stop_raft.clone()])?;
@@ -140,8 +190,11 @@ async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads
         Arc::new(Stats::default()),
         stop.clone(),
     ));
-    let web_door = web_listener.map(|listener| doors.spawn(web::serve(listener, tls.callers().clone(), app.clone(), stop.clone())));
-    let bootstrap = first_operator.map(|operator| tokio::spawn(background::bootstrap(app.clone(), operator, stop.clone())));
+    let web_door = web_listener.map(|listener| {
+        doors.spawn(web::serve(listener, tls.callers().clone(), app.clone(), stop.clone()))
+    });
+    let bootstrap = first_operator
+        .map(|operator| tokio::spawn(background::bootstrap(app.clone(), operator, stop.clone())));
     let loops = [
         tokio::spawn(background::freshness(app.clone(), stop.clone())),
         tokio::spawn(background::snapshots(app.clone(), stop.clone())),
@@ -153,7 +206,13 @@ async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads
         tokio::spawn(history::rounds(app.clone(), stop.clone())),
         doors.spawn(keys::rounds(app.clone(), stop.clone())),
     ];
-    info!(node = app.config.node, peers = app.config.peer_listen, callers = app.config.client_listen, web = app.config.web_listen, "serving");
+    info!(
+        node = app.config.node,
+        peers = app.config.peer_listen,
+        callers = app.config.client_listen,
+        web = app.config.web_listen,
+        "serving"
+    );
 
     let health = app.storage.health();
     let mut result = Ok(());
@@ -201,11 +260,15 @@ async fn run(config: Config, moved: bool, doors: tokio::runtime::Handle, threads
     // What is committed goes to the disk, so that another version may start on this folder.
     match tokio::time::timeout(APPLY_WAIT, app.storage.applied_all()).await {
         Ok(Ok(())) if app.storage.log_ends().1 > app.views.load().applied => {
-            warn!("the log ends with changes that no majority has confirmed: if another version refuses it, start this one again first");
+            warn!(
+                "the log ends with changes that no majority has confirmed: if another version refuses it, start this one again first"
+            );
         }
         Ok(Ok(())) => {}
         Ok(Err(fault)) => error!(%fault, "not all that is committed is applied"),
-        Err(_late) => error!("not all that is committed is applied: start this version again before another"),
+        Err(_late) => {
+            error!("not all that is committed is applied: start this version again before another")
+        }
     }
     app.end_use().await;
     let closing = app.clone();
@@ -268,7 +331,10 @@ mod tests {
         // Only root can give a folder away.
         if std::os::unix::fs::chown(folder.path(), Some(12_345), None).is_ok() {
             let told = serve(config, false).unwrap_err().to_string();
-            assert!(told.contains("user 12345") && told.contains(crate::verify::AS_THE_NODE), "{told}");
+            assert!(
+                told.contains("user 12345") && told.contains(crate::verify::AS_THE_NODE),
+                "{told}"
+            );
         }
     }
 }

@@ -20,20 +20,30 @@ pub fn verify(data: &Path) -> Result<String, ServeError> {
     let verdict = audit.verify();
     let last = views.load().revision;
     storage.close();
-    let verdict = verdict.map_err(|fault| format!("the audit of `{shown}` is not whole: {fault}"))?;
+    let verdict =
+        verdict.map_err(|fault| format!("the audit of `{shown}` is not whole: {fault}"))?;
     let whose = format!("node {} of cluster `{}`", identity.node, identity.cluster);
     let rows = counted(verdict.rows, "row");
     Ok(if verdict.rows == 0 {
-        format!("{whose}: {rows}: the audit is empty at revision {last}, head {}", hex(&verdict.head))
+        format!(
+            "{whose}: {rows}: the audit is empty at revision {last}, head {}",
+            hex(&verdict.head)
+        )
     } else {
-        format!("{whose}: {rows}, revisions {} to {last}, head {}: the chain is whole", verdict.from.max(Revision(1)), hex(&verdict.head))
+        format!(
+            "{whose}: {rows}, revisions {} to {last}, head {}: the chain is whole",
+            verdict.from.max(Revision(1)),
+            hex(&verdict.head)
+        )
     })
 }
 
 /// Opens the data of a node that doesn't run, and says whose it is.
 pub(crate) fn open_stopped(data: &Path) -> Result<(Identity, Opened<RocksEngine>), ServeError> {
     // Opening would make a folder that isn't there.
-    let identity = Identity::read(data)?.ok_or_else(|| format!("`{}` is no data folder of a node: it has no file `identity`", data.display()))?;
+    let identity = Identity::read(data)?.ok_or_else(|| {
+        format!("`{}` is no data folder of a node: it has no file `identity`", data.display())
+    })?;
     // Opening writes files even if nothing is changed. The folder itself may be root's, as that of a mounted device is.
     not_for_another_user(&data.join("identity"))?;
     let expected = IdentityExpectation { cluster: identity.cluster.clone(), node: identity.node };
@@ -51,7 +61,8 @@ fn refused(data: &Path, fault: &Fault) -> ServeError {
     }
     // RocksDB locks this file for as long as a process has the folder open.
     if text.contains("/LOCK:") {
-        return format!("a node runs on `{}`: stop it first, or take another node", data.display()).into();
+        return format!("a node runs on `{}`: stop it first, or take another node", data.display())
+            .into();
     }
     text.into()
 }

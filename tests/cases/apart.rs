@@ -21,13 +21,23 @@ const RESUME_MAX: Duration = promised(Duration::from_secs(8));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sites_that_are_far_apart_keep_their_leader() {
-    let quiet = Duration::from_secs(std::env::var("QUIET_S").ok().and_then(|text| text.parse().ok()).unwrap_or(15));
-    let story = Story::begin_with("apart::sites_that_are_far_apart_keep_their_leader", format!("QUIET_S={}", quiet.as_secs()));
+    let quiet = Duration::from_secs(
+        std::env::var("QUIET_S").ok().and_then(|text| text.parse().ok()).unwrap_or(15),
+    );
+    let story = Story::begin_with(
+        "apart::sites_that_are_far_apart_keep_their_leader",
+        format!("QUIET_S={}", quiet.as_secs()),
+    );
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces.apart(ROUND_TRIP),
         Err(why) => return story.skipped(&why),
     };
-    let raft = RaftTiming { heartbeat_ms: 300, election_ms_min: 1_500, election_ms_max: 3_000, ..RaftTiming::default() };
+    let raft = RaftTiming {
+        heartbeat_ms: 300,
+        election_ms_min: 1_500,
+        election_ms_max: 3_000,
+        ..RaftTiming::default()
+    };
     let mut cluster = Cluster::start_in(namespaces, Settings { raft, ..settings() }).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
@@ -43,15 +53,24 @@ async fn sites_that_are_far_apart_keep_their_leader() {
         assert_eq!((status.leader, status.term), (Some(leader), term), "{status:?}");
     }
     until("all are fresh", BOUND, async || {
-        let ages: Vec<Option<u64>> = cluster.status(false).await.iter().map(|status| status.staleness_ms).collect();
-        if ages.iter().all(|age| age.is_some_and(|ms| ms < 1_000)) { Ok(()) } else { Err(format!("{ages:?} ms")) }
+        let ages: Vec<Option<u64>> =
+            cluster.status(false).await.iter().map(|status| status.staleness_ms).collect();
+        if ages.iter().all(|age| age.is_some_and(|ms| ms < 1_000)) {
+            Ok(())
+        } else {
+            Err(format!("{ages:?} ms"))
+        }
     })
     .await;
 
     story.phase("a node comes, and gets a vote");
     let fourth = cluster.add_node();
-    let (peer, client) = (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
-    cluster.cli(ORG).expect(0, &["cluster", "add", "4", "--peer", &peer, "--client", &client, "--yes", "--json"]);
+    let (peer, client) =
+        (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
+    cluster.cli(ORG).expect(
+        0,
+        &["cluster", "add", "4", "--peer", &peer, "--client", &client, "--yes", "--json"],
+    );
     cluster.fresh_node(fourth).await;
     cluster.cli(ORG).expect(0, &["cluster", "promote", "4", "--yes", "--json"]);
 
@@ -73,18 +92,31 @@ async fn a_large_change_holds_up_no_others() {
         Ok(namespaces) => namespaces.apart(3 * ROUND_TRIP),
         Err(why) => return story.skipped(&why),
     };
-    let raft = RaftTiming { heartbeat_ms: 900, election_ms_min: 4_500, election_ms_max: 9_000, ..RaftTiming::default() };
+    let raft = RaftTiming {
+        heartbeat_ms: 900,
+        election_ms_min: 4_500,
+        election_ms_max: 9_000,
+        ..RaftTiming::default()
+    };
     let cluster = Cluster::start_in(namespaces, Settings { raft, ..settings() }).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
     story.phase("a change of 7 MB in the log, which is then rejected");
     let leader = cluster.leader().await;
-    let large = Command::Apply { org: code(ORG), changes: vec![Change { before: None, after: None }; 450_000] };
+    let large = Command::Apply {
+        org: code(ORG),
+        changes: vec![Change { before: None, after: None }; 450_000],
+    };
     // Structs are encoded as lists. Nodes accept that too, and it takes a fifth of the bytes.
     let command = ByteBuf::from(rmp_serde::to_vec(&large).expect("a command"));
-    let logged = async || cluster.node(leader).caller.status(false).await.expect("a status").last_log;
+    let logged =
+        async || cluster.node(leader).caller.status(false).await.expect("a status").last_log;
     let before = logged().await;
-    let sent = cluster.node(leader).caller.submit(SubmitRequest { command, ..request(new_id(), &seed::default(ORG, None)) }).await;
+    let sent = cluster
+        .node(leader)
+        .caller
+        .submit(SubmitRequest { command, ..request(new_id(), &seed::default(ORG, None)) })
+        .await;
     assert!(logged().await > before, "it was to reach the log: {sent:?}");
 
     story.phase("a small one after it");

@@ -6,8 +6,13 @@ use std::time::Duration;
 
 use bailiwick_policy::command::{Actor, Envelope};
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_rpc::api::{ApiError, At, MemberChange, MemberChangeRequest, NodeStatus, Receipt, WatchRequest};
-use bailiwick_storage::{Entry, EntryPayload, IdentityExpectation, LeaderId, LogId, Opened, Storage, TypeConfig, encode_envelope};
+use bailiwick_rpc::api::{
+    ApiError, At, MemberChange, MemberChangeRequest, NodeStatus, Receipt, WatchRequest,
+};
+use bailiwick_storage::{
+    Entry, EntryPayload, IdentityExpectation, LeaderId, LogId, Opened, Storage, TypeConfig,
+    encode_envelope,
+};
 use bailiwick_tests::harness::*;
 use openraft::storage::{RaftLogStorageExt, RaftStateMachine};
 
@@ -52,14 +57,18 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
     let (revision, content, _) = cluster.equal().await;
     let quiet = cli.expect(0, &["cluster", "backup", &text(&file("quiet"))]);
     let verified = node_cli.expect(0, &["backup", "verify", &text(&file("quiet"))]);
-    assert!(verified.stdout.contains(&format!("revision {revision}, content {content}")), "{verified}");
+    assert!(
+        verified.stdout.contains(&format!("revision {revision}, content {content}")),
+        "{verified}"
+    );
     assert_eq!(quiet.stdout.lines().last(), verified.stdout.lines().last(), "the same SHA-256");
     let (lost, last) = cluster.node(1).caller.change(&seed::org("lost")).await;
 
     story.phase("a backup of what a killed node has on its disk has all that was acknowledged");
     cluster.reached(last).await;
     cluster.nodes().iter().for_each(|node| node.process.kill());
-    node_cli.expect(0, &["backup", "create", &text(&file("left")), "--data", &text(&cluster.data(2))]);
+    node_cli
+        .expect(0, &["backup", "create", &text(&file("left")), "--data", &text(&cluster.data(2))]);
     let verified = node_cli.expect(0, &["backup", "verify", &text(&file("left"))]);
     assert!(verified.stdout.contains(&format!("revision {last},")), "{verified}");
 
@@ -68,18 +77,37 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
         std::fs::remove_dir_all(cluster.data(node.id)).expect("removed");
     }
 
-    story.phase("what isn't a whole backup, or not for this node, is refused, and leaves an empty folder");
-    let restore = |name: &str, node: u64| node_cli.run(&["backup", "restore", &text(&file(name)), "--config", &text(&cluster.config(node))]);
+    story.phase(
+        "what isn't a whole backup, or not for this node, is refused, and leaves an empty folder",
+    );
+    let restore = |name: &str, node: u64| {
+        node_cli.run(&[
+            "backup",
+            "restore",
+            &text(&file(name)),
+            "--config",
+            &text(&cluster.config(node)),
+        ])
+    };
     let whole = std::fs::read(file("quiet")).expect("a backup");
     let mut rotten = whole.clone();
     rotten[whole.len() / 2] ^= 1;
     std::fs::write(file("cut"), &whole[..whole.len() - 9]).expect("written");
     std::fs::write(file("rotten"), rotten).expect("written");
     std::fs::write(file("foreign"), "org: acme\nthis is no backup\n").expect("written");
-    for (name, node, why) in [("cut", 1, "ends"), ("rotten", 1, "checksum"), ("foreign", 1, "no snapshot"), ("quiet", 2, "restore on node 1")] {
+    for (name, node, why) in [
+        ("cut", 1, "ends"),
+        ("rotten", 1, "checksum"),
+        ("foreign", 1, "no snapshot"),
+        ("quiet", 2, "restore on node 1"),
+    ] {
         let refused = restore(name, node);
         assert!(refused.code == 1 && refused.stderr.contains(why), "{name}: {refused}");
-        assert!(!cluster.data(node).join("identity").exists() && !cluster.data(node).join("raft").exists(), "{name}");
+        assert!(
+            !cluster.data(node).join("identity").exists()
+                && !cluster.data(node).join("raft").exists(),
+            "{name}"
+        );
     }
 
     story.phase("restored on node 1, all nodes come up as one cluster with the backup's content");
@@ -92,31 +120,53 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
     }
     cluster.fresh().await;
     let (now, same, _) = cluster.equal().await;
-    assert_eq!((now.0, same), (revision.0 + 1, content), "its own entry in the audit is all that came");
+    assert_eq!(
+        (now.0, same),
+        (revision.0 + 1, content),
+        "its own entry in the audit is all that came"
+    );
 
     story.phase("receipts of before are refused, and a watcher of before is told to read again");
     for node in 1..=3 {
         let told = told_of(&cluster, node, &lost).await;
-        assert!(told.contains(ApiError::BAD_REQUEST) && told.contains("from before a backup was restored"), "{told}");
+        assert!(
+            told.contains(ApiError::BAD_REQUEST)
+                && told.contains("from before a backup was restored"),
+            "{told}"
+        );
     }
     assert_eq!(last, now, "the new cluster has as many changes as the watcher has seen");
     for (from, receipt) in [(Revision(last.0 + 1), None), (last, Some(lost))] {
-        let watch = WatchRequest { from: Some(from), receipt, max: 10, wait_ms: 10_000, ..WatchRequest::default() };
-        assert_eq!(cluster.node(2).caller.watch(watch).await.expect("an answer").compacted, Some(now));
+        let watch = WatchRequest {
+            from: Some(from),
+            receipt,
+            max: 10,
+            wait_ms: 10_000,
+            ..WatchRequest::default()
+        };
+        assert_eq!(
+            cluster.node(2).caller.watch(watch).await.expect("an answer").compacted,
+            Some(now)
+        );
     }
 
     story.phase("it takes changes, and the chain of each audit is whole");
-    let (receipt, changed) = cluster.node(3).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
+    let (receipt, changed) =
+        cluster.node(3).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     cluster.reached(changed).await;
     assert_eq!(told_of(&cluster, 2, &receipt).await, "permit_group");
     for node in 1..=3 {
         cluster.stop(node);
-        let verified = node_cli.expect(0, &["audit", "verify", "--data", &text(&cluster.data(node))]);
+        let verified =
+            node_cli.expect(0, &["audit", "verify", "--data", &text(&cluster.data(node))]);
         assert!(verified.stdout.contains(&format!("revisions 1 to {changed}")), "{verified}");
     }
 
     story.phase("a stopped node's data makes a backup too");
-    node_cli.expect(0, &["backup", "create", &text(&file("stopped")), "--data", &text(&cluster.data(2))]);
+    node_cli.expect(
+        0,
+        &["backup", "create", &text(&file("stopped")), "--data", &text(&cluster.data(2))],
+    );
     let verified = node_cli.expect(0, &["backup", "verify", &text(&file("stopped"))]);
     assert!(verified.stdout.contains(&format!("revision {changed}")), "{verified}");
 }
@@ -127,7 +177,8 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     story.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
-    let (receipt, revision) = cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
+    let (receipt, revision) =
+        cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     let (_, content, _) = cluster.equal().await;
 
     story.phase("nodes 1 and 2 are lost; without the explicit word nothing is changed");
@@ -141,13 +192,22 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     cluster.node(3).process.kill();
     for words in [&force[..], &[&force[..], &["--confirm", "other"]].concat()] {
         let warned = node_cli.expect(1, words);
-        assert!(warned.stderr.contains("LOST") && warned.stderr.contains("Nothing was changed") && warned.stderr.contains("--confirm tests"), "{warned}");
+        assert!(
+            warned.stderr.contains("LOST")
+                && warned.stderr.contains("Nothing was changed")
+                && warned.stderr.contains("--confirm tests"),
+            "{warned}"
+        );
     }
 
     story.phase("with it, node 3 is a cluster that takes changes, also from a copy of its disk");
     let (data, original) = (cluster.data(3), cluster.folder().join("original"));
     std::fs::rename(&data, &original).expect("renamed");
-    let copied = std::process::Command::new("cp").arg("-a").args([&original, &data]).status().expect("`cp` runs");
+    let copied = std::process::Command::new("cp")
+        .arg("-a")
+        .args([&original, &data])
+        .status()
+        .expect("`cp` runs");
     assert!(copied.success());
     node_cli.expect(0, &[&force[..], &["--confirm", "tests"]].concat());
     cluster.start_node(3).await;
@@ -155,20 +215,30 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     let status = cluster.node(3).caller.status(true).await.expect("its status");
     assert_eq!((status.revision.0, status.content_hash), (revision.0 + 1, Some(content)));
     assert!(told_of(&cluster, 3, &receipt).await.contains("from before a backup was restored"));
-    let (_, changed) = cluster.node(3).caller.change(&seed::allocate(ORG, &["s2"], Some("Instore"))).await;
+    let (_, changed) =
+        cluster.node(3).caller.change(&seed::allocate(ORG, &["s2"], Some("Instore"))).await;
 
     story.phase("nodes that were left over are refused, and mix nothing in");
     cluster.start_node(1).await;
     cluster.start_node(2).await;
     until("node 1 is told", BOUND, async || {
-        let seen = cluster.node(1).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
+        let seen =
+            cluster.node(1).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
         let error = seen.nodes.iter().find(|node| node.id == 3).and_then(|node| node.error.clone());
-        if error.as_ref().is_some_and(|error| error.contains("incarnation")) { Ok(()) } else { Err(format!("{error:?}")) }
+        if error.as_ref().is_some_and(|error| error.contains("incarnation")) {
+            Ok(())
+        } else {
+            Err(format!("{error:?}"))
+        }
     })
     .await;
     let left: Vec<Node> = [1, 2].into_iter().map(|id| cluster.remove_node(id)).collect();
     let status = cluster.node(3).caller.status(false).await.expect("its status");
-    assert_eq!((status.revision, status.leader, status.members.len()), (changed, Some(3), 1), "{status:#?}");
+    assert_eq!(
+        (status.revision, status.leader, status.members.len()),
+        (changed, Some(3), 1),
+        "{status:#?}"
+    );
     left.iter().for_each(|node| node.process.kill());
 
     story.phase("a new node is added, and gets all of it");
@@ -176,8 +246,15 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     let (peer, client) = (cluster.node(id).peer_addr.clone(), cluster.node(id).client_addr.clone());
     for change in [MemberChange::Add { id, peer, client }, MemberChange::Promote { id }] {
         until("the members are changed", BOUND, async || {
-            let request = MemberChangeRequest { change: change.clone(), dry_run: false, reason: None };
-            cluster.node(3).caller.change_members(request).await.map(drop).map_err(|why| why.to_string())
+            let request =
+                MemberChangeRequest { change: change.clone(), dry_run: false, reason: None };
+            cluster
+                .node(3)
+                .caller
+                .change_members(request)
+                .await
+                .map(drop)
+                .map_err(|why| why.to_string())
         })
         .await;
     }
@@ -189,7 +266,8 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
 /// applies another command.
 async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
     let expected = IdentityExpectation { cluster: cluster::NAME.to_owned(), node };
-    let Opened { mut log, mut machine, storage, views, audit } = Storage::open(data, &expected).expect("a stopped node's data");
+    let Opened { mut log, mut machine, storage, views, audit } =
+        Storage::open(data, &expected).expect("a stopped node's data");
     let leader_id = LeaderId { term: leader.term, node_id: leader.id };
     let envelope = Envelope {
         request_id: new_id(),
@@ -200,9 +278,16 @@ async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
         job: None,
         command: seed::allocate(ORG, &["s1"], Some("Admin")),
     };
-    let entry = Entry { log_id: LogId { leader_id, index: leader.applied }, payload: EntryPayload::Normal(encode_envelope(&envelope)) };
-    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut log, [entry.clone()]).await.expect("appended");
-    RaftStateMachine::<TypeConfig>::apply(&mut machine, futures::stream::iter([Ok((entry, None))])).await.expect("applied");
+    let entry = Entry {
+        log_id: LogId { leader_id, index: leader.applied },
+        payload: EntryPayload::Normal(encode_envelope(&envelope)),
+    };
+    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut log, [entry.clone()])
+        .await
+        .expect("appended");
+    RaftStateMachine::<TypeConfig>::apply(&mut machine, futures::stream::iter([Ok((entry, None))]))
+        .await
+        .expect("applied");
     storage.close();
     drop((log, machine, storage, views, audit));
 }
@@ -217,7 +302,9 @@ async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
     let leader = cluster.leader().await;
     let wrong = cluster.others(leader)[0].id;
 
-    story.phase(&format!("while node {wrong} is down, a change is made; it applies another under the same entry"));
+    story.phase(&format!(
+        "while node {wrong} is down, a change is made; it applies another under the same entry"
+    ));
     cluster.stop(wrong);
     cluster.node(leader).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     let status = cluster.node(leader).caller.status(false).await.expect("the leader's status");
@@ -226,30 +313,65 @@ async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
     story.phase("it finds out, answers nothing, and everybody can see why");
     cluster.start_node(wrong).await;
     until("an alarm", Duration::from_secs(70), async || {
-        let seen = cluster.node(leader).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
-        let alarms: Vec<String> = seen.nodes.into_iter().filter(|node| node.id == wrong).flat_map(|node| node.alarms).collect();
-        let told = alarms.iter().any(|alarm| alarm.contains("history") && alarm.contains(&format!("cluster remove {wrong}")));
+        let seen = cluster
+            .node(leader)
+            .caller
+            .cluster_status(false)
+            .await
+            .map_err(|why| why.to_string())?;
+        let alarms: Vec<String> = seen
+            .nodes
+            .into_iter()
+            .filter(|node| node.id == wrong)
+            .flat_map(|node| node.alarms)
+            .collect();
+        let told = alarms.iter().any(|alarm| {
+            alarm.contains("history") && alarm.contains(&format!("cluster remove {wrong}"))
+        });
         if told { Ok(()) } else { Err(format!("{alarms:?}")) }
     })
     .await;
-    let ask = async |node: u64, at: At| cluster.node(node).caller.check(check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", at)).await.expect("an answer").reason;
+    let ask = async |node: u64, at: At| {
+        cluster
+            .node(node)
+            .caller
+            .check(check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", at))
+            .await
+            .expect("an answer")
+            .reason
+    };
     let revision = status.revision;
     for at in [At::Local, At::Linearizable, At::AtExactly(revision), At::MaxStaleness(5_000)] {
         assert_eq!(ask(wrong, at.clone()).await, "state_unavailable", "{at:?}");
         assert_eq!(ask(leader, at).await, "permit_group");
     }
-    let refused = cluster.node(wrong).caller.submit(caller::request(new_id(), &seed::default(ORG, None))).await.expect_err("no answer");
+    let refused = cluster
+        .node(wrong)
+        .caller
+        .submit(caller::request(new_id(), &seed::default(ORG, None)))
+        .await
+        .expect_err("no answer");
     assert_eq!(refused.code(), Some(ApiError::UNAVAILABLE), "{refused}");
 
     story.phase("it still knows when it starts again, and only one other is there");
-    let third = cluster.others(leader).iter().map(|node| node.id).find(|id| *id != wrong).expect("three nodes");
+    let third = cluster
+        .others(leader)
+        .iter()
+        .map(|node| node.id)
+        .find(|id| *id != wrong)
+        .expect("three nodes");
     cluster.stop(third);
     cluster.stop(wrong);
     cluster.start_node(wrong).await;
     until("it hears the leader", BOUND, async || {
-        let status = cluster.node(wrong).caller.status(false).await.map_err(|why| why.to_string())?;
+        let status =
+            cluster.node(wrong).caller.status(false).await.map_err(|why| why.to_string())?;
         assert_eq!(ask(wrong, At::Local).await, "state_unavailable");
-        if status.staleness_ms.is_some_and(|ms| ms < 1_000) { Ok(()) } else { Err(format!("{:?} ms", status.staleness_ms)) }
+        if status.staleness_ms.is_some_and(|ms| ms < 1_000) {
+            Ok(())
+        } else {
+            Err(format!("{:?} ms", status.staleness_ms))
+        }
     })
     .await;
     assert_eq!(ask(wrong, At::Local).await, "state_unavailable");
@@ -263,16 +385,26 @@ async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
         let request = caller::request(new_id(), &seed::allocate(ORG, &["s2"], Some("Instore")));
         third.caller.submit(request).await.map(drop).map_err(|why| why.to_string())?;
         let status = third.caller.status(false).await.map_err(|why| why.to_string())?;
-        if status.leader == Some(third.id) { Ok(()) } else { Err(format!("node {:?} leads", status.leader)) }
+        if status.leader == Some(third.id) {
+            Ok(())
+        } else {
+            Err(format!("node {:?} leads", status.leader))
+        }
     })
     .await;
 
     story.phase("nothing goes on from its state");
     cluster.stop(wrong);
     let (data, config) = (text(&cluster.data(wrong)), text(&cluster.config(wrong)));
-    for command in [["backup", "create", "wrong.backup", "--data", &data].as_slice(), &["force-new-cluster", "--config", &config, "--confirm", "tests"]] {
+    for command in [
+        ["backup", "create", "wrong.backup", "--data", &data].as_slice(),
+        &["force-new-cluster", "--config", &config, "--confirm", "tests"],
+    ] {
         let told = cluster.node_cli().run(command);
-        assert!(told.code == 1 && told.stderr.contains("is wrong: go on from another node"), "{told:?}");
+        assert!(
+            told.code == 1 && told.stderr.contains("is wrong: go on from another node"),
+            "{told:?}"
+        );
     }
 }
 
@@ -290,10 +422,15 @@ async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
         cluster.node(id).process.kill();
         std::fs::remove_dir_all(cluster.data(id)).expect("removed");
     }
-    cluster.node_cli().expect(0, &["backup", "restore", &file, "--config", &text(&cluster.config(1))]);
+    cluster
+        .node_cli()
+        .expect(0, &["backup", "restore", &file, "--config", &text(&cluster.config(1))]);
     cluster.node(1).process.start();
     cluster.node(2).process.start();
-    until("node 2 ended", BOUND, async || cluster.node(2).process.ended().map(drop).ok_or("it runs".to_owned())).await;
+    until("node 2 ended", BOUND, async || {
+        cluster.node(2).process.ended().map(drop).ok_or("it runs".to_owned())
+    })
+    .await;
     let told = cluster.node(2).process.log_text();
     assert!(told.contains("If a backup was restored, end the nodes of before first"), "{told}");
 

@@ -52,11 +52,17 @@ async fn by_a_snapshot_once_the_log_is_purged() {
     let mut writes = 0;
     for group in ["Admin", "Instore"].into_iter().cycle() {
         let caller = &cluster.node(leader).caller;
-        join_all(stores.iter().map(|store| async move { caller.change(&seed::allocate("acme", &[store], Some(group))).await })).await;
+        join_all(stores.iter().map(|store| async move {
+            caller.change(&seed::allocate("acme", &[store], Some(group))).await
+        }))
+        .await;
         writes += stores.len();
         let status = caller.status(false).await.expect("the leader's status");
         if status.purged > had + 1 {
-            story.note(&format!("{writes} writes: leader has snapshot {} and purged up to {}, follower had {had}", status.snapshot, status.purged));
+            story.note(&format!(
+                "{writes} writes: leader has snapshot {} and purged up to {}, follower had {had}",
+                status.snapshot, status.purged
+            ));
             break;
         }
         assert!(writes < 100_000, "nothing is purged after {writes} writes: {status:#?}");
@@ -75,7 +81,9 @@ async fn by_a_snapshot_once_the_log_is_purged() {
     cluster.start_node(follower).await;
     cluster.fresh_node(follower).await;
     assert_eq!(cluster.equal().await.1, content);
-    println!("catch_up by snapshot: writes={writes} revision={revision} snapshot={snapshot} content={content}");
+    println!(
+        "catch_up by snapshot: writes={writes} revision={revision} snapshot={snapshot} content={content}"
+    );
 }
 
 async fn leader_and_follower(cluster: &Cluster) -> (u64, u64) {

@@ -7,7 +7,10 @@ use std::time::{Duration, SystemTime};
 use bailiwick_node::raft::wire;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_rpc::api::{ApiError, AuditQuery, DeniesRequest, MemberChange, MemberChangeRequest, NodeStatus, UsageRequest};
+use bailiwick_rpc::api::{
+    ApiError, AuditQuery, DeniesRequest, MemberChange, MemberChangeRequest, NodeStatus,
+    UsageRequest,
+};
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::connect::connect;
@@ -31,7 +34,8 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 /// Waits until a node's alarms about its certificate satisfy `holds`.
 async fn alarms(cluster: &Cluster, node: u64, holds: impl Fn(&[String]) -> bool) {
     until(&format!("alarms of node {node}"), BOUND, async || {
-        let status = cluster.node(node).caller.status(false).await.map_err(|why| why.to_string())?;
+        let status =
+            cluster.node(node).caller.status(false).await.map_err(|why| why.to_string())?;
         if holds(&status.alarms) { Ok(()) } else { Err(format!("{:?}", status.alarms)) }
     })
     .await;
@@ -51,21 +55,27 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     let cluster = Cluster::start(settings()).await;
     let base = seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     cluster.reached(base).await;
-    let checks: Vec<CheckLoop> = (1..=3).map(|node| CheckLoop::start(&cluster, node, ORG, 1)).collect();
+    let checks: Vec<CheckLoop> =
+        (1..=3).map(|node| CheckLoop::start(&cluster, node, ORG, 1)).collect();
     let (folder, dir) = (cluster.folder(), cluster.folder().display().to_string());
 
     story.phase("a new certificate that lasts eleven days is no alarm; one that ends soon is");
     let now = SystemTime::now();
     let since = |days: u32| {
         let term = (now - days * DAY, now + 10 * DAY);
-        Authority::load(folder).and_then(|authority| authority.issue_node_for(1, &["127.0.0.1", "localhost"], term)).expect("issued")
+        Authority::load(folder)
+            .and_then(|authority| authority.issue_node_for(1, &["127.0.0.1", "localhost"], term))
+            .expect("issued")
     };
     since(1).write(folder, "n1").expect("written");
     reread(&cluster, 1).await;
     alarms(&cluster, 1, |all| all.iter().all(|one| !one.contains("certificate"))).await;
     let short = since(90);
     short.write(folder, "n1").expect("written");
-    alarms(&cluster, 1, |all| all.iter().any(|one| one.contains("n1.pem` ends in ") && one.contains("--renew --node 1"))).await;
+    alarms(&cluster, 1, |all| {
+        all.iter().any(|one| one.contains("n1.pem` ends in ") && one.contains("--renew --node 1"))
+    })
+    .await;
     until("the log to tell it too", BOUND, async || {
         let log = cluster.node(1).process.log_text();
         if log.contains("n1.pem` ends in ") { Ok(()) } else { Err(log) }
@@ -75,7 +85,10 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     story.phase("a wrong file is one too, and the old certificate stays in use");
     std::fs::write(folder.join("n1.pem"), "rubbish").expect("written");
     signal(cluster.node(1).process.pid().expect("it runs"), libc::SIGHUP);
-    alarms(&cluster, 1, |all| all.iter().any(|one| one.contains("the old one stays in use") && one.contains("n1.pem"))).await;
+    alarms(&cluster, 1, |all| {
+        all.iter().any(|one| one.contains("the old one stays in use") && one.contains("n1.pem"))
+    })
+    .await;
     cluster.node(1).caller.forget().await;
     cluster.node(1).caller.status(false).await.expect("new connections are let in");
 
@@ -87,7 +100,9 @@ async fn new_certificates_are_taken_while_nodes_serve() {
         alarms(&cluster, node, |all| all.iter().all(|one| !one.contains("certificate"))).await;
     }
 
-    story.phase("another authority takes over: first it is believed too, then it signs, then it is alone");
+    story.phase(
+        "another authority takes over: first it is believed too, then it signs, then it is alone",
+    );
     let old = std::fs::read_to_string(folder.join("ca.pem")).expect("there");
     let next = Authority::create(NAME).expect("an authority");
     let operator = next.issue_operator("next").expect("issued");
@@ -96,9 +111,15 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     for ca in [format!("{old}{}", next.certificate_pem()), next.certificate_pem().to_owned()] {
         replace(&cluster, &ca).await;
         if ca.starts_with(&old) {
-            cluster.cli(ORG).expect(0, &["credential", "create", "operator", "next", "--with-certificate", &registered]);
+            cluster.cli(ORG).expect(
+                0,
+                &["credential", "create", "operator", "next", "--with-certificate", &registered],
+            );
             for node in 1..=3 {
-                next.issue_node(node, &["127.0.0.1", "localhost"]).expect("issued").write(folder, &format!("n{node}")).expect("written");
+                next.issue_node(node, &["127.0.0.1", "localhost"])
+                    .expect("issued")
+                    .write(folder, &format!("n{node}"))
+                    .expect("written");
                 reread(&cluster, node).await;
             }
         }
@@ -133,7 +154,16 @@ async fn replace(cluster: &Cluster, ca: &str) {
 /// Sends SIGHUP, and waits for the line in the log that reports the result.
 async fn reread(cluster: &Cluster, node: u64) {
     let process = &cluster.node(node).process;
-    let told = || process.log_text().lines().filter(|line| line.contains("new connections use the new certificate") || line.contains("has not changed")).count();
+    let told = || {
+        process
+            .log_text()
+            .lines()
+            .filter(|line| {
+                line.contains("new connections use the new certificate")
+                    || line.contains("has not changed")
+            })
+            .count()
+    };
     let before = told();
     signal(process.pid().expect("it runs"), libc::SIGHUP);
     until("the files are read", BOUND, async || enough(told(), before + 1)).await;
@@ -150,25 +180,42 @@ async fn an_operator_is_let_in_again_with_a_nodes_key() {
         let printed = node_program(&["operator", &format!("back-{node}"), "--config", &config]);
         let token = Token::parse(printed.trim()).expect("a token");
         let caller = cluster.caller(3, &Credential::Token(token));
-        until("the operator is let in", BOUND, async || caller.status(false).await.map(drop).map_err(|why| why.to_string())).await;
+        until("the operator is let in", BOUND, async || {
+            caller.status(false).await.map(drop).map_err(|why| why.to_string())
+        })
+        .await;
         let seen = caller.audit(AuditQuery::default()).await.expect("the audit");
         let told = format!("made by `bailiwick-node operator` on node {node}");
-        assert!(seen.entries.iter().any(|entry| entry.reason.as_ref().is_some_and(|reason| reason.contains(&told))), "{seen:#?}");
+        assert!(
+            seen.entries
+                .iter()
+                .any(|entry| entry.reason.as_ref().is_some_and(|reason| reason.contains(&told))),
+            "{seen:#?}"
+        );
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_learner_is_given_the_right_address_after_a_wrong_one() {
-    let story = Story::begin("certificates::a_learner_is_given_the_right_address_after_a_wrong_one");
+    let story =
+        Story::begin("certificates::a_learner_is_given_the_right_address_after_a_wrong_one");
     story.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     let fourth = cluster.add_node();
-    let (peer, client) = (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
+    let (peer, client) =
+        (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
 
     story.phase("it is added with a wrong port, and then with the right one");
-    let add = |peer: &str| cluster.cli(ORG).expect(0, &["cluster", "add", "4", "--peer", peer, "--client", &client, "--yes"]);
+    let add = |peer: &str| {
+        cluster
+            .cli(ORG)
+            .expect(0, &["cluster", "add", "4", "--peer", peer, "--client", &client, "--yes"])
+    };
     let wrong = add("127.0.0.1:9");
-    assert!(wrong.stdout.contains("doesn't answer yet") || wrong.stderr.contains("doesn't answer yet"), "{wrong}");
+    assert!(
+        wrong.stdout.contains("doesn't answer yet") || wrong.stderr.contains("doesn't answer yet"),
+        "{wrong}"
+    );
     add(&peer);
     cluster.fresh_node(fourth).await;
 }
@@ -179,33 +226,57 @@ async fn a_node_that_was_removed_learns_nothing_and_has_no_say() {
     story.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     let fourth = cluster.add_node();
-    let (peer, client) = (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
+    let (peer, client) =
+        (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
     let change = |change| MemberChangeRequest { change, dry_run: false, reason: None };
-    let add = || change(MemberChange::Add { id: fourth, peer: peer.clone(), client: client.clone() });
+    let add =
+        || change(MemberChange::Add { id: fourth, peer: peer.clone(), client: client.clone() });
     cluster.node(1).caller.change_members(add()).await.expect("added");
     cluster.fresh_node(fourth).await;
 
     story.phase("it is removed, and its certificate opens nothing any more");
-    cluster.node(1).caller.change_members(change(MemberChange::Remove { id: fourth })).await.expect("removed");
+    cluster
+        .node(1)
+        .caller
+        .change_members(change(MemberChange::Remove { id: fourth }))
+        .await
+        .expect("removed");
     let leader = cluster.leader().await;
     let removed = peer_of(&cluster, fourth, leader).await;
     let context = || context_within(Duration::from_secs(5));
-    let status: NodeStatus = wire::decode(&removed.node_status(context(), false).await.expect("an answer")).expect("a status");
-    assert!(status.members.is_empty() && status.error.is_some_and(|why| why.contains("node 4 was removed")));
-    for (topic, question) in [("denies", wire::encode(&DeniesRequest::default())), ("usage", wire::encode(&UsageRequest::default()))] {
-        let answer = removed.ask(context(), topic.to_owned(), question.expect("encoded")).await.expect("an answer");
+    let status: NodeStatus =
+        wire::decode(&removed.node_status(context(), false).await.expect("an answer"))
+            .expect("a status");
+    assert!(
+        status.members.is_empty()
+            && status.error.is_some_and(|why| why.contains("node 4 was removed"))
+    );
+    for (topic, question) in [
+        ("denies", wire::encode(&DeniesRequest::default())),
+        ("usage", wire::encode(&UsageRequest::default())),
+    ] {
+        let answer = removed
+            .ask(context(), topic.to_owned(), question.expect("encoded"))
+            .await
+            .expect("an answer");
         assert_eq!(refused(answer), PeerFaultCode::NOT_MEMBER, "{topic}");
     }
     let vote = |node: u64| {
         let vote = Vote { leader_id: LeaderId { term: 1_000, node_id: node }, committed: false };
         wire::encode(&VoteRequest::<TypeConfig>::new(vote, None)).expect("encoded")
     };
-    assert_eq!(refused(removed.vote(context(), vote(fourth)).await.expect("an answer")), PeerFaultCode::NOT_MEMBER);
+    assert_eq!(
+        refused(removed.vote(context(), vote(fourth)).await.expect("an answer")),
+        PeerFaultCode::NOT_MEMBER
+    );
 
     story.phase("a member votes in its own name only");
     let (one, other) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
     let member = peer_of(&cluster, one, leader).await;
-    assert_eq!(refused(member.vote(context(), vote(other)).await.expect("an answer")), PeerFaultCode::MALFORMED);
+    assert_eq!(
+        refused(member.vote(context(), vote(other)).await.expect("an answer")),
+        PeerFaultCode::MALFORMED
+    );
     let terms: Vec<u64> = cluster.running(false).await.iter().map(|status| status.term).collect();
     assert!(terms.iter().all(|term| *term < 1_000), "{terms:?}");
 
@@ -221,11 +292,16 @@ fn refused<T: std::fmt::Debug>(answer: Result<T, PeerFault>) -> PeerFaultCode {
 /// Connects to a node's listener for other nodes, with another node's certificate.
 async fn peer_of(cluster: &Cluster, from: u64, to: u64) -> PeerClient {
     let file = |end: &str| cluster.folder().join(format!("n{from}.{end}"));
-    let files = NodeFiles { ca: cluster.ca(), own: KeyFiles { certificate: file("pem"), key: file("key") } };
+    let files = NodeFiles {
+        ca: cluster.ca(),
+        own: KeyFiles { certificate: file("pem"), key: file("key") },
+    };
     let tls = PeerTls::load(&files, NAME, from).expect("its certificate");
     let name = tls.server_name(to).expect("a name");
     let hello = ClientHello::new(PEER_SERVICE, "bailiwick-tests");
-    let connected = connect(&Tcp, &cluster.node(to).peer_addr, tls.client_config(), name, &hello).await.expect("TLS lets it in");
+    let connected = connect(&Tcp, &cluster.node(to).peer_addr, tls.client_config(), name, &hello)
+        .await
+        .expect("TLS lets it in");
     PeerClient::new(connected.client_config(), connected.transport()).spawn()
 }
 
@@ -236,15 +312,29 @@ async fn a_connection_ends_with_the_certificate_that_opened_it() {
     let operator = &cluster.node(1).caller;
     let folder = cluster.folder();
     let now = SystemTime::now();
-    let issued = Authority::load(folder).and_then(|authority| authority.issue_operator_for("ines", (now - DAY, now + Duration::from_secs(10)))).expect("issued");
+    let issued = Authority::load(folder)
+        .and_then(|authority| {
+            authority.issue_operator_for("ines", (now - DAY, now + Duration::from_secs(10)))
+        })
+        .expect("issued");
     let (certificate, key) = issued.write(folder, "ines").expect("written");
     let der = read_certificates(&certificate).expect("a certificate").remove(0);
     let secret = Secret::CertificateFingerprint(fingerprint(&der));
-    let (_, revision) = operator.change(&Command::CreateCredential { id: code("ines"), label: code("ines"), kind: CredentialKind::Operator, secret }).await;
+    let (_, revision) = operator
+        .change(&Command::CreateCredential {
+            id: code("ines"),
+            label: code("ines"),
+            kind: CredentialKind::Operator,
+            secret,
+        })
+        .await;
     cluster.reached(revision).await;
     let ines = cluster.caller(1, &Credential::Certificate(KeyFiles { certificate, key }));
     ines.whoami().await.expect("let in");
     story.phase("it goes on asking, so the connection never rests");
-    until("the end of the connection", BOUND, async || ines.whoami().await.err().map(drop).ok_or("let in still".to_owned())).await;
+    until("the end of the connection", BOUND, async || {
+        ines.whoami().await.err().map(drop).ok_or("let in still".to_owned())
+    })
+    .await;
     assert!(SystemTime::now() >= now + Duration::from_secs(9), "not before its certificate");
 }

@@ -19,7 +19,8 @@ const OPENED_MAX: usize = 60;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
-    let story = Story::begin("console_failover::nothing_typed_or_staged_is_lost_when_the_leader_is_killed");
+    let story =
+        Story::begin("console_failover::nothing_typed_or_staged_is_lost_when_the_leader_is_killed");
 
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
@@ -50,14 +51,19 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
 
     story.phase("break: the leader is killed");
     let leader = cluster.leader().await;
-    let was = console.wait("node and leader", BOUND, |screen| named(screen).ok_or_else(|| "they aren't named".to_owned()));
+    let was = console.wait("node and leader", BOUND, |screen| {
+        named(screen).ok_or_else(|| "they aren't named".to_owned())
+    });
     cluster.node(leader).process.kill();
 
     story.phase("observe: keys are answered, what is there stays there, another node takes over");
     let slowest = typed(&console, "Night shift", " tills");
     console.expect("± 1 pending");
     let now = another(&console, leader);
-    story.note(&format!("node {leader} killed; read from node {} before, node {} after; slowest key {slowest:?}", was.0, now.0));
+    story.note(&format!(
+        "node {leader} killed; read from node {} before, node {} after; slowest key {slowest:?}",
+        was.0, now.0
+    ));
     console.expect("Night shift tills");
     console.press("enter enter");
     console.expect("± 2 pending");
@@ -99,7 +105,10 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect_gone("s13 Store s13");
     console.expect("± 1 pending");
     let now = another(&console, leader);
-    story.note(&format!("node {leader} killed; read from node {} after; slowest key {slowest:?}", now.0));
+    story.note(&format!(
+        "node {leader} killed; read from node {} after; slowest key {slowest:?}",
+        now.0
+    ));
     console.press("enter p");
     console.expect("allocate Instore to 1 store");
     console.expect("1 till gains");
@@ -119,7 +128,8 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
 fn named(screen: &vt100::Screen) -> Option<(u64, u64)> {
     let header = screen.rows(0, SIZE.0).next()?;
     let (before, after) = header.split_once(" · leader n")?;
-    let number = |text: &str| text.chars().take_while(char::is_ascii_digit).collect::<String>().parse().ok();
+    let number =
+        |text: &str| text.chars().take_while(char::is_ascii_digit).collect::<String>().parse().ok();
     Some((number(before.rsplit_once('n')?.1)?, number(after)?))
 }
 
@@ -127,7 +137,9 @@ fn named(screen: &vt100::Screen) -> Option<(u64, u64)> {
 fn on_the_leader(cluster: &Cluster) -> Terminal {
     for _ in 0..OPENED_MAX {
         let console = cluster.cli(ORG).console(SIZE);
-        let (node, leader) = console.wait("node and leader", BOUND, |screen| named(screen).ok_or_else(|| "they aren't named".to_owned()));
+        let (node, leader) = console.wait("node and leader", BOUND, |screen| {
+            named(screen).ok_or_else(|| "they aren't named".to_owned())
+        });
         if node == leader {
             return console;
         }
@@ -150,6 +162,8 @@ fn typed(console: &Terminal, before: &str, text: &str) -> Duration {
 fn another(console: &Terminal, dead: u64) -> (u64, u64) {
     console.wait("another node, another leader", BOUND, |screen| {
         let named = named(screen);
-        named.filter(|(node, leader)| *node != dead && *leader != dead).ok_or_else(|| format!("named are {named:?}"))
+        named
+            .filter(|(node, leader)| *node != dead && *leader != dead)
+            .ok_or_else(|| format!("named are {named:?}"))
     })
 }

@@ -41,7 +41,10 @@ impl Line {
         thread::spawn(move || {
             for near in listener.incoming().flatten() {
                 let Ok(far) = TcpStream::connect(&far) else { continue };
-                let (back, forth) = (near.try_clone().expect("a second handle"), far.try_clone().expect("a second handle"));
+                let (back, forth) = (
+                    near.try_clone().expect("a second handle"),
+                    far.try_clone().expect("a second handle"),
+                );
                 carry(near, far, Arc::clone(&free[0]), Arc::clone(&counted));
                 carry(forth, back, Arc::clone(&free[1]), Arc::clone(&counted));
             }
@@ -54,14 +57,20 @@ impl Line {
     }
 }
 
-fn carry(mut from: TcpStream, mut to: TcpStream, free: Arc<Mutex<Instant>>, carried: Arc<AtomicU64>) {
+fn carry(
+    mut from: TcpStream,
+    mut to: TcpStream,
+    free: Arc<Mutex<Instant>>,
+    carried: Arc<AtomicU64>,
+) {
     let (sender, pieces) = mpsc::channel::<(Instant, Vec<u8>)>();
     thread::spawn(move || {
         let mut piece = [0; 512];
         while let Ok(length @ 1..) = from.read(&mut piece) {
             carried.fetch_add(length as u64, Ordering::Relaxed);
             let mut free = free.lock().unwrap_or_else(PoisonError::into_inner);
-            *free = Instant::now().max(*free) + Duration::from_secs(1) * length as u32 / BYTES_A_SECOND;
+            *free =
+                Instant::now().max(*free) + Duration::from_secs(1) * length as u32 / BYTES_A_SECOND;
             if sender.send((*free + TRAVELS, piece[..length].to_vec())).is_err() {
                 return;
             }

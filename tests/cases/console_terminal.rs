@@ -52,9 +52,15 @@ async fn the_terminal_is_given_back_and_taken_again() {
     shell.type_text(start);
     shell.expect(HOME);
     assert_ne!(shell.modes(), modes, "a console takes keys as they are typed");
-    assert_eq!(shell.left_behind(), ["the alternate screen", "a hidden cursor", "bracketed paste"], "it has the screen");
+    assert_eq!(
+        shell.left_behind(),
+        ["the alternate screen", "a hidden cursor", "bracketed paste"],
+        "it has the screen"
+    );
 
-    story.phase("Ctrl-Z: back in the shell, which works; `fg`: back in the console, with what was staged");
+    story.phase(
+        "Ctrl-Z: back in the shell, which works; `fg`: back in the console, with what was staged",
+    );
     stage_a_cell(&shell);
     shell.press("ctrl-z");
     shell.has_the_keys();
@@ -126,7 +132,10 @@ async fn the_terminal_is_given_back_and_taken_again() {
     let console = shell.foreground();
     assert_ne!(console, shell.pid(), "the console is a process of its own");
     signal(shell.pid(), libc::SIGKILL);
-    until("the end of the console", BOUND, async || if is_alive(console) { Err("it lives".to_owned()) } else { Ok(()) }).await;
+    until("the end of the console", BOUND, async || {
+        if is_alive(console) { Err("it lives".to_owned()) } else { Ok(()) }
+    })
+    .await;
 }
 
 /// Returns whether a process runs. A zombie doesn't.
@@ -165,7 +174,9 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
 
     story.phase("judge: what is on the screen is what a screen drawn anew has");
     // The header shows the age of the data, and the message disappears by itself. Both are left out.
-    let still = |text: String| text.lines().skip(1).take(usize::from(SIZE.1) - 3).map(str::to_owned).collect::<Vec<_>>();
+    let still = |text: String| {
+        text.lines().skip(1).take(usize::from(SIZE.1) - 3).map(str::to_owned).collect::<Vec<_>>()
+    };
     let left = still(console.text());
     console.press("ctrl-l ?");
     console.expect("these keys");

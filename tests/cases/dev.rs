@@ -20,10 +20,17 @@ impl Dev {
     /// Starts it and waits until it says that it is ready.
     fn start(state: &Path) -> Self {
         let mut command = Command::new(settings().node_program);
-        command.env_remove("BAILIWICK_DEV_STATE").env("XDG_STATE_HOME", state).args(["dev", "--no-demo", "--base-port", "17400"]).stdout(Stdio::piped()).stderr(Stdio::null());
+        command
+            .env_remove("BAILIWICK_DEV_STATE")
+            .env("XDG_STATE_HOME", state)
+            .args(["dev", "--no-demo", "--base-port", "17400"])
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null());
         let mut child = command.spawn().expect("started");
         let mut line = String::new();
-        BufReader::new(child.stdout.take().expect("its output")).read_line(&mut line).expect("a line");
+        BufReader::new(child.stdout.take().expect("its output"))
+            .read_line(&mut line)
+            .expect("a line");
         assert!(line.starts_with("ready: 3 nodes"), "{line}");
         Self(child)
     }
@@ -64,7 +71,11 @@ async fn what_is_missing_of_a_dev_cluster_comes_back() {
     })
     .await;
     let now = nodes(folder.path());
-    assert_eq!((pid(&now[0]), pid(&now[2])), (pid(&before[0]), pid(&before[2])), "the others run on");
+    assert_eq!(
+        (pid(&now[0]), pid(&now[2])),
+        (pid(&before[0]), pid(&before[2])),
+        "the others run on"
+    );
 
     story.phase("all end, and somebody takes a port");
     drop(dev);
@@ -77,12 +88,18 @@ async fn what_is_missing_of_a_dev_cluster_comes_back() {
     // The cluster's record has the old address; that of the new one is in the configurations.
     let status = || {
         let mut command = Command::new(settings().console_program);
-        command.env_remove("BAILIWICK_DEV_STATE").env("XDG_STATE_HOME", folder.path()).args(["--dev", "--json", "cluster", "status"]);
+        command
+            .env_remove("BAILIWICK_DEV_STATE")
+            .env("XDG_STATE_HOME", folder.path())
+            .args(["--dev", "--json", "cluster", "status"]);
         command.output().expect("it runs")
     };
     until("node 3 to follow", BOUND, async || {
-        let said: Value = serde_json::from_slice(&status().stdout).map_err(|why| why.to_string())?;
-        let fresh = said["nodes"].as_array().is_some_and(|all| all.iter().all(|node| node["error"].is_null()) && all.len() == 3);
+        let said: Value =
+            serde_json::from_slice(&status().stdout).map_err(|why| why.to_string())?;
+        let fresh = said["nodes"]
+            .as_array()
+            .is_some_and(|all| all.iter().all(|node| node["error"].is_null()) && all.len() == 3);
         if fresh { Ok(()) } else { Err(said["nodes"].to_string()) }
     })
     .await;

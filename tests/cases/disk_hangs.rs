@@ -19,8 +19,17 @@ const MOVED_WITHIN: Duration = Duration::from_secs(15);
 const STOPPED_WITHIN: Duration = Duration::from_secs(25);
 
 fn run(program: &str, args: &[&str]) -> Result<(), String> {
-    let ran = Command::new(program).args(args).output().map_err(|why| format!("`{program}`: {why}"))?;
-    if ran.status.success() { Ok(()) } else { Err(format!("`{program} {}`: {}", args.join(" "), String::from_utf8_lossy(&ran.stderr).trim())) }
+    let ran =
+        Command::new(program).args(args).output().map_err(|why| format!("`{program}`: {why}"))?;
+    if ran.status.success() {
+        Ok(())
+    } else {
+        Err(format!(
+            "`{program} {}`: {}",
+            args.join(" "),
+            String::from_utf8_lossy(&ran.stderr).trim()
+        ))
+    }
 }
 
 /// A file system in a file. On drop it is thawed and unmounted, which takes effect once nothing uses it.
@@ -38,7 +47,8 @@ impl Disk {
     }
 
     fn freeze(&self, frozen: bool) {
-        run("fsfreeze", &[if frozen { "-f" } else { "-u" }, &self.0.display().to_string()]).unwrap_or_else(|why| panic!("{why}"));
+        run("fsfreeze", &[if frozen { "-f" } else { "-u" }, &self.0.display().to_string()])
+            .unwrap_or_else(|why| panic!("{why}"));
     }
 }
 
@@ -65,7 +75,8 @@ async fn a_leader_whose_disk_hangs_gives_leadership_away() {
         Err(why) => return story.skipped(&why),
     };
     let third = cluster.add_node();
-    let (peer, client) = (cluster.node(third).peer_addr.clone(), cluster.node(third).client_addr.clone());
+    let (peer, client) =
+        (cluster.node(third).peer_addr.clone(), cluster.node(third).client_addr.clone());
     let cli = cluster.cli(ORG);
     cli.expect(0, &["cluster", "add", "3", "--peer", &peer, "--client", &client, "--yes"]);
     cluster.fresh_node(third).await;
@@ -77,19 +88,26 @@ async fn a_leader_whose_disk_hangs_gives_leadership_away() {
     disk.freeze(true);
     let began = Instant::now();
     let client = cluster.client();
-    let committed = writes::by_client(&client, new_id(), &seed::allocate(ORG, &["s1"], Some("Instore"))).await;
+    let committed =
+        writes::by_client(&client, new_id(), &seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     assert!(matches!(committed, writes::Tried::Committed { .. }), "{committed:?}");
     story.note(&format!("the first change took {:?}", began.elapsed()));
     until("another leader", MOVED_WITHIN, async || {
-        let leader = cluster.node(1).caller.status(false).await.map_err(|why| why.to_string())?.leader;
-        if leader.is_some_and(|id| id != third) { Ok(()) } else { Err(format!("leader {leader:?}")) }
+        let leader =
+            cluster.node(1).caller.status(false).await.map_err(|why| why.to_string())?.leader;
+        if leader.is_some_and(|id| id != third) {
+            Ok(())
+        } else {
+            Err(format!("leader {leader:?}"))
+        }
     })
     .await;
     cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Admin"))).await;
 
     story.phase("the others say which disk it is");
     until("an alarm", BOUND, async || {
-        let all = cluster.node(1).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
+        let all =
+            cluster.node(1).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
         let alarms: Vec<&String> = all.nodes.iter().flat_map(|node| &node.alarms).collect();
         let told = alarms.iter().any(|alarm| alarm.contains("the disk of node 3 has not answered"));
         if told { Ok(()) } else { Err(format!("{alarms:?}")) }
@@ -103,12 +121,19 @@ async fn a_leader_whose_disk_hangs_gives_leadership_away() {
     // in the node's log that it ends, and then lets the disk go on.
     until("the end", STOPPED_WITHIN, async || {
         let log = process.log_text();
-        if process.ended().is_some() || log.contains("this node ends as it is") { Ok(()) } else { Err("it runs".to_owned()) }
+        if process.ended().is_some() || log.contains("this node ends as it is") {
+            Ok(())
+        } else {
+            Err("it runs".to_owned())
+        }
     })
     .await;
     story.note(&format!("it ended after {:?}", stopped.elapsed()));
     disk.freeze(false);
-    until("the process to be gone", BOUND, async || process.ended().map(drop).ok_or("it runs".to_owned())).await;
+    until("the process to be gone", BOUND, async || {
+        process.ended().map(drop).ok_or("it runs".to_owned())
+    })
+    .await;
 
     story.phase("with a disk that answers it is as good as the others");
     process.kill();

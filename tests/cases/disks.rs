@@ -33,25 +33,51 @@ async fn full_disks_end_no_node() {
             cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some(group))).await;
         }
         let all = cluster.status(false).await;
-        let told = |status: &NodeStatus| status.alarms.iter().any(|alarm| alarm.contains("no new snapshot") && alarm.contains("MiB are free"));
-        if all.iter().all(told) { Ok(()) } else { Err(format!("{:?}", all.iter().map(|status| &status.alarms).collect::<Vec<_>>())) }
+        let told = |status: &NodeStatus| {
+            status
+                .alarms
+                .iter()
+                .any(|alarm| alarm.contains("no new snapshot") && alarm.contains("MiB are free"))
+        };
+        if all.iter().all(told) {
+            Ok(())
+        } else {
+            Err(format!("{:?}", all.iter().map(|status| &status.alarms).collect::<Vec<_>>()))
+        }
     })
     .await;
-    let refused = cluster.node(2).caller.submit(request(new_id(), &seed::stores(ORG, ["new"]))).await.expect_err("a refusal");
+    let refused = cluster
+        .node(2)
+        .caller
+        .submit(request(new_id(), &seed::stores(ORG, ["new"])))
+        .await
+        .expect_err("a refusal");
     assert_eq!(refused.code(), Some(ApiError::DISK_FULL), "{refused}");
-    let before: Vec<u64> = cluster.status(false).await.iter().map(|status| status.snapshot).collect();
+    let before: Vec<u64> =
+        cluster.status(false).await.iter().map(|status| status.snapshot).collect();
 
     story.phase("the fuller it is, the less is taken, and no node ends");
     let edits = StoreRow { name: Some(code("Again")), ..StoreRow::new(code("s1")) };
-    let large = Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![edits; 10_000] };
-    let (small, urgent) = (seed::allocate(ORG, &["s1"], Some("Instore")), Command::Suspend { target: seed::store_id(ORG, "s2") });
-    let taken = async |command: &Command| match cluster.node(2).caller.submit(request(new_id(), command)).await {
+    let large =
+        Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![edits; 10_000] };
+    let (small, urgent) = (
+        seed::allocate(ORG, &["s1"], Some("Instore")),
+        Command::Suspend { target: seed::store_id(ORG, "s2") },
+    );
+    let taken = async |command: &Command| match cluster
+        .node(2)
+        .caller
+        .submit(request(new_id(), command))
+        .await
+    {
         Err(why) if why.code() == Some(ApiError::DISK_FULL) => Ok(false),
         Err(why) => Err(why.to_string()),
         Ok(_) => Ok(true),
     };
     // 50, 12 and 6 MiB are the limits on this disk.
-    for (free, expected) in [(15, [false, true, true]), (9, [false, false, true]), (4, [false, false, false])] {
+    for (free, expected) in
+        [(15, [false, true, true]), (9, [false, false, true]), (4, [false, false, false])]
+    {
         (1..=3).for_each(|node| {
             cluster.disk(node).empty();
             cluster.disk(node).fill(free);
@@ -68,12 +94,16 @@ async fn full_disks_end_no_node() {
     (1..=3).for_each(|node| cluster.disk(node).empty());
     until("each node has a new snapshot", BOUND, async || {
         let all = cluster.status(false).await;
-        let done = all.iter().zip(&before).all(|(status, before)| status.snapshot > *before && !status.alarms.iter().any(|alarm| alarm.contains("snapshot")));
+        let done = all.iter().zip(&before).all(|(status, before)| {
+            status.snapshot > *before
+                && !status.alarms.iter().any(|alarm| alarm.contains("snapshot"))
+        });
         if done { Ok(()) } else { Err(format!("{all:#?}")) }
     })
     .await;
     until("stores are taken again", BOUND, async || {
-        let taken = cluster.node(2).caller.submit(request(new_id(), &seed::stores(ORG, ["new"]))).await;
+        let taken =
+            cluster.node(2).caller.submit(request(new_id(), &seed::stores(ORG, ["new"]))).await;
         taken.map(drop).map_err(|why| why.to_string())
     })
     .await;
@@ -92,10 +122,16 @@ async fn after_an_import_small_changes_make_no_snapshots() {
     let logged = cluster.status(false).await.iter().map(|status| status.last_log).max();
     until("the snapshot", BOUND, async || {
         let all = cluster.status(false).await;
-        if all.iter().all(|status| Some(status.snapshot) >= logged) { Ok(()) } else { Err(format!("{all:#?}")) }
+        if all.iter().all(|status| Some(status.snapshot) >= logged) {
+            Ok(())
+        } else {
+            Err(format!("{all:#?}"))
+        }
     })
     .await;
-    let snapshots = async || cluster.status(false).await.iter().map(|status| status.snapshot).collect::<Vec<_>>();
+    let snapshots = async || {
+        cluster.status(false).await.iter().map(|status| status.snapshot).collect::<Vec<_>>()
+    };
     let before = snapshots().await;
 
     story.phase("small changes, while each node looks several times whether a snapshot is due");

@@ -35,10 +35,25 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
     let cluster = Cluster::start(Settings { clocks: true, ..settings() }).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 4).await;
-    operator.change(&Command::CreateUserGroup { org: code(ORG), name: code("Pickers"), description: "".into(), audience: Audience::Employee }).await;
-    let (token, kind) = (Token::generate(), CredentialKind::User { org: code(ORG), user: code("ada") });
+    operator
+        .change(&Command::CreateUserGroup {
+            org: code(ORG),
+            name: code("Pickers"),
+            description: "".into(),
+            audience: Audience::Employee,
+        })
+        .await;
+    let (token, kind) =
+        (Token::generate(), CredentialKind::User { org: code(ORG), user: code("ada") });
     let secret = Secret::TokenHash(token.hash());
-    let (_, revision) = operator.change(&Command::CreateCredential { id: code("ada-1"), label: code("ada-1"), kind, secret }).await;
+    let (_, revision) = operator
+        .change(&Command::CreateCredential {
+            id: code("ada-1"),
+            label: code("ada-1"),
+            kind,
+            secret,
+        })
+        .await;
     cluster.reached(revision).await;
     let owner = cluster.caller(1, &Credential::Token(token));
     let tomorrow = Tick(new_id().made_at().0 + 24 * 60 * 60 * 1_000);
@@ -59,7 +74,8 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
         cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Admin"))).await;
         let alarm = format!("the clock of node {leader} is");
         until("an alarm", BOUND, async || {
-            let status = cluster.node(leader).caller.status(false).await.map_err(|why| why.to_string())?;
+            let status =
+                cluster.node(leader).caller.status(false).await.map_err(|why| why.to_string())?;
             let told = status.alarms.iter().any(|one| one.contains(&alarm) && one.contains(words));
             if told { Ok(()) } else { Err(format!("{:?}", status.alarms)) }
         })
@@ -85,7 +101,8 @@ async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
     story.phase("node 3 is down, and a change is acknowledged by 1 and 2");
     cluster.stop(3);
     cluster.leader().await;
-    let (receipt, revision) = cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
+    let (receipt, revision) =
+        cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
 
     story.phase("both lose power, and node 2 its disk; 2 and 3 come back");
     cluster.node(1).process.kill();
@@ -93,9 +110,15 @@ async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
     std::fs::remove_dir_all(cluster.data(2)).expect("removed");
     cluster.node(3).process.start();
     cluster.node(2).process.start();
-    until("node 2 ended", BOUND, async || cluster.node(2).process.ended().map(|_| ()).ok_or("it runs".to_owned())).await;
+    until("node 2 ended", BOUND, async || {
+        cluster.node(2).process.ended().map(|_| ()).ok_or("it runs".to_owned())
+    })
+    .await;
     let told = cluster.node(2).process.log_text();
-    assert!(told.contains("has forgotten what it acknowledged") && told.contains("cluster remove 2"), "{told}");
+    assert!(
+        told.contains("has forgotten what it acknowledged") && told.contains("cluster remove 2"),
+        "{told}"
+    );
 
     story.phase("with node 1 back, the change is there");
     cluster.start_node(1).await;
@@ -103,7 +126,10 @@ async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
     cluster.fresh_node(3).await;
     cluster.reached_by(&[1, 3], revision).await;
     let check = check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", At::AtLeast(receipt));
-    assert_eq!(cluster.node(3).caller.check(check).await.expect("an answer").reason, "permit_group");
+    assert_eq!(
+        cluster.node(3).caller.check(check).await.expect("an answer").reason,
+        "permit_group"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -113,10 +139,17 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
     let cluster = Cluster::start(settings()).await;
     let node = cluster.others(cluster.leader().await)[0];
 
-    story.phase(&format!("the disk of node {} is copied while it runs, as by a snapshot of its machine", node.id));
+    story.phase(&format!(
+        "the disk of node {} is copied while it runs, as by a snapshot of its machine",
+        node.id
+    ));
     let copy = cluster.folder().join("copy");
     node.process.pause();
-    let copied = std::process::Command::new("cp").arg("-a").args([&cluster.data(node.id), &copy]).status().expect("`cp` runs");
+    let copied = std::process::Command::new("cp")
+        .arg("-a")
+        .args([&cluster.data(node.id), &copy])
+        .status()
+        .expect("`cp` runs");
     node.process.resume();
     assert!(copied.success());
     // On a copied disk the folder has the same inode. Here it has another, as if it had been moved.
@@ -125,14 +158,26 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
     story.phase("a node that is started on the copy, at another address, is refused and ends");
     let mut places = ports::free(3).into_iter().map(|port| format!("127.0.0.1:{port}"));
     let [peer_listen, client_listen, web_listen] = [(); 3].map(|()| places.next());
-    let overrides = Overrides { data: Some(copy), peer_listen, client_listen, web_listen, ..Overrides::default() };
+    let overrides = Overrides {
+        data: Some(copy),
+        peer_listen,
+        client_listen,
+        web_listen,
+        ..Overrides::default()
+    };
     let config = Config::load(&cluster.config(node.id), &overrides).expect("a configuration");
     let file = cluster.folder().join("copy.toml");
     std::fs::write(&file, toml::to_string(&config).expect("TOML")).expect("written");
-    let beside = NodeProcess::new(&settings().node_program, file, cluster.folder().join("copy.log"));
+    let beside =
+        NodeProcess::new(&settings().node_program, file, cluster.folder().join("copy.log"));
     beside.start();
-    until("the copy to end", BOUND, async || beside.ended().map(drop).ok_or_else(|| beside.tail())).await;
-    assert!(beside.log_text().contains(&format!("node {} runs already", node.id)), "{}", beside.tail());
+    until("the copy to end", BOUND, async || beside.ended().map(drop).ok_or_else(|| beside.tail()))
+        .await;
+    assert!(
+        beside.log_text().contains(&format!("node {} runs already", node.id)),
+        "{}",
+        beside.tail()
+    );
 
     story.phase("the node itself is let in again");
     node.process.kill();
@@ -142,7 +187,8 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
-    let story = Story::begin("faults::a_change_that_no_message_holds_is_refused_before_it_is_logged");
+    let story =
+        Story::begin("faults::a_change_that_no_message_holds_is_refused_before_it_is_logged");
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -153,7 +199,10 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
     // Structs are encoded as lists. Nodes accept that too, and it takes a fifth of the bytes.
     let command = ByteBuf::from(rmp_serde::to_vec(&large).expect("a command"));
     for node in cluster.nodes() {
-        let request = SubmitRequest { command: command.clone(), ..request(new_id(), &seed::default(ORG, None)) };
+        let request = SubmitRequest {
+            command: command.clone(),
+            ..request(new_id(), &seed::default(ORG, None))
+        };
         let refused = node.caller.submit(request).await.expect_err("a refusal");
         assert_eq!(refused.code(), Some(ApiError::BAD_REQUEST), "{refused}");
     }
@@ -180,11 +229,23 @@ async fn a_node_is_fresh_soon_after_a_silent_cut() {
     cluster.namespaces().cut(cut, true);
     // TCP waits longer and longer before it retransmits. So a short cut would show nothing.
     let healed_at = Instant::now() + Duration::from_secs(14);
-    until("the cut to last", BOUND, async || if Instant::now() >= healed_at { Ok(()) } else { Err("it lasts".to_owned()) }).await;
+    until("the cut to last", BOUND, async || {
+        if Instant::now() >= healed_at { Ok(()) } else { Err("it lasts".to_owned()) }
+    })
+    .await;
     until("the others to tell it", BOUND, async || {
-        let seen = cluster.node(leader).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
+        let seen = cluster
+            .node(leader)
+            .caller
+            .cluster_status(false)
+            .await
+            .map_err(|why| why.to_string())?;
         let is_silent = seen.nodes.iter().any(|node| node.id == cut && node.error.is_some());
-        if is_silent && seen.quorum.contains("tolerates no failure now") { Ok(()) } else { Err(format!("{seen:#?}")) }
+        if is_silent && seen.quorum.contains("tolerates no failure now") {
+            Ok(())
+        } else {
+            Err(format!("{seen:#?}"))
+        }
     })
     .await;
     cluster.namespaces().cut(cut, false);
@@ -241,8 +302,19 @@ async fn a_log_that_nobody_reads_stops_no_node() {
     let process = &cluster.node(1).process;
     process.kill();
     std::fs::remove_file(process.log()).expect("removed");
-    assert!(std::process::Command::new("mkfifo").arg(process.log()).status().expect("`mkfifo` runs").success());
-    let mut pipe = OpenOptions::new().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(process.log()).expect("the pipe");
+    assert!(
+        std::process::Command::new("mkfifo")
+            .arg(process.log())
+            .status()
+            .expect("`mkfifo` runs")
+            .success()
+    );
+    let mut pipe = OpenOptions::new()
+        .read(true)
+        .write(true)
+        .custom_flags(libc::O_NONBLOCK)
+        .open(process.log())
+        .expect("the pipe");
     while pipe.write_all(&[b'\n'; 4_096]).is_ok() {}
     cluster.start_node(1).await;
     // The harness prints the log of a test that fails, and would wait for the pipe.
@@ -260,10 +332,24 @@ async fn connections_between_nodes_that_were_given_up_are_closed() {
     let cluster = Cluster::start(settings()).await;
     cluster.fresh().await;
     let follower = cluster.node(cluster.others(cluster.leader().await)[0].id);
-    until("all connections to stand", BOUND, async || if closed_by_others(&follower.peer_addr) == 0 { Ok(()) } else { Err("one is being closed".to_owned()) }).await;
+    until("all connections to stand", BOUND, async || {
+        if closed_by_others(&follower.peer_addr) == 0 {
+            Ok(())
+        } else {
+            Err("one is being closed".to_owned())
+        }
+    })
+    .await;
     follower.process.pause();
     // A node that stands still also loses connections that are being made, but those only after ten seconds.
-    until("another node to close a connection", Duration::from_secs(5), async || if closed_by_others(&follower.peer_addr) > 0 { Ok(()) } else { Err("none is closed".to_owned()) }).await;
+    until("another node to close a connection", Duration::from_secs(5), async || {
+        if closed_by_others(&follower.peer_addr) > 0 {
+            Ok(())
+        } else {
+            Err("none is closed".to_owned())
+        }
+    })
+    .await;
     follower.process.resume();
     cluster.fresh().await;
 }
@@ -275,7 +361,8 @@ fn closed_by_others(addr: &str) -> usize {
     let sockets = std::fs::read_to_string("/proc/net/tcp").expect("the sockets of this machine");
     let is_closed = |line: &&str| {
         let mut words = line.split_whitespace().skip(1);
-        words.next().is_some_and(|own| own.ends_with(&format!(":{port:04X}"))) && words.nth(1) == Some(CLOSE_WAIT)
+        words.next().is_some_and(|own| own.ends_with(&format!(":{port:04X}")))
+            && words.nth(1) == Some(CLOSE_WAIT)
     };
     sockets.lines().filter(is_closed).count()
 }

@@ -5,7 +5,9 @@ use serde_json::Value;
 
 fn documents(path: &str) -> Vec<Value> {
     let text = std::fs::read_to_string(root().join(path)).expect("the file exists");
-    text.split("\n---\n").map(|document| serde_saphyr::from_str(document).expect("valid YAML")).collect()
+    text.split("\n---\n")
+        .map(|document| serde_saphyr::from_str(document).expect("valid YAML"))
+        .collect()
 }
 
 #[test]
@@ -19,7 +21,10 @@ fn apisix_checks_and_forwards_the_uri_as_the_client_sent_it() {
 #[test]
 fn envoy_gateway_fails_closed_and_has_a_complete_backoff() {
     let documents = documents("contrib/envoy/envoy-gateway.yaml");
-    let policy = documents.iter().find(|document| document["kind"] == "SecurityPolicy").expect("a SecurityPolicy");
+    let policy = documents
+        .iter()
+        .find(|document| document["kind"] == "SecurityPolicy")
+        .expect("a SecurityPolicy");
     let ext_auth = &policy["spec"]["extAuth"];
     assert_eq!(ext_auth["failOpen"], false);
     let backoff = &ext_auth["grpc"]["backendSettings"]["retry"]["perRetry"]["backOff"];

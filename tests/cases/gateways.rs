@@ -5,7 +5,9 @@ use std::collections::HashMap;
 
 use bailiwick_node::doors::web::envoy::{HttpRequest, Peer};
 use bailiwick_policy::catalogue;
-use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, NewKey, PutMode, StoreRow, UserRow, Verb};
+use bailiwick_policy::command::{
+    Assign, Command, EndpointRow, Field, NewKey, PutMode, StoreRow, UserRow, Verb,
+};
 use bailiwick_policy::issuer::{Algorithm, Issuer, KeySource, TokenSubject};
 use bailiwick_policy::object::{ApplicationType, CredentialKind, Platform, Secret};
 use bailiwick_policy::permission::{ModuleGrant, Permission};
@@ -13,8 +15,10 @@ use bailiwick_policy::place::Place;
 use bailiwick_rpc::api::{ApiError, At, CheckManyRequest};
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::token::Token;
-use bailiwick_tests::harness::{Answered, Asked, BOUND, Cluster, Gateway, Identity, Story, check_of, code, seed, until};
 use bailiwick_tests::harness::web::Web;
+use bailiwick_tests::harness::{
+    Answered, Asked, BOUND, Cluster, Gateway, Identity, Story, check_of, code, seed, until,
+};
 use bailiwick_tests::tidy;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -54,15 +58,27 @@ fn till(till: &str) -> Value {
 fn reheaded(bearer: &str, header: &Value, signature: Option<&str>) -> String {
     let token = bearer.strip_prefix("Bearer ").expect("a bearer token");
     let parts: Vec<&str> = token.split('.').collect();
-    format!("Bearer {}.{}.{}", BASE64_URL_SAFE_NO_PAD.encode(header.to_string()), parts[1], signature.unwrap_or(parts[2]))
+    format!(
+        "Bearer {}.{}.{}",
+        BASE64_URL_SAFE_NO_PAD.encode(header.to_string()),
+        parts[1],
+        signature.unwrap_or(parts[2])
+    )
 }
 
 /// HS256 with the public key as the secret.
 fn confused(identity: &Identity) -> String {
     let part = |json: &Value| BASE64_URL_SAFE_NO_PAD.encode(json.to_string());
-    let signed = format!("{}.{}", part(&json!({"alg": "HS256", "kid": identity.key_id})), part(&identity.claims(60, &till("t1"))));
+    let signed = format!(
+        "{}.{}",
+        part(&json!({"alg": "HS256", "kid": identity.key_id})),
+        part(&identity.claims(60, &till("t1")))
+    );
     let secret = identity.jwks()["keys"][0]["x"].as_str().expect("a number").to_owned();
-    let signature = ring::hmac::sign(&ring::hmac::Key::new(ring::hmac::HMAC_SHA256, secret.as_bytes()), signed.as_bytes());
+    let signature = ring::hmac::sign(
+        &ring::hmac::Key::new(ring::hmac::HMAC_SHA256, secret.as_bytes()),
+        signed.as_bytes(),
+    );
     format!("Bearer {signed}.{}", BASE64_URL_SAFE_NO_PAD.encode(signature))
 }
 
@@ -72,11 +88,21 @@ async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
-    let (first, second) = (Identity::new("https://login.example/", "k1"), Identity::new("https://login.example/", "k2"));
+    let (first, second) = (
+        Identity::new("https://login.example/", "k1"),
+        Identity::new("https://login.example/", "k2"),
+    );
     changed(&cluster, &issuer(KeySource::Fixed(vec![first.public()]))).await;
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
-    let nginx = Proxy::nginx(&cluster, &key, &format!("\"~^\\Qsecret+of/t1==\\E$\" \"till:s1/t1\";\n\"~^{}$\" \"till:s1/t1\";\n", "a1".repeat(32)));
+    let nginx = Proxy::nginx(
+        &cluster,
+        &key,
+        &format!(
+            "\"~^\\Qsecret+of/t1==\\E$\" \"till:s1/t1\";\n\"~^{}$\" \"till:s1/t1\";\n",
+            "a1".repeat(32)
+        ),
+    );
     until("nginx to answer", BOUND, async || nginx.call("GET", "/", &[]).await).await;
 
     story.phase("nginx goes on with a connection after a refusal");
@@ -84,31 +110,77 @@ async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
     let mut connections = 0.0;
     for node in cluster.nodes() {
         let web = Web::new(&node.web_addr, Some(&cluster.ca()));
-        let counts = web.send("GET", "/metrics", &[("authorization", bearer.as_str())], "").await.expect("an answer").text();
-        let count = counts.lines().find_map(|line| line.strip_prefix("bailiwick_gateway_connections ")).expect("the count");
+        let counts = web
+            .send("GET", "/metrics", &[("authorization", bearer.as_str())], "")
+            .await
+            .expect("an answer")
+            .text();
+        let count = counts
+            .lines()
+            .find_map(|line| line.strip_prefix("bailiwick_gateway_connections "))
+            .expect("the count");
         connections += count.parse::<f64>().expect("a number");
     }
-    assert!(connections > 3.0, "each node counts the one that asks for this, and nothing else: {connections}");
+    assert!(
+        connections > 3.0,
+        "each node counts the one that asks for this, and nothing else: {connections}"
+    );
 
     story.phase("a token of the issuer, a key that the gateway knows, and nothing at all");
     let good = first.bearer(60, till("t1"));
-    Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await, 200, "GET /v2/customers/42 by till:s1/t1");
-    Proxy::seen(nginx.call("GET", CUSTOMER, &[("X-Api-Key", "secret+of/t1==")]).await, 200, "by till:s1/t1");
+    Proxy::seen(
+        nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+        200,
+        "GET /v2/customers/42 by till:s1/t1",
+    );
+    Proxy::seen(
+        nginx.call("GET", CUSTOMER, &[("X-Api-Key", "secret+of/t1==")]).await,
+        200,
+        "by till:s1/t1",
+    );
     for other in ["Secret+of/t1==", "secrettof/t1=="] {
-        Proxy::seen(nginx.call("GET", CUSTOMER, &[("X-Api-Key", other)]).await, 401, "caller_unknown");
+        Proxy::seen(
+            nginx.call("GET", CUSTOMER, &[("X-Api-Key", other)]).await,
+            401,
+            "caller_unknown",
+        );
     }
-    Proxy::seen(nginx.call("GET", &format!("{CUSTOMER}?ids={}", "1,".repeat(3_000)), &[("Authorization", &good)]).await, 200, "by till:s1/t1");
-    Proxy::seen(nginx.call("DELETE", CUSTOMER, &[("Authorization", &good)]).await, 403, r#"{"code":4000,"reason":"#);
-    Proxy::seen(nginx.call("GET", CUSTOMER, &[]).await, 401, r#"{"code":4000,"reason":"caller_unknown"}"#);
+    Proxy::seen(
+        nginx
+            .call(
+                "GET",
+                &format!("{CUSTOMER}?ids={}", "1,".repeat(3_000)),
+                &[("Authorization", &good)],
+            )
+            .await,
+        200,
+        "by till:s1/t1",
+    );
+    Proxy::seen(
+        nginx.call("DELETE", CUSTOMER, &[("Authorization", &good)]).await,
+        403,
+        r#"{"code":4000,"reason":"#,
+    );
+    Proxy::seen(
+        nginx.call("GET", CUSTOMER, &[]).await,
+        401,
+        r#"{"code":4000,"reason":"caller_unknown"}"#,
+    );
 
     story.phase("tokens that prove nothing");
     let other = Identity::new("https://login.example/", "k1");
     let none = json!({"alg": "none", "kid": "k1"});
     let wrong = [
         ("expired", first.bearer(-5, till("t1"))),
-        ("not valid yet", first.bearer(60, json!({"store": "s1", "till": "t1", "nbf": 4_000_000_000_u64}))),
+        (
+            "not valid yet",
+            first.bearer(60, json!({"store": "s1", "till": "t1", "nbf": 4_000_000_000_u64})),
+        ),
         ("for others", first.bearer(60, json!({"store": "s1", "till": "t1", "aud": "shop"}))),
-        ("of another issuer", first.bearer(60, json!({"store": "s1", "till": "t1", "iss": "https://evil.example/"}))),
+        (
+            "of another issuer",
+            first.bearer(60, json!({"store": "s1", "till": "t1", "iss": "https://evil.example/"})),
+        ),
         ("forged", other.bearer(60, till("t1"))),
         ("of a key that isn't in use yet", second.bearer(60, till("t1"))),
         ("without an algorithm", reheaded(&good, &none, Some(""))),
@@ -119,35 +191,85 @@ async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
         ("a key that nobody has", "Bearer bw_0123".to_owned()),
     ];
     for (what, token) in &wrong {
-        let seen = nginx.call("GET", CUSTOMER, &[("Authorization", token)]).await.expect("an answer");
-        assert_eq!((seen.0, seen.1.as_str()), (401, "{\"code\":4000,\"reason\":\"credential_refused\"}\n"), "{what}");
+        let seen =
+            nginx.call("GET", CUSTOMER, &[("Authorization", token)]).await.expect("an answer");
+        assert_eq!(
+            (seen.0, seen.1.as_str()),
+            (401, "{\"code\":4000,\"reason\":\"credential_refused\"}\n"),
+            "{what}"
+        );
     }
 
     story.phase("headers that only the gateway may set");
-    let smuggled = [("X-Bailiwick-Subject", "till:s1/t1"), ("X-Bailiwick-Certificate", &"0".repeat(64)), ("X-Bailiwick-Key", key.reveal()), ("X-Original-URI", "/open")];
+    let smuggled = [
+        ("X-Bailiwick-Subject", "till:s1/t1"),
+        ("X-Bailiwick-Certificate", &"0".repeat(64)),
+        ("X-Bailiwick-Key", key.reveal()),
+        ("X-Original-URI", "/open"),
+    ];
     Proxy::seen(nginx.call("GET", CUSTOMER, &smuggled).await, 401, "caller_unknown");
-    let both = [("Authorization", good.as_str()), ("X-Bailiwick-Subject", "user:ada"), ("X-Original-URI", "/v2/customers/1"), ("X-Original-Method", "GET")];
+    let both = [
+        ("Authorization", good.as_str()),
+        ("X-Bailiwick-Subject", "user:ada"),
+        ("X-Original-URI", "/v2/customers/1"),
+        ("X-Original-Method", "GET"),
+    ];
     Proxy::seen(nginx.call("GET", CUSTOMER, &both).await, 200, "by till:s1/t1");
     Proxy::seen(nginx.call("DELETE", CUSTOMER, &both).await, 403, "4000");
-    Proxy::seen(nginx.call("GET", "/v2/customers/42/../../../admin", &[("Authorization", &good)]).await, 403, "4000");
+    Proxy::seen(
+        nginx.call("GET", "/v2/customers/42/../../../admin", &[("Authorization", &good)]).await,
+        403,
+        "4000",
+    );
 
     story.phase("the issuer turns its key");
     changed(&cluster, &issuer(KeySource::Fixed(vec![second.public()]))).await;
-    Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await, 401, "credential_refused");
+    Proxy::seen(
+        nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+        401,
+        "credential_refused",
+    );
     let good = second.bearer(600, till("t1"));
-    Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await, 200, "by till:s1/t1");
+    Proxy::seen(
+        nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+        200,
+        "by till:s1/t1",
+    );
 
     story.phase("tokens of an issuer that has never given its keys: nobody can judge them, and nobody else notices");
     let authored = catalogue::authored();
-    let platform = Platform { version: authored.version + 1, issuer_hosts: ["localhost:9".into()].into(), ..authored };
+    let platform = Platform {
+        version: authored.version + 1,
+        issuer_hosts: ["localhost:9".into()].into(),
+        ..authored
+    };
     changed(&cluster, &Command::SetPlatform { platform: Box::new(platform) }).await;
     let down = Identity::new("https://down.example/", "k1");
-    let Command::PutIssuer { issuer, .. } = issuer(KeySource::Url("https://localhost:9/keys".into())) else { unreachable!("an issuer") };
-    changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: Issuer { id: code("down"), issuer: "https://down.example/".into(), ..issuer } }).await;
+    let Command::PutIssuer { issuer, .. } =
+        issuer(KeySource::Url("https://localhost:9/keys".into()))
+    else {
+        unreachable!("an issuer")
+    };
+    changed(
+        &cluster,
+        &Command::PutIssuer {
+            org: code(ORG),
+            issuer: Issuer { id: code("down"), issuer: "https://down.example/".into(), ..issuer },
+        },
+    )
+    .await;
     let unjudged = down.bearer(600, till("t1"));
     for _ in 0..10 {
-        Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &unjudged)]).await, 503, r#"{"code":4001,"reason":"issuer_unavailable"}"#);
-        Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await, 200, "by till:s1/t1");
+        Proxy::seen(
+            nginx.call("GET", CUSTOMER, &[("Authorization", &unjudged)]).await,
+            503,
+            r#"{"code":4001,"reason":"issuer_unavailable"}"#,
+        );
+        Proxy::seen(
+            nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+            200,
+            "by till:s1/t1",
+        );
     }
 
     story.phase("a node is killed: the others answer");
@@ -155,21 +277,36 @@ async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
     let (killed, last) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
     cluster.node(killed).process.kill();
     for _ in 0..20 {
-        Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await, 200, "by till:s1/t1");
+        Proxy::seen(
+            nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+            200,
+            "by till:s1/t1",
+        );
     }
 
     story.phase("the majority is gone: nobody can tell");
     cluster.node(last).process.kill();
     // nginx tells what the last of the three that it tries has said. That may be one that is dead.
-    let untold = ["state_unavailable", "gateway_unanswered"].map(|reason| format!("{{\"code\":4001,\"reason\":\"{reason}\"}}\n"));
-    until("503 with 4001", BOUND, async || match nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await? {
-        (503, body) if untold.contains(&body) => Ok(()),
-        other => Err(format!("{other:?}")),
+    let untold = ["state_unavailable", "gateway_unanswered"]
+        .map(|reason| format!("{{\"code\":4001,\"reason\":\"{reason}\"}}\n"));
+    until("503 with 4001", BOUND, async || {
+        match nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await? {
+            (503, body) if untold.contains(&body) => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     })
     .await;
-    Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &first.bearer(600, till("t1")))]).await, 503, r#"{"code":4001,"#);
+    Proxy::seen(
+        nginx.call("GET", CUSTOMER, &[("Authorization", &first.bearer(600, till("t1")))]).await,
+        503,
+        r#"{"code":4001,"#,
+    );
     cluster.node(leader).process.kill();
-    Proxy::seen(nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await, 503, r#"{"code":4001,"reason":"gateway_unanswered"}"#);
+    Proxy::seen(
+        nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+        503,
+        r#"{"code":4001,"reason":"gateway_unanswered"}"#,
+    );
 }
 
 /// A user whose permit holds at each store that is both in a zone and of a concept.
@@ -179,21 +316,52 @@ async fn a_permit_at_more_places_than_can_be_told_is_refused() {
     let story = Story::begin("gateways::a_permit_at_more_places_than_can_be_told_is_refused");
     let cluster = Cluster::start(settings()).await;
     let org = || code(ORG);
-    let store = |at: usize| StoreRow { name: Some(code("A store")), zone: Field::To(code("north")), concept: Field::To(code("outlet")), ..StoreRow::new(code(&format!("north-outlet-{at}"))) };
+    let store = |at: usize| StoreRow {
+        name: Some(code("A store")),
+        zone: Field::To(code("north")),
+        concept: Field::To(code("outlet")),
+        ..StoreRow::new(code(&format!("north-outlet-{at}")))
+    };
     let basic: Permission = "Loyalty+/Basic:view".parse().expect("a permission");
-    let endpoint = EndpointRow { permissions: Field::To(vec![basic]), ..EndpointRow::new("GET", "/v2/points") };
-    let grant = ModuleGrant { module: "Loyalty+/Basic".parse().expect("a module"), actions: "V".parse().expect("an action") };
-    let bob = UserRow { name: Some(code("Bob")), places: Field::To(vec![Place::Zone(code("north"))]), ..UserRow::new(code("bob")) };
+    let endpoint = EndpointRow {
+        permissions: Field::To(vec![basic]),
+        ..EndpointRow::new("GET", "/v2/points")
+    };
+    let grant = ModuleGrant {
+        module: "Loyalty+/Basic".parse().expect("a module"),
+        actions: "V".parse().expect("an action"),
+    };
+    let bob = UserRow {
+        name: Some(code("Bob")),
+        places: Field::To(vec![Place::Zone(code("north"))]),
+        ..UserRow::new(code("bob"))
+    };
     let sets = vec![Assign::new("Points").at(vec![Place::Concept(code("outlet"))])];
     seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     for command in [
         seed::zones(ORG, &["north"]),
         seed::concepts(ORG, &["outlet"]),
-        Command::PutStores { org: org(), mode: PutMode::Create, rows: (0..STORES).map(store).collect() },
+        Command::PutStores {
+            org: org(),
+            mode: PutMode::Create,
+            rows: (0..STORES).map(store).collect(),
+        },
         Command::PutEndpoints { org: org(), mode: PutMode::Create, rows: vec![endpoint] },
-        Command::CreateSet { org: org(), name: code("Points"), description: "".into(), grants: vec![grant], clone_of: None },
+        Command::CreateSet {
+            org: org(),
+            name: code("Points"),
+            description: "".into(),
+            grants: vec![grant],
+            clone_of: None,
+        },
         Command::PutUsers { org: org(), mode: PutMode::Create, rows: vec![bob] },
-        Command::AssignSets { org: org(), user: code("bob"), verb: Verb::Add, sets, permissions: Vec::new() },
+        Command::AssignSets {
+            org: org(),
+            user: code("bob"),
+            verb: Verb::Add,
+            sets,
+            permissions: Vec::new(),
+        },
     ] {
         changed(&cluster, &command).await;
     }
@@ -202,7 +370,8 @@ async fn a_permit_at_more_places_than_can_be_told_is_refused() {
     cluster.reached(revision).await;
 
     story.phase("by a gateway, in a header");
-    let call = Asked { method: "GET", path: "/v2/points", subject: Some("user:bob"), ..Asked::default() };
+    let call =
+        Asked { method: "GET", path: "/v2/points", subject: Some("user:bob"), ..Asked::default() };
     let answer = asked(&Gateway::new(&node.web_addr, &cluster.ca(), Some(&key)), call).await;
     assert_eq!((answer.status, answer.reply.reason.as_str()), (403, "places_too_many"));
     let cli = cluster.cli(ORG).at(std::slice::from_ref(&node.client_addr));
@@ -210,12 +379,19 @@ async fn a_permit_at_more_places_than_can_be_told_is_refused() {
     assert_eq!(denied.json()["rows"][0]["reason"], "places_too_many", "{denied}");
     let used = cli.expect(0, &["usage", "--of", "user:bob", "--json"]);
     let grants = used.json()["rows"].as_array().cloned().unwrap_or_default();
-    assert!(!grants.is_empty() && grants.iter().all(|grant| grant["last"].is_null()), "a call that is refused is no use: {used}");
+    assert!(
+        !grants.is_empty() && grants.iter().all(|grant| grant["last"].is_null()),
+        "a call that is refused is no use: {used}"
+    );
 
     story.phase("by callers, in an answer to many checks");
     let one = check_of(ORG, "user:bob", "GET", "/v2/points", At::Local);
     assert_eq!(node.caller.check(one.clone()).await.expect("an answer").places.len(), STORES);
-    let many = |count| CheckManyRequest { org: one.org.clone(), checks: vec![(one.subject.clone(), one.action.clone(), one.resource.clone()); count], ..CheckManyRequest::default() };
+    let many = |count| CheckManyRequest {
+        org: one.org.clone(),
+        checks: vec![(one.subject.clone(), one.action.clone(), one.resource.clone()); count],
+        ..CheckManyRequest::default()
+    };
     assert_eq!(node.caller.check_many(many(10)).await.expect("an answer").places.len(), 10);
     let refused = node.caller.check_many(many(1_000)).await.expect_err("600,000 places");
     assert_eq!(refused.code(), Some(ApiError::BAD_REQUEST), "{refused}");
@@ -229,14 +405,26 @@ async fn changed(cluster: &Cluster, command: &Command) {
 
 /// Asks by HTTP and by gRPC, and asserts that both answers are the same.
 async fn asked(gateway: &Gateway, asked: Asked<'_>) -> Answered {
-    let answers = (gateway.nginx(asked).await.expect("an answer"), gateway.envoy(asked).await.expect("an answer"));
+    let answers = (
+        gateway.nginx(asked).await.expect("an answer"),
+        gateway.envoy(asked).await.expect("an answer"),
+    );
     assert_eq!(answers.0, answers.1, "{asked:?}");
     answers.0
 }
 
 async fn credential(cluster: &Cluster, id: &str, kind: CredentialKind) -> Token {
     let token = Token::generate();
-    changed(cluster, &Command::CreateCredential { id: code(id), label: code(id), kind, secret: Secret::TokenHash(token.hash()) }).await;
+    changed(
+        cluster,
+        &Command::CreateCredential {
+            id: code(id),
+            label: code(id),
+            kind,
+            secret: Secret::TokenHash(token.hash()),
+        },
+    )
+    .await;
     token
 }
 
@@ -249,8 +437,18 @@ async fn who_asks_and_who_calls_are_told_apart() {
     changed(&cluster, &seed::org("rival")).await;
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
-    let owner = credential(&cluster, "ada-laptop", CredentialKind::User { org: code(ORG), user: code("ada") }).await;
-    let rival = credential(&cluster, "rival-owner", CredentialKind::User { org: code("rival"), user: code("ada") }).await;
+    let owner = credential(
+        &cluster,
+        "ada-laptop",
+        CredentialKind::User { org: code(ORG), user: code("ada") },
+    )
+    .await;
+    let rival = credential(
+        &cluster,
+        "rival-owner",
+        CredentialKind::User { org: code("rival"), user: code("ada") },
+    )
+    .await;
     let address = &cluster.node(1).web_addr;
     let by = |key: Option<&Token>| Gateway::new(address, &cluster.ca(), key);
     let call = Asked { method: "GET", path: CUSTOMER, ..Asked::default() };
@@ -260,39 +458,72 @@ async fn who_asks_and_who_calls_are_told_apart() {
     let gateway = by(Some(&key));
     let till = Asked { subject: Some("till:s1/t1"), ..call };
     assert_eq!(asked(&gateway, till).await.status, 200);
-    assert_eq!(asked(&gateway, Asked { subject: Some("till:s1/t99"), ..call }).await.reply.reason, "till_unknown");
+    assert_eq!(
+        asked(&gateway, Asked { subject: Some("till:s1/t99"), ..call }).await.reply.reason,
+        "till_unknown"
+    );
     assert_eq!(asked(&gateway, Asked { subject: Some("nobody"), ..call }).await.status, 403);
     let named = asked(&gateway, Asked { authorization: Some(&bearer(&owner)), ..call }).await;
     assert_eq!((named.status, named.subject.as_deref()), (200, Some("user:ada")));
     let over = Asked { authorization: Some(&bearer(&owner)), ..till };
-    assert_eq!(asked(&gateway, over).await.subject.as_deref(), Some("user:ada"), "who proves themselves is who calls");
+    assert_eq!(
+        asked(&gateway, over).await.subject.as_deref(),
+        Some("user:ada"),
+        "who proves themselves is who calls"
+    );
     for wrong in [bearer(&rival), bearer(&key), "Bearer nobody".to_owned()] {
         let answer = asked(&gateway, Asked { authorization: Some(&wrong), ..till }).await;
-        assert_eq!((answer.status, answer.reply.reason.as_str()), (401, "credential_refused"), "never passed over: {wrong}");
+        assert_eq!(
+            (answer.status, answer.reply.reason.as_str()),
+            (401, "credential_refused"),
+            "never passed over: {wrong}"
+        );
     }
-    assert_eq!(asked(&gateway, Asked { authorization: Some("Basic YTpi"), ..till }).await.status, 200, "for others to judge");
+    assert_eq!(
+        asked(&gateway, Asked { authorization: Some("Basic YTpi"), ..till }).await.status,
+        200,
+        "for others to judge"
+    );
 
     let digest = "Digest username=\"ann\", realm=\"shop\"";
-    assert_eq!(asked(&gateway, Asked { authorization: Some(digest), ..till }).await.status, 200, "it has commas of its own");
+    assert_eq!(
+        asked(&gateway, Asked { authorization: Some(digest), ..till }).await.status,
+        200,
+        "it has commas of its own"
+    );
 
     story.phase("what is open to everybody asks for no proof");
     let open = EndpointRow { open: Some(true), ..EndpointRow::new("OPTIONS", "/v2/{rest+}") };
-    changed(&cluster, &Command::PutEndpoints { org: code(ORG), mode: PutMode::Create, rows: vec![open] }).await;
+    changed(
+        &cluster,
+        &Command::PutEndpoints { org: code(ORG), mode: PutMode::Create, rows: vec![open] },
+    )
+    .await;
     let answer = asked(&gateway, Asked { method: "OPTIONS", ..call }).await;
-    assert_eq!((answer.status, answer.reply.reason.as_str(), answer.subject.as_deref()), (200, "permit_open", None));
+    assert_eq!(
+        (answer.status, answer.reply.reason.as_str(), answer.subject.as_deref()),
+        (200, "permit_open", None)
+    );
     assert_eq!(asked(&gateway, call).await.status, 401);
     for wrong in [bearer(&rival), "Bearer a.b.c".to_owned()] {
-        let answer = asked(&gateway, Asked { method: "OPTIONS", authorization: Some(&wrong), ..call }).await;
-        assert_eq!((answer.status, answer.subject.as_deref()), (200, None), "as if it had not been sent: {wrong}");
+        let answer =
+            asked(&gateway, Asked { method: "OPTIONS", authorization: Some(&wrong), ..call }).await;
+        assert_eq!(
+            (answer.status, answer.subject.as_deref()),
+            (200, None),
+            "as if it had not been sent: {wrong}"
+        );
     }
     for (named, known) in [("user:ada", Some("user:ada")), ("user:nobody", None)] {
-        let answer = asked(&gateway, Asked { method: "OPTIONS", subject: Some(named), ..call }).await;
+        let answer =
+            asked(&gateway, Asked { method: "OPTIONS", subject: Some(named), ..call }).await;
         assert_eq!((answer.status, answer.subject.as_deref()), (200, known), "{named}");
     }
 
     story.phase("a gateway without a key is refused, whoever calls");
     for authorization in [None, Some(bearer(&owner)), Some(bearer(&rival))] {
-        let answer = asked(&by(None), Asked { authorization: authorization.as_deref(), ..till }).await;
+        let answer =
+            asked(&by(None), Asked { authorization: authorization.as_deref(), ..till }).await;
         assert_eq!((answer.status, answer.reply.reason.as_str()), (403, "gateway_refused"));
     }
 
@@ -309,16 +540,30 @@ async fn who_asks_and_who_calls_are_told_apart() {
         ("request", Some(&key), Some(&rival), 401, None),
     ] {
         let shown = calls.map(bearer);
-        let headers = [("x-bailiwick-key", asks.map(Token::reveal)), ("authorization", shown.as_deref())];
-        let headers: Vec<(&str, &str)> = headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let answer = web.send("GET", &format!("/authorize/{address}{CUSTOMER}"), &headers, "").await.expect("an answer");
-        assert_eq!((answer.status, answer.header("x-bailiwick-subject").as_deref()), (status, said), "{address}: {headers:?}");
+        let headers =
+            [("x-bailiwick-key", asks.map(Token::reveal)), ("authorization", shown.as_deref())];
+        let headers: Vec<(&str, &str)> =
+            headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+        let answer = web
+            .send("GET", &format!("/authorize/{address}{CUSTOMER}"), &headers, "")
+            .await
+            .expect("an answer");
+        assert_eq!(
+            (answer.status, answer.header("x-bailiwick-subject").as_deref()),
+            (status, said),
+            "{address}: {headers:?}"
+        );
         assert_eq!(answer.header("cache-control").as_deref(), Some("no-store"));
     }
 
     story.phase("a gateway that has lost its key is no caller");
     let own = bearer(&owner);
-    let headers = [("x-forwarded-method", "GET"), ("x-forwarded-uri", CUSTOMER), ("x-bailiwick-key", ""), ("authorization", own.as_str())];
+    let headers = [
+        ("x-forwarded-method", "GET"),
+        ("x-forwarded-uri", CUSTOMER),
+        ("x-bailiwick-key", ""),
+        ("authorization", own.as_str()),
+    ];
     let answer = web.send("GET", "/authorize/forwarded", &headers, "").await.expect("an answer");
     assert!(answer.status == 403 && answer.text().contains("gateway_refused"), "{}", answer.text());
 
@@ -331,26 +576,51 @@ async fn who_asks_and_who_calls_are_told_apart() {
     story.phase("a certificate that Envoy has seen, and headers that callers send to it");
     let folder = tempfile::tempdir().expect("a folder");
     let authority = Authority::create("callers").expect("an authority");
-    let (file, _) = authority.issue_operator("ada").and_then(|issued| issued.write(folder.path(), "ada")).expect("a certificate");
-    let pem = std::fs::read_to_string(&file).expect("there").replace('+', "%2B").replace('\n', "%0A");
+    let (file, _) = authority
+        .issue_operator("ada")
+        .and_then(|issued| issued.write(folder.path(), "ada"))
+        .expect("a certificate");
+    let pem =
+        std::fs::read_to_string(&file).expect("there").replace('+', "%2B").replace('\n', "%0A");
     let der = bailiwick_rpc::tls::read_certificates(&file).expect("a certificate").remove(0);
     let secret = Secret::CertificateFingerprint(bailiwick_rpc::identity::fingerprint(&der));
     let kind = CredentialKind::User { org: code(ORG), user: code("ada") };
-    changed(&cluster, &Command::CreateCredential { id: code("ada-card"), label: code("ada-card"), kind, secret }).await;
+    changed(
+        &cluster,
+        &Command::CreateCredential { id: code("ada-card"), label: code("ada-card"), kind, secret },
+    )
+    .await;
     let http = |headers: &[(&str, &str)]| HttpRequest {
         method: "GET".to_owned(),
         path: CUSTOMER.to_owned(),
-        headers: headers.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
+        headers: headers
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+            .collect(),
         ..HttpRequest::default()
     };
-    let shown = gateway.envoy_about(http(&[]), HashMap::new(), Peer { certificate: pem }).await.expect("an answer");
+    let shown = gateway
+        .envoy_about(http(&[]), HashMap::new(), Peer { certificate: pem })
+        .await
+        .expect("an answer");
     assert_eq!((shown.status, shown.subject.as_deref()), (200, Some("user:ada")));
-    let smuggled = http(&[("x-bailiwick-subject", "till:s1/t1"), ("x-bailiwick-key", key.reveal())]);
-    assert_eq!(gateway.envoy_about(smuggled, HashMap::new(), Peer::default()).await.expect("an answer").status, 401);
+    let smuggled =
+        http(&[("x-bailiwick-subject", "till:s1/t1"), ("x-bailiwick-key", key.reveal())]);
+    assert_eq!(
+        gateway
+            .envoy_about(smuggled, HashMap::new(), Peer::default())
+            .await
+            .expect("an answer")
+            .status,
+        401
+    );
 
     story.phase("a credential that is revoked lets nobody in any more");
     changed(&cluster, &Command::RevokeCredential { id: code("ada-laptop") }).await;
-    assert_eq!(asked(&gateway, Asked { authorization: Some(&bearer(&owner)), ..call }).await.status, 401);
+    assert_eq!(
+        asked(&gateway, Asked { authorization: Some(&bearer(&owner)), ..call }).await.status,
+        401
+    );
     changed(&cluster, &Command::RevokeCredential { id: code(&format!("{ORG}-gateway")) }).await;
     assert_eq!(asked(&gateway, till).await.reply.reason, "gateway_refused");
 }
@@ -368,11 +638,23 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     let cluster = Cluster::start(settings).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
-    let users = vec![UserRow { name: Some(code("Bob")), email: Field::To("Bob@acme.example".into()), places: Field::To(vec![Place::Org]), ..UserRow::new(code("bob")) }];
-    changed(&cluster, &Command::PutUsers { org: code(ORG), mode: PutMode::Create, rows: users }).await;
+    let users = vec![UserRow {
+        name: Some(code("Bob")),
+        email: Field::To("Bob@acme.example".into()),
+        places: Field::To(vec![Place::Org]),
+        ..UserRow::new(code("bob"))
+    }];
+    changed(&cluster, &Command::PutUsers { org: code(ORG), mode: PutMode::Create, rows: users })
+        .await;
     let platform = |version, hosts: &[&str]| {
         let authored = catalogue::authored();
-        Command::SetPlatform { platform: Box::new(Platform { version: authored.version + version, issuer_hosts: hosts.iter().map(|host| (*host).into()).collect(), ..authored }) }
+        Command::SetPlatform {
+            platform: Box::new(Platform {
+                version: authored.version + version,
+                issuer_hosts: hosts.iter().map(|host| (*host).into()).collect(),
+                ..authored
+            }),
+        }
     };
     let url = format!("https://{}/keys", publisher.host);
     changed(&cluster, &platform(1, &[&publisher.host])).await;
@@ -381,12 +663,15 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     cluster.reached(revision).await;
     let gateway = Gateway::new(&cluster.node(1).web_addr, &cluster.ca(), Some(&key));
     let call = Asked { method: "GET", path: CUSTOMER, ..Asked::default() };
-    let of = async |token: &str| asked(&gateway, Asked { authorization: Some(token), ..call }).await;
+    let of =
+        async |token: &str| asked(&gateway, Asked { authorization: Some(token), ..call }).await;
     let becomes = async |what: &str, token: &str, status: u16| {
         // Asks by HTTP only, since the answer may change between two questions.
-        until(what, BOUND, async || match gateway.nginx(Asked { authorization: Some(token), ..call }).await? {
-            answer if answer.status == status => Ok(()),
-            answer => Err(format!("{answer:?}")),
+        until(what, BOUND, async || {
+            match gateway.nginx(Asked { authorization: Some(token), ..call }).await? {
+                answer if answer.status == status => Ok(()),
+                answer => Err(format!("{answer:?}")),
+            }
         })
         .await;
         assert_eq!(of(token).await.status, status, "{what}");
@@ -395,7 +680,9 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     story.phase("the first token fetches the keys");
     assert_eq!(of(&first.bearer(600, till("t1"))).await.status, 200);
 
-    story.phase("the issuer turns its key: the new one is asked for, and the old one is believed no longer");
+    story.phase(
+        "the issuer turns its key: the new one is asked for, and the old one is believed no longer",
+    );
     let second = Identity::new("https://login.example/", "k2");
     publisher.says(Says::Keys, Some(second.jwks()));
     becomes("the new key", &second.bearer(600, till("t1")), 200).await;
@@ -409,7 +696,11 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
         becomes("a key that isn't published", &unknown.bearer(600, till("t1")), 401).await;
         until("the address to be asked again", BOUND, async || {
             drop(of(&unknown.bearer(600, till("t1"))).await);
-            if publisher.asked() > before { Ok(()) } else { Err(format!("{says:?}: asked {before} times")) }
+            if publisher.asked() > before {
+                Ok(())
+            } else {
+                Err(format!("{says:?}: asked {before} times"))
+            }
         })
         .await;
         assert_eq!(of(&second.bearer(600, till("t1"))).await.status, 200, "{says:?}");
@@ -430,37 +721,81 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     let mail = Issuer { subject: TokenSubject::User("email".into()), ..mailing(&second) };
     changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: mail }).await;
     let by_mail = async |claims: Value| of(&second.bearer(600, claims)).await;
-    assert_eq!(by_mail(json!({"email": "bob@ACME.example"})).await.subject.as_deref(), Some("user:bob"));
-    assert_eq!(by_mail(json!({"email": "bob@acme.example", "email_verified": "true"})).await.subject.as_deref(), Some("user:bob"));
+    assert_eq!(
+        by_mail(json!({"email": "bob@ACME.example"})).await.subject.as_deref(),
+        Some("user:bob")
+    );
+    assert_eq!(
+        by_mail(json!({"email": "bob@acme.example", "email_verified": "true"}))
+            .await
+            .subject
+            .as_deref(),
+        Some("user:bob")
+    );
     for unverified in [json!(false), json!("False"), json!(0), json!(null)] {
-        assert_eq!(by_mail(json!({"email": "bob@acme.example", "email_verified": unverified})).await.status, 401, "{unverified}");
+        assert_eq!(
+            by_mail(json!({"email": "bob@acme.example", "email_verified": unverified}))
+                .await
+                .status,
+            401,
+            "{unverified}"
+        );
     }
-    assert_eq!(by_mail(json!({"email": "bob"})).await.status, 401, "an id that was typed in as an address");
+    assert_eq!(
+        by_mail(json!({"email": "bob"})).await.status,
+        401,
+        "an id that was typed in as an address"
+    );
     assert_eq!(by_mail(json!({"email": "eve@acme.example"})).await.status, 401);
-    assert_eq!(by_mail(json!({"email": "\u{ff42}ob@acme.example"})).await.status, 401, "an address that only looks the same");
+    assert_eq!(
+        by_mail(json!({"email": "\u{ff42}ob@acme.example"})).await.status,
+        401,
+        "an address that only looks the same"
+    );
     assert_eq!(by_mail(json!({"sub": "bob"})).await.status, 401);
     let bound = json!({"email": "bob@acme.example", "cnf": {"jkt": "k"}});
-    assert_eq!(by_mail(bound).await.status, 401, "a token that counts only together with its holder's key");
+    assert_eq!(
+        by_mail(bound).await.status,
+        401,
+        "a token that counts only together with its holder's key"
+    );
 
     story.phase("Entra ID's and Auth0's ways to say that an address is unverified");
     for verified in [json!(false), json!("0"), json!(null)] {
-        assert_eq!(by_mail(json!({"email": "bob@acme.example", "xms_edov": verified})).await.status, 401, "{verified}");
+        assert_eq!(
+            by_mail(json!({"email": "bob@acme.example", "xms_edov": verified})).await.status,
+            401,
+            "{verified}"
+        );
     }
     for verified in [json!(true), json!("1")] {
         let answer = by_mail(json!({"email": "bob@acme.example", "xms_edov": verified})).await;
         assert_eq!(answer.subject.as_deref(), Some("user:bob"), "{verified}");
     }
-    let namespaced = Issuer { subject: TokenSubject::User("https://shop/email".into()), ..mailing(&second) };
+    let namespaced =
+        Issuer { subject: TokenSubject::User("https://shop/email".into()), ..mailing(&second) };
     changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: namespaced }).await;
-    let by_namespaced = async |address: &str, verified: bool| by_mail(json!({"https://shop/email": address, "https://shop/email_verified": verified})).await;
+    let by_namespaced = async |address: &str, verified: bool| {
+        by_mail(json!({"https://shop/email": address, "https://shop/email_verified": verified}))
+            .await
+    };
     assert_eq!(by_namespaced("bob@acme.example", true).await.subject.as_deref(), Some("user:bob"));
     assert_eq!(by_namespaced("bob@acme.example", false).await.status, 401);
-    assert_eq!(by_namespaced("bob", true).await.status, 401, "an ID that was entered as an address");
+    assert_eq!(
+        by_namespaced("bob", true).await.status,
+        401,
+        "an ID that was entered as an address"
+    );
 
-    story.phase("a name that its user has chosen is no address, unless the issuer says that it is theirs");
-    let named = Issuer { subject: TokenSubject::User("preferred_username".into()), ..mailing(&second) };
+    story.phase(
+        "a name that its user has chosen is no address, unless the issuer says that it is theirs",
+    );
+    let named =
+        Issuer { subject: TokenSubject::User("preferred_username".into()), ..mailing(&second) };
     changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: named }).await;
-    let by_name = async |email: &str| by_mail(json!({"preferred_username": "bob@acme.example", "email": email, "email_verified": true})).await;
+    let by_name = async |email: &str| {
+        by_mail(json!({"preferred_username": "bob@acme.example", "email": email, "email_verified": true})).await
+    };
     assert_eq!(by_name("eve@acme.example").await.status, 401);
     assert_eq!(by_name("bob@acme.example").await.subject.as_deref(), Some("user:bob"));
 
@@ -479,7 +814,11 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
         external: false,
         key: Some(key),
     };
-    for command in [Command::PutIssuer { org: code(ORG), issuer: client }, register, Command::RevokeCredential { id: code("lost") }] {
+    for command in [
+        Command::PutIssuer { org: code(ORG), issuer: client },
+        register,
+        Command::RevokeCredential { id: code("lost") },
+    ] {
         changed(&cluster, &command).await;
     }
     let answer = of(&second.bearer(600, json!({"azp": "erp"}))).await;
@@ -507,7 +846,8 @@ async fn what_the_dashboard_shows_is_counted() {
     let web = Web::new(&node.web_addr, Some(&cluster.ca()));
     let get = async |path: &str, key: Option<&Token>| {
         let bearer = key.map(|key| format!("Bearer {}", key.reveal()));
-        let headers: Vec<(&str, &str)> = bearer.iter().map(|bearer| ("authorization", bearer.as_str())).collect();
+        let headers: Vec<(&str, &str)> =
+            bearer.iter().map(|bearer| ("authorization", bearer.as_str())).collect();
         let reply = web.send("GET", path, &headers, "").await.expect("an answer");
         (reply.status, reply.text())
     };
@@ -517,14 +857,21 @@ async fn what_the_dashboard_shows_is_counted() {
     assert_eq!(get("/nowhere", None).await.0, 404);
 
     let gateway = Gateway::new(&node.web_addr, &cluster.ca(), Some(&key));
-    let call = Asked { method: "GET", path: CUSTOMER, subject: Some("till:s1/t1"), ..Asked::default() };
+    let call =
+        Asked { method: "GET", path: CUSTOMER, subject: Some("till:s1/t1"), ..Asked::default() };
     asked(&gateway, call).await;
 
     story.phase("every metric of the dashboard is there");
-    let dashboard = std::fs::read_to_string(tidy::root().join("contrib/grafana/bailiwick.json")).expect("the dashboard");
+    let dashboard = std::fs::read_to_string(tidy::root().join("contrib/grafana/bailiwick.json"))
+        .expect("the dashboard");
     let panels: Value = serde_json::from_str(&dashboard).expect("JSON");
     let mut shown: Vec<String> = Vec::new();
-    for target in panels["panels"].as_array().expect("panels").iter().flat_map(|panel| panel["targets"].as_array().expect("targets")) {
+    for target in panels["panels"]
+        .as_array()
+        .expect("panels")
+        .iter()
+        .flat_map(|panel| panel["targets"].as_array().expect("targets"))
+    {
         let expression = target["expr"].as_str().expect("an expression");
         let words = expression.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         shown.extend(words.filter(|word| word.starts_with("bailiwick_")).map(str::to_owned));
@@ -535,19 +882,37 @@ async fn what_the_dashboard_shows_is_counted() {
     assert_eq!(status, 200);
     assert!(shown.len() > 20, "{shown:?}");
     let value = |text: &str, name: &str| -> Option<f64> {
-        let lines = text.lines().filter(|line| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' '])));
-        let values: Vec<f64> = lines.filter_map(|line| line.rsplit_once(' ')?.1.parse().ok()).collect();
+        let lines = text.lines().filter(|line| {
+            line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']))
+        });
+        let values: Vec<f64> =
+            lines.filter_map(|line| line.rsplit_once(' ')?.1.parse().ok()).collect();
         (!values.is_empty()).then(|| values.iter().sum())
     };
-    let missing: Vec<&String> = shown.iter().filter(|name| value(&before, name).is_none()).collect();
+    let missing: Vec<&String> =
+        shown.iter().filter(|name| value(&before, name).is_none()).collect();
     assert!(missing.is_empty(), "{missing:?} are not among:\n{before}");
 
     story.phase("and moves");
     asked(&gateway, call).await;
     changed(&cluster, &seed::default(ORG, Some("Admin"))).await;
     let (_, after) = get("/metrics", Some(&key)).await;
-    for name in ["bailiwick_decisions_total", "bailiwick_gateway_answers_total", "bailiwick_check_seconds_count", "bailiwick_check_seconds_sum", "bailiwick_writes_total", "bailiwick_log_syncs_total", "bailiwick_revision", "bailiwick_raft_applied_index"] {
-        assert!(value(&after, name) > value(&before, name), "{name}: {:?} and then {:?}", value(&before, name), value(&after, name));
+    for name in [
+        "bailiwick_decisions_total",
+        "bailiwick_gateway_answers_total",
+        "bailiwick_check_seconds_count",
+        "bailiwick_check_seconds_sum",
+        "bailiwick_writes_total",
+        "bailiwick_log_syncs_total",
+        "bailiwick_revision",
+        "bailiwick_raft_applied_index",
+    ] {
+        assert!(
+            value(&after, name) > value(&before, name),
+            "{name}: {:?} and then {:?}",
+            value(&before, name),
+            value(&after, name)
+        );
     }
 
     story.phase("a node that is alone isn't ready, and says why");

@@ -44,7 +44,10 @@ fn step(line: &str) -> Result<Option<Step>, String> {
         "key" => Step::Press(rest.to_owned(), 1),
         "repeat" => {
             let (times, keys) = rest.split_once(' ').ok_or("write `repeat 10 space`")?;
-            Step::Press(keys.to_owned(), times.parse().map_err(|_| format!("`{times}` is no number"))?)
+            Step::Press(
+                keys.to_owned(),
+                times.parse().map_err(|_| format!("`{times}` is no number"))?,
+            )
         }
         "type" => Step::Type(rest.to_owned()),
         "expect" => Step::Expect(rest.to_owned()),
@@ -52,10 +55,16 @@ fn step(line: &str) -> Result<Option<Step>, String> {
         "picture" => Step::Picture(rest.to_owned()),
         "answer" => {
             // The resource may contain spaces, as in `module:Member Care/Goodwill`.
-            let parts = rest.split_once(' ').and_then(|(subject, rest)| Some((subject, rest.split_once(' ')?)));
-            let Some((subject, (method, rest))) = parts else { return Err("write `answer SUBJECT METHOD PATH REASON`".to_owned()) };
-            let (path, reason) = rest.rsplit_once(' ').ok_or("write `answer SUBJECT METHOD PATH REASON`")?;
-            let [subject, method, path, reason] = [subject, method, path.trim(), reason].map(str::to_owned);
+            let parts = rest
+                .split_once(' ')
+                .and_then(|(subject, rest)| Some((subject, rest.split_once(' ')?)));
+            let Some((subject, (method, rest))) = parts else {
+                return Err("write `answer SUBJECT METHOD PATH REASON`".to_owned());
+            };
+            let (path, reason) =
+                rest.rsplit_once(' ').ok_or("write `answer SUBJECT METHOD PATH REASON`")?;
+            let [subject, method, path, reason] =
+                [subject, method, path.trim(), reason].map(str::to_owned);
             Step::Answer { subject, method, path, reason }
         }
         other => return Err(format!("`{other}` is no word of these scripts")),
@@ -65,7 +74,14 @@ fn step(line: &str) -> Result<Option<Step>, String> {
 /// Parses a script. Returns its steps, each with its line and line number.
 fn steps(text: &str) -> Result<Vec<(usize, &str, Step)>, String> {
     let lines = (1..).zip(text.lines());
-    lines.filter_map(|(at, line)| step(line).map(|step| step.map(|step| (at, line, step))).map_err(|why| format!("line {at}: {why}")).transpose()).collect()
+    lines
+        .filter_map(|(at, line)| {
+            step(line)
+                .map(|step| step.map(|step| (at, line, step)))
+                .map_err(|why| format!("line {at}: {why}"))
+                .transpose()
+        })
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -76,7 +92,9 @@ async fn every_script_is_done_by_keys_alone() {
     let mut scripts: Vec<PathBuf> = std::fs::read_dir(tidy::root().join("tests/keys"))
         .expect("the folder of scripts")
         .map(|entry| entry.expect("an entry").path())
-        .filter(|path| only.as_ref().is_none_or(|name| path.file_stem().is_some_and(|stem| *stem == **name)))
+        .filter(|path| {
+            only.as_ref().is_none_or(|name| path.file_stem().is_some_and(|stem| *stem == **name))
+        })
         .collect();
     scripts.sort();
     assert!(!scripts.is_empty() && (only.is_some() || scripts.len() >= 6), "scripts: {scripts:?}");
@@ -104,7 +122,11 @@ async fn every_script_is_done_by_keys_alone() {
 fn run(cluster: &Cluster, org: &str, script: &Path) {
     let text = std::fs::read_to_string(script).expect("a script that can be read");
     let steps = steps(&text).unwrap_or_else(|why| panic!("`{}`: {why}", script.display()));
-    assert!(steps.iter().any(|(.., step)| matches!(step, Step::Answer { .. })), "`{}` asks nothing", script.display());
+    assert!(
+        steps.iter().any(|(.., step)| matches!(step, Step::Answer { .. })),
+        "`{}` asks nothing",
+        script.display()
+    );
     let pressed = |step: &Step| match step {
         Step::Press(keys, times) => keys.split_whitespace().count() * times,
         _ => 0,
@@ -112,7 +134,10 @@ fn run(cluster: &Cluster, org: &str, script: &Path) {
     let typed = |step: &Step| if let Step::Type(text) = step { text.chars().count() } else { 0 };
     let keys: usize = steps.iter().map(|(.., step)| pressed(step)).sum();
     let letters: usize = steps.iter().map(|(.., step)| typed(step)).sum();
-    println!("{}: {keys} keys, and {letters} letters of names and texts", script.file_stem().unwrap_or_default().display());
+    println!(
+        "{}: {keys} keys, and {letters} letters of names and texts",
+        script.file_stem().unwrap_or_default().display()
+    );
     let console = cluster.cli(org).console(SIZE);
     console.expect("Harbour & Field");
     for (at, line, step) in steps {
@@ -135,15 +160,24 @@ fn perform(cluster: &Cluster, org: &str, console: &Terminal, step: &Step) {
             if std::env::var_os("UPDATE_DOCS").is_some() {
                 std::fs::write(&file, console.picture()).expect("the picture is written");
             }
-            assert!(file.is_file(), "`{}` isn't there: `scripts/pictures` makes it", file.display());
+            assert!(
+                file.is_file(),
+                "`{}` isn't there: `scripts/pictures` makes it",
+                file.display()
+            );
         }
         Step::Answer { subject, method, path, reason } => {
             for node in cluster.nodes() {
-                let (subject, place) = subject.split_once('@').map_or((&**subject, None), |(subject, place)| (subject, Some(place.to_owned())));
+                let (subject, place) =
+                    subject.split_once('@').map_or((&**subject, None), |(subject, place)| {
+                        (subject, Some(place.to_owned()))
+                    });
                 let mut check = check_of(org, subject, method, path, At::Linearizable);
                 check.context.place = place;
                 let asked = node.caller.check(check);
-                let reply = Handle::current().block_on(asked).unwrap_or_else(|why| panic!("node {}: {why}", node.id));
+                let reply = Handle::current()
+                    .block_on(asked)
+                    .unwrap_or_else(|why| panic!("node {}: {why}", node.id));
                 assert_eq!(reply.reason, *reason, "on node {}", node.id);
             }
         }
@@ -155,6 +189,13 @@ fn a_line_that_means_nothing_is_named() {
     assert_eq!(step("# a comment").and_then(|_| step("")), Ok(None));
     assert_eq!(step("key 2 enter"), Ok(Some(Step::Press("2 enter".to_owned(), 1))));
     assert_eq!(step("repeat 10 space"), Ok(Some(Step::Press("space".to_owned(), 10))));
-    assert_eq!(steps("key 2\npress 3\n"), Err("line 2: `press` is no word of these scripts".to_owned()));
-    assert!(step("answer till:a/b GET").is_err() && step("repeat many space").is_err() && step("key").is_err());
+    assert_eq!(
+        steps("key 2\npress 3\n"),
+        Err("line 2: `press` is no word of these scripts".to_owned())
+    );
+    assert!(
+        step("answer till:a/b GET").is_err()
+            && step("repeat many space").is_err()
+            && step("key").is_err()
+    );
 }

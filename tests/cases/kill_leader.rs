@@ -30,7 +30,8 @@ const CHECKS_BEFORE: u64 = 50;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
-    let rounds: usize = std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
+    let rounds: usize =
+        std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
     let story = Story::begin_with(
         "kill_leader::checks_go_on_and_writes_resume_when_the_leader_is_killed",
         format!("ROUNDS={rounds}"),
@@ -51,7 +52,11 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
     let mut checked = 0;
     for round in 1..=rounds {
         let leader = cluster.leader().await;
-        let checks: Vec<CheckLoop> = cluster.others(leader).iter().map(|node| CheckLoop::start(&cluster, node.id, ORG, 1)).collect();
+        let checks: Vec<CheckLoop> = cluster
+            .others(leader)
+            .iter()
+            .map(|node| CheckLoop::start(&cluster, node.id, ORG, 1))
+            .collect();
         for check in &checks {
             check.reached(CHECKS_BEFORE).await;
         }
@@ -65,7 +70,10 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
         let took = killed.elapsed();
         stream.note(written);
         story.note(&format!("round {round}: node {leader} killed, writes resumed after {took:?}"));
-        assert!(took <= RESUME_MAX, "round {round}: writes resumed after {took:?}, promised are {RESUME_MAX:?}");
+        assert!(
+            took <= RESUME_MAX,
+            "round {round}: writes resumed after {took:?}, promised are {RESUME_MAX:?}"
+        );
         resumed.push(took);
 
         // Observe.
@@ -83,12 +91,24 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
     let log = stream.end().await;
     let (revision, _, _) = cluster.equal().await;
     log.assert_revisions_unique();
-    assert_eq!(revision.0 - base.0, log.len() as u64, "revisions since the stream began, and writes known to be committed");
+    assert_eq!(
+        revision.0 - base.0,
+        log.len() as u64,
+        "revisions since the stream began, and writes known to be committed"
+    );
     log.every_store_is_as_last_acknowledged(&cluster).await;
     log.every_write_is_in_the_audit(&cluster.node(1).caller, base).await;
     let unknown = log.unknown();
-    assert!(log.len() >= 2 * WRITES_AROUND * rounds, "only {} writes in {rounds} rounds", log.len());
-    let (p50, p95, max) = (percentile(&mut resumed, 50.0), percentile(&mut resumed, 95.0), percentile(&mut resumed, 100.0));
+    assert!(
+        log.len() >= 2 * WRITES_AROUND * rounds,
+        "only {} writes in {rounds} rounds",
+        log.len()
+    );
+    let (p50, p95, max) = (
+        percentile(&mut resumed, 50.0),
+        percentile(&mut resumed, 95.0),
+        percentile(&mut resumed, 100.0),
+    );
     println!(
         "kill_leader: rounds={rounds} writes={} unknown_resolved={unknown} checks={checked} failed_checks=0 \
          resume_ms p50={} p95={} max={}",
@@ -98,7 +118,10 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
         max.as_millis()
     );
     if rounds >= ROUNDS_FOR_P95 {
-        assert!(p95 <= RESUME_P95, "writes resumed after {p95:?} in 95 of 100 kills, promised are {RESUME_P95:?}");
+        assert!(
+            p95 <= RESUME_P95,
+            "writes resumed after {p95:?} in 95 of 100 kills, promised are {RESUME_P95:?}"
+        );
     }
 }
 

@@ -19,7 +19,9 @@ const SLACK: Duration = Duration::from_millis(250);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn checks_end_at_the_staleness_bound_and_writes_are_never_guessed() {
-    let story = Story::begin("majority_stopped::checks_end_at_the_staleness_bound_and_writes_are_never_guessed");
+    let story = Story::begin(
+        "majority_stopped::checks_end_at_the_staleness_bound_and_writes_are_never_guessed",
+    );
 
     story.phase("establish");
     let mut short = settings();
@@ -40,7 +42,10 @@ async fn checks_end_at_the_staleness_bound_and_writes_are_never_guessed() {
 
     story.phase("observe: the write that was proposed is unknown; later ones are refused, and never come into the log");
     story.note(&format!("the write at the moment of the break: {tried_early:?}"));
-    assert!(matches!(tried_early, Tried::Unknown(_)), "a write without a majority: {tried_early:?}");
+    assert!(
+        matches!(tried_early, Tried::Unknown(_)),
+        "a write without a majority: {tried_early:?}"
+    );
     let (late, late_command) = (new_id(), seed::allocate(ORG, &["s3"], Some("Instore")));
     let tried_late = writes::by_node(alone, late, &late_command).await;
     story.note(&format!("a write later: {tried_late:?}"));
@@ -50,7 +55,9 @@ async fn checks_end_at_the_staleness_bound_and_writes_are_never_guessed() {
     story.phase("heal: the followers go on");
     followers.iter().for_each(|node| node.process.resume());
     cluster.fresh().await;
-    for (id, command, tried) in [(early, early_command, tried_early), (late, late_command, tried_late)] {
+    for (id, command, tried) in
+        [(early, early_command, tried_early), (late, late_command, tried_late)]
+    {
         let outcome = resolved(&cluster, leader, id, &command, &tried).await;
         story.note(&format!("{id} is resolved by its id: {outcome:?}"));
     }
@@ -99,10 +106,16 @@ async fn checks_until_indeterminate(story: &Story, caller: &Caller, stopped: Ins
     loop {
         pace.tick().await;
         let asked = stopped.elapsed();
-        let reply = caller.check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.expect("an answer");
+        let reply = caller
+            .check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Local))
+            .await
+            .expect("an answer");
         if reply.decision == "indeterminate" {
             assert_eq!((reply.code, reply.reason.as_str()), (4001, "state_unavailable"));
-            story.note(&format!("{answered} checks answered; the first that can't be after {:?}", stopped.elapsed()));
+            story.note(&format!(
+                "{answered} checks answered; the first that can't be after {:?}",
+                stopped.elapsed()
+            ));
             assert!(answered > 0, "not one check was answered within the bound");
             // From the question on, which a busy machine may have sent late. A decision after the bound fails below.
             let took = stopped.elapsed() - asked;
@@ -111,30 +124,52 @@ async fn checks_until_indeterminate(story: &Story, caller: &Caller, stopped: Ins
         }
         assert_eq!(reply.decision, "permit");
         assert!(reply.staleness_ms <= STALENESS_BOUND_MS, "{reply:?}");
-        assert!(asked <= bound + SLACK, "{asked:?} after the majority went, an answer said to be {} ms stale", reply.staleness_ms);
+        assert!(
+            asked <= bound + SLACK,
+            "{asked:?} after the majority went, an answer said to be {} ms stale",
+            reply.staleness_ms
+        );
         answered += 1;
     }
     // The node stays indeterminate.
     for _ in 0..20 {
         pace.tick().await;
-        let reply = caller.check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.expect("an answer");
+        let reply = caller
+            .check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Local))
+            .await
+            .expect("an answer");
         assert_eq!((reply.decision.as_str(), reply.code), ("indeterminate", 4001));
     }
 }
 
 async fn linearizable_is_unavailable(caller: &Caller) {
-    let reply = caller.check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Linearizable)).await.expect("an answer");
-    assert_eq!((reply.decision.as_str(), reply.code, reply.reason.as_str()), ("indeterminate", 4001, "unavailable"));
+    let reply = caller
+        .check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Linearizable))
+        .await
+        .expect("an answer");
+    assert_eq!(
+        (reply.decision.as_str(), reply.code, reply.reason.as_str()),
+        ("indeterminate", 4001, "unavailable")
+    );
 }
 
 /// Resolves an unknown outcome. Either the node knows the request's id, or the command wasn't applied, and is then
 /// submitted again with the same id. If the answer was that nothing was proposed, the command must not have been
 /// applied, nor be in flight.
-async fn resolved(cluster: &Cluster, node: u64, id: RequestId, command: &Command, said: &Tried) -> Tried {
+async fn resolved(
+    cluster: &Cluster,
+    node: u64,
+    id: RequestId,
+    command: &Command,
+    said: &Tried,
+) -> Tried {
     let caller = &cluster.node(node).caller;
     if let Tried::Nothing(why) = said {
         let found = writes::outcome(caller, id).await;
-        assert_eq!(found, None, "{id} was said not to have been proposed ({why}), and yet was applied");
+        assert_eq!(
+            found, None,
+            "{id} was said not to have been proposed ({why}), and yet was applied"
+        );
     }
     until("the outcome of the write", BOUND, async || {
         let tried = match writes::outcome(caller, id).await {
@@ -154,7 +189,11 @@ async fn resolved(cluster: &Cluster, node: u64, id: RequestId, command: &Command
 async fn permitted(cluster: &Cluster, action: &str, path: &str) {
     let till = if path == "/v2/reports" { "till:s2/t1" } else { "till:s1/t1" };
     for node in cluster.nodes() {
-        let reply = node.caller.check(check_of(ORG, till, action, path, At::Linearizable)).await.expect("an answer");
+        let reply = node
+            .caller
+            .check(check_of(ORG, till, action, path, At::Linearizable))
+            .await
+            .expect("an answer");
         assert_eq!(reply.reason, "permit_group", "node {}: {reply:?}", node.id);
     }
 }

@@ -40,25 +40,37 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     };
 
     story.phase("establish: three nodes form from their configurations, a fourth waits");
-    let mut cluster = Cluster::start_in(namespaces, Settings { staleness_bound_ms: STALENESS_BOUND_MS, ..settings() }).await;
+    let mut cluster = Cluster::start_in(
+        namespaces,
+        Settings { staleness_bound_ms: STALENESS_BOUND_MS, ..settings() },
+    )
+    .await;
     let mut gone: Vec<Node> = Vec::new();
     let stores = seed::codes(WRITERS * STORES_EACH + 1);
     let base = seed::retailer(&cluster.node(1).caller, ORG, stores.len()).await;
     cluster.reached(base).await;
     let fourth = cluster.add_node();
-    let (peer, client) = (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
+    let (peer, client) =
+        (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
     let command = format!("bailiwick cluster add {fourth} --peer {peer} --client {client}");
     until("the fourth says what adds it", BOUND, async || {
         let log = cluster.node(fourth).process.log_text();
         if log.contains(&command) { Ok(()) } else { Err(log) }
     })
     .await;
-    let unready = cluster.node(fourth).caller.status(false).await.expect_err("a node that is no member lets nobody in");
+    let unready = cluster
+        .node(fourth)
+        .caller
+        .status(false)
+        .await
+        .expect_err("a node that is no member lets nobody in");
     story.note(&format!("node {fourth}, before it is added: {unready}"));
 
     // Stores but the first, whose till is asked about.
-    let stream = Stream::start(ORG, stores[1..].chunks(STORES_EACH), &[Route::Client(cluster.client())]);
-    let mut checks: Vec<CheckLoop> = (1..=3).map(|node| CheckLoop::start(&cluster, node, ORG, CHECKS_EACH)).collect();
+    let stream =
+        Stream::start(ORG, stores[1..].chunks(STORES_EACH), &[Route::Client(cluster.client())]);
+    let mut checks: Vec<CheckLoop> =
+        (1..=3).map(|node| CheckLoop::start(&cluster, node, ORG, CHECKS_EACH)).collect();
     let mut checked = 0;
 
     story.phase("refused: what only operators may, and what can't be");
@@ -67,7 +79,10 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     story.phase("a fourth comes as a learner, by way of a follower");
     let leader = cluster.leader().await;
     let follower = cluster.others(leader)[0].client_addr.clone();
-    let added = cluster.cli(ORG).at(&[follower]).expect(0, &["cluster", "add", "4", "--peer", &peer, "--client", &client, "--yes", "--json"]);
+    let added = cluster.cli(ORG).at(&[follower]).expect(
+        0,
+        &["cluster", "add", "4", "--peer", &peer, "--client", &client, "--yes", "--json"],
+    );
     assert_eq!(sets(&added, "after"), (vec![1, 2, 3], vec![4]), "{added}");
     cluster.fresh_node(fourth).await;
     assert_eq!(status(&cluster, fourth).await.role, "learner");
@@ -90,7 +105,10 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     let leader = cluster.leader().await;
     let goes = (1..=3).find(|id| *id != leader).expect("three nodes");
     checked += end_of(&mut checks, goes).await;
-    let ran = cluster.cli(ORG).expect(0, &["cluster", "remove", &goes.to_string(), "--yes", "--json", "--reason", "replaced"]);
+    let ran = cluster.cli(ORG).expect(
+        0,
+        &["cluster", "remove", &goes.to_string(), "--yes", "--json", "--reason", "replaced"],
+    );
     let removed = Instant::now();
     assert_eq!(sets(&ran, "after").0.len(), 3, "{ran}");
     gone.push(cluster.remove_node(goes));
@@ -108,7 +126,8 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     story.phase("the leader goes");
     let leader = cluster.leader().await;
     checked += end_of(&mut checks, leader).await;
-    let ran = cluster.cli(ORG).expect(0, &["cluster", "remove", &leader.to_string(), "--yes", "--json"]);
+    let ran =
+        cluster.cli(ORG).expect(0, &["cluster", "remove", &leader.to_string(), "--yes", "--json"]);
     let removed = Instant::now();
     story.note(&format!("the leader, node {leader}, was removed within {:?}", ran.took));
     assert_eq!(sets(&ran, "after").0.len(), 2, "{ran}");
@@ -116,9 +135,20 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     stops_answering(&story, &gone[1], removed).await;
     goes_on(&stream).await;
     let node = gone[1].id;
-    let again = request(MemberChange::Add { id: node, peer: gone[1].peer_addr.clone(), client: gone[1].client_addr.clone() });
-    assert_eq!(refused(cluster.nodes()[0].caller.change_members(again).await), ApiError::NODE_RETIRED);
-    let again = cluster.nodes()[0].caller.change_members(request(MemberChange::Remove { id: node })).await.expect("it is as asked");
+    let again = request(MemberChange::Add {
+        id: node,
+        peer: gone[1].peer_addr.clone(),
+        client: gone[1].client_addr.clone(),
+    });
+    assert_eq!(
+        refused(cluster.nodes()[0].caller.change_members(again).await),
+        ApiError::NODE_RETIRED
+    );
+    let again = cluster.nodes()[0]
+        .caller
+        .change_members(request(MemberChange::Remove { id: node }))
+        .await
+        .expect("it is as asked");
     assert!(again.done && !again.changed, "{again:?}");
 
     story.phase("judge");
@@ -135,8 +165,13 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     log.every_store_is_as_last_acknowledged(&cluster).await;
     log.every_write_is_in_the_audit(&cluster.nodes()[0].caller, base).await;
     let status = until("a status of each node", BOUND, async || {
-        let seen = cluster.nodes()[0].caller.cluster_status(false).await.map_err(|why| why.to_string())?;
-        if seen.nodes.iter().all(|node| node.error.is_none()) { Ok(seen) } else { Err(format!("{seen:#?}")) }
+        let seen =
+            cluster.nodes()[0].caller.cluster_status(false).await.map_err(|why| why.to_string())?;
+        if seen.nodes.iter().all(|node| node.error.is_none()) {
+            Ok(seen)
+        } else {
+            Err(format!("{seen:#?}"))
+        }
     })
     .await;
     assert_eq!(status.quorum, "2 voters, 2 must agree; tolerates no failure");
@@ -144,7 +179,11 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     members.sort_unstable();
     assert_eq!(members, cluster.nodes().iter().map(|node| node.id).collect::<Vec<_>>());
     assert!(checked >= CHECKS_MIN, "only {checked} checks");
-    println!("namespaces: writes={} unknown_resolved={} checks={checked} without_decision=0", log.len(), log.unknown());
+    println!(
+        "namespaces: writes={} unknown_resolved={} checks={checked} without_decision=0",
+        log.len(),
+        log.unknown()
+    );
 }
 
 /// Asserts that writes go on at once, whichever of the remaining or removed nodes the client asks first.
@@ -165,7 +204,14 @@ fn refused<T: std::fmt::Debug>(answer: Result<T, CallFailed>) -> String {
 
 /// The voters and learners in a JSON answer.
 fn sets(ran: &Ran, field: &str) -> (Vec<u64>, Vec<u64>) {
-    let ids = |name: &str| ran.field(field)[name].as_array().expect("ids").iter().filter_map(serde_json::Value::as_u64).collect();
+    let ids = |name: &str| {
+        ran.field(field)[name]
+            .as_array()
+            .expect("ids")
+            .iter()
+            .filter_map(serde_json::Value::as_u64)
+            .collect()
+    };
     (ids("voters"), ids("learners"))
 }
 
@@ -185,11 +231,21 @@ async fn refusals(cluster: &Cluster) {
     cluster.reached_by(&[1, 2, 3], revision).await;
     for node in 1..=3 {
         let owner = cluster.caller(node, &Credential::Token(token.clone()));
-        assert_eq!(refused(owner.change_members(request(MemberChange::Remove { id: 1 })).await), ApiError::FORBIDDEN);
+        assert_eq!(
+            refused(owner.change_members(request(MemberChange::Remove { id: 1 })).await),
+            ApiError::FORBIDDEN
+        );
         let operator = &cluster.node(node).caller;
-        let taken = MemberChange::Add { id: 4, peer: cluster.node(2).peer_addr.clone(), client: "198.18.0.1:1".to_owned() };
+        let taken = MemberChange::Add {
+            id: 4,
+            peer: cluster.node(2).peer_addr.clone(),
+            client: "198.18.0.1:1".to_owned(),
+        };
         assert_eq!(refused(operator.change_members(request(taken)).await), ApiError::ADDRESS_TAKEN);
-        assert_eq!(refused(operator.change_members(request(MemberChange::Promote { id: 7 })).await), ApiError::NODE_UNKNOWN);
+        assert_eq!(
+            refused(operator.change_members(request(MemberChange::Promote { id: 7 })).await),
+            ApiError::NODE_UNKNOWN
+        );
     }
     let dry = cluster.cli(ORG).expect(0, &["cluster", "remove", "2", "--dry-run"]);
     assert!(dry.stdout.contains("3 voters, 2 must agree → 2 voters, 2 must agree; tolerates no failure, 1 failure before"), "{dry}");
@@ -209,7 +265,11 @@ async fn stops_answering(story: &Story, node: &Node, removed: Instant) {
     let bound = Duration::from_millis(STALENESS_BOUND_MS);
     until(&format!("node {} can't tell any more", node.id), BOUND, async || {
         let asked = removed.elapsed();
-        let reply = node.caller.check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.map_err(|why| why.to_string())?;
+        let reply = node
+            .caller
+            .check(check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Local))
+            .await
+            .map_err(|why| why.to_string())?;
         if reply.decision == "indeterminate" {
             return Ok(());
         }
@@ -218,12 +278,22 @@ async fn stops_answering(story: &Story, node: &Node, removed: Instant) {
     })
     .await;
     let took = removed.elapsed();
-    story.note(&format!("node {} can't tell any more, {took:?} after its removal was asked for", node.id));
+    story.note(&format!(
+        "node {} can't tell any more, {took:?} after its removal was asked for",
+        node.id
+    ));
     assert!(took <= bound + Duration::from_secs(3) + SLACK, "{took:?}");
     until(&format!("node {} knows that it was removed", node.id), BOUND, async || {
         let status = node.caller.status(false).await.map_err(|why| why.to_string())?;
-        let told = status.alarms.iter().any(|alarm| alarm.contains("this node was removed from the cluster"));
-        if status.role == "removed" && told { Ok(()) } else { Err(format!("role {}, alarms {:?}", status.role, status.alarms)) }
+        let told = status
+            .alarms
+            .iter()
+            .any(|alarm| alarm.contains("this node was removed from the cluster"));
+        if status.role == "removed" && told {
+            Ok(())
+        } else {
+            Err(format!("role {}, alarms {:?}", status.role, status.alarms))
+        }
     })
     .await;
 }

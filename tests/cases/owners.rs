@@ -31,7 +31,12 @@ fn org() -> OrgCode {
 }
 
 fn user(id: &str, user_type: UserType) -> Command {
-    let row = UserRow { name: Some(code(id)), user_type: Some(user_type), places: Field::To(vec![Place::Org]), ..UserRow::new(code(id)) };
+    let row = UserRow {
+        name: Some(code(id)),
+        user_type: Some(user_type),
+        places: Field::To(vec![Place::Org]),
+        ..UserRow::new(code(id))
+    };
     Command::PutUsers { org: org(), mode: PutMode::Import, rows: vec![row] }
 }
 
@@ -40,7 +45,14 @@ async fn lets_in(operator: &Caller, who: &str) -> Credential {
     let token = Token::generate();
     let kind = CredentialKind::User { org: org(), user: code(who) };
     let id = code(&format!("{who}-1"));
-    operator.change(&Command::CreateCredential { id, label: code(who), kind, secret: Secret::TokenHash(token.hash()) }).await;
+    operator
+        .change(&Command::CreateCredential {
+            id,
+            label: code(who),
+            kind,
+            secret: Secret::TokenHash(token.hash()),
+        })
+        .await;
     Credential::Token(token)
 }
 
@@ -56,9 +68,16 @@ async fn told_by(cluster: &Cluster, node: u64, who: &Credential, id: RequestId) 
 async fn told_alike(cluster: &Cluster, who: &Credential, id: RequestId, answered: &SubmitReply) {
     for node in 1..=3 {
         match (told_by(cluster, node, who, id).await, answered) {
-            (SubmitReply::Committed { revision, .. }, SubmitReply::Committed { revision: expected, .. }) => assert_eq!(revision, *expected),
-            (SubmitReply::Rejected(told), SubmitReply::Rejected(expected)) => assert_eq!(told, *expected, "node {node}"),
-            (told, _) => panic!("node {node} tells {told:?} of `{id}`, and {answered:?} was answered"),
+            (
+                SubmitReply::Committed { revision, .. },
+                SubmitReply::Committed { revision: expected, .. },
+            ) => assert_eq!(revision, *expected),
+            (SubmitReply::Rejected(told), SubmitReply::Rejected(expected)) => {
+                assert_eq!(told, *expected, "node {node}")
+            }
+            (told, _) => {
+                panic!("node {node} tells {told:?} of `{id}`, and {answered:?} was answered")
+            }
         }
     }
 }
@@ -76,12 +95,17 @@ async fn two_owners_who_demote_each_other_at_once_leave_exactly_one() {
     for duel in 0..DUELS {
         // The owners use two nodes, which change with each duel. So the leader is one of them, or neither.
         let nodes = [1 + (duel as u64) % 3, 1 + (duel as u64 + 1) % 3];
-        let (_, begins) = operator.change(&user(if duel % 2 == 0 { "zoe" } else { "yan" }, UserType::Standard)).await;
+        let (_, begins) = operator
+            .change(&user(if duel % 2 == 0 { "zoe" } else { "yan" }, UserType::Standard))
+            .await;
         cluster.reached(begins).await;
         let (by_ada, by_bob) = (cluster.caller(nodes[0], &ada), cluster.caller(nodes[1], &bob));
         // Both connections are made before the duel. Otherwise the first to connect would always win.
         for caller in [&by_ada, &by_bob] {
-            caller.submit(request(new_id(), &Command::EditOrg { org: org(), name: code("Acme") })).await.expect("an owner is let in");
+            caller
+                .submit(request(new_id(), &Command::EditOrg { org: org(), name: code("Acme") }))
+                .await
+                .expect("an owner is let in");
         }
         let ids = [new_id(), new_id()];
         let (of_ada, of_bob) = tokio::join!(
@@ -115,7 +139,10 @@ async fn two_owners_who_demote_each_other_at_once_leave_exactly_one() {
     story.phase("UM-6: the last owner can't be demoted, not even by the operator, on any node");
     operator.change(&user("bob", UserType::Standard)).await;
     for node in 1..=3 {
-        assert_eq!(cluster.node(node).caller.refused(&user("ada", UserType::Standard)).await.code, "last_owner");
+        assert_eq!(
+            cluster.node(node).caller.refused(&user("ada", UserType::Standard)).await.code,
+            "last_owner"
+        );
     }
 }
 
@@ -124,7 +151,11 @@ async fn owners(cluster: &Cluster) -> Vec<&'static str> {
     let mut all = Vec::new();
     for who in ["ada", "bob"] {
         let id = ObjectId::User(org(), code(who));
-        let Item::User { user, .. } = cluster.node(3).caller.get(id, At::Local).await.expect("a user").item else { panic!("`{who}` is a user") };
+        let Item::User { user, .. } =
+            cluster.node(3).caller.get(id, At::Local).await.expect("a user").item
+        else {
+            panic!("`{who}` is a user")
+        };
         if user.user_type == UserType::Owner {
             all.push(who);
         }
@@ -134,14 +165,25 @@ async fn owners(cluster: &Cluster) -> Vec<&'static str> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nodes() {
-    let story = Story::begin("owners::a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nodes");
+    let story = Story::begin(
+        "owners::a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nodes",
+    );
     story.phase("establish: an admin who may allocate groups, by a set");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, BURST).await;
     operator.change(&user("eve", UserType::Admin)).await;
-    let grants = vec![ModuleGrant { module: code("Administration/Access groups"), actions: code("VE") }];
-    operator.change(&Command::CreateSet { org: org(), name: code("Allocators"), description: "".into(), grants, clone_of: None }).await;
+    let grants =
+        vec![ModuleGrant { module: code("Administration/Access groups"), actions: code("VE") }];
+    operator
+        .change(&Command::CreateSet {
+            org: org(),
+            name: code("Allocators"),
+            description: "".into(),
+            grants,
+            clone_of: None,
+        })
+        .await;
     let eve = lets_in(operator, "eve").await;
     let set = |verb, places| {
         let sets = vec![Assign::new("allocators").at(places)];
@@ -154,7 +196,10 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
         let admin = cluster.caller(1 + (burst as u64) % 3, &eve);
         admin.whoami().await.expect("eve is let in");
         let group = if burst % 2 == 0 { "Admin" } else { "Instore" };
-        let asked: Vec<(RequestId, Command)> = seed::codes(BURST).iter().map(|store| (new_id(), seed::allocate(ORG, &[store], Some(group)))).collect();
+        let asked: Vec<(RequestId, Command)> = seed::codes(BURST)
+            .iter()
+            .map(|store| (new_id(), seed::allocate(ORG, &[store], Some(group))))
+            .collect();
         // Eight changes are submitted at a time. The right is taken away when a quarter of all has been answered, while
         // others are in flight.
         let (admin, answered) = (&admin, &Semaphore::new(0));
@@ -162,7 +207,8 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
             let mut replies = Vec::new();
             for (id, command) in turn {
                 let began = Instant::now();
-                replies.push((began, admin.submit(request(*id, command)).await.expect("an answer")));
+                replies
+                    .push((began, admin.submit(request(*id, command)).await.expect("an answer")));
                 answered.add_permits(1);
             }
             replies
@@ -173,7 +219,8 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
             (Instant::now(), taken)
         };
         let (replies, (taken_by, taken)) = tokio::join!(asks, take);
-        let (began, replies): (Vec<Instant>, Vec<SubmitReply>) = replies.into_iter().flatten().unzip();
+        let (began, replies): (Vec<Instant>, Vec<SubmitReply>) =
+            replies.into_iter().flatten().unzip();
         let (mut changed_something, mut refused) = (0_u64, 0);
         for reply in &replies {
             match reply {
@@ -196,7 +243,9 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
         }
         // Changes that were submitted before the loss of the right was acknowledged, and were refused when they were
         // applied.
-        let overtaken = |(began, reply): &(&Instant, &SubmitReply)| **began < taken_by && matches!(reply, SubmitReply::Rejected(_));
+        let overtaken = |(began, reply): &(&Instant, &SubmitReply)| {
+            **began < taken_by && matches!(reply, SubmitReply::Rejected(_))
+        };
         let overtaken = began.iter().zip(&replies).filter(overtaken).count();
         if changed_something > 0 && overtaken > 0 {
             lost_between += 1;
@@ -206,5 +255,7 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
             return;
         }
     }
-    panic!("in {BURSTS_MAX} bursts the right was lost between asking and applying {lost_between} times only");
+    panic!(
+        "in {BURSTS_MAX} bursts the right was lost between asking and applying {lost_between} times only"
+    );
 }

@@ -17,8 +17,12 @@ const CAUGHT_WITHIN: usize = 10;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
-    let rounds: usize = std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
-    let story = Story::begin_with("power::nothing_acknowledged_is_lost_with_the_power_of_all_nodes", format!("ROUNDS={rounds}"));
+    let rounds: usize =
+        std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
+    let story = Story::begin_with(
+        "power::nothing_acknowledged_is_lost_with_the_power_of_all_nodes",
+        format!("ROUNDS={rounds}"),
+    );
     if let Some(why) = Disk::unsupported() {
         return story.skipped(&why);
     }
@@ -52,15 +56,23 @@ async fn a_log_that_is_not_synced_is_caught() {
     if let Some(why) = Disk::unsupported() {
         return story.skipped(&why);
     }
-    let cluster = Cluster::start(Settings { disks: Some(DISK_MIB), planted: Some(Planted::SkipLogSync), ..settings() }).await;
+    let cluster = Cluster::start(Settings {
+        disks: Some(DISK_MIB),
+        planted: Some(Planted::SkipLogSync),
+        ..settings()
+    })
+    .await;
     let base = seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     let client = cluster.client();
     for (round, group) in (1..=CAUGHT_WITHIN).zip(["Admin", "Instore"].into_iter().cycle()) {
         // After a loss of power there is no leader yet. The client waits for one.
-        let revision = match writes::by_client(&client, new_id(), &seed::allocate(ORG, &["s1"], Some(group))).await {
-            writes::Tried::Committed { revision, .. } => revision,
-            other => panic!("{other:?}"),
-        };
+        let revision =
+            match writes::by_client(&client, new_id(), &seed::allocate(ORG, &["s1"], Some(group)))
+                .await
+            {
+                writes::Tried::Committed { revision, .. } => revision,
+                other => panic!("{other:?}"),
+            };
         assert!(revision > base);
         cluster.lose_power(&[1, 2, 3]);
         for node in 1..=3 {

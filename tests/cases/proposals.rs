@@ -21,18 +21,33 @@ const SHORT_MS: u64 = 1_500;
 const OVER_WITHIN: Duration = Duration::from_secs(10);
 
 pub fn user(org: &str, id: &str, user_type: UserType) -> Command {
-    let row = UserRow { name: Some(code(id)), user_type: Some(user_type), places: Field::To(vec![Place::Org]), ..UserRow::new(code(id)) };
+    let row = UserRow {
+        name: Some(code(id)),
+        user_type: Some(user_type),
+        places: Field::To(vec![Place::Org]),
+        ..UserRow::new(code(id))
+    };
     Command::PutUsers { org: code(org), mode: PutMode::Create, rows: vec![row] }
 }
 
 pub fn credential(org: &str, user: &str, token: &Token) -> Command {
     let id = format!("{org}-{user}");
     let kind = CredentialKind::User { org: code(org), user: code(user) };
-    Command::CreateCredential { id: code(&id), label: code(&id), kind, secret: Secret::TokenHash(token.hash()) }
+    Command::CreateCredential {
+        id: code(&id),
+        label: code(&id),
+        kind,
+        secret: Secret::TokenHash(token.hash()),
+    }
 }
 
 pub fn approval(org: &str, required: bool) -> Command {
-    Command::EditSettings { org: code(org), contact: Field::Keep, least_privilege_registration: None, approval_required: Some(required) }
+    Command::EditSettings {
+        org: code(org),
+        contact: Field::Keep,
+        least_privilege_registration: None,
+        approval_required: Some(required),
+    }
 }
 
 fn propose(command: Command, lasts_ms: Option<u64>) -> Command {
@@ -44,10 +59,17 @@ fn approve(proposal: RequestId) -> Command {
 }
 
 /// Submits a proposal through a node. Returns its id, which is that of the request.
-async fn proposed(cluster: &Cluster, maker: &Caller, command: Command, lasts_ms: Option<u64>) -> RequestId {
+async fn proposed(
+    cluster: &Cluster,
+    maker: &Caller,
+    command: Command,
+    lasts_ms: Option<u64>,
+) -> RequestId {
     let id = new_id();
     match maker.submit(request(id, &propose(command, lasts_ms))).await {
-        Ok(SubmitReply::Committed { revision, changed: true, .. }) => cluster.reached(revision).await,
+        Ok(SubmitReply::Committed { revision, changed: true, .. }) => {
+            cluster.reached(revision).await
+        }
         other => panic!("`{}` should be proposed: {other:?}", maker.addr()),
     }
     id
@@ -55,7 +77,11 @@ async fn proposed(cluster: &Cluster, maker: &Caller, command: Command, lasts_ms:
 
 async fn waiting(caller: &Caller) -> Vec<RequestId> {
     let rows = caller.rows(ORG, List::Proposals, At::Local).await.expect("a list").window.items;
-    rows.iter().filter_map(|item| if let Item::Proposal { proposal } = item { Some(proposal.id) } else { None }).collect()
+    rows.iter()
+        .filter_map(
+            |item| if let Item::Proposal { proposal } = item { Some(proposal.id) } else { None },
+        )
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -66,12 +92,27 @@ async fn one_proposes_and_another_approves_through_any_node() {
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 3).await;
     let (ada, bob, sam) = (Token::generate(), Token::generate(), Token::generate());
-    let desk = vec![bailiwick_policy::permission::ModuleGrant { module: code("Administration/Access groups"), actions: code("VE") }];
-    let holds = |verb| Command::AssignSets { org: code(ORG), user: code("sam"), verb, sets: vec![Assign::new("desk").at(vec![Place::Org])], permissions: Vec::new() };
+    let desk = vec![bailiwick_policy::permission::ModuleGrant {
+        module: code("Administration/Access groups"),
+        actions: code("VE"),
+    }];
+    let holds = |verb| Command::AssignSets {
+        org: code(ORG),
+        user: code("sam"),
+        verb,
+        sets: vec![Assign::new("desk").at(vec![Place::Org])],
+        permissions: Vec::new(),
+    };
     for command in [
         user(ORG, "bob", UserType::Owner),
         user(ORG, "sam", UserType::Standard),
-        Command::CreateSet { org: code(ORG), name: code("Desk"), description: "".into(), grants: desk, clone_of: None },
+        Command::CreateSet {
+            org: code(ORG),
+            name: code("Desk"),
+            description: "".into(),
+            grants: desk,
+            clone_of: None,
+        },
         holds(Verb::Add),
         credential(ORG, "ada", &ada),
         credential(ORG, "bob", &bob),
@@ -99,26 +140,50 @@ async fn one_proposes_and_another_approves_through_any_node() {
     story.phase("another approves through another node, held to the impact that was shown");
     let checker = as_(2, &bob);
     let command = encode_command(&approve(proposal)).expect("it encodes");
-    let shown = checker.preview(PreviewRequest { commands: vec![command], without_impact: false, at_least: None }).await.expect("a preview");
-    assert!(shown.rejected.is_none() && shown.impact.lines().iter().any(|line| line.contains("Admin")), "{shown:?}");
-    let stale = SubmitRequest { expect: Some("of something else".to_owned()), ..request(new_id(), &approve(proposal)) };
+    let shown = checker
+        .preview(PreviewRequest { commands: vec![command], without_impact: false, at_least: None })
+        .await
+        .expect("a preview");
+    assert!(
+        shown.rejected.is_none() && shown.impact.lines().iter().any(|line| line.contains("Admin")),
+        "{shown:?}"
+    );
+    let stale = SubmitRequest {
+        expect: Some("of something else".to_owned()),
+        ..request(new_id(), &approve(proposal))
+    };
     let refused = checker.submit(stale).await.expect("an answer");
-    assert!(matches!(&refused, SubmitReply::Rejected(body) if body.code == "conflict"), "{refused:?}");
-    let held = SubmitRequest { expect: Some(shown.digest), ..request(new_id(), &approve(proposal)) };
-    let Ok(SubmitReply::Committed { revision, .. }) = checker.submit(held).await else { panic!("the approval was refused") };
+    assert!(
+        matches!(&refused, SubmitReply::Rejected(body) if body.code == "conflict"),
+        "{refused:?}"
+    );
+    let held =
+        SubmitRequest { expect: Some(shown.digest), ..request(new_id(), &approve(proposal)) };
+    let Ok(SubmitReply::Committed { revision, .. }) = checker.submit(held).await else {
+        panic!("the approval was refused")
+    };
     cluster.reached(revision).await;
     for node in 1..=3 {
         let caller = &cluster.node(node).caller;
-        let reason = caller.check(check_of(ORG, "till:s1/t1", "GET", "/v2/reports", At::Local)).await.expect("an answer").reason;
+        let reason = caller
+            .check(check_of(ORG, "till:s1/t1", "GET", "/v2/reports", At::Local))
+            .await
+            .expect("an answer")
+            .reason;
         assert_eq!(reason, "permit_group", "node {node}");
         assert_eq!(waiting(caller).await, []);
         let entry = caller.audit_entry(revision).await.expect("the entry");
         let by = entry.proposed.map(|proposed| (proposed.id, proposed.by, proposed.command));
-        assert_eq!((entry.actor_label.as_str(), by), ("bob", Some((proposal, "Ada".to_owned(), "allocate".to_owned()))));
+        assert_eq!(
+            (entry.actor_label.as_str(), by),
+            ("bob", Some((proposal, "Ada".to_owned(), "allocate".to_owned())))
+        );
     }
 
-    story.phase("who loses the right between proposing and approval is refused, on all nodes alike");
-    let late = proposed(&cluster, &as_(3, &sam), seed::allocate(ORG, &["s2"], Some("Admin")), None).await;
+    story
+        .phase("who loses the right between proposing and approval is refused, on all nodes alike");
+    let late =
+        proposed(&cluster, &as_(3, &sam), seed::allocate(ORG, &["s2"], Some("Admin")), None).await;
     let less = proposed(&cluster, &as_(1, &ada), holds(Verb::Remove), None).await;
     let (_, revision) = as_(3, &bob).change(&approve(less)).await;
     cluster.reached(revision).await;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
-use bailiwick_policy::decision::Reason;
 use bailiwick_policy::command::*;
+use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::object::{ApplicationType, Secret};
 use bailiwick_policy::permission::ModuleGrant;
@@ -105,50 +105,124 @@ fn cases() -> Vec<Case> {
 /// Users and applications that the cases ask about.
 fn people() -> Vec<Command> {
     let org = || code::<OrgCode>(ORG);
-    let endpoint = |method: &str, path: &str, edit: fn(EndpointRow) -> EndpointRow| {
-        Command::PutEndpoints { org: org(), mode: PutMode::Import, rows: vec![edit(EndpointRow::new(method, path))] }
-    };
+    let endpoint =
+        |method: &str, path: &str, edit: fn(EndpointRow) -> EndpointRow| Command::PutEndpoints {
+            org: org(),
+            mode: PutMode::Import,
+            rows: vec![edit(EndpointRow::new(method, path))],
+        };
     let user = |id: &str| {
-        let row = UserRow { name: Some(code(id)), places: Field::To(vec![Place::Org]), ..UserRow::new(code(id)) };
+        let row = UserRow {
+            name: Some(code(id)),
+            places: Field::To(vec![Place::Org]),
+            ..UserRow::new(code(id))
+        };
         Command::PutUsers { org: org(), mode: PutMode::Create, rows: vec![row] }
     };
-    let application = |id: &str, roles: Option<Vec<Assign>>, key: Option<NewKey>| Command::RegisterApplication {
+    let application =
+        |id: &str, roles: Option<Vec<Assign>>, key: Option<NewKey>| Command::RegisterApplication {
+            org: org(),
+            id: code(id),
+            name: code(id),
+            kind: ApplicationType::Application,
+            roles,
+            scopes: Vec::new(),
+            group: None,
+            source: None,
+            external: false,
+            key,
+        };
+    let grant =
+        |module: &str, actions: &str| ModuleGrant { module: code(module), actions: code(actions) };
+    let set = |name: &str, grants| Command::CreateSet {
         org: org(),
-        id: code(id),
-        name: code(id),
-        kind: ApplicationType::Application,
-        roles,
-        scopes: Vec::new(),
-        group: None,
-        source: None,
-        external: false,
-        key,
+        name: code(name),
+        description: "".into(),
+        grants,
+        clone_of: None,
     };
-    let grant = |module: &str, actions: &str| ModuleGrant { module: code(module), actions: code(actions) };
-    let set = |name: &str, grants| Command::CreateSet { org: org(), name: code(name), description: "".into(), grants, clone_of: None };
     let scopes = vec![code("order.order_read"), code("notes.mine")];
     let members = vec![code("ann")];
-    let (basics, programs) = (Assign::new("basics").at(vec![Place::Org]), Assign::new("programs").at(vec![Place::Store(code("s1"))]));
+    let (basics, programs) = (
+        Assign::new("basics").at(vec![Place::Org]),
+        Assign::new("programs").at(vec![Place::Store(code("s1"))]),
+    );
     let key = NewKey { id: code("lost"), secret: Secret::TokenHash([6; 32]), lasts_ms: None };
     let rights = vec![code("endpoint.ccadmin.getSites")];
     vec![
-        Command::CreateScope { org: org(), id: code("notes.mine"), description: "".into(), own: true },
-        endpoint("GET", "/v2/orders", |row| EndpointRow { scopes: Field::To(vec![code("order.order_read")]), ..row }),
-        endpoint("GET", "/v2/notes", |row| EndpointRow { scopes: Field::To(vec![code("notes.mine")]), ..row }),
-        endpoint("GET", "/v2/notes/{id}", |row| EndpointRow { scopes: Field::To(vec![code("notes.mine")]), ..row }),
-        endpoint("GET", "/v2/desk", |row| EndpointRow { permissions: Field::To(vec![code("Loyalty+/Basic:view")]), ..row }),
-        endpoint("POST", "/v2/desk", |row| EndpointRow { permissions: Field::To(vec![code("Loyalty+/Program:create")]), ..row }),
+        Command::CreateScope {
+            org: org(),
+            id: code("notes.mine"),
+            description: "".into(),
+            own: true,
+        },
+        endpoint("GET", "/v2/orders", |row| EndpointRow {
+            scopes: Field::To(vec![code("order.order_read")]),
+            ..row
+        }),
+        endpoint("GET", "/v2/notes", |row| EndpointRow {
+            scopes: Field::To(vec![code("notes.mine")]),
+            ..row
+        }),
+        endpoint("GET", "/v2/notes/{id}", |row| EndpointRow {
+            scopes: Field::To(vec![code("notes.mine")]),
+            ..row
+        }),
+        endpoint("GET", "/v2/desk", |row| EndpointRow {
+            permissions: Field::To(vec![code("Loyalty+/Basic:view")]),
+            ..row
+        }),
+        endpoint("POST", "/v2/desk", |row| EndpointRow {
+            permissions: Field::To(vec![code("Loyalty+/Program:create")]),
+            ..row
+        }),
         endpoint("GET", "/v2/status", |row| EndpointRow { open: Some(true), ..row }),
         user("ann"),
         user("bob"),
-        Command::CreateControl { org: org(), name: code("Clerks"), description: "".into(), audience: None, scopes },
-        Command::CreateUserGroup { org: org(), name: code("Desk"), description: "".into(), audience: Default::default() },
-        Command::AssignControls { org: org(), group: "Desk".into(), verb: Verb::Add, controls: vec![Assign::new("clerks")], users: Vec::new() },
-        Command::AssignMembers { org: org(), group: "Desk".into(), verb: Verb::Add, users: members, bounds: Bounds::ALWAYS, applications: Vec::new() },
+        Command::CreateControl {
+            org: org(),
+            name: code("Clerks"),
+            description: "".into(),
+            audience: None,
+            scopes,
+        },
+        Command::CreateUserGroup {
+            org: org(),
+            name: code("Desk"),
+            description: "".into(),
+            audience: Default::default(),
+        },
+        Command::AssignControls {
+            org: org(),
+            group: "Desk".into(),
+            verb: Verb::Add,
+            controls: vec![Assign::new("clerks")],
+            users: Vec::new(),
+        },
+        Command::AssignMembers {
+            org: org(),
+            group: "Desk".into(),
+            verb: Verb::Add,
+            users: members,
+            bounds: Bounds::ALWAYS,
+            applications: Vec::new(),
+        },
         set("Basics", vec![grant("Loyalty+/Basic", "V")]),
         set("Programs", vec![grant("Loyalty+/Program", "C")]),
-        Command::AssignSets { org: org(), user: code("ann"), verb: Verb::Add, sets: vec![basics, programs], permissions: Vec::new() },
-        Command::CreateRole { org: org(), id: code("sites"), name: code("Sites"), description: "".into(), rights },
+        Command::AssignSets {
+            org: org(),
+            user: code("ann"),
+            verb: Verb::Add,
+            sets: vec![basics, programs],
+            permissions: Vec::new(),
+        },
+        Command::CreateRole {
+            org: org(),
+            id: code("sites"),
+            name: code("Sites"),
+            description: "".into(),
+            rights,
+        },
         application("erp", None, None),
         application("sites", Some(vec![Assign::new("sites")]), None),
         application("asleep", None, None),
@@ -159,8 +233,10 @@ fn people() -> Vec<Command> {
 }
 
 /// Reasons that no case here has, and why.
-const ELSEWHERE: [(Reason, &str); 1] =
-    [(Reason::Compacted, "only a node that was given its state by a snapshot with more than 1 GiB of audit lacks a revision")];
+const ELSEWHERE: [(Reason, &str); 1] = [(
+    Reason::Compacted,
+    "only a node that was given its state by a snapshot with more than 1 GiB of audit lacks a revision",
+)];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_has_a_question() {
@@ -188,8 +264,16 @@ async fn each_has_a_question() {
         caller.change(command).await;
     }
     let narrow = Some(Narrow::Except(vec![code("GET /v2/customers/{}")]));
-    let cell = Grant { resource: code("Customer"), class: Class::Data, levels: Levels::all(), narrow };
-    caller.change(&Command::CreateGroup { org: code(ORG), name: code("Narrowed"), description: "".into(), grants: vec![cell] }).await;
+    let cell =
+        Grant { resource: code("Customer"), class: Class::Data, levels: Levels::all(), narrow };
+    caller
+        .change(&Command::CreateGroup {
+            org: code(ORG),
+            name: code("Narrowed"),
+            description: "".into(),
+            grants: vec![cell],
+        })
+        .await;
     caller.change(&seed::allocate(ORG, &["s6"], Some("Narrowed"))).await;
     for command in people() {
         caller.change(&command).await;
@@ -204,14 +288,22 @@ async fn each_has_a_question() {
     let mut seen: BTreeSet<Reason> = ELSEWHERE.into_iter().map(|(reason, _)| reason).collect();
     for case in cases() {
         for node in cluster.nodes() {
-            let context = CheckContext { place: case.place.map(str::to_owned), ..CheckContext::default() };
-            let request = CheckRequest { context, ..check_of(case.org, case.subject, case.action, case.path, case.at.clone()) };
+            let context =
+                CheckContext { place: case.place.map(str::to_owned), ..CheckContext::default() };
+            let request = CheckRequest {
+                context,
+                ..check_of(case.org, case.subject, case.action, case.path, case.at.clone())
+            };
             let reply = match node.caller.check(request.clone()).await {
                 // A node waits for a revision until just before the deadline. On a busy machine its answer can miss that.
-                Err(CallFailed::Lost(_)) if case.reason == Reason::Behind => node.caller.check(request).await,
+                Err(CallFailed::Lost(_)) if case.reason == Reason::Behind => {
+                    node.caller.check(request).await
+                }
                 reply => reply,
             };
-            let reply = reply.unwrap_or_else(|why| panic!("{} {} {} of {}: {why}", case.action, case.path, case.subject, case.org));
+            let reply = reply.unwrap_or_else(|why| {
+                panic!("{} {} {} of {}: {why}", case.action, case.path, case.subject, case.org)
+            });
             let verdict = case.reason.verdict();
             assert_eq!(
                 (reply.reason.as_str(), reply.decision.as_str(), reply.code),
@@ -230,7 +322,15 @@ async fn each_has_a_question() {
     story.phase("the same through the command line, its exit code and an explanation that agrees");
     for case in cases().into_iter().filter(|case| case.at == At::Local) {
         let cli = cluster.cli(case.org);
-        let mut args = vec!["--subject", case.subject, "--action", case.action, "--resource", case.path, "--json"];
+        let mut args = vec![
+            "--subject",
+            case.subject,
+            "--action",
+            case.action,
+            "--resource",
+            case.path,
+            "--json",
+        ];
         args.extend(case.place.iter().flat_map(|place| ["--place", *place]));
         // The command line exits with 1 if the question names something that doesn't exist.
         let wanted = match case.reason {
@@ -249,20 +349,43 @@ async fn each_has_a_question() {
     cluster.others(1).iter().for_each(|node| node.process.pause());
     let asked = |at| check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", at);
     let lonely = cluster.cli(ORG).at(&[alone.caller.addr().to_owned()]);
-    let args = ["check", "--subject", "till:s1/t1", "--action", "GET", "--resource", "/v2/customers/42", "--json", "--at"];
-    for (at, flag, reason) in [(At::Linearizable, "linearizable", Reason::Unavailable), (At::Local, "local", Reason::StateUnavailable)] {
+    let args = [
+        "check",
+        "--subject",
+        "till:s1/t1",
+        "--action",
+        "GET",
+        "--resource",
+        "/v2/customers/42",
+        "--json",
+        "--at",
+    ];
+    for (at, flag, reason) in [
+        (At::Linearizable, "linearizable", Reason::Unavailable),
+        (At::Local, "local", Reason::StateUnavailable),
+    ] {
         until(reason.as_str(), BOUND, async || {
-            let reply = alone.caller.check(asked(at.clone())).await.map_err(|why| why.to_string())?;
+            let reply =
+                alone.caller.check(asked(at.clone())).await.map_err(|why| why.to_string())?;
             if reply.reason == reason.as_str() { Ok(()) } else { Err(reply.reason) }
         })
         .await;
         let ran = lonely.expect(4, &[&args[..], &[flag]].concat());
-        assert_eq!((ran.field("code"), ran.field("reason")), (4001.into(), reason.as_str().into()), "{ran}");
+        assert_eq!(
+            (ran.field("code"), ran.field("reason")),
+            (4001.into(), reason.as_str().into()),
+            "{ran}"
+        );
         seen.insert(reason);
     }
     cluster.others(1).iter().for_each(|node| node.process.resume());
 
-    let missing: Vec<&Reason> = Reason::ALL.iter().filter(|reason| !seen.contains(reason)).collect();
+    let missing: Vec<&Reason> =
+        Reason::ALL.iter().filter(|reason| !seen.contains(reason)).collect();
     assert!(missing.is_empty(), "no question has the answer {missing:?}");
-    println!("reasons: {} of {} by questions here, the rest: {ELSEWHERE:?}", seen.len() - ELSEWHERE.len(), Reason::ALL.len());
+    println!(
+        "reasons: {} of {} by questions here, the rest: {ELSEWHERE:?}",
+        seen.len() - ELSEWHERE.len(),
+        Reason::ALL.len()
+    );
 }

@@ -24,16 +24,27 @@ const ORG: &str = "acme";
 
 /// Rejections that no caller can cause so far, and why.
 const UNREACHABLE: [(RejectionCode, &str); 2] = [
-    (RejectionCode::ClusterInitialised, "no credential may send the first entry: it is `forbidden` before"),
+    (
+        RejectionCode::ClusterInitialised,
+        "no credential may send the first entry: it is `forbidden` before",
+    ),
     (RejectionCode::ClusterUninitialised, "nobody is let in before the first entry"),
 ];
 
 fn zone(text: &str, parent: Option<&str>) -> ZoneRow {
-    ZoneRow { code: code(text), name: Some(code(text)), parent: parent.map_or(Field::Keep, |p| Field::To(code(p))) }
+    ZoneRow {
+        code: code(text),
+        name: Some(code(text)),
+        parent: parent.map_or(Field::Keep, |p| Field::To(code(p))),
+    }
 }
 
 fn concept(text: &str, parent: Option<&str>) -> ConceptRow {
-    ConceptRow { code: code(text), name: Some(code(text)), parent: parent.map_or(Field::Keep, |p| Field::To(code(p))) }
+    ConceptRow {
+        code: code(text),
+        name: Some(code(text)),
+        parent: parent.map_or(Field::Keep, |p| Field::To(code(p))),
+    }
 }
 
 fn put_zones(mode: PutMode, rows: Vec<ZoneRow>) -> Command {
@@ -65,8 +76,20 @@ fn deactivate(org: &str, group: &str) -> Command {
 }
 
 fn narrowed(narrow: Narrow) -> Command {
-    let cell = Grant { resource: code("Customer"), class: Class::Data, levels: Levels::R, narrow: Some(narrow) };
-    Command::EditGroup { org: code(ORG), group: "Kiosk".into(), name: None, description: None, cells: vec![cell], widen: Vec::new() }
+    let cell = Grant {
+        resource: code("Customer"),
+        class: Class::Data,
+        levels: Levels::R,
+        narrow: Some(narrow),
+    };
+    Command::EditGroup {
+        org: code(ORG),
+        group: "Kiosk".into(),
+        name: None,
+        description: None,
+        cells: vec![cell],
+        widen: Vec::new(),
+    }
 }
 
 fn resource(name: &str) -> ObjectId {
@@ -79,7 +102,12 @@ fn create_resource(name: &str, description: &str) -> Command {
 
 fn owner_credential(id: &str, user: &str, token: &Token) -> Command {
     let kind = CredentialKind::User { org: code(ORG), user: code(user) };
-    Command::CreateCredential { id: code(id), label: code(id), kind, secret: Secret::TokenHash(token.hash()) }
+    Command::CreateCredential {
+        id: code(id),
+        label: code(id),
+        kind,
+        secret: Secret::TokenHash(token.hash()),
+    }
 }
 
 /// Commands of the first operator, and how each is refused.
@@ -87,9 +115,19 @@ fn cases() -> Vec<(RejectionCode, Command)> {
     use RejectionCode::*;
     let org = || code::<OrgCode>(ORG);
     let unknown = GroupRef::from("Nobodys");
-    let rename = |name: &str| Command::EditGroup { org: org(), group: "kiosk".into(), name: Some(code(name)), description: None, cells: Vec::new(), widen: Vec::new() };
+    let rename = |name: &str| Command::EditGroup {
+        org: org(),
+        group: "kiosk".into(),
+        name: Some(code(name)),
+        description: None,
+        cells: Vec::new(),
+        widen: Vec::new(),
+    };
     vec![
-        (Forbidden, Command::InitCluster { cluster: "again".into(), operator: Secret::TokenHash([0; 32]) }),
+        (
+            Forbidden,
+            Command::InitCluster { cluster: "again".into(), operator: Secret::TokenHash([0; 32]) },
+        ),
         (OrgUnknown, seed::allocate("nobodys", &["s1"], None)),
         (OrgExists, seed::org(ORG)),
         // AG-37: trees.
@@ -102,37 +140,108 @@ fn cases() -> Vec<(RejectionCode, Command)> {
         (ConceptInUse, remove(ObjectId::Concept(org(), code("c1")))),
         (TreeCycle, put_zones(PutMode::Import, vec![zone("z1", Some("z5"))])),
         (TreeTooDeep, put_zones(PutMode::Import, vec![zone("z6", Some("z5"))])),
-        (TreeTooDeep, put_concepts(PutMode::Import, (2..=6).map(|n| concept(&format!("c{n}"), Some(&format!("c{}", n - 1)))).collect())),
+        (
+            TreeTooDeep,
+            put_concepts(
+                PutMode::Import,
+                (2..=6).map(|n| concept(&format!("c{n}"), Some(&format!("c{}", n - 1)))).collect(),
+            ),
+        ),
         // AG-18, AG-38: stores and tills.
         (StoreUnknown, seed::allocate(ORG, &["s1", "s99"], Some("POS"))),
         (StoreExists, with_mode(seed::stores(ORG, ["s1"]), PutMode::Create)),
         (TillUnknown, Command::Suspend { target: seed::till_id(ORG, "s1", "t99") }),
         (TillExists, with_mode(seed::tills(ORG, ["s1/t1"]), PutMode::Create)),
         // AG-24.
-        (TillOverrideForbidden, Command::Allocate { org: org(), stores: Vec::new(), tills: vec![(code("s1"), code("t1"))], group: None, observe: false }),
+        (
+            TillOverrideForbidden,
+            Command::Allocate {
+                org: org(),
+                stores: Vec::new(),
+                tills: vec![(code("s1"), code("t1"))],
+                group: None,
+                observe: false,
+            },
+        ),
         // AG-26.
         (DefaultGroupRequired, seed::stores("bare", ["n1", "n2"])),
         // AG-9.
         (ResourceUnknown, seed::group(ORG, "Odd", &[("Nothing", Levels::R)])),
-        (ResourceUnknown, put_endpoints(PutMode::Create, vec![seed::endpoint("GET", "/v3/odd", Some("Nothing"), Class::Data, None)])),
+        (
+            ResourceUnknown,
+            put_endpoints(
+                PutMode::Create,
+                vec![seed::endpoint("GET", "/v3/odd", Some("Nothing"), Class::Data, None)],
+            ),
+        ),
         (ResourceExists, create_resource("Customer", "")),
         (ResourceInUse, remove(resource("Customer"))),
         (EndpointUnknown, remove(ObjectId::Endpoint(org(), code("GET /v9")))),
-        (EndpointExists, put_endpoints(PutMode::Create, vec![seed::endpoint("GET", "/v2/customers/{other}", None, Class::Data, None)])),
-        (EndpointInvalid, put_endpoints(PutMode::Import, vec![seed::endpoint("NOT A METHOD", "/v3", None, Class::Data, None)])),
-        (GroupUnknown, Command::Allocate { org: org(), stores: vec![code("s1")], tills: Vec::new(), group: Some(unknown), observe: false }),
+        (
+            EndpointExists,
+            put_endpoints(
+                PutMode::Create,
+                vec![seed::endpoint("GET", "/v2/customers/{other}", None, Class::Data, None)],
+            ),
+        ),
+        (
+            EndpointInvalid,
+            put_endpoints(
+                PutMode::Import,
+                vec![seed::endpoint("NOT A METHOD", "/v3", None, Class::Data, None)],
+            ),
+        ),
+        (
+            GroupUnknown,
+            Command::Allocate {
+                org: org(),
+                stores: vec![code("s1")],
+                tills: Vec::new(),
+                group: Some(unknown),
+                observe: false,
+            },
+        ),
         // AG-22.
         (GroupUnknown, seed::default(ORG, Some("Nobodys"))),
         // AG-11.
-        (BuiltinImmutable, Command::EditGroup { org: org(), group: "POS".into(), name: None, description: Some("mine".into()), cells: Vec::new(), widen: Vec::new() }),
+        (
+            BuiltinImmutable,
+            Command::EditGroup {
+                org: org(),
+                group: "POS".into(),
+                name: None,
+                description: Some("mine".into()),
+                cells: Vec::new(),
+                widen: Vec::new(),
+            },
+        ),
         // AG-9: ignoring case and surrounding space.
         (NameTaken, seed::group(ORG, " kIOSK ", &[])),
         (NameTaken, rename("pos")),
-        (NameRequired, Command::PutStores { org: org(), mode: PutMode::Create, rows: vec![StoreRow::new(code("s50"))] }),
+        (
+            NameRequired,
+            Command::PutStores {
+                org: org(),
+                mode: PutMode::Create,
+                rows: vec![StoreRow::new(code("s50"))],
+            },
+        ),
         (TextInvalid, create_resource("Odd", "a bell: \u{7}")),
-        (KeyRepeated, put_zones(PutMode::Import, vec![zone("twice", None), zone("twice", Some("z1"))])),
+        (
+            KeyRepeated,
+            put_zones(PutMode::Import, vec![zone("twice", None), zone("twice", Some("z1"))]),
+        ),
         (TooMany, seed::stores(ORG, (0..=IMPORT_ROWS_MAX).map(|n| format!("m{n}")))),
-        (TooMany, Command::Allocate { org: org(), stores: vec![code("s1"); ALLOCATE_STORES_MAX + 1], tills: Vec::new(), group: None, observe: false }),
+        (
+            TooMany,
+            Command::Allocate {
+                org: org(),
+                stores: vec![code("s1"); ALLOCATE_STORES_MAX + 1],
+                tills: Vec::new(),
+                group: None,
+                observe: false,
+            },
+        ),
         (NothingNamed, seed::allocate(ORG, &[], None)),
         (WrongKind, Command::Suspend { target: ObjectId::Group(org(), code("pos")) }),
         (WrongKind, remove(ObjectId::Group(org(), code("kiosk")))),
@@ -147,9 +256,18 @@ fn cases() -> Vec<(RejectionCode, Command)> {
         (NarrowInvalid, narrowed(Narrow::Except(vec![code("GET /v2/tasks")]))),
         // AG-25, AG-37.
         (StoreInUse, remove(seed::store_id(ORG, "s1"))),
-        (TillExists, Command::MoveTill { org: org(), store: code("s1"), till: code("t1"), to: code("s2") }),
+        (
+            TillExists,
+            Command::MoveTill { org: org(), store: code("s1"), till: code("t1"), to: code("s2") },
+        ),
         (IdRetired, with_mode(seed::stores(ORG, ["gone"]), PutMode::Create)),
-        (NotUndoable, Command::Revert { of: Revision(1), changes: vec![Change { before: None, after: None }] }),
+        (
+            NotUndoable,
+            Command::Revert {
+                of: Revision(1),
+                changes: vec![Change { before: None, after: None }],
+            },
+        ),
         (UserUnknown, Command::Suspend { target: ObjectId::User(org(), code("nobody")) }),
         (UserUnknown, owner_credential("nobody-1", "nobody", &Token::generate())),
         // UM-6.
@@ -176,7 +294,9 @@ async fn refused_behind_its_revocation(cluster: &Cluster) -> RejectionCode {
         let (answers, _) = tokio::join!(join_all(writes), operator.change(&revoke));
         for answer in answers {
             match answer {
-                Ok(SubmitReply::Rejected(rejection)) if rejection.code == RejectionCode::CredentialRefused.as_str() => {
+                Ok(SubmitReply::Rejected(rejection))
+                    if rejection.code == RejectionCode::CredentialRefused.as_str() =>
+                {
                     return RejectionCode::CredentialRefused;
                 }
                 // The write came before the revocation in the log, or the node didn't accept it.
@@ -184,7 +304,11 @@ async fn refused_behind_its_revocation(cluster: &Cluster) -> RejectionCode {
                 Ok(other) => panic!("a write that changes nothing: {other:?}"),
             }
         }
-        assert!(began.elapsed() < BOUND, "in {} rounds no write came behind its credential's revocation", round + 1);
+        assert!(
+            began.elapsed() < BOUND,
+            "in {} rounds no write came behind its credential's revocation",
+            round + 1
+        );
     }
     unreachable!("the rounds have no end")
 }
@@ -198,10 +322,16 @@ async fn each_has_a_command_and_none_changes_anything() {
     seed::retailer(caller, ORG, 5).await;
     let (token, admin_token) = (Token::generate(), Token::generate());
     let in_places = |store: &str| {
-        let row = StoreRow { zone: Field::To(code("z5")), concept: Field::To(code("c1")), ..StoreRow::new(code(store)) };
+        let row = StoreRow {
+            zone: Field::To(code("z5")),
+            concept: Field::To(code("c1")),
+            ..StoreRow::new(code(store))
+        };
         Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![row] }
     };
-    let zones = (1..=5).map(|n| zone(&format!("z{n}"), (n > 1).then(|| format!("z{}", n - 1)).as_deref())).collect();
+    let zones = (1..=5)
+        .map(|n| zone(&format!("z{n}"), (n > 1).then(|| format!("z{}", n - 1)).as_deref()))
+        .collect();
     for command in [
         seed::org("bare"),
         put_zones(PutMode::Create, zones),
@@ -233,7 +363,9 @@ async fn each_has_a_command_and_none_changes_anything() {
     let before = cluster.equal().await;
 
     story.phase("each command, through one node after the other");
-    for (n, (code, command)) in cases().iter().chain(&people::cases()).chain(&proposals::cases(waiting)).enumerate() {
+    for (n, (code, command)) in
+        cases().iter().chain(&people::cases()).chain(&proposals::cases(waiting)).enumerate()
+    {
         let rejection = cluster.node(1 + n as u64 % 3).caller.refused(command).await;
         assert_eq!(rejection.code, code.as_str(), "`{}`: {rejection}", command.name());
         assert!(!rejection.message.is_empty() && rejection.examples.len() <= 20, "{rejection}");
@@ -246,7 +378,9 @@ async fn each_has_a_command_and_none_changes_anything() {
         assert_eq!(admin.refused(&command).await.code, code.as_str(), "`{}`", command.name());
         let told = format!("command=\"{}\" code={code}", command.name());
         until(&format!("the leader alone to log `{told}`"), BOUND, async || {
-            let logged: usize = (1..=3).map(|node| cluster.node(node).process.log_text().matches(&told).count()).sum();
+            let logged: usize = (1..=3)
+                .map(|node| cluster.node(node).process.log_text().matches(&told).count())
+                .sum();
             if logged == 1 { Ok(()) } else { Err(format!("{logged} lines")) }
         })
         .await;
@@ -256,30 +390,47 @@ async fn each_has_a_command_and_none_changes_anything() {
     story.phase("those that need more than a command");
     let owner = cluster.caller(2, &Credential::Token(token));
     let ours = seed::allocate(ORG, &["s1"], Some("Kiosk"));
-    let stale = SubmitRequest { reads: vec![(seed::store_id(ORG, "s1"), Revision(1))], ..request(new_id(), &ours) };
+    let stale = SubmitRequest {
+        reads: vec![(seed::store_id(ORG, "s1"), Revision(1))],
+        ..request(new_id(), &ours)
+    };
     let now = new_id().0;
     let hours = |hours: u128| (hours * 3_600_000) << 80;
     let taken = new_id();
-    let first = caller.submit(request(taken, &seed::allocate(ORG, &["s99"], None))).await.expect("an answer");
+    let first = caller
+        .submit(request(taken, &seed::allocate(ORG, &["s99"], None)))
+        .await
+        .expect("an answer");
     assert!(matches!(first, SubmitReply::Rejected(_)), "{first:?}");
     let by: [(RejectionCode, &Caller, SubmitRequest); 5] = [
         (RejectionCode::Conflict, caller, stale),
         (RejectionCode::RequestExpired, caller, request(RequestId(now - hours(25)), &ours)),
         (RejectionCode::RequestAhead, caller, request(RequestId(now + hours(1)), &ours)),
         (RejectionCode::RequestIdTaken, &owner, request(taken, &ours)),
-        (RejectionCode::SelfLockout, &owner, request(new_id(), &Command::RevokeCredential { id: code("ada-1") })),
+        (
+            RejectionCode::SelfLockout,
+            &owner,
+            request(new_id(), &Command::RevokeCredential { id: code("ada-1") }),
+        ),
     ];
     for (code, caller, request) in by {
         match caller.submit(request).await {
-            Ok(SubmitReply::Rejected(rejection)) => assert_eq!(rejection.code, code.as_str(), "{rejection}"),
+            Ok(SubmitReply::Rejected(rejection)) => {
+                assert_eq!(rejection.code, code.as_str(), "{rejection}")
+            }
             other => panic!("{code}: {other:?}"),
         }
         seen.insert(code);
     }
 
     story.phase("judge: all are covered, and nothing has changed");
-    let missing: Vec<&RejectionCode> = RejectionCode::ALL.iter().filter(|code| !seen.contains(code)).collect();
+    let missing: Vec<&RejectionCode> =
+        RejectionCode::ALL.iter().filter(|code| !seen.contains(code)).collect();
     assert!(missing.is_empty(), "no command is refused with {missing:?}");
     assert_eq!(cluster.equal().await, before);
-    println!("rejections: {} of {} by commands; the rest: {UNREACHABLE:?}", seen.len() - UNREACHABLE.len(), RejectionCode::ALL.len());
+    println!(
+        "rejections: {} of {} by commands; the rest: {UNREACHABLE:?}",
+        seen.len() - UNREACHABLE.len(),
+        RejectionCode::ALL.len()
+    );
 }

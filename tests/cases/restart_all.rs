@@ -15,7 +15,13 @@ async fn all_nodes_come_back_as_they_were() {
     seed::retailer(&cluster.node(1).caller, "acme", 50).await;
     for (n, store) in seed::codes(50).iter().enumerate() {
         let through = &cluster.node(1 + n as u64 % 3).caller;
-        through.change(&seed::allocate("acme", &[store], Some(if n % 2 == 0 { "Instore" } else { "Admin" }))).await;
+        through
+            .change(&seed::allocate(
+                "acme",
+                &[store],
+                Some(if n % 2 == 0 { "Instore" } else { "Admin" }),
+            ))
+            .await;
     }
     let before = cluster.equal().await;
     story.note(&format!("revision {}, content {}, history {}", before.0, before.1, before.2));
@@ -47,7 +53,12 @@ async fn all_nodes_come_back_as_they_were() {
     for node in cluster.nodes() {
         let question = check_of("acme", "till:s2/t1", "GET", "/v2/reports", At::Linearizable);
         let reply = node.caller.check(question).await.expect("an answer");
-        assert_eq!((reply.decision.as_str(), reply.reason.as_str()), ("permit", "permit_group"), "node {}", node.id);
+        assert_eq!(
+            (reply.decision.as_str(), reply.reason.as_str()),
+            ("permit", "permit_group"),
+            "node {}",
+            node.id
+        );
     }
     println!("restart_all: revision={} content={} history={}", killed.0, killed.1, killed.2);
 }
@@ -55,7 +66,9 @@ async fn all_nodes_come_back_as_they_were() {
 /// What stands in a log was applied by the rules of the version that wrote it. No node may apply it by those of another.
 #[tokio::test(flavor = "multi_thread")]
 async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
-    let story = Story::begin("restart_all::another_version_goes_on_where_all_nodes_were_stopped_under_load");
+    let story = Story::begin(
+        "restart_all::another_version_goes_on_where_all_nodes_were_stopped_under_load",
+    );
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let stores = seed::codes(16);
@@ -65,12 +78,16 @@ async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
     writers.acknowledged(50).await;
 
     story.phase("all are stopped at once");
-    cluster.nodes().iter().for_each(|node| process::signal(node.process.pid().expect("it runs"), libc::SIGTERM));
+    cluster
+        .nodes()
+        .iter()
+        .for_each(|node| process::signal(node.process.pid().expect("it runs"), libc::SIGTERM));
     cluster.nodes().iter().for_each(|node| cluster.stop(node.id));
 
     story.phase("their logs are those of the first version, and this one is started");
     for node in cluster.nodes() {
-        let log = RocksEngine::open(&cluster.data(node.id).join("raft"), Database::Raft).expect("the log");
+        let log = RocksEngine::open(&cluster.data(node.id).join("raft"), Database::Raft)
+            .expect("the log");
         let mut batch = Batch::default();
         batch.delete(Space::Marks, b"rules".to_vec());
         log.write(batch, true).expect("written");

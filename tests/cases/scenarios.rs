@@ -73,8 +73,13 @@ async fn every_path_gives_the_answer_of_the_script() {
         let name = script.file_name().and_then(|name| name.to_str()).expect("a name of ASCII");
         let mut scenario = Scenario::new(&cluster, leader, follower, &format!("script-{name}"));
         // A script is synchronous; its calls block this thread, and the runtime's others carry them.
-        tokio::task::block_in_place(|| goldenscript::run(&mut scenario, script)).unwrap_or_else(|why| panic!("`{}`: {why}", script.display()));
-        assert!(!scenario.asked.is_empty(), "`{}` asks nothing after its last change", script.display());
+        tokio::task::block_in_place(|| goldenscript::run(&mut scenario, script))
+            .unwrap_or_else(|why| panic!("`{}`: {why}", script.display()));
+        assert!(
+            !scenario.asked.is_empty(),
+            "`{}` asks nothing after its last change",
+            script.display()
+        );
         last.append(&mut scenario.asked);
         restores += scenario.restores;
         gateways += scenario.gateways;
@@ -87,7 +92,11 @@ async fn every_path_gives_the_answer_of_the_script() {
     cluster.equal().await;
     cluster.installed_snapshot(down, had).await;
     for asked in &last {
-        let reply = cluster.node(down).caller.check(CheckRequest { at: At::Local, ..asked.request.clone() }).await;
+        let reply = cluster
+            .node(down)
+            .caller
+            .check(CheckRequest { at: At::Local, ..asked.request.clone() })
+            .await;
         assert_eq!(said_by(&reply.expect("an answer")), asked.said, "{asked:?}");
     }
     assert!(gateways >= 100, "gateways were asked {gateways} times");
@@ -105,7 +114,10 @@ async fn purge_beyond(cluster: &Cluster, leader: u64, index: u64) {
     seed::retailer(caller, "ballast", stores.len()).await;
     for round in 0..1_000 {
         let group = if round % 2 == 0 { "Admin" } else { "Instore" };
-        join_all(stores.iter().map(|store| async move { caller.change(&seed::allocate("ballast", &[store], Some(group))).await })).await;
+        join_all(stores.iter().map(|store| async move {
+            caller.change(&seed::allocate("ballast", &[store], Some(group))).await
+        }))
+        .await;
         if caller.status(false).await.expect("the leader's status").purged > index + 1 {
             return;
         }
@@ -138,7 +150,10 @@ type Answer = Result<String, Box<dyn Error>>;
 impl<'a> Scenario<'a> {
     fn new(cluster: &'a Cluster, leader: u64, follower: u64, org: &str) -> Self {
         let mut state = State::default();
-        let init = Command::InitCluster { cluster: "scenario".into(), operator: Secret::TokenHash([1; 32]) };
+        let init = Command::InitCluster {
+            cluster: "scenario".into(),
+            operator: Secret::TokenHash([1; 32]),
+        };
         let init = envelope(Actor::System, init);
         let mut original = Original::default();
         tokio::task::block_in_place(|| Handle::current().block_on(original.commit(&init)));
@@ -148,7 +163,21 @@ impl<'a> Scenario<'a> {
         let web = (cluster.node(follower).web_addr.clone(), cluster.ca());
         let (leader, follower) = (&cluster.node(leader).caller, &cluster.node(follower).caller);
         let (restored, restores, receipt, asked) = (None, 0, None, Vec::new());
-        Self { leader, follower, org: org.to_owned(), state, index, original, restored, restores, receipt, gateway: None, gateways: 0, web, asked }
+        Self {
+            leader,
+            follower,
+            org: org.to_owned(),
+            state,
+            index,
+            original,
+            restored,
+            restores,
+            receipt,
+            gateway: None,
+            gateways: 0,
+            web,
+            asked,
+        }
     }
 
     /// Runs a command in memory and in the cluster, and asserts that both give the same answer.
@@ -162,10 +191,14 @@ impl<'a> Scenario<'a> {
         }
         self.index.apply(&self.state, &done.changes);
         let here = match &done.outcome {
-            Outcome::Committed { changed, warnings, .. } => committed(*changed, warnings.iter().map(|w| w.to_string())),
+            Outcome::Committed { changed, warnings, .. } => {
+                committed(*changed, warnings.iter().map(|w| w.to_string()))
+            }
             Outcome::Rejected(rejection) => format!("rejected: {}", rejection.code),
         };
-        let reply = Handle::current().block_on(self.leader.submit(request(new_id(), &command))).map_err(|why| why.to_string())?;
+        let reply = Handle::current()
+            .block_on(self.leader.submit(request(new_id(), &command)))
+            .map_err(|why| why.to_string())?;
         let there = match reply {
             SubmitReply::Committed { receipt, changed, warnings, .. } => {
                 self.receipt = Some(receipt);
@@ -174,7 +207,11 @@ impl<'a> Scenario<'a> {
             SubmitReply::Rejected(rejection) => format!("rejected: {}", rejection.code),
             SubmitReply::Unknown { message } => return Err(format!("unknown: {message}").into()),
         };
-        if here != there { Err(format!("the model says `{here}`, the cluster `{there}`").into()) } else { Ok(self.shown(&there)) }
+        if here != there {
+            Err(format!("the model says `{here}`, the cluster `{there}`").into())
+        } else {
+            Ok(self.shown(&there))
+        }
     }
 
     /// Asks on every path, and asserts that all answers are the same.
@@ -193,7 +230,10 @@ impl<'a> Scenario<'a> {
         let mut answers = vec![
             ("the reference", said(reference::decide(here, &asked), here, &asked)),
             ("the index", said(decide::decide(&self.index, &asked), here, &asked)),
-            ("the index, built anew", said(decide::decide(&Index::build(here), &asked), here, &asked)),
+            (
+                "the index, built anew",
+                said(decide::decide(&Index::build(here), &asked), here, &asked),
+            ),
             ("the reference, restored", said(reference::decide(there, &asked), there, &asked)),
             ("the index, restored", said(decide::decide(&restored.index, &asked), there, &asked)),
         ];
@@ -202,10 +242,19 @@ impl<'a> Scenario<'a> {
             answers.push((name, said_by(&reply.map_err(|why| why.to_string())?)));
         }
         // The follower has the revision by now. Gateways can only ask about calls, without further context.
-        if let (Some(gateway), Ask::Endpoint { method, path }, true, true) = (&self.gateway, asked.ask, sent.context == CheckContext::default(), asked.org == self.org) {
-            let question = Asked { method, path, subject: Some(&sent.subject), authorization: None };
+        if let (Some(gateway), Ask::Endpoint { method, path }, true, true) = (
+            &self.gateway,
+            asked.ask,
+            sent.context == CheckContext::default(),
+            asked.org == self.org,
+        ) {
+            let question =
+                Asked { method, path, subject: Some(&sent.subject), authorization: None };
             let verdict = reference::decide(here, &asked).verdict();
-            for (name, answer) in [("forward-auth", Handle::current().block_on(gateway.nginx(question))?), ("Envoy", Handle::current().block_on(gateway.envoy(question))?)] {
+            for (name, answer) in [
+                ("forward-auth", Handle::current().block_on(gateway.nginx(question))?),
+                ("Envoy", Handle::current().block_on(gateway.envoy(question))?),
+            ] {
                 let status = match verdict {
                     Verdict::Permit => 200,
                     Verdict::Deny => 403,
@@ -226,12 +275,17 @@ impl<'a> Scenario<'a> {
         if explained {
             let local = explain(&self.state, &asked);
             let reply = Handle::current().block_on(self.follower.explain(sent.clone()));
-            let remote = reply.map_err(|why| why.to_string())?.explanation.ok_or("the cluster gave no chain")?;
+            let remote = reply
+                .map_err(|why| why.to_string())?
+                .explanation
+                .ok_or("the cluster gave no chain")?;
             if local != remote {
                 return Err(format!("the explanations differ: {local:#?}\n{remote:#?}").into());
             }
             lines.push(local.sentence.clone());
-            lines.extend(local.remedies.iter().map(|remedy| format!("would allow it: {}", remedy.text)));
+            lines.extend(
+                local.remedies.iter().map(|remedy| format!("would allow it: {}", remedy.text)),
+            );
         }
         Ok(self.shown(&lines.join("\n")))
     }
@@ -248,7 +302,13 @@ impl goldenscript::Runner for Scenario<'_> {
     fn run(&mut self, command: &goldenscript::Command, _: &Context) -> Answer {
         let org = self.org.clone();
         let org = org.as_str();
-        let words: Vec<&str> = command.args.iter().filter_map(|arg| if let Argument::Positional(word) = arg { Some(word.as_str()) } else { None }).collect();
+        let words: Vec<&str> = command
+            .args
+            .iter()
+            .filter_map(|arg| {
+                if let Argument::Positional(word) = arg { Some(word.as_str()) } else { None }
+            })
+            .collect();
         let value = |key: &str| {
             command.args.iter().find_map(|arg| match arg {
                 Argument::KeyValue(name, value) if name == key => Some(value.as_str()),
@@ -267,13 +327,19 @@ impl goldenscript::Runner for Scenario<'_> {
                 (Some(store), None) => seed::store_id(org, store),
                 (None, Some((store, till))) => seed::till_id(org, store, till),
                 (None, None) if words == ["org"] => ObjectId::Org(org.parse()?),
-                (None, None) | (Some(_), Some(_)) => return Err("name `store=`, `till=STORE/TILL`, `user=`, `application=` or `org`".into()),
+                (None, None) | (Some(_), Some(_)) => {
+                    return Err(
+                        "name `store=`, `till=STORE/TILL`, `user=`, `application=` or `org`".into(),
+                    );
+                }
             })
         };
         // Cells are written `Customer=RW`, `Store/config=R`, `Customer="RW only GET /v2/customers/{}"`.
         let grants = || -> Result<Vec<Grant>, Box<dyn Error>> {
             let cells = command.args.iter().filter_map(|arg| match arg {
-                Argument::KeyValue(cell, levels) if cell != "name" && cell != "widen" => Some((cell, levels)),
+                Argument::KeyValue(cell, levels) if cell != "name" && cell != "widen" => {
+                    Some((cell, levels))
+                }
                 Argument::KeyValue(..) | Argument::Positional(_) => None,
                 _other => None,
             });
@@ -292,7 +358,8 @@ impl goldenscript::Runner for Scenario<'_> {
             ("zones", codes) => self.command(seed::zones(org, codes)),
             ("stores", codes) => {
                 let mut command = seed::stores(org, codes);
-                if let (Some(zone), Command::PutStores { rows, .. }) = (value("zone"), &mut command) {
+                if let (Some(zone), Command::PutStores { rows, .. }) = (value("zone"), &mut command)
+                {
                     let zone: ZoneCode = zone.parse()?;
                     rows.iter_mut().for_each(|row| row.zone = Field::To(zone.clone()));
                 }
@@ -301,42 +368,93 @@ impl goldenscript::Runner for Scenario<'_> {
             ("tills", ids) => self.command(seed::tills(org, ids)),
             ("endpoint", [method, path]) => {
                 let class = value("class").map_or(Ok(Class::Data), str::parse)?;
-                let row = seed::endpoint(method, path, value("resource"), class, value("level").map(str::parse).transpose()?);
+                let row = seed::endpoint(
+                    method,
+                    path,
+                    value("resource"),
+                    class,
+                    value("level").map(str::parse).transpose()?,
+                );
                 let row = people::routes(row, &command.args, org)?;
-                self.command(Command::PutEndpoints { org: org.parse()?, mode: PutMode::Import, rows: vec![row] })
+                self.command(Command::PutEndpoints {
+                    org: org.parse()?,
+                    mode: PutMode::Import,
+                    rows: vec![row],
+                })
             }
             ("group", [name]) => {
-                let command = Command::CreateGroup { org: org.parse()?, name: name.parse()?, description: "".into(), grants: grants()? };
+                let command = Command::CreateGroup {
+                    org: org.parse()?,
+                    name: name.parse()?,
+                    description: "".into(),
+                    grants: grants()?,
+                };
                 self.command(command)
             }
             ("edit", [group]) => {
                 let name = value("name").map(str::parse).transpose()?;
                 let widen = value("widen").map(cell_of).transpose()?.into_iter().collect();
-                let command = Command::EditGroup { org: org.parse()?, group: (*group).into(), name, description: None, cells: grants()?, widen };
+                let command = Command::EditGroup {
+                    org: org.parse()?,
+                    group: (*group).into(),
+                    name,
+                    description: None,
+                    cells: grants()?,
+                    widen,
+                };
                 self.command(command)
             }
-            ("deactivate", [group]) => self.command(Command::DeactivateGroup { org: org.parse()?, group: (*group).into() }),
-            ("reactivate", [group]) => self.command(Command::ReactivateGroup { org: org.parse()?, group: (*group).into() }),
+            ("deactivate", [group]) => {
+                self.command(Command::DeactivateGroup { org: org.parse()?, group: (*group).into() })
+            }
+            ("reactivate", [group]) => {
+                self.command(Command::ReactivateGroup { org: org.parse()?, group: (*group).into() })
+            }
             ("default", [group]) => {
-                let command = Command::SetDefault { org: org.parse()?, group: Some((*group).into()), observe: is_true("observe") };
+                let command = Command::SetDefault {
+                    org: org.parse()?,
+                    group: Some((*group).into()),
+                    observe: is_true("observe"),
+                };
                 self.command(command)
             }
             ("default", []) => self.command(seed::default(org, None)),
             ("allocate", stores) if value("till").is_some() => {
-                let (store, till) = value("till").and_then(|till| till.split_once('/')).ok_or("`till=STORE/TILL`")?;
+                let (store, till) = value("till")
+                    .and_then(|till| till.split_once('/'))
+                    .ok_or("`till=STORE/TILL`")?;
                 let stores = stores.iter().map(|s| s.parse()).collect::<Result<_, _>>()?;
                 let tills = vec![(store.parse()?, till.parse()?)];
-                self.command(Command::Allocate { org: org.parse()?, stores, tills, group: value("group").map(GroupRef::from), observe: false })
+                self.command(Command::Allocate {
+                    org: org.parse()?,
+                    stores,
+                    tills,
+                    group: value("group").map(GroupRef::from),
+                    observe: false,
+                })
             }
             ("allocate", stores) => {
                 let stores = stores.iter().map(|s| s.parse()).collect::<Result<_, _>>()?;
                 let group = value("group").map(GroupRef::from);
-                self.command(Command::Allocate { org: org.parse()?, stores, tills: Vec::new(), group, observe: is_true("observe") })
+                self.command(Command::Allocate {
+                    org: org.parse()?,
+                    stores,
+                    tills: Vec::new(),
+                    group,
+                    observe: is_true("observe"),
+                })
             }
             ("move", []) => {
-                let (store, till) = value("till").and_then(|till| till.split_once('/')).ok_or("`till=STORE/TILL`")?;
+                let (store, till) = value("till")
+                    .and_then(|till| till.split_once('/'))
+                    .ok_or("`till=STORE/TILL`")?;
                 let to = value("to").ok_or("`to=STORE`")?.parse()?;
-                self.command(Command::MoveTill { org: org.parse()?, store: store.parse()?, till: till.parse()?, to })
+                self.command(Command::MoveTill {
+                    org: org.parse()?,
+                    store: store.parse()?,
+                    till: till.parse()?,
+                    to,
+                })
             }
             ("remove", []) => {
                 let target = match (value("zone"), value("control"), value("set")) {
@@ -351,7 +469,9 @@ impl goldenscript::Runner for Scenario<'_> {
             ("resume", _) => self.command(Command::Resume { target: target()? }),
             (other, words) => match people::command(org, other, words, &command.args)? {
                 Some(command) => self.command(command),
-                None => Err(format!("`{other}` with {words:?} is no command of these scripts").into()),
+                None => {
+                    Err(format!("`{other}` with {words:?} is no command of these scripts").into())
+                }
             },
         }
     }
@@ -359,13 +479,16 @@ impl goldenscript::Runner for Scenario<'_> {
 
 /// Parses a resource, with its class if that isn't Data.
 fn cell_of(text: &str) -> Result<(ResourceId, Class), Box<dyn Error>> {
-    let (resource, class) = text.rsplit_once('/').map_or((text, Ok(Class::Data)), |(resource, class)| (resource, class.parse()));
+    let (resource, class) = text
+        .rsplit_once('/')
+        .map_or((text, Ok(Class::Data)), |(resource, class)| (resource, class.parse()));
     Ok((resource.parse()?, class?))
 }
 
 fn grant(cell: &str, text: &str) -> Result<Grant, Box<dyn Error>> {
     let (resource, class) = cell_of(cell)?;
-    let endpoints = |text: &str| text.split(", ").map(str::parse).collect::<Result<Vec<EndpointId>, _>>();
+    let endpoints =
+        |text: &str| text.split(", ").map(str::parse).collect::<Result<Vec<EndpointId>, _>>();
     let (levels, narrow) = match (text.split_once(" only "), text.split_once(" except ")) {
         (Some((levels, only)), _) => (levels, Some(Narrow::Only(endpoints(only)?))),
         (None, Some((levels, except))) => (levels, Some(Narrow::Except(endpoints(except)?))),
@@ -376,7 +499,15 @@ fn grant(cell: &str, text: &str) -> Result<Grant, Box<dyn Error>> {
 
 fn envelope(actor: Actor, command: Command) -> Envelope {
     let id = new_id();
-    Envelope { request_id: id, actor, proposed_at: id.made_at(), reads: Vec::new(), reason: None, job: None, command }
+    Envelope {
+        request_id: id,
+        actor,
+        proposed_at: id.made_at(),
+        reads: Vec::new(),
+        reason: None,
+        job: None,
+        command,
+    }
 }
 
 /// The output of a command that was committed: nothing but warnings, or that nothing changed.

@@ -6,7 +6,10 @@ use bailiwick_tests::tidy;
 
 /// Three nodes with the default configuration.
 pub fn settings() -> Settings {
-    Settings::shipped(env!("CARGO_BIN_EXE_bailiwick-tests-node").into(), env!("CARGO_BIN_EXE_bailiwick-tests-console").into())
+    Settings::shipped(
+        env!("CARGO_BIN_EXE_bailiwick-tests-node").into(),
+        env!("CARGO_BIN_EXE_bailiwick-tests-console").into(),
+    )
 }
 
 /// The path of a file in `examples/`.
@@ -15,7 +18,14 @@ pub fn example(name: &str) -> String {
 }
 
 /// Asks every running node, and asserts that each gives this reason.
-pub async fn answers(cluster: &Cluster, org: &str, subject: &str, method: &str, path: &str, reason: &str) {
+pub async fn answers(
+    cluster: &Cluster,
+    org: &str,
+    subject: &str,
+    method: &str,
+    path: &str,
+    reason: &str,
+) {
     for node in cluster.nodes().iter().filter(|node| node.process.pid().is_some()) {
         let reply = node.caller.check(check_of(org, subject, method, path, At::Linearizable)).await;
         let reply = reply.unwrap_or_else(|why| panic!("node {}: {why}", node.id));

@@ -17,9 +17,15 @@ fn crates_use_only_what_the_table_allows() {
         .expect("cargo runs");
     assert!(run.status.success(), "{}", String::from_utf8_lossy(&run.stderr));
     let metadata = serde_json::from_slice(&run.stdout).expect("JSON");
-    let architecture = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
+    let architecture =
+        std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
     let (edges, table) = (edges(&metadata), table(&architecture, PREFIX));
-    assert!(edges.len() >= 7 && table.len() >= 7, "crates {:?}, table {:?}", edges.keys(), table.keys());
+    assert!(
+        edges.len() >= 7 && table.len() >= 7,
+        "crates {:?}, table {:?}",
+        edges.keys(),
+        table.keys()
+    );
     let faults = edge_faults(&edges, &table);
     assert!(faults.is_empty(), "ARCHITECTURE.md has the table of edges:\n{}", faults.join("\n"));
 }
@@ -27,17 +33,27 @@ fn crates_use_only_what_the_table_allows() {
 #[test]
 fn folders_of_the_policy_use_only_those_above_them() {
     let _story = Story::begin("tidy::folders_of_the_policy_use_only_those_above_them");
-    let architecture = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
+    let architecture =
+        std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
     let edges = module_edges(&files(), "crates/policy/src/");
     let table = table(&architecture, "policy::");
-    assert!(edges.len() >= 7 && table.len() >= 7, "folders {:?}, table {:?}", edges.keys(), table.keys());
+    assert!(
+        edges.len() >= 7 && table.len() >= 7,
+        "folders {:?}, table {:?}",
+        edges.keys(),
+        table.keys()
+    );
     let faults = edge_faults(&edges, &table);
     assert!(faults.is_empty(), "ARCHITECTURE.md has the table of folders:\n{}", faults.join("\n"));
     // The table has no cycle: a folder uses only those above it.
-    let rows: Vec<&str> = architecture.lines().filter_map(|line| line.strip_prefix("| `policy::")?.split('`').next()).collect();
+    let rows: Vec<&str> = architecture
+        .lines()
+        .filter_map(|line| line.strip_prefix("| `policy::")?.split('`').next())
+        .collect();
     for (row, name) in rows.iter().enumerate() {
         let above = &rows[..row];
-        let below: Vec<&String> = edges[*name].normal.iter().filter(|used| !above.contains(&used.as_str())).collect();
+        let below: Vec<&String> =
+            edges[*name].normal.iter().filter(|used| !above.contains(&used.as_str())).collect();
         assert!(below.is_empty(), "`{name}` uses {below:?}, which stand below it");
     }
 }
@@ -46,7 +62,8 @@ fn folders_of_the_policy_use_only_those_above_them() {
 #[test]
 fn the_paths_of_the_architecture_are_in_the_code() {
     let _story = Story::begin("tidy::the_paths_of_the_architecture_are_in_the_code");
-    let architecture = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
+    let architecture =
+        std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
     let steps: Vec<(&str, &str)> = architecture
         .lines()
         .filter(|line| line.starts_with(|c: char| c.is_ascii_digit()))
@@ -57,8 +74,11 @@ fn the_paths_of_the_architecture_are_in_the_code() {
         .collect();
     assert!(steps.len() >= 20, "{steps:?}");
     for (file, name) in steps {
-        let text = std::fs::read_to_string(root().join(file)).unwrap_or_else(|why| panic!("`{file}`: {why}"));
-        let is_there = [format!("fn {name}("), format!("fn {name}<"), format!("static {name}:")].iter().any(|item| text.contains(item));
+        let text = std::fs::read_to_string(root().join(file))
+            .unwrap_or_else(|why| panic!("`{file}`: {why}"));
+        let is_there = [format!("fn {name}("), format!("fn {name}<"), format!("static {name}:")]
+            .iter()
+            .any(|item| text.contains(item));
         assert!(is_there, "`{file}` has no `{name}`");
     }
 }
@@ -66,13 +86,20 @@ fn the_paths_of_the_architecture_are_in_the_code() {
 /// The anchor of a heading, as links name it.
 fn anchor(heading: &str) -> String {
     let kept = |c: char| c.is_alphanumeric() || "-_ ".contains(c);
-    heading.trim().to_lowercase().chars().filter(|c| kept(*c)).map(|c| if c == ' ' { '-' } else { c }).collect()
+    heading
+        .trim()
+        .to_lowercase()
+        .chars()
+        .filter(|c| kept(*c))
+        .map(|c| if c == ' ' { '-' } else { c })
+        .collect()
 }
 
 #[test]
 fn links_between_pages_lead_somewhere() {
     let _story = Story::begin("tidy::links_between_pages_lead_somewhere");
-    let pages: Vec<(String, String)> = files().into_iter().filter(|(path, _)| path.ends_with(".md")).collect();
+    let pages: Vec<(String, String)> =
+        files().into_iter().filter(|(path, _)| path.ends_with(".md")).collect();
     let (mut faults, mut followed) = (Vec::new(), 0);
     for (page, text) in &pages {
         let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
@@ -80,29 +107,60 @@ fn links_between_pages_lead_somewhere() {
             let (path, heading) = link.split_once('#').unwrap_or((link, ""));
             let folder = root().join(page).parent().expect("a folder").to_owned();
             let target = if path.is_empty() { root().join(page) } else { folder.join(path) };
-            let found = std::fs::read_to_string(&target).ok().map(|text| text.lines().filter_map(|line| line.strip_prefix('#')).map(|line| anchor(line.trim_start_matches('#'))).collect::<BTreeSet<_>>());
-            if !target.exists() || !heading.is_empty() && found.is_none_or(|headings| !headings.contains(heading)) {
+            let found = std::fs::read_to_string(&target).ok().map(|text| {
+                text.lines()
+                    .filter_map(|line| line.strip_prefix('#'))
+                    .map(|line| anchor(line.trim_start_matches('#')))
+                    .collect::<BTreeSet<_>>()
+            });
+            if !target.exists()
+                || !heading.is_empty() && found.is_none_or(|headings| !headings.contains(heading))
+            {
                 faults.push(format!("{page}: `{link}`"));
             }
             followed += 1;
         }
     }
-    assert!(followed > 40 && faults.is_empty(), "{followed} links, of which these lead nowhere:\n{}", faults.join("\n"));
+    assert!(
+        followed > 40 && faults.is_empty(),
+        "{followed} links, of which these lead nowhere:\n{}",
+        faults.join("\n")
+    );
 }
 
 /// Names that the policy may not have: no runtime, disk, network, clock or source of chance.
-const IMPURE: [&str; 12] =
-    ["tokio", "openraft", "rocksdb", "tarpc", "std::fs", "std::net", "std::time", "std::env", "std::thread", "SystemTime", "Instant", "rand"];
+const IMPURE: [&str; 12] = [
+    "tokio",
+    "openraft",
+    "rocksdb",
+    "tarpc",
+    "std::fs",
+    "std::net",
+    "std::time",
+    "std::env",
+    "std::thread",
+    "SystemTime",
+    "Instant",
+    "rand",
+];
 
 #[test]
 fn the_policy_is_pure() {
     let _story = Story::begin("tidy::the_policy_is_pure");
     let mut faults = Vec::new();
     let mut read = 0;
-    for (path, text) in files().into_iter().filter(|(path, _)| path.starts_with("crates/policy/src/") && path.ends_with(".rs")) {
+    for (path, text) in files()
+        .into_iter()
+        .filter(|(path, _)| path.starts_with("crates/policy/src/") && path.ends_with(".rs"))
+    {
         read += 1;
         for (number, line) in code_lines(&text) {
-            faults.extend(IMPURE.iter().filter(|name| has_word(line, name)).map(|name| format!("{path}:{number}: `{name}`")));
+            faults.extend(
+                IMPURE
+                    .iter()
+                    .filter(|name| has_word(line, name))
+                    .map(|name| format!("{path}:{number}: `{name}`")),
+            );
         }
     }
     assert!(read > 10, "only {read} sources of the policy were found");
@@ -117,7 +175,12 @@ fn nothing_is_left_for_later_in_silence() {
     let mut faults = Vec::new();
     for (path, text) in files().into_iter().filter(|(path, _)| path.ends_with(".rs")) {
         for (number, line) in code_lines(&text) {
-            faults.extend(unwanted.iter().filter(|word| line.contains(*word)).map(|word| format!("{path}:{number}: `{word}`")));
+            faults.extend(
+                unwanted
+                    .iter()
+                    .filter(|word| line.contains(*word))
+                    .map(|word| format!("{path}:{number}: `{word}`")),
+            );
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
@@ -127,7 +190,11 @@ fn nothing_is_left_for_later_in_silence() {
 fn no_place_of_one_machine_is_named() {
     let _story = Story::begin("tidy::no_place_of_one_machine_is_named");
     let folders = [concat!("/wo", "rk/"), concat!("/ro", "ot/"), concat!("..", "/shared/")];
-    let mut hosts = vec![concat!("crates", ".io").to_owned(), concat!("docker", ".io").to_owned(), concat!("pypi", ".org").to_owned()];
+    let mut hosts = vec![
+        concat!("crates", ".io").to_owned(),
+        concat!("docker", ".io").to_owned(),
+        concat!("pypi", ".org").to_owned(),
+    ];
     hosts.extend(configured_hosts());
     let mut faults = Vec::new();
     // A lock file names the registry of the machine where it was written.
@@ -145,7 +212,9 @@ fn no_place_of_one_machine_is_named() {
 fn configured_hosts() -> Vec<String> {
     std::env::vars()
         .filter(|(key, _)| key.starts_with("CARGO_REGISTR") || key.starts_with("CARGO_SOURCE"))
-        .filter_map(|(_, value)| Some(value.split_once("://")?.1.split(['/', ':']).next()?.to_owned()))
+        .filter_map(|(_, value)| {
+            Some(value.split_once("://")?.1.split(['/', ':']).next()?.to_owned())
+        })
         .filter(|host| host.contains('.'))
         .collect()
 }
@@ -161,9 +230,15 @@ fn rules_named_anywhere_exist() {
     let mut unknown = Vec::new();
     for (path, text) in &files {
         // The module that finds such names has invented ones in its comments and tests.
-        let named = path.ends_with(".rs") && path != "tests/src/tidy.rs" || scripts.iter().any(|folder| path.starts_with(folder));
+        let named = path.ends_with(".rs") && path != "tests/src/tidy.rs"
+            || scripts.iter().any(|folder| path.starts_with(folder));
         if named {
-            unknown.extend(rule_ids(text).into_iter().filter(|id| !rules.contains(id)).map(|id| format!("{path}: {id}")));
+            unknown.extend(
+                rule_ids(text)
+                    .into_iter()
+                    .filter(|id| !rules.contains(id))
+                    .map(|id| format!("{path}: {id}")),
+            );
         }
     }
     assert!(unknown.is_empty(), "docs/RULES.md doesn't have these:\n{}", unknown.join("\n"));
@@ -173,7 +248,12 @@ fn rules_named_anywhere_exist() {
 fn rules_script(text: &str, args: &[&str]) -> (bool, String, String) {
     let copy = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(copy.path(), text).expect("written");
-    let ran = Command::new(root().join("scripts/rules")).arg("--rules").arg(copy.path()).args(args).output().expect("bash runs");
+    let ran = Command::new(root().join("scripts/rules"))
+        .arg("--rules")
+        .arg(copy.path())
+        .args(args)
+        .output()
+        .expect("bash runs");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
     (ran.status.success(), text(ran.stdout), text(ran.stderr))
 }
@@ -184,16 +264,20 @@ fn every_rule_that_is_built_has_a_test_and_one_without_is_found() {
     let text = std::fs::read_to_string(root().join("docs/RULES.md")).expect("docs/RULES.md");
     let (content, listed, said) = rules_script(&text, &[]);
     assert!(content, "{said}");
-    let rules_listed: BTreeSet<String> = listed.lines().filter(|line| !line.starts_with(' ')).flat_map(rule_ids).collect();
+    let rules_listed: BTreeSet<String> =
+        listed.lines().filter(|line| !line.starts_with(' ')).flat_map(rule_ids).collect();
     assert_eq!(rules_listed, rules(&text), "it lists each rule, and nothing else");
     // Every place that is listed for a rule must be a test or a script.
     let tests: Vec<&str> = listed.lines().filter(|line| line.starts_with(' ')).collect();
     assert!(tests.len() > 50, "{listed}");
     for line in &tests {
-        let (place, name) = line.trim().split_once("  ").unwrap_or_else(|| panic!("no place and name: {line}"));
+        let (place, name) =
+            line.trim().split_once("  ").unwrap_or_else(|| panic!("no place and name: {line}"));
         let (file, number) = place.split_once(':').expect("FILE:LINE");
-        let source = std::fs::read_to_string(root().join(file)).unwrap_or_else(|why| panic!("{file}: {why}"));
-        let at = source.lines().nth(number.parse::<usize>().expect("a number") - 1).unwrap_or_default();
+        let source = std::fs::read_to_string(root().join(file))
+            .unwrap_or_else(|why| panic!("{file}: {why}"));
+        let at =
+            source.lines().nth(number.parse::<usize>().expect("a number") - 1).unwrap_or_default();
         assert!(name == "script" || at.contains(&format!("fn {name}(")), "{line}: {at}");
     }
 
@@ -206,5 +290,8 @@ fn every_rule_that_is_built_has_a_test_and_one_without_is_found() {
     let (content, _, said) = rules_script(&copy, &["AG"]);
     assert!(!content && said.contains(&promised), "{said}");
     let (content, listed, said) = rules_script(&copy, &["UM"]);
-    assert!(content && listed.lines().all(|line| line.starts_with("UM-") || line.starts_with(' ')), "{said}{listed}");
+    assert!(
+        content && listed.lines().all(|line| line.starts_with("UM-") || line.starts_with(' ')),
+        "{said}{listed}"
+    );
 }

@@ -5,7 +5,10 @@ use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::query::{Item, List};
-use bailiwick_rpc::api::{At, CheckContext, CheckRequest, PreviewRequest, WatchRequest, WhatCanRequest, WhoCanRequest, encode_command};
+use bailiwick_rpc::api::{
+    At, CheckContext, CheckRequest, PreviewRequest, WatchRequest, WhatCanRequest, WhoCanRequest,
+    encode_command,
+};
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::*;
 use futures::future::join_all;
@@ -13,7 +16,12 @@ use futures::future::join_all;
 use crate::support::settings;
 
 fn credential(id: &str, kind: CredentialKind, token: &Token) -> Command {
-    Command::CreateCredential { id: code(id), label: code(id), kind, secret: Secret::TokenHash(token.hash()) }
+    Command::CreateCredential {
+        id: code(id),
+        label: code(id),
+        kind,
+        secret: Secret::TokenHash(token.hash()),
+    }
 }
 
 fn every_list() -> Vec<List> {
@@ -40,8 +48,20 @@ async fn another_org_is_unknown() {
     let first = seed::retailer(operator, "acme", 3).await;
     seed::retailer(operator, "rival", 3).await;
     let (owner_token, point_token) = (Token::generate(), Token::generate());
-    operator.change(&credential("ada-1", CredentialKind::User { org: code("acme"), user: code("ada") }, &owner_token)).await;
-    let (_, revision) = operator.change(&credential("gateway-1", CredentialKind::EnforcementPoint { org: code("rival") }, &point_token)).await;
+    operator
+        .change(&credential(
+            "ada-1",
+            CredentialKind::User { org: code("acme"), user: code("ada") },
+            &owner_token,
+        ))
+        .await;
+    let (_, revision) = operator
+        .change(&credential(
+            "gateway-1",
+            CredentialKind::EnforcementPoint { org: code("rival") },
+            &point_token,
+        ))
+        .await;
     cluster.reached(revision).await;
 
     for node in 1..=3 {
@@ -56,9 +76,17 @@ async fn another_org_is_unknown() {
     story.phase("a credential that is revoked lets nobody in, from the next call on, on any node");
     let (receipt, _) = operator.change(&Command::RevokeCredential { id: code("gateway-1") }).await;
     for node in 1..=3 {
-        cluster.node(node).caller.check(check_of("acme", "store:s1", "GET", "/", At::AtLeast(receipt.clone()))).await.expect("an answer");
+        cluster
+            .node(node)
+            .caller
+            .check(check_of("acme", "store:s1", "GET", "/", At::AtLeast(receipt.clone())))
+            .await
+            .expect("an answer");
         let point = cluster.caller(node, &Credential::Token(point_token.clone()));
-        let error = point.check(check_of("rival", "store:s1", "GET", "/", At::Local)).await.expect_err("a revoked token");
+        let error = point
+            .check(check_of("rival", "store:s1", "GET", "/", At::Local))
+            .await
+            .expect_err("a revoked token");
         story.note(&format!("node {node}: {error}"));
     }
     let stranger = cluster.caller(1, &Credential::Token(Token::generate()));
@@ -74,51 +102,98 @@ async fn calls_that_cross_a_revocation_are_told_of_it() {
     for round in 0..20 {
         story.phase(&format!("round {round}: connections are being opened, and a watch waits, while their credential is revoked"));
         let (id, token) = (format!("ada-{round}"), Token::generate());
-        let (_, created) = operator.change(&credential(&id, CredentialKind::User { org: code("acme"), user: code("ada") }, &token)).await;
+        let (_, created) = operator
+            .change(&credential(
+                &id,
+                CredentialKind::User { org: code("acme"), user: code("ada") },
+                &token,
+            ))
+            .await;
         let connect = || cluster.caller(1, &Credential::Token(token.clone()));
         let watcher = connect();
-        until("the node knows the credential", BOUND, async || watcher.whoami().await.map_err(|why| why.to_string())).await;
+        until("the node knows the credential", BOUND, async || {
+            watcher.whoami().await.map_err(|why| why.to_string())
+        })
+        .await;
         let calling = (0..8).map(async |_| {
-            until("a call is refused", BOUND, async || connect().whoami().await.map_or_else(Ok, |who| Err(format!("{who:?}")))).await
+            until("a call is refused", BOUND, async || {
+                connect().whoami().await.map_or_else(Ok, |who| Err(format!("{who:?}")))
+            })
+            .await
         });
         let (watched, refusals, _) = tokio::join!(
-            watcher.watch(WatchRequest { from: Some(created), max: 10, wait_ms: 10_000, ..WatchRequest::default() }),
+            watcher.watch(WatchRequest {
+                from: Some(created),
+                max: 10,
+                wait_ms: 10_000,
+                ..WatchRequest::default()
+            }),
             join_all(calling),
             async { operator.change(&Command::RevokeCredential { id: code(&id) }).await },
         );
-        for refusal in refusals.into_iter().chain([watched.expect_err("nothing from the revocation on")]) {
+        for refusal in
+            refusals.into_iter().chain([watched.expect_err("nothing from the revocation on")])
+        {
             assert!(refusal.to_string().contains("it was revoked"), "{refusal}");
         }
     }
 }
 
 async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
-    let reason = async |org: &str| owner.check(check_of(org, "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.expect("an answer").reason;
+    let reason = async |org: &str| {
+        owner
+            .check(check_of(org, "till:s1/t1", "GET", "/v2/customers/42", At::Local))
+            .await
+            .expect("an answer")
+            .reason
+    };
     assert_eq!(reason("acme").await, "permit_default_group");
     // An org that exists and one that doesn't look the same.
     assert_eq!(reason("rival").await, "org_unknown");
     assert_eq!(reason("nobodys").await, "org_unknown");
-    let explained = owner.explain(check_of("rival", "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.expect("an answer");
+    let explained = owner
+        .explain(check_of("rival", "till:s1/t1", "GET", "/v2/customers/42", At::Local))
+        .await
+        .expect("an answer");
     assert_eq!(explained.explanation, None, "no chain of another org's facts");
 
     let orgs = owner.rows("", List::Orgs, At::Local).await.expect("a list").window;
     let codes: Vec<String> = orgs.items.iter().map(Item::key).collect();
     assert_eq!(codes, ["acme"]);
-    for list in every_list().into_iter().filter(|list| *list != List::Orgs && *list != List::Credentials) {
-        let (seen, absent) = (owner.rows("rival", list.clone(), At::Local).await, owner.rows("nobodys", list.clone(), At::Local).await);
+    for list in
+        every_list().into_iter().filter(|list| *list != List::Orgs && *list != List::Credentials)
+    {
+        let (seen, absent) = (
+            owner.rows("rival", list.clone(), At::Local).await,
+            owner.rows("nobodys", list.clone(), At::Local).await,
+        );
         match (seen, absent) {
             (Ok(seen), Ok(absent)) => {
                 assert!(seen.window.items.is_empty(), "{list:?}: {seen:?}");
-                assert_eq!(seen.window, absent.window, "an org of another looks as one that isn't there: {list:?}");
+                assert_eq!(
+                    seen.window, absent.window,
+                    "an org of another looks as one that isn't there: {list:?}"
+                );
             }
             (Err(seen), Err(absent)) => assert_eq!(seen.code(), absent.code(), "{list:?}"),
-            differing => panic!("an org of another looks as one that isn't there: {list:?}: {differing:?}"),
+            differing => {
+                panic!("an org of another looks as one that isn't there: {list:?}: {differing:?}")
+            }
         }
     }
-    for id in [seed::store_id("rival", "s1"), ObjectId::Org(code("rival")), ObjectId::Credential(code("gateway-1"))] {
-        assert_eq!(owner.get(id.clone(), At::Local).await.expect_err("not to be seen").code(), Some("not_found"), "{id}");
+    for id in [
+        seed::store_id("rival", "s1"),
+        ObjectId::Org(code("rival")),
+        ObjectId::Credential(code("gateway-1")),
+    ] {
+        assert_eq!(
+            owner.get(id.clone(), At::Local).await.expect_err("not to be seen").code(),
+            Some("not_found"),
+            "{id}"
+        );
     }
-    let credentials = owner.rows("acme", List::Credentials, At::Local).await.expect("a list").window;
+    let credentials =
+        owner.rows("acme", List::Credentials, At::Local).await.expect("a list").window;
     let ids: Vec<String> = credentials.items.iter().map(Item::key).collect();
     assert_eq!(ids, ["ada-1"]);
 
@@ -132,16 +207,40 @@ async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
     }
     assert_eq!(owner.refused(&seed::org("third")).await.code, "forbidden");
 
-    let watched = owner.watch(WatchRequest { from: Some(Revision(0)), max: 1_000, wait_ms: 0, ..WatchRequest::default() }).await.expect("a watch");
+    let watched = owner
+        .watch(WatchRequest {
+            from: Some(Revision(0)),
+            max: 1_000,
+            wait_ms: 0,
+            ..WatchRequest::default()
+        })
+        .await
+        .expect("a watch");
     assert!(!watched.events.is_empty(), "an owner sees the changes of their org");
-    assert!(watched.events.iter().all(|event| event.org == Some(code("acme"))), "{:#?}", watched.events);
+    assert!(
+        watched.events.iter().all(|event| event.org == Some(code("acme"))),
+        "{:#?}",
+        watched.events
+    );
     assert!(watched.events.iter().any(|event| event.revision == acme_since));
-    let others = owner.watch(WatchRequest { org: Some(code("rival")), wait_ms: 0, ..WatchRequest::default() }).await;
+    let others = owner
+        .watch(WatchRequest { org: Some(code("rival")), wait_ms: 0, ..WatchRequest::default() })
+        .await;
     assert_eq!(others.expect_err("an org that isn't there").code(), Some("not_found"));
 
     // This node has answered checks of both orgs.
-    let (node, cluster) = (owner.status(false).await.expect("its status"), owner.cluster_status(false).await.expect("their status"));
-    assert!(cluster.nodes.iter().chain([&node]).all(|node| node.decisions.is_empty() && node.writes == 0), "{cluster:#?}");
+    let (node, cluster) = (
+        owner.status(false).await.expect("its status"),
+        owner.cluster_status(false).await.expect("their status"),
+    );
+    assert!(
+        cluster
+            .nodes
+            .iter()
+            .chain([&node])
+            .all(|node| node.decisions.is_empty() && node.writes == 0),
+        "{cluster:#?}"
+    );
 }
 
 async fn point_only_checks(point: &Caller) {
@@ -156,26 +255,48 @@ async fn point_only_checks(point: &Caller) {
     for org in ["rival", "acme"] {
         for list in every_list() {
             match point.rows(org, list.clone(), At::Local).await {
-                Ok(reply) => assert!(reply.window.items.is_empty() && reply.window.total.unwrap_or(0) == 0, "{list:?} of {org}: {reply:?}"),
-                Err(error) => assert!(matches!(error.code(), Some("forbidden" | "not_found")), "{list:?} of {org}: {error}"),
+                Ok(reply) => assert!(
+                    reply.window.items.is_empty() && reply.window.total.unwrap_or(0) == 0,
+                    "{list:?} of {org}: {reply:?}"
+                ),
+                Err(error) => assert!(
+                    matches!(error.code(), Some("forbidden" | "not_found")),
+                    "{list:?} of {org}: {error}"
+                ),
             }
         }
     }
     for org in ["rival", "acme", "nobodys"] {
-        let error = point.get(seed::store_id(org, "s1"), At::Local).await.expect_err("not to be seen");
+        let error =
+            point.get(seed::store_id(org, "s1"), At::Local).await.expect_err("not to be seen");
         assert_eq!(error.code(), Some("forbidden"), "{org}: {error}");
     }
-    assert_eq!(point.refused(&seed::allocate("rival", &["s1"], Some("Admin"))).await.code, "forbidden");
+    assert_eq!(
+        point.refused(&seed::allocate("rival", &["s1"], Some("Admin"))).await.code,
+        "forbidden"
+    );
     let error = point.status(false).await.expect_err("the cluster is none of its business");
     assert_eq!(error.code(), Some("forbidden"), "{error}");
-    let watched = point.watch(WatchRequest { from: Some(Revision(0)), max: 1_000, wait_ms: 0, ..WatchRequest::default() }).await;
-    assert!(watched.is_err() || watched.is_ok_and(|reply| reply.events.is_empty()), "it watches nothing");
+    let watched = point
+        .watch(WatchRequest {
+            from: Some(Revision(0)),
+            max: 1_000,
+            wait_ms: 0,
+            ..WatchRequest::default()
+        })
+        .await;
+    assert!(
+        watched.is_err() || watched.is_ok_and(|reply| reply.events.is_empty()),
+        "it watches nothing"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reports_name_nobody_whom_the_asker_does_not_see() {
     let story = Story::begin("visibility::reports_name_nobody_whom_the_asker_does_not_see");
-    story.phase("establish: mo edits stores everywhere and sees no users; carl holds something in one zone");
+    story.phase(
+        "establish: mo edits stores everywhere and sees no users; carl holds something in one zone",
+    );
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, "acme", 3).await;
@@ -194,17 +315,43 @@ async fn reports_name_nobody_whom_the_asker_does_not_see() {
         cli.expect(0, line);
     }
     let token = Token::generate();
-    let (_, revision) = operator.change(&credential("mo-1", CredentialKind::User { org: code("acme"), user: code("mo") }, &token)).await;
+    let (_, revision) = operator
+        .change(&credential(
+            "mo-1",
+            CredentialKind::User { org: code("acme"), user: code("mo") },
+            &token,
+        ))
+        .await;
     cluster.reached(revision).await;
     let mo = cluster.caller(2, &Credential::Token(token));
 
     story.phase("a preview counts carl, and doesn't name him");
     let row = StoreRow { zone: Field::To(code("there")), ..StoreRow::new(code("s1")) };
-    let command = encode_command(&Command::PutStores { org: code("acme"), mode: PutMode::Edit, rows: vec![row] }).expect("a command");
-    let ask = async |who: &Caller| who.preview(PreviewRequest { commands: vec![command.clone()], without_impact: false, at_least: None }).await.expect("a preview");
+    let command = encode_command(&Command::PutStores {
+        org: code("acme"),
+        mode: PutMode::Edit,
+        rows: vec![row],
+    })
+    .expect("a command");
+    let ask = async |who: &Caller| {
+        who.preview(PreviewRequest {
+            commands: vec![command.clone()],
+            without_impact: false,
+            at_least: None,
+        })
+        .await
+        .expect("a preview")
+    };
     let (seen, all) = (ask(&mo).await, ask(operator).await);
-    assert!(format!("{:?}", all.impact).contains("user:carl") && seen.rejected.is_none(), "{seen:?}");
-    assert!(!format!("{:?}", seen.impact).contains("carl") && seen.impact.takes_access(), "{:?}", seen.impact);
+    assert!(
+        format!("{:?}", all.impact).contains("user:carl") && seen.rejected.is_none(),
+        "{seen:?}"
+    );
+    assert!(
+        !format!("{:?}", seen.impact).contains("carl") && seen.impact.takes_access(),
+        "{:?}",
+        seen.impact
+    );
     assert_eq!(seen.digest, all.digest, "what is confirmed is the same");
 
     story.phase("a refusal names no store that its reader doesn't see");
@@ -218,7 +365,13 @@ async fn reports_name_nobody_whom_the_asker_does_not_see() {
         cli.expect(0, line);
     }
     let token = Token::generate();
-    let (_, revision) = operator.change(&credential("gil-1", CredentialKind::User { org: code("acme"), user: code("gil") }, &token)).await;
+    let (_, revision) = operator
+        .change(&credential(
+            "gil-1",
+            CredentialKind::User { org: code("acme"), user: code("gil") },
+            &token,
+        ))
+        .await;
     cluster.reached(revision).await;
     let deactivate = Command::DeactivateGroup { org: code("acme"), group: "Kiosk".into() };
     let refusal = cluster.caller(2, &Credential::Token(token)).refused(&deactivate).await;
@@ -226,8 +379,16 @@ async fn reports_name_nobody_whom_the_asker_does_not_see() {
     assert_eq!(operator.refused(&deactivate).await.examples, ["s2"]);
 
     story.phase("an explanation offers only what its reader could do");
-    let request = check_of("acme", "user:mo", "view", "module:Member Care/Customer Profile", At::Local);
-    let remedies = async |who: &Caller| who.explain(request.clone()).await.expect("an answer").explanation.expect("the chain").remedies;
+    let request =
+        check_of("acme", "user:mo", "view", "module:Member Care/Customer Profile", At::Local);
+    let remedies = async |who: &Caller| {
+        who.explain(request.clone())
+            .await
+            .expect("an answer")
+            .explanation
+            .expect("the chain")
+            .remedies
+    };
     assert!(!remedies(operator).await.is_empty());
     assert!(remedies(&mo).await.is_empty());
 
@@ -240,8 +401,15 @@ async fn reports_name_nobody_whom_the_asker_does_not_see() {
         cli.expect(0, line);
     }
     let token = Token::generate();
-    operator.change(&credential("ida-1", CredentialKind::User { org: code("acme"), user: code("ida") }, &token)).await;
-    let (_, revision) = operator.change(&seed::allocate("acme", &["s1", "s3"], Some("Kiosk"))).await;
+    operator
+        .change(&credential(
+            "ida-1",
+            CredentialKind::User { org: code("acme"), user: code("ida") },
+            &token,
+        ))
+        .await;
+    let (_, revision) =
+        operator.change(&seed::allocate("acme", &["s1", "s3"], Some("Kiosk"))).await;
     cluster.reached(revision).await;
     let ida = cluster.caller(2, &Credential::Token(token));
     assert_eq!(ida.audit_entry(revision).await.expect("her part").changes_total, 1);
@@ -249,18 +417,34 @@ async fn reports_name_nobody_whom_the_asker_does_not_see() {
     operator.inverse(revision).await.expect("all of it");
 
     story.phase("a place that she neither acts at nor sees looks the same, whether it is open, suspended or not there");
-    let (_, revision) = operator.change(&Command::Suspend { target: seed::store_id("acme", "s2") }).await;
+    let (_, revision) =
+        operator.change(&Command::Suspend { target: seed::store_id("acme", "s2") }).await;
     cluster.reached(revision).await;
     for place in ["zone:there", "store:s2", "store:s99"] {
         let context = CheckContext { place: Some(place.to_owned()), ..CheckContext::default() };
-        let (action, resource) = ("view".to_owned(), "module:Member Care/Customer Profile".to_owned());
-        let request = CheckRequest { context: context.clone(), ..check_of("acme", "user:ida", &action, &resource, At::Local) };
+        let (action, resource) =
+            ("view".to_owned(), "module:Member Care/Customer Profile".to_owned());
+        let request = CheckRequest {
+            context: context.clone(),
+            ..check_of("acme", "user:ida", &action, &resource, At::Local)
+        };
         let told = ida.explain(request.clone()).await.expect("an answer");
-        assert_eq!((told.reply.reason.as_str(), told.explanation), ("out_of_scope", None), "{place}");
+        assert_eq!(
+            (told.reply.reason.as_str(), told.explanation),
+            ("out_of_scope", None),
+            "{place}"
+        );
         assert_eq!(ida.check(request).await.expect("an answer").reason, "out_of_scope", "{place}");
-        let can = ida.what_can(WhatCanRequest { context: context.clone(), ..WhatCanRequest::default() }).await.expect("an answer").can;
+        let can = ida
+            .what_can(WhatCanRequest { context: context.clone(), ..WhatCanRequest::default() })
+            .await
+            .expect("an answer")
+            .can;
         assert_eq!(can.closed, Some(Reason::OutOfScope), "{place}");
-        let who = ida.who_can(WhoCanRequest { action, resource, context, ..WhoCanRequest::default() }).await.expect("an answer");
+        let who = ida
+            .who_can(WhoCanRequest { action, resource, context, ..WhoCanRequest::default() })
+            .await
+            .expect("an answer");
         assert!(who.rows.is_empty() && who.totals.is_empty(), "{place}: {who:?}");
     }
 }

@@ -37,7 +37,10 @@ pub fn files() -> Vec<(String, String)> {
     let (root, mut found) = (root(), Vec::new());
     let mut folders = vec![root.clone()];
     while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(&folder).expect("a folder that can be read").map(|e| e.expect("an entry")) {
+        for entry in std::fs::read_dir(&folder)
+            .expect("a folder that can be read")
+            .map(|e| e.expect("an entry"))
+        {
             let (path, name) = (entry.path(), entry.file_name());
             let kind = entry.file_type().expect("a kind of file");
             // In a second work tree `.git` is a file that names the first.
@@ -67,9 +70,14 @@ pub fn edges(metadata: &Value) -> BTreeMap<String, Edges> {
             let name = package["name"].as_str()?.strip_prefix(PREFIX)?.to_owned();
             let mut edges = Edges::default();
             for dependency in package["dependencies"].as_array()? {
-                if let Some(used) = dependency["name"].as_str().and_then(|n| n.strip_prefix(PREFIX)) {
+                if let Some(used) = dependency["name"].as_str().and_then(|n| n.strip_prefix(PREFIX))
+                {
                     // An edge of a build script counts as a normal one.
-                    let set = if dependency["kind"] == "dev" { &mut edges.dev } else { &mut edges.normal };
+                    let set = if dependency["kind"] == "dev" {
+                        &mut edges.dev
+                    } else {
+                        &mut edges.normal
+                    };
                     set.insert(used.to_owned());
                 }
             }
@@ -83,15 +91,24 @@ pub fn edges(metadata: &Value) -> BTreeMap<String, Edges> {
 pub fn module_edges(files: &[(String, String)], src: &str) -> BTreeMap<String, Edges> {
     let mut edges: BTreeMap<String, Edges> = BTreeMap::new();
     for (path, text) in files {
-        let Some(own) = path.strip_prefix(src).and_then(|path| path.strip_suffix(".rs")) else { continue };
+        let Some(own) = path.strip_prefix(src).and_then(|path| path.strip_suffix(".rs")) else {
+            continue;
+        };
         let own = own.split('/').next().unwrap_or(own);
         if own == "lib" {
             continue;
         }
         let used = &mut edges.entry(own.to_owned()).or_default().normal;
         for (_, line) in code_lines(text) {
-            let named = line.match_indices("crate::").filter(|(at, _)| !line[..*at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == '$'));
-            let names = named.map(|(at, found)| line[at + found.len()..].chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect::<String>());
+            let named = line.match_indices("crate::").filter(|(at, _)| {
+                !line[..*at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == '$')
+            });
+            let names = named.map(|(at, found)| {
+                line[at + found.len()..]
+                    .chars()
+                    .take_while(|c| c.is_alphanumeric() || *c == '_')
+                    .collect::<String>()
+            });
             used.extend(names.filter(|name| name != own && !name.is_empty()));
         }
     }
@@ -117,7 +134,10 @@ pub fn table(architecture: &str, prefix: &str) -> BTreeMap<String, Allowed> {
 }
 
 /// Returns the differences between edges and table. Tests may not add an edge that the crate itself doesn't have.
-pub fn edge_faults(edges: &BTreeMap<String, Edges>, table: &BTreeMap<String, Allowed>) -> Vec<String> {
+pub fn edge_faults(
+    edges: &BTreeMap<String, Edges>,
+    table: &BTreeMap<String, Allowed>,
+) -> Vec<String> {
     let mut faults = Vec::new();
     for (name, edges) in edges {
         let Some(allowed) = table.get(name) else {
@@ -125,19 +145,35 @@ pub fn edge_faults(edges: &BTreeMap<String, Edges>, table: &BTreeMap<String, All
             continue;
         };
         let Allowed::Only(allowed) = allowed else { continue };
-        faults.extend(edges.normal.difference(allowed).map(|used| format!("`{name}` uses `{used}`, and may not")));
-        faults.extend(allowed.difference(&edges.normal).map(|used| format!("`{name}` may use `{used}`, and doesn't: mend the table")));
+        faults.extend(
+            edges
+                .normal
+                .difference(allowed)
+                .map(|used| format!("`{name}` uses `{used}`, and may not")),
+        );
+        faults.extend(
+            allowed
+                .difference(&edges.normal)
+                .map(|used| format!("`{name}` may use `{used}`, and doesn't: mend the table")),
+        );
         // The tests of a crate may use the crate itself.
         let dev = edges.dev.iter().filter(|used| *used != name && !allowed.contains(*used));
         faults.extend(dev.map(|used| format!("tests of `{name}` use `{used}`, and may not")));
     }
-    faults.extend(table.keys().filter(|name| !edges.contains_key(*name)).map(|name| format!("there is no `{name}`")));
+    faults.extend(
+        table
+            .keys()
+            .filter(|name| !edges.contains_key(*name))
+            .map(|name| format!("there is no `{name}`")),
+    );
     faults
 }
 
 /// Lines of Rust without their comments, with their numbers.
 pub fn code_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    (1..).zip(text.lines()).map(|(number, line)| (number, line.split("//").next().unwrap_or_default()))
+    (1..)
+        .zip(text.lines())
+        .map(|(number, line)| (number, line.split("//").next().unwrap_or_default()))
 }
 
 /// Returns whether a line has the word, not as a part of a longer one.
@@ -158,8 +194,10 @@ pub fn rule_ids(text: &str) -> BTreeSet<String> {
             for (at, _) in text.match_indices(&format!("{lead}{joint}")) {
                 let before = text[..at].chars().next_back();
                 // The name of a test may contain several: `ag_16_ag_17_…`.
-                let inside = before.is_some_and(|c| c.is_ascii_alphanumeric() || (c == '_' && joint == '-'));
-                let digits: String = text[at + lead.len() + 1..].chars().take_while(char::is_ascii_digit).collect();
+                let inside =
+                    before.is_some_and(|c| c.is_ascii_alphanumeric() || (c == '_' && joint == '-'));
+                let digits: String =
+                    text[at + lead.len() + 1..].chars().take_while(char::is_ascii_digit).collect();
                 if !inside && !digits.is_empty() {
                     found.insert(format!("{family}-{digits}"));
                 }
@@ -181,18 +219,30 @@ mod tests {
 
     #[test]
     fn a_forbidden_edge_is_named() {
-        let table = table("| `bailiwick-policy` | – | x |\n| `bailiwick-rpc` | policy | x |\n| `bailiwick-tests` | all | x |\n", PREFIX);
+        let table = table(
+            "| `bailiwick-policy` | – | x |\n| `bailiwick-rpc` | policy | x |\n| `bailiwick-tests` | all | x |\n",
+            PREFIX,
+        );
         let set = |names: &[&str]| names.iter().map(|n| (*n).to_owned()).collect::<BTreeSet<_>>();
         let edges = |policy: &[&str], policy_dev: &[&str]| {
             BTreeMap::from([
                 ("policy".to_owned(), Edges { normal: set(policy), dev: set(policy_dev) }),
                 ("rpc".to_owned(), Edges { normal: set(&["policy"]), dev: BTreeSet::new() }),
-                ("tests".to_owned(), Edges { normal: set(&["policy", "rpc"]), dev: BTreeSet::new() }),
+                (
+                    "tests".to_owned(),
+                    Edges { normal: set(&["policy", "rpc"]), dev: BTreeSet::new() },
+                ),
             ])
         };
         assert_eq!(edge_faults(&edges(&[], &[]), &table), [""; 0]);
-        assert_eq!(edge_faults(&edges(&["rpc"], &[]), &table), ["`policy` uses `rpc`, and may not"]);
-        assert_eq!(edge_faults(&edges(&[], &["rpc"]), &table), ["tests of `policy` use `rpc`, and may not"]);
+        assert_eq!(
+            edge_faults(&edges(&["rpc"], &[]), &table),
+            ["`policy` uses `rpc`, and may not"]
+        );
+        assert_eq!(
+            edge_faults(&edges(&[], &["rpc"]), &table),
+            ["tests of `policy` use `rpc`, and may not"]
+        );
     }
 
     #[test]

@@ -8,10 +8,13 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    ApiError, At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus, DeniesReply, DeniesRequest,
-    DiffReply, ExplainReply, GetReply, HoldingsReply, HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest, OutcomeReply,
-    PreviewReply, PreviewRequest, Receipt, RejectionBody, RowFault, ScopesReply, ScopesRequest, SubmitReply, SubmitRequest, SuggestReply, SuggestRequest,
-    UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    ApiError, At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply,
+    CheckRequest, ClusterStatus, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply,
+    HoldingsReply, HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest,
+    OutcomeReply, PreviewReply, PreviewRequest, Receipt, RejectionBody, RowFault, ScopesReply,
+    ScopesRequest, SubmitReply, SubmitRequest, SuggestReply, SuggestRequest, UsageReply,
+    UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
+    WhoCanRequest,
 };
 use tokio::sync::watch;
 
@@ -45,7 +48,10 @@ impl CallError {
     pub fn is_temporary(&self) -> bool {
         match self {
             Self::Api(error) => {
-                matches!(error.code.as_str(), ApiError::UNAVAILABLE | ApiError::BEHIND | ApiError::OVERLOADED)
+                matches!(
+                    error.code.as_str(),
+                    ApiError::UNAVAILABLE | ApiError::BEHIND | ApiError::OVERLOADED
+                )
             }
             Self::NoNode(_) => true,
             Self::Refused(_) => false,
@@ -86,7 +92,9 @@ pub enum Written {
 impl From<SubmitReply> for Written {
     fn from(reply: SubmitReply) -> Self {
         match reply {
-            SubmitReply::Committed { receipt, revision, changed, warnings } => Self::Committed { receipt, revision, changed, warnings },
+            SubmitReply::Committed { receipt, revision, changed, warnings } => {
+                Self::Committed { receipt, revision, changed, warnings }
+            }
             SubmitReply::Rejected(body) => Self::Rejected(body),
             SubmitReply::Unknown { message } => Self::Unknown(message),
         }
@@ -113,33 +121,100 @@ pub struct Health {
 /// The calls to a cluster. An implementation of `submit` asks for the outcome itself if the answer to a write is lost, so a
 /// write is over when `submit` returns.
 pub trait Api: Send + Sync + 'static {
-    fn check(&self, request: CheckRequest) -> impl Future<Output = Result<CheckReply, CallError>> + Send;
-    fn explain(&self, request: CheckRequest) -> impl Future<Output = Result<ExplainReply, CallError>> + Send;
+    fn check(
+        &self,
+        request: CheckRequest,
+    ) -> impl Future<Output = Result<CheckReply, CallError>> + Send;
+    fn explain(
+        &self,
+        request: CheckRequest,
+    ) -> impl Future<Output = Result<ExplainReply, CallError>> + Send;
     fn submit(&self, request: SubmitRequest) -> impl Future<Output = Written> + Send;
     /// Returns the outcome of a write that may have been applied.
-    fn outcome(&self, id: RequestId) -> impl Future<Output = Result<OutcomeReply, CallError>> + Send;
-    fn preview(&self, request: PreviewRequest) -> impl Future<Output = Result<PreviewReply, CallError>> + Send;
-    fn faults(&self, command: &Command) -> impl Future<Output = Result<(Revision, Vec<RowFault>), CallError>> + Send;
+    fn outcome(
+        &self,
+        id: RequestId,
+    ) -> impl Future<Output = Result<OutcomeReply, CallError>> + Send;
+    fn preview(
+        &self,
+        request: PreviewRequest,
+    ) -> impl Future<Output = Result<PreviewReply, CallError>> + Send;
+    fn faults(
+        &self,
+        command: &Command,
+    ) -> impl Future<Output = Result<(Revision, Vec<RowFault>), CallError>> + Send;
     fn whoami(&self) -> impl Future<Output = Result<WhoAmI, CallError>> + Send;
-    fn list(&self, query: ListQuery, at: At) -> impl Future<Output = Result<ListReply, CallError>> + Send;
-    fn get(&self, id: ObjectId, at: At) -> impl Future<Output = Result<GetReply, CallError>> + Send;
-    fn watch(&self, request: WatchRequest) -> impl Future<Output = Result<WatchReply, CallError>> + Send;
+    fn list(
+        &self,
+        query: ListQuery,
+        at: At,
+    ) -> impl Future<Output = Result<ListReply, CallError>> + Send;
+    fn get(&self, id: ObjectId, at: At)
+    -> impl Future<Output = Result<GetReply, CallError>> + Send;
+    fn watch(
+        &self,
+        request: WatchRequest,
+    ) -> impl Future<Output = Result<WatchReply, CallError>> + Send;
     /// The command that undoes an entry of the audit.
     fn inverse(&self, of: Revision) -> impl Future<Output = Result<Command, CallError>> + Send;
-    fn audit(&self, query: AuditQuery) -> impl Future<Output = Result<AuditReply, CallError>> + Send;
-    fn audit_entry(&self, revision: Revision) -> impl Future<Output = Result<AuditEntry, CallError>> + Send;
-    fn diff(&self, org: Option<OrgCode>, from: Revision, to: Revision) -> impl Future<Output = Result<DiffReply, CallError>> + Send;
-    fn denies(&self, request: DeniesRequest) -> impl Future<Output = Result<DeniesReply, CallError>> + Send;
-    fn suggest(&self, request: SuggestRequest) -> impl Future<Output = Result<SuggestReply, CallError>> + Send;
-    fn usage(&self, request: UsageRequest) -> impl Future<Output = Result<UsageReply, CallError>> + Send;
-    fn lint(&self, org: Option<OrgCode>) -> impl Future<Output = Result<LintReply, CallError>> + Send;
-    fn who_can(&self, request: WhoCanRequest) -> impl Future<Output = Result<WhoCanReply, CallError>> + Send;
-    fn what_can(&self, request: WhatCanRequest) -> impl Future<Output = Result<WhatCanReply, CallError>> + Send;
-    fn effective_scopes(&self, request: ScopesRequest) -> impl Future<Output = Result<ScopesReply, CallError>> + Send;
-    fn holdings(&self, request: HoldingsRequest) -> impl Future<Output = Result<HoldingsReply, CallError>> + Send;
-    fn cluster_status(&self, hashes: bool) -> impl Future<Output = Result<ClusterStatus, CallError>> + Send;
-    fn change_members(&self, request: MemberChangeRequest) -> impl Future<Output = Result<MemberChangeReply, CallError>> + Send;
-    fn backup(&self, request: BackupRequest) -> impl Future<Output = Result<BackupReply, CallError>> + Send;
+    fn audit(
+        &self,
+        query: AuditQuery,
+    ) -> impl Future<Output = Result<AuditReply, CallError>> + Send;
+    fn audit_entry(
+        &self,
+        revision: Revision,
+    ) -> impl Future<Output = Result<AuditEntry, CallError>> + Send;
+    fn diff(
+        &self,
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> impl Future<Output = Result<DiffReply, CallError>> + Send;
+    fn denies(
+        &self,
+        request: DeniesRequest,
+    ) -> impl Future<Output = Result<DeniesReply, CallError>> + Send;
+    fn suggest(
+        &self,
+        request: SuggestRequest,
+    ) -> impl Future<Output = Result<SuggestReply, CallError>> + Send;
+    fn usage(
+        &self,
+        request: UsageRequest,
+    ) -> impl Future<Output = Result<UsageReply, CallError>> + Send;
+    fn lint(
+        &self,
+        org: Option<OrgCode>,
+    ) -> impl Future<Output = Result<LintReply, CallError>> + Send;
+    fn who_can(
+        &self,
+        request: WhoCanRequest,
+    ) -> impl Future<Output = Result<WhoCanReply, CallError>> + Send;
+    fn what_can(
+        &self,
+        request: WhatCanRequest,
+    ) -> impl Future<Output = Result<WhatCanReply, CallError>> + Send;
+    fn effective_scopes(
+        &self,
+        request: ScopesRequest,
+    ) -> impl Future<Output = Result<ScopesReply, CallError>> + Send;
+    fn holdings(
+        &self,
+        request: HoldingsRequest,
+    ) -> impl Future<Output = Result<HoldingsReply, CallError>> + Send;
+    fn cluster_status(
+        &self,
+        hashes: bool,
+    ) -> impl Future<Output = Result<ClusterStatus, CallError>> + Send;
+    fn change_members(
+        &self,
+        request: MemberChangeRequest,
+    ) -> impl Future<Output = Result<MemberChangeReply, CallError>> + Send;
+    fn backup(
+        &self,
+        request: BackupRequest,
+    ) -> impl Future<Output = Result<BackupReply, CallError>> + Send;
     /// The state of the connection to the cluster, updated as it changes.
     fn health(&self) -> watch::Receiver<Health>;
     /// An id for a new request.

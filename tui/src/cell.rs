@@ -19,8 +19,10 @@ const CELL_ENDS: [char; 6] = [';', ',', '|', '\t', '\n', '\r'];
 /// What databases write for a missing value.
 const NULLS: [&str; 3] = ["\\N", "NULL", "(null)"];
 /// What spreadsheets show for a formula that failed.
-const FAILED_FORMULAS: [&str; 7] = ["#NAME?", "#REF!", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!", "#N/A"];
-const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
+const FAILED_FORMULAS: [&str; 7] =
+    ["#NAME?", "#REF!", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!", "#N/A"];
+const MONTHS: [&str; 12] =
+    ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 /// Maximum length of a date as spreadsheets write it, in bytes: `10-Dec-2026`.
 const DATE_BYTES_MAX: usize = 11;
 /// Number of digits up to which every spreadsheet shows a whole number in full.
@@ -48,7 +50,8 @@ fn without_inner(text: &str) -> String {
     let (mut plain, mut begins) = (String::new(), false);
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
-        let is_added = begins && c == '\'' && chars.peek().is_some_and(|next| FORMULA_STARTS.contains(next));
+        let is_added =
+            begins && c == '\'' && chars.peek().is_some_and(|next| FORMULA_STARTS.contains(next));
         if !is_added {
             plain.push(c);
         }
@@ -70,7 +73,9 @@ pub fn read(cell: &str) -> Result<Option<Cow<'_, str>>, String> {
         Some(text) => {
             let plain = without_inner(text);
             // Before a number it says that this is text. Any other belongs to the text: `'s-Hertogenbosch`.
-            let is_mark = is_at_risk(text) || plain != text || !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+            let is_mark = is_at_risk(text)
+                || plain != text
+                || !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
             return Ok(Some(if is_mark { plain.into() } else { cell.into() }));
         }
         None if NULLS.contains(&cell) => return Ok(None),
@@ -94,7 +99,9 @@ pub fn allocation(item: &Item) -> (Option<String>, &'static str) {
             None => (None, DEFAULT),
         },
         // Whoever sees no groups knows a store's own one by its id.
-        Item::Store { store, group: None, .. } if store.group.is_some() => (store.group.as_ref().map(ToString::to_string), EXPLICIT),
+        Item::Store { store, group: None, .. } if store.group.is_some() => {
+            (store.group.as_ref().map(ToString::to_string), EXPLICIT)
+        }
         Item::Store { group, via, .. } => {
             let from = match via {
                 Some(Via::Explicit) => EXPLICIT,
@@ -125,7 +132,8 @@ pub fn split(cell: &str, separators: &[char]) -> Vec<String> {
         let quoted = rest.strip_prefix('"').and_then(|inner| {
             let end = closing_quote(inner)?;
             let after = inner.get(end + 1..)?.trim_start();
-            (after.is_empty() || after.starts_with(separators)).then(|| (inner.get(..end).unwrap_or_default().replace("\"\"", "\""), after))
+            (after.is_empty() || after.starts_with(separators))
+                .then(|| (inner.get(..end).unwrap_or_default().replace("\"\"", "\""), after))
         });
         let (part, after) = quoted.unwrap_or_else(|| {
             let end = rest.find(separators).unwrap_or(rest.len());
@@ -164,14 +172,19 @@ fn is_at_risk(text: &str) -> bool {
 
 /// A number, a date or a time that may come back in other digits: `0012`, `1.10`, `1e5`, `10-12`, `4006381333931`.
 fn is_figure(text: &str) -> bool {
-    let is_part = |c: char| c.is_ascii_digit() || matches!(c, '.' | ',' | ':' | '/' | '-' | '+' | '%' | 'e' | 'E');
-    let is_plain = text.bytes().all(|b| b.is_ascii_digit()) && text.len() <= PLAIN_DIGITS_MAX && (text == "0" || !text.starts_with('0'));
+    let is_part = |c: char| {
+        c.is_ascii_digit() || matches!(c, '.' | ',' | ':' | '/' | '-' | '+' | '%' | 'e' | 'E')
+    };
+    let is_plain = text.bytes().all(|b| b.is_ascii_digit())
+        && text.len() <= PLAIN_DIGITS_MAX
+        && (text == "0" || !text.starts_with('0'));
     text.contains(|c: char| c.is_ascii_digit()) && text.chars().all(is_part) && !is_plain
 }
 
 /// `may-1`, `1 Sept` and the like, which become dates.
 fn is_day_and_month(text: &str) -> bool {
-    let letters: String = text.chars().filter(|c| c.is_alphabetic()).flat_map(char::to_lowercase).collect();
+    let letters: String =
+        text.chars().filter(|c| c.is_alphabetic()).flat_map(char::to_lowercase).collect();
     let others = text.chars().filter(|c| !c.is_alphabetic());
     text.contains(|c: char| c.is_ascii_digit())
         && others.clone().all(|c| c.is_ascii_digit() || matches!(c, '-' | '/' | '.' | ' ' | ','))
@@ -182,13 +195,24 @@ fn is_day_and_month(text: &str) -> bool {
 /// Why a cell can't be read, if a spreadsheet has changed it beyond recovery, and what to do.
 fn altered(cell: &str) -> Option<&'static str> {
     if is_exponent(cell) || is_rounded(cell) == Some(true) {
-        Some("what a spreadsheet makes of a long number, and its last digits are gone: give the column the format Text there, and enter it anew")
+        Some(
+            "what a spreadsheet makes of a long number, and its last digits are gone: give the column the format Text there, and enter it anew",
+        )
     } else if cell.len() <= DATE_BYTES_MAX && is_date(cell) {
-        Some("a date, as a spreadsheet makes them of codes: give the column the format Text there, and enter it anew")
-    } else if FAILED_FORMULAS.contains(&cell) || cell.starts_with("Err:5") || (cell.len() > 2 && cell.bytes().all(|b| b == b'#')) {
-        Some("what a spreadsheet shows in place of a value: enter the value there behind an apostrophe, or widen the column")
+        Some(
+            "a date, as a spreadsheet makes them of codes: give the column the format Text there, and enter it anew",
+        )
+    } else if FAILED_FORMULAS.contains(&cell)
+        || cell.starts_with("Err:5")
+        || (cell.len() > 2 && cell.bytes().all(|b| b == b'#'))
+    {
+        Some(
+            "what a spreadsheet shows in place of a value: enter the value there behind an apostrophe, or widen the column",
+        )
     } else if cell.contains('\u{fffd}') || is_misread(cell) {
-        Some("text that was read in a wrong encoding: open the file as UTF-8 in the spreadsheet, and save it anew")
+        Some(
+            "text that was read in a wrong encoding: open the file as UTF-8 in the spreadsheet, and save it anew",
+        )
     } else {
         None
     }
@@ -197,7 +221,9 @@ fn altered(cell: &str) -> Option<&'static str> {
 /// `4.2E+11`.
 fn is_exponent(text: &str) -> bool {
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
-    let Some((number, power)) = text.strip_prefix('-').unwrap_or(text).split_once("E+") else { return false };
+    let Some((number, power)) = text.strip_prefix('-').unwrap_or(text).split_once("E+") else {
+        return false;
+    };
     let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, "0"));
     digits(whole) && digits(fraction) && digits(power)
 }
@@ -205,20 +231,39 @@ fn is_exponent(text: &str) -> bool {
 /// Whether a number may have been rounded by a spreadsheet: `123456789012345000`, of `123456789012345678`. None if the text isn't a
 /// number that is long enough for that.
 pub fn is_rounded(text: &str) -> Option<bool> {
-    let rest = text.get(KEPT_DIGITS_MAX..).filter(|rest| !rest.is_empty() && text.bytes().all(|b| b.is_ascii_digit()))?;
+    let rest = text
+        .get(KEPT_DIGITS_MAX..)
+        .filter(|rest| !rest.is_empty() && text.bytes().all(|b| b.is_ascii_digit()))?;
     Some(!text.starts_with('0') && rest.bytes().all(|b| b == b'0'))
 }
 
 /// Whether a text is a date as spreadsheets write them, and no code: `10-Dec`, `Dec-26`, `12/10/2026`, `12.10.2026`.
 fn is_date(text: &str) -> bool {
     let digits = |part: &str| part.len() <= 4 && part.bytes().all(|b| b.is_ascii_digit());
-    let number = |part: &str, max: u32| digits(part) && part.parse().is_ok_and(|n: u32| (1..=max).contains(&n));
-    let month = |part: &str| part.starts_with(|c: char| c.is_ascii_uppercase()) && MONTHS.contains(&part.to_ascii_lowercase().as_str());
+    let number = |part: &str, max: u32| {
+        digits(part) && part.parse().is_ok_and(|n: u32| (1..=max).contains(&n))
+    };
+    let month = |part: &str| {
+        part.starts_with(|c: char| c.is_ascii_uppercase())
+            && MONTHS.contains(&part.to_ascii_lowercase().as_str())
+    };
     let parts: Vec<&str> = text.split(['-', '/', '.']).collect();
     match parts.as_slice() {
-        [one, other] => text.contains('-') && ((number(one, 31) && month(other)) || (month(one) && other.len() == 2 && number(other, 99))),
-        [day, name, year] if month(name) => text.contains('-') && number(day, 31) && number(year, 9999),
-        [one, other, year] => !text.contains('-') && number(one, 31) && number(other, 31) && year.len() == 4 && number(year, 9999),
+        [one, other] => {
+            text.contains('-')
+                && ((number(one, 31) && month(other))
+                    || (month(one) && other.len() == 2 && number(other, 99)))
+        }
+        [day, name, year] if month(name) => {
+            text.contains('-') && number(day, 31) && number(year, 9999)
+        }
+        [one, other, year] => {
+            !text.contains('-')
+                && number(one, 31)
+                && number(other, 31)
+                && year.len() == 4
+                && number(year, 9999)
+        }
         _others => false,
     }
 }
@@ -229,7 +274,8 @@ fn is_misread(text: &str) -> bool {
         let (bytes, _, lossy) = encoding.encode(text);
         !lossy && std::str::from_utf8(&bytes).is_ok()
     };
-    (text.contains(['Ã', 'Â', 'â']) && was_utf_8(WINDOWS_1252)) || (text.contains(['√', '¬', '‚']) && was_utf_8(MACINTOSH))
+    (text.contains(['Ã', 'Â', 'â']) && was_utf_8(WINDOWS_1252))
+        || (text.contains(['√', '¬', '‚']) && was_utf_8(MACINTOSH))
 }
 
 #[cfg(test)]
@@ -239,21 +285,41 @@ mod tests {
 
     #[test]
     fn ag_31_no_cell_is_a_formula() {
-        for formula in ["=HYPERLINK(\"http://x\")", "+1", "-1+2", "@SUM(A1)", "\t=1", "＝1+1", "'x"] {
+        for formula in ["=HYPERLINK(\"http://x\")", "+1", "-1+2", "@SUM(A1)", "\t=1", "＝1+1", "'x"]
+        {
             assert!(written(formula).starts_with('\''), "{formula}");
         }
         // A spreadsheet may divide the file at other separators than it has.
-        for (text, cell) in [("Shop;=SUM(A1);x", "'Shop;'=SUM(A1);x"), ("a,\"+1", "'a,\"'+1"), ("a\n\t@x", "'a\n'\t'@x"), ("a|'x", "'a|''x")] {
+        for (text, cell) in [
+            ("Shop;=SUM(A1);x", "'Shop;'=SUM(A1);x"),
+            ("a,\"+1", "'a,\"'+1"),
+            ("a\n\t@x", "'a\n'\t'@x"),
+            ("a|'x", "'a|''x"),
+        ] {
             assert_eq!(written(text), cell);
         }
-        for plain in ["Hexham", "1158", "0", "north-7", "Route 66", "5\" pipe", "Marks & Co", "Mayfair", "a;b", ""] {
+        for plain in [
+            "Hexham",
+            "1158",
+            "0",
+            "north-7",
+            "Route 66",
+            "5\" pipe",
+            "Marks & Co",
+            "Mayfair",
+            "a;b",
+            "",
+        ] {
             assert_eq!(written(plain), plain);
         }
     }
 
     #[test]
     fn ag_40_what_a_spreadsheet_would_change_is_written_as_text() {
-        let (figures, words) = (["0012", "1.10", "1e5", "10-12", "10:30", "4006381333931", "4.2E+11"], ["may-1", "1 Sept", "TRUE", "NULL", "\\N", " x", "#REF!"]);
+        let (figures, words) = (
+            ["0012", "1.10", "1e5", "10-12", "10:30", "4006381333931", "4.2E+11"],
+            ["may-1", "1 Sept", "TRUE", "NULL", "\\N", " x", "#REF!"],
+        );
         for text in figures.into_iter().chain(words) {
             assert_eq!(written(text), format!("'{text}"));
             assert_eq!(read(&written(text)), Ok(Some(text.into())));
@@ -279,12 +345,25 @@ mod tests {
             let why = read(cell).expect_err(cell);
             assert!(why.contains(told) && why.ends_with(&format!("write `'{cell}`")), "{why}");
         }
-        let codes = ["may-1", "2026-12-10", "1E5", "#12", "7/11", "1.2.3", "E+", "123456789012340", "1234567890123456"];
+        let codes = [
+            "may-1",
+            "2026-12-10",
+            "1E5",
+            "#12",
+            "7/11",
+            "1.2.3",
+            "E+",
+            "123456789012340",
+            "1234567890123456",
+        ];
         let names = ["Château", "São Paulo", "PÃO", "'s-Hertogenbosch", "'", "O'Neil", "Dec"];
         for own in codes.into_iter().chain(names) {
             assert_eq!(read(own), Ok(Some(own.into())));
         }
-        assert_eq!((read("\\N"), read(" NULL "), read("Null")), (Ok(None), Ok(None), Ok(Some("Null".into()))));
+        assert_eq!(
+            (read("\\N"), read(" NULL "), read("Null")),
+            (Ok(None), Ok(None), Ok(Some("Null".into())))
+        );
     }
 
     #[test]

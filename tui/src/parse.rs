@@ -13,7 +13,10 @@ use bailiwick_rpc::api::{At, Receipt};
 
 /// A name as the text of an id: its letters from a to z and its digits, with dashes between the words. It may be empty.
 pub fn id_text(name: &Name) -> String {
-    let text: String = fold(name.as_str()).chars().map(|c| if c.is_ascii_alphanumeric() { c } else { ' ' }).collect();
+    let text: String = fold(name.as_str())
+        .chars()
+        .map(|c| if c.is_ascii_alphanumeric() { c } else { ' ' })
+        .collect();
     text.split_whitespace().collect::<Vec<_>>().join("-")
 }
 
@@ -57,7 +60,9 @@ pub fn parse_start(text: &str) -> Result<(Revision, Option<Receipt>), String> {
     }
     let receipt = Receipt(text.to_owned());
     let revision = receipt.parts().map(|(_, _, revision)| revision);
-    let revision = revision.ok_or_else(|| format!("`{text}` is neither a revision, which is a whole number, nor a receipt"))?;
+    let revision = revision.ok_or_else(|| {
+        format!("`{text}` is neither a revision, which is a whole number, nor a receipt")
+    })?;
     Ok((revision, Some(receipt)))
 }
 
@@ -78,9 +83,11 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 
 /// `RESOURCE[:data|:config]=LEVELS`. A resource's name may hold `:` and `=`, so both are looked for from the right.
 pub fn parse_grant(text: &str) -> Result<Grant, String> {
-    let (cell, levels) = text
-        .rsplit_once('=')
-        .ok_or_else(|| format!("`{text}` is no cell: write `RESOURCE=RW`, or `RESOURCE:config=R` for the Config API"))?;
+    let (cell, levels) = text.rsplit_once('=').ok_or_else(|| {
+        format!(
+            "`{text}` is no cell: write `RESOURCE=RW`, or `RESOURCE:config=R` for the Config API"
+        )
+    })?;
     let levels: Levels = levels.parse()?;
     let CellOf(resource, class) = parse_cell(cell)?;
     Ok(Grant { resource, class, levels, narrow: None })
@@ -117,8 +124,16 @@ pub struct Narrowing {
 /// `RESOURCE[:data|:config]=METHOD /path,METHOD /path`. A name and a path may hold `=` and `,`: a path begins where a
 /// method and a blank stand before it.
 pub fn parse_narrowing(text: &str) -> Result<Narrowing, String> {
-    let wrong = || format!("`{text}` narrows no cell: write `RESOURCE=GET /path,POST /path`, or `RESOURCE:config=…` for the Config API");
-    let at = text.match_indices('=').map(|(at, _)| at).find(|at| text.get(at + 1..).is_some_and(begins_endpoint)).ok_or_else(wrong)?;
+    let wrong = || {
+        format!(
+            "`{text}` narrows no cell: write `RESOURCE=GET /path,POST /path`, or `RESOURCE:config=…` for the Config API"
+        )
+    };
+    let at = text
+        .match_indices('=')
+        .map(|(at, _)| at)
+        .find(|at| text.get(at + 1..).is_some_and(begins_endpoint))
+        .ok_or_else(wrong)?;
     let (cell, list) = (text.get(..at).unwrap_or_default(), text.get(at + 1..).unwrap_or_default());
     let CellOf(resource, class) = parse_cell(cell)?;
     let mut parts: Vec<String> = Vec::new();
@@ -137,14 +152,21 @@ pub fn parse_narrowing(text: &str) -> Result<Narrowing, String> {
 
 fn begins_endpoint(text: &str) -> bool {
     let method = text.trim_start().split_once(' ').map(|(method, _)| method);
-    method.is_some_and(|method| !method.is_empty() && method.bytes().all(|b| b.is_ascii_alphabetic()))
+    method
+        .is_some_and(|method| !method.is_empty() && method.bytes().all(|b| b.is_ascii_alphabetic()))
 }
 
 /// `METHOD /path`.
 pub fn parse_endpoint(text: &str) -> Result<EndpointId, String> {
-    let (method, path) = text.trim().split_once(' ').ok_or_else(|| format!("`{text}` is no endpoint: write `METHOD /path`"))?;
-    let template = bailiwick_policy::path::template(path.trim()).map_err(|why| format!("{path}: {why}"))?;
-    format!("{} {}", method.to_ascii_uppercase(), template.canonical).parse().map_err(|error| format!("{error}"))
+    let (method, path) = text
+        .trim()
+        .split_once(' ')
+        .ok_or_else(|| format!("`{text}` is no endpoint: write `METHOD /path`"))?;
+    let template =
+        bailiwick_policy::path::template(path.trim()).map_err(|why| format!("{path}: {why}"))?;
+    format!("{} {}", method.to_ascii_uppercase(), template.canonical)
+        .parse()
+        .map_err(|error| format!("{error}"))
 }
 
 /// `OURS=THEIRS`.
@@ -168,7 +190,9 @@ mod tests {
         assert_eq!(parse_at("at_least=c.1.12"), Ok(At::AtLeast(Receipt("c.1.12".to_owned()))));
         assert_eq!(parse_at("linearizable"), Ok(At::Linearizable));
         assert_eq!(parse_at("at_exactly=7"), Ok(At::AtExactly(Revision(7))));
-        for wrong in ["", "locally", "max_staleness=soon", "at_least=12", "at_exactly=x", "linearizable=1"] {
+        for wrong in
+            ["", "locally", "max_staleness=soon", "at_least=12", "at_exactly=x", "linearizable=1"]
+        {
             assert!(parse_at(wrong).is_err(), "{wrong}");
         }
     }
@@ -191,10 +215,24 @@ mod tests {
 
     #[test]
     fn ag_6_narrowings_as_written() {
-        let read = |text: &str| parse_narrowing(text).map(|n| (n.resource.to_string(), n.class, n.endpoints.iter().map(ToString::to_string).collect::<Vec<_>>()));
+        let read = |text: &str| {
+            parse_narrowing(text).map(|n| {
+                (
+                    n.resource.to_string(),
+                    n.class,
+                    n.endpoints.iter().map(ToString::to_string).collect::<Vec<_>>(),
+                )
+            })
+        };
         let endpoints = |all: &[&str]| all.iter().map(|e| (*e).to_owned()).collect::<Vec<_>>();
-        assert_eq!(read("Customer:Data=get /v2/x,POST /v2/{id}"), Ok(("Customer".to_owned(), Class::Data, endpoints(&["GET /v2/x", "POST /v2/{}"]))));
-        assert_eq!(read("a=b:config=GET /v2/x,y=1"), Ok(("a=b".to_owned(), Class::Config, endpoints(&["GET /v2/x,y=1"]))));
+        assert_eq!(
+            read("Customer:Data=get /v2/x,POST /v2/{id}"),
+            Ok(("Customer".to_owned(), Class::Data, endpoints(&["GET /v2/x", "POST /v2/{}"])))
+        );
+        assert_eq!(
+            read("a=b:config=GET /v2/x,y=1"),
+            Ok(("a=b".to_owned(), Class::Config, endpoints(&["GET /v2/x,y=1"])))
+        );
         for wrong in ["Customer", "Customer=", "Customer=GET", "=GET /x", "Customer=/v2/x"] {
             assert!(read(wrong).is_err(), "{wrong}");
         }
@@ -202,7 +240,8 @@ mod tests {
 
     #[test]
     fn ag_5_cells_are_sets() {
-        let cell = |text: &str| parse_grant(text).map(|g| (g.resource.to_string(), g.class, g.levels));
+        let cell =
+            |text: &str| parse_grant(text).map(|g| (g.resource.to_string(), g.class, g.levels));
         assert_eq!(cell("Customer=W"), Ok(("Customer".to_owned(), Class::Data, Levels::W)));
         assert_eq!(cell("Store:config=r"), Ok(("Store".to_owned(), Class::Config, Levels::R)));
         assert_eq!(cell("a:b=c=RW"), Ok(("a:b=c".to_owned(), Class::Data, Levels::all())));

@@ -11,10 +11,12 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    ApiError, At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus, DeniesReply, DeniesRequest, DiffReply,
-    ExplainReply, GetReply, HoldingsReply, HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest, OutcomeReply, PreviewReply,
-    PreviewRequest, RowFault, ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest,
-    WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
+    ApiError, At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply,
+    CheckRequest, ClusterStatus, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply,
+    HoldingsReply, HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest,
+    OutcomeReply, PreviewReply, PreviewRequest, RowFault, ScopesReply, ScopesRequest,
+    SubmitRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply,
+    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
 };
 use tokio::sync::watch;
 
@@ -46,7 +48,12 @@ fn health_of(cluster: &ClusterHealth) -> Health {
         connected: cluster.is_connected(),
         failing_over: cluster.failing_over,
         leader: cluster.leader,
-        down: cluster.nodes.iter().filter(|node| node.up == Some(false)).filter_map(|node| node.id).collect(),
+        down: cluster
+            .nodes
+            .iter()
+            .filter(|node| node.up == Some(false))
+            .filter_map(|node| node.id)
+            .collect(),
     }
 }
 
@@ -55,7 +62,9 @@ impl From<ClientError> for CallError {
         match error {
             ClientError::Api(error) => Self::Api(error),
             ClientError::NoNode { .. } => Self::NoNode(error.to_string()),
-            ClientError::Refused { .. } | ClientError::Message(_) | ClientError::Setup(_) => Self::Refused(error.to_string()),
+            ClientError::Refused { .. } | ClientError::Message(_) | ClientError::Setup(_) => {
+                Self::Refused(error.to_string())
+            }
         }
     }
 }
@@ -71,9 +80,9 @@ impl Api for Remote {
 
     async fn submit(&self, request: SubmitRequest) -> Written {
         match self.client.submit_request(request, self.write_timeout).await {
-            Ok(WriteOutcome::Committed(Committed { receipt, revision, changed, warnings, .. })) => {
-                Written::Committed { receipt, revision, changed, warnings }
-            }
+            Ok(WriteOutcome::Committed(Committed {
+                receipt, revision, changed, warnings, ..
+            })) => Written::Committed { receipt, revision, changed, warnings },
             Ok(WriteOutcome::Rejected(body)) => Written::Rejected(body),
             Ok(WriteOutcome::Unknown { message, .. }) => Written::Unknown(message),
             Err(error) => Written::Failed(error.into()),
@@ -95,7 +104,10 @@ impl Api for Remote {
     async fn whoami(&self) -> Result<WhoAmI, CallError> {
         let who = self.client.whoami().await?;
         if let Some(now) = who.now {
-            self.ahead_ms.store(now.0.wrapping_sub(new_request_id().made_at().0).cast_signed(), Ordering::Relaxed);
+            self.ahead_ms.store(
+                now.0.wrapping_sub(new_request_id().made_at().0).cast_signed(),
+                Ordering::Relaxed,
+            );
         }
         Ok(who)
     }
@@ -113,7 +125,12 @@ impl Api for Remote {
     }
 
     async fn inverse(&self, of: Revision) -> Result<Command, CallError> {
-        let older = |error| CallError::Api(ApiError::new(ApiError::BAD_REQUEST, format!("this program can't read what undoes r{of}: update it ({error})")));
+        let older = |error| {
+            CallError::Api(ApiError::new(
+                ApiError::BAD_REQUEST,
+                format!("this program can't read what undoes r{of}: update it ({error})"),
+            ))
+        };
         decode_command(&self.client.inverse(of).await?).map_err(older)
     }
 
@@ -125,7 +142,12 @@ impl Api for Remote {
         Ok(self.client.audit_entry(revision).await?)
     }
 
-    async fn diff(&self, org: Option<OrgCode>, from: Revision, to: Revision) -> Result<DiffReply, CallError> {
+    async fn diff(
+        &self,
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> Result<DiffReply, CallError> {
         Ok(self.client.diff(org, from, to).await?)
     }
 
@@ -165,7 +187,10 @@ impl Api for Remote {
         Ok(self.client.status(hashes).await?)
     }
 
-    async fn change_members(&self, request: MemberChangeRequest) -> Result<MemberChangeReply, CallError> {
+    async fn change_members(
+        &self,
+        request: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, CallError> {
         Ok(self.client.change_members(request).await?)
     }
 
@@ -192,7 +217,9 @@ impl Api for Remote {
 
     fn new_request_id(&self) -> RequestId {
         let fresh = new_request_id();
-        fresh.remade_at(Tick(fresh.made_at().0.saturating_add_signed(self.ahead_ms.load(Ordering::Relaxed))))
+        fresh.remade_at(Tick(
+            fresh.made_at().0.saturating_add_signed(self.ahead_ms.load(Ordering::Relaxed)),
+        ))
     }
 
     fn ca(&self) -> PathBuf {

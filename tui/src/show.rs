@@ -21,9 +21,15 @@ pub fn object(object: &Object) -> Value {
         Object::Cluster(o) => {
             json!({"id": o.id, "incarnation": o.incarnation, "catalogue": o.catalogue, "retired_nodes": o.retired_nodes})
         }
-        Object::Org(o) => json!({"org": o.org, "name": o.name, "active": o.active, "default_group": o.default_group, "default_observe": o.default_observe}),
-        Object::Zone(o) => json!({"code": o.code, "name": o.name, "parent": o.parent, "active": !o.suspended}),
-        Object::Concept(o) => json!({"code": o.code, "name": o.name, "parent": o.parent, "active": !o.suspended}),
+        Object::Org(o) => {
+            json!({"org": o.org, "name": o.name, "active": o.active, "default_group": o.default_group, "default_observe": o.default_observe})
+        }
+        Object::Zone(o) => {
+            json!({"code": o.code, "name": o.name, "parent": o.parent, "active": !o.suspended})
+        }
+        Object::Concept(o) => {
+            json!({"code": o.code, "name": o.name, "parent": o.parent, "active": !o.suspended})
+        }
         Object::Store(o) => {
             let details = o.details.as_deref().cloned().unwrap_or_default();
             json!({
@@ -82,13 +88,17 @@ pub fn item(item: &Item) -> Value {
     // A place or a till is active only if all places above it are: `closed_by` names the one that closes it.
     let active = item.is_active();
     match item {
-        Item::Org { org, stores, tills } => with(Object::Org(org.clone()), json!({"stores": stores, "tills": tills})),
-        Item::Zone { zone, stores, below, closed_by } => {
-            with(Object::Zone(zone.clone()), json!({"active": active, "stores": stores, "below": below, "closed_by": closed_by}))
+        Item::Org { org, stores, tills } => {
+            with(Object::Org(org.clone()), json!({"stores": stores, "tills": tills}))
         }
-        Item::Concept { concept, stores, below, closed_by } => {
-            with(Object::Concept(concept.clone()), json!({"active": active, "stores": stores, "below": below, "closed_by": closed_by}))
-        }
+        Item::Zone { zone, stores, below, closed_by } => with(
+            Object::Zone(zone.clone()),
+            json!({"active": active, "stores": stores, "below": below, "closed_by": closed_by}),
+        ),
+        Item::Concept { concept, stores, below, closed_by } => with(
+            Object::Concept(concept.clone()),
+            json!({"active": active, "stores": stores, "below": below, "closed_by": closed_by}),
+        ),
         Item::Store { store, group, via, tills, over, closed_by } => {
             let mut beside = json!({
                 "active": active, "closed_by": closed_by,
@@ -100,10 +110,13 @@ pub fn item(item: &Item) -> Value {
             }
             with(Object::Store(store.clone()), beside)
         }
-        Item::Till { till, closed_by } => with(Object::Till(till.clone()), json!({"active": active, "closed_by": closed_by})),
-        Item::Resource { resource, data, config } => {
-            with(Object::Resource(resource.clone()), json!({"data_endpoints": data, "config_endpoints": config}))
+        Item::Till { till, closed_by } => {
+            with(Object::Till(till.clone()), json!({"active": active, "closed_by": closed_by}))
         }
+        Item::Resource { resource, data, config } => with(
+            Object::Resource(resource.clone()),
+            json!({"data_endpoints": data, "config_endpoints": config}),
+        ),
         Item::Endpoint { endpoint } => object(&Object::Endpoint(endpoint.clone())),
         Item::Group { group, explicit, inherited, default } => with(
             Object::Group(group.clone()),
@@ -113,17 +126,26 @@ pub fn item(item: &Item) -> Value {
         Item::Scope { scope, tier, domain, own, description, implies } => json!({
             "id": scope, "tier": tier, "domain": domain, "own": own, "description": description, "includes": implies,
         }),
-        Item::Entity { entity, scopes } => with(Object::Entity(entity.clone()), json!({"scopes": scopes})),
-        Item::Control { control, predefined, groups } => {
-            with(Object::Control(control.clone()), json!({"predefined": predefined, "groups": groups}))
+        Item::Entity { entity, scopes } => {
+            with(Object::Entity(entity.clone()), json!({"scopes": scopes}))
         }
-        Item::UserGroup { group, members } => with(Object::UserGroup(group.clone()), json!({"members_total": members})),
-        Item::Set { set, standard, users } => with(Object::Set(set.clone()), json!({"standard": standard, "users": users})),
+        Item::Control { control, predefined, groups } => with(
+            Object::Control(control.clone()),
+            json!({"predefined": predefined, "groups": groups}),
+        ),
+        Item::UserGroup { group, members } => {
+            with(Object::UserGroup(group.clone()), json!({"members_total": members}))
+        }
+        Item::Set { set, standard, users } => {
+            with(Object::Set(set.clone()), json!({"standard": standard, "users": users}))
+        }
         Item::Role { role, predefined, internal, users, applications } => with(
             Object::Role(role.clone()),
             json!({"predefined": predefined, "internal": internal, "users": users, "applications": applications}),
         ),
-        Item::Application { application, keys } => with(Object::Application(application.clone()), json!({"keys": keys})),
+        Item::Application { application, keys } => {
+            with(Object::Application(application.clone()), json!({"keys": keys}))
+        }
         Item::Module { module } => json!({"id": module.id, "offered": module.offered.to_string()}),
         Item::Privilege { privilege } => {
             json!({"id": privilege.id, "kind": privilege.kind, "description": privilege.description})
@@ -197,15 +219,22 @@ fn kind(kind: &CredentialKind) -> &'static str {
 
 fn user(kind: &CredentialKind) -> Option<String> {
     match kind {
-        CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => Some(user.to_string()),
-        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } => None,
+        CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => {
+            Some(user.to_string())
+        }
+        CredentialKind::Operator
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Application { .. } => None,
     }
 }
 
 fn application(kind: &CredentialKind) -> Option<String> {
     match kind {
         CredentialKind::Application { application, .. } => Some(application.to_string()),
-        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } | CredentialKind::User { .. } | CredentialKind::Invitation { .. } => None,
+        CredentialKind::Operator
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::User { .. }
+        | CredentialKind::Invitation { .. } => None,
     }
 }
 
@@ -213,7 +242,11 @@ fn application(kind: &CredentialKind) -> Option<String> {
 pub fn members(sets: &MemberSets) -> String {
     let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     let voters = format!("voters {}", list(&sets.voters));
-    if sets.learners.is_empty() { voters } else { format!("{voters}; learners {}", list(&sets.learners)) }
+    if sets.learners.is_empty() {
+        voters
+    } else {
+        format!("{voters}; learners {}", list(&sets.learners))
+    }
 }
 
 /// Converts degrees × 10⁷ to a decimal without trailing zeros.
@@ -231,26 +264,57 @@ pub fn columns(first: &Item) -> &'static [&'static str] {
     match first {
         Item::Org { .. } => &["org", "name", "active", "default_group", "stores", "tills"],
         Item::Zone { .. } | Item::Concept { .. } => &["code", "name", "parent", "active", "stores"],
-        Item::Store { .. } => &["code", "name", "zone", "concept", "active", "access_group", "via", "observing", "tills"],
+        Item::Store { .. } => &[
+            "code",
+            "name",
+            "zone",
+            "concept",
+            "active",
+            "access_group",
+            "via",
+            "observing",
+            "tills",
+        ],
         Item::Till { .. } => &["id", "name", "active"],
         Item::Resource { .. } => &["name", "data_endpoints", "config_endpoints", "description"],
-        Item::Endpoint { .. } => &["method", "path", "resource", "class", "level", "matchable", "name"],
-        Item::Group { .. } => &["id", "name", "status", "kind", "default", "stores_explicit", "stores_inherited", "description"],
+        Item::Endpoint { .. } => {
+            &["method", "path", "resource", "class", "level", "matchable", "name"]
+        }
+        Item::Group { .. } => &[
+            "id",
+            "name",
+            "status",
+            "kind",
+            "default",
+            "stores_explicit",
+            "stores_inherited",
+            "description",
+        ],
         Item::User { .. } => &["id", "name", "type", "active", "email", "places", "groups", "sets"],
         Item::Scope { .. } => &["id", "tier", "domain", "own", "description"],
         Item::Entity { .. } => &["id", "name", "scopes"],
         Item::Control { .. } => &["id", "name", "predefined", "audience", "groups", "scopes"],
-        Item::UserGroup { .. } => &["id", "name", "audience", "members_total", "controls", "description"],
+        Item::UserGroup { .. } => {
+            &["id", "name", "audience", "members_total", "controls", "description"]
+        }
         Item::Set { .. } => &["id", "name", "standard", "users", "description"],
-        Item::Role { .. } => &["id", "name", "predefined", "internal", "users", "applications", "rights"],
-        Item::Application { .. } => &["id", "name", "type", "status", "keys", "roles", "group", "external", "source"],
+        Item::Role { .. } => {
+            &["id", "name", "predefined", "internal", "users", "applications", "rights"]
+        }
+        Item::Application { .. } => {
+            &["id", "name", "type", "status", "keys", "roles", "group", "external", "source"]
+        }
         Item::Module { .. } => &["id", "offered"],
         Item::Privilege { .. } => &["id", "kind", "description"],
         Item::Settings { .. } => &["contact", "least_privilege_registration", "approval"],
         Item::Override { .. } => &["store", "group", "until", "before"],
-        Item::Proposal { .. } => &["id", "command", "proposed_by", "proposed_at", "until", "reason"],
+        Item::Proposal { .. } => {
+            &["id", "command", "proposed_by", "proposed_at", "until", "reason"]
+        }
         Item::Platform { .. } => &["version"],
-        Item::Credential { .. } => &["id", "label", "kind", "org", "user", "application", "until", "revoked"],
+        Item::Credential { .. } => {
+            &["id", "label", "kind", "org", "user", "application", "until", "revoked"]
+        }
     }
 }
 
@@ -268,20 +332,31 @@ pub fn word(value: &Value) -> String {
         Value::Number(number) => number.to_string(),
         Value::String(text) => text.clone(),
         Value::Array(values) => values.iter().map(word).collect::<Vec<_>>().join(", "),
-        Value::Object(fields) => match (fields.get("resource"), fields.get("class"), fields.get("levels")) {
-            (Some(resource), Some(class), Some(levels)) => {
-                let narrow = ["only", "except"].iter().find_map(|flag| fields.get(*flag).map(|of| format!(" {flag} {}", word(of))));
-                format!("{} ({}) {}{}", word(resource), word(class), word(levels), narrow.unwrap_or_default())
+        Value::Object(fields) => {
+            match (fields.get("resource"), fields.get("class"), fields.get("levels")) {
+                (Some(resource), Some(class), Some(levels)) => {
+                    let narrow = ["only", "except"].iter().find_map(|flag| {
+                        fields.get(*flag).map(|of| format!(" {flag} {}", word(of)))
+                    });
+                    format!(
+                        "{} ({}) {}{}",
+                        word(resource),
+                        word(class),
+                        word(levels),
+                        narrow.unwrap_or_default()
+                    )
+                }
+                _other => people::phrase(fields).unwrap_or_else(|| value.to_string()),
             }
-            _other => people::phrase(fields).unwrap_or_else(|| value.to_string()),
-        },
+        }
     }
 }
 
 /// One object in full, one line for each field. Only `--json` shows the times.
 pub fn card(row: &Value) -> Vec<String> {
     let Value::Object(fields) = row else { return vec![word(row)] };
-    let shown = |name: &str, value: &Value| !matches!(name, "created_at" | "updated_at") && !blank(value);
+    let shown =
+        |name: &str, value: &Value| !matches!(name, "created_at" | "updated_at") && !blank(value);
     let width = fields.iter().filter(|(n, v)| shown(n, v)).map(|(n, _)| n.len()).max().unwrap_or(0);
     let mut lines = Vec::new();
     for (name, value) in fields.iter().filter(|(n, v)| shown(n, v)) {
@@ -353,12 +428,20 @@ pub fn change_lines(change: &Change) -> Vec<String> {
     match (&change.before, &change.after) {
         (None, Some(after)) => {
             let fields = set_fields(&object(after));
-            vec![if fields.is_empty() { format!("+ {id}") } else { format!("+ {id}  {}", fields.join(", ")) }]
+            vec![if fields.is_empty() {
+                format!("+ {id}")
+            } else {
+                format!("+ {id}  {}", fields.join(", "))
+            }]
         }
         (Some(_), None) => vec![format!("- {id}")],
         (Some(before), Some(after)) => {
             let mut lines = vec![format!("~ {id}")];
-            lines.extend(differences(&object(before), &object(after)).into_iter().map(|line| format!("    {line}")));
+            lines.extend(
+                differences(&object(before), &object(after))
+                    .into_iter()
+                    .map(|line| format!("    {line}")),
+            );
             lines
         }
         (None, None) => Vec::new(),
@@ -368,15 +451,20 @@ pub fn change_lines(change: &Change) -> Vec<String> {
 /// Describes what others have made of an object since a change was made from it: each field as it was, as the change sets it, and as
 /// it is now. True marks the name of a field that both have changed.
 pub fn three_way_diff(mine: &Change, theirs: Option<&Object>) -> Vec<(String, bool)> {
-    let states = [mine.before.as_ref(), mine.after.as_ref(), theirs].map(|state| state.map(texts).unwrap_or_default());
+    let states = [mine.before.as_ref(), mine.after.as_ref(), theirs]
+        .map(|state| state.map(texts).unwrap_or_default());
     let names: BTreeSet<&String> = states.iter().flat_map(BTreeMap::keys).collect();
     let mut lines = Vec::new();
     for name in names {
-        let [base, mine, theirs] = states.each_ref().map(|state| state.get(name).map_or("none", String::as_str));
+        let [base, mine, theirs] =
+            states.each_ref().map(|state| state.get(name).map_or("none", String::as_str));
         if theirs != base {
             let is_both = mine != base && mine != theirs;
             lines.push((format!("{name}{}", if is_both { "  ▲ both" } else { "" }), is_both));
-            lines.extend([("base  ", base), ("mine  ", mine), ("theirs", theirs)].map(|(side, text)| (format!("  {side}  {text}"), false)));
+            lines.extend(
+                [("base  ", base), ("mine  ", mine), ("theirs", theirs)]
+                    .map(|(side, text)| (format!("  {side}  {text}"), false)),
+            );
         }
     }
     lines
@@ -385,12 +473,24 @@ pub fn three_way_diff(mine: &Change, theirs: Option<&Object>) -> Vec<(String, bo
 /// The fields of an object as texts, with one for each cell of a group's matrix. Leaves out who changed the object, and when.
 fn texts(of: &Object) -> BTreeMap<String, String> {
     let value = object(of);
-    let fields = value.as_object().into_iter().flatten().filter(|(name, value)| !is_meta(name) && !blank(value));
-    let mut texts: BTreeMap<String, String> = fields.map(|(name, value)| (name.replace('_', " "), word(value))).collect();
+    let fields = value
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(name, value)| !is_meta(name) && !blank(value));
+    let mut texts: BTreeMap<String, String> =
+        fields.map(|(name, value)| (name.replace('_', " "), word(value))).collect();
     if let Object::Group(group) = of {
         texts.remove("grants");
-        let narrow = |grant: &Grant| grant.narrow.as_ref().map(|narrow| format!(", {narrow}")).unwrap_or_default();
-        texts.extend(group.grants.iter().map(|grant| (format!("{} ({})", grant.resource, grant.class), format!("{}{}", grant.levels, narrow(grant)))));
+        let narrow = |grant: &Grant| {
+            grant.narrow.as_ref().map(|narrow| format!(", {narrow}")).unwrap_or_default()
+        };
+        texts.extend(group.grants.iter().map(|grant| {
+            (
+                format!("{} ({})", grant.resource, grant.class),
+                format!("{}{}", grant.levels, narrow(grant)),
+            )
+        }));
     }
     texts
 }
@@ -404,9 +504,13 @@ fn set_fields(value: &Value) -> Vec<String> {
     let fields = value.as_object().unwrap_or(&none);
     fields
         .iter()
-        .filter(|(name, value)| !is_meta(name) && !blank(value) && !matches!(name.as_str(), "code" | "id" | "org"))
+        .filter(|(name, value)| {
+            !is_meta(name) && !blank(value) && !matches!(name.as_str(), "code" | "id" | "org")
+        })
         // Few objects observe, so only mention it if one does.
-        .filter(|(name, value)| !matches!(name.as_str(), "observe" | "default_observe") || value.as_bool() == Some(true))
+        .filter(|(name, value)| {
+            !matches!(name.as_str(), "observe" | "default_observe") || value.as_bool() == Some(true)
+        })
         .map(|(name, value)| format!("{name} {}", word(value)))
         .collect()
 }
@@ -422,11 +526,20 @@ fn differences(before: &Value, after: &Value) -> Vec<String> {
         }
         match (then, now) {
             (Value::Array(old), Value::Array(new)) => {
-                lines.extend(old.iter().filter(|v| !new.contains(v)).map(|v| format!("{name}: - {}", word(v))));
-                lines.extend(new.iter().filter(|v| !old.contains(v)).map(|v| format!("{name}: + {}", word(v))));
+                lines.extend(
+                    old.iter()
+                        .filter(|v| !new.contains(v))
+                        .map(|v| format!("{name}: - {}", word(v))),
+                );
+                lines.extend(
+                    new.iter()
+                        .filter(|v| !old.contains(v))
+                        .map(|v| format!("{name}: + {}", word(v))),
+                );
             }
             _other => {
-                let shown = |v: &Value| if word(v).is_empty() { "none".to_owned() } else { word(v) };
+                let shown =
+                    |v: &Value| if word(v).is_empty() { "none".to_owned() } else { word(v) };
                 lines.push(format!("{name}: {} → {}", shown(then), shown(now)));
             }
         }
@@ -441,22 +554,44 @@ pub fn total(impact: &Impact) -> String {
     }
     let mut parts = Vec::new();
     if impact.stores + impact.tills > 0 {
-        let subjects = format!("{} and {}", counted(impact.stores, "store"), counted(impact.tills, "till"));
-        parts.push(format!("{subjects}: {} permits gained, {} lost", HumanCount(impact.gained), HumanCount(impact.lost)));
+        let subjects =
+            format!("{} and {}", counted(impact.stores, "store"), counted(impact.tills, "till"));
+        parts.push(format!(
+            "{subjects}: {} permits gained, {} lost",
+            HumanCount(impact.gained),
+            HumanCount(impact.lost)
+        ));
     }
     let people: u64 = impact.people.iter().map(|row| row.subjects).sum();
     if people > 0 {
-        let sum = |of: fn(&PeopleRow) -> u64| impact.people.iter().map(|row| row.subjects.saturating_mul(of(row))).sum();
-        let subjects = if people == 1 { "1 user or application".to_owned() } else { format!("{} users and applications", HumanCount(people)) };
-        parts.push(format!("{subjects}: {} rights gained, {} lost", HumanCount(sum(|row| row.gained)), HumanCount(sum(|row| row.lost))));
+        let sum = |of: fn(&PeopleRow) -> u64| {
+            impact.people.iter().map(|row| row.subjects.saturating_mul(of(row))).sum()
+        };
+        let subjects = if people == 1 {
+            "1 user or application".to_owned()
+        } else {
+            format!("{} users and applications", HumanCount(people))
+        };
+        parts.push(format!(
+            "{subjects}: {} rights gained, {} lost",
+            HumanCount(sum(|row| row.gained)),
+            HumanCount(sum(|row| row.lost))
+        ));
     }
-    parts.extend(impact.places.iter().map(|row| format!("{} {}", counted(row.places, "place"), if row.opens { "opened" } else { "closed" })));
+    parts.extend(impact.places.iter().map(|row| {
+        format!("{} {}", counted(row.places, "place"), if row.opens { "opened" } else { "closed" })
+    }));
     parts.join("; ")
 }
 
 /// An impact for `--json`.
 pub fn impact(impact: &Impact) -> Value {
-    let cells = |cells: &[(bailiwick_policy::ids::ResourceId, bailiwick_policy::access::Class, Levels)]| -> Vec<Value> {
+    let cells = |cells: &[(
+        bailiwick_policy::ids::ResourceId,
+        bailiwick_policy::access::Class,
+        Levels,
+    )]|
+     -> Vec<Value> {
         cells
             .iter()
             .map(|(resource, class, held)| json!({"resource": resource, "class": class.to_string(), "levels": held.to_string()}))
@@ -515,7 +650,10 @@ mod tests {
 
     #[test]
     fn a_change_shows_what_differs_and_nothing_else() {
-        let change = Change { before: Some(store("Hexham", None)), after: Some(store("Hexham", Some("POS"))) };
+        let change = Change {
+            before: Some(store("Hexham", None)),
+            after: Some(store("Hexham", Some("POS"))),
+        };
         assert_eq!(change_lines(&change), ["~ store:north-7", "    group: none → POS"]);
         let new = Change { before: None, after: Some(store("Hexham", None)) };
         assert_eq!(change_lines(&new), ["+ store:north-7  active yes, name Hexham"]);
@@ -523,11 +661,22 @@ mod tests {
 
     #[test]
     fn a_field_that_both_have_changed_is_marked() {
-        let diff = |mine: Object, theirs: Object| three_way_diff(&Change { before: Some(store("Hexham", None)), after: Some(mine) }, Some(&theirs));
-        let lines = |lines: [&str; 4], is_both: bool| lines.map(|line| (line.to_owned(), is_both && !line.starts_with(' ')));
+        let diff = |mine: Object, theirs: Object| {
+            three_way_diff(
+                &Change { before: Some(store("Hexham", None)), after: Some(mine) },
+                Some(&theirs),
+            )
+        };
+        let lines = |lines: [&str; 4], is_both: bool| {
+            lines.map(|line| (line.to_owned(), is_both && !line.starts_with(' ')))
+        };
         let alone = ["name", "  base    Hexham", "  mine    Hexham", "  theirs  Corbridge"];
-        assert_eq!(diff(store("Hexham", Some("POS")), store("Corbridge", None)), lines(alone, false));
-        let both = ["name  ▲ both", "  base    Hexham", "  mine    Hexham 2", "  theirs  Corbridge"];
+        assert_eq!(
+            diff(store("Hexham", Some("POS")), store("Corbridge", None)),
+            lines(alone, false)
+        );
+        let both =
+            ["name  ▲ both", "  base    Hexham", "  mine    Hexham 2", "  theirs  Corbridge"];
         assert_eq!(diff(store("Hexham 2", None), store("Corbridge", None)), lines(both, true));
     }
 
@@ -548,9 +697,14 @@ mod tests {
 
     #[test]
     fn degrees_round_trip() {
-        for (e7, text) in [(544_850_000, "54.485"), (-6_141_000, "-0.6141"), (0, "0"), (-1, "-0.0000001")] {
+        for (e7, text) in
+            [(544_850_000, "54.485"), (-6_141_000, "-0.6141"), (0, "0"), (-1, "-0.0000001")]
+        {
             assert_eq!(degrees_text(e7), text);
-            assert_eq!(crate::cli::import::degrees::parse(text, crate::cli::import::degrees::LONGITUDE), Ok(e7));
+            assert_eq!(
+                crate::cli::import::degrees::parse(text, crate::cli::import::degrees::LONGITUDE),
+                Ok(e7)
+            );
         }
     }
 }

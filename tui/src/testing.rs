@@ -141,14 +141,20 @@ impl Fake {
             denies: Shared::default(),
             used: Shared::default(),
             jobs: tempfile::tempdir().expect("a folder"),
-            health: tokio::sync::watch::Sender::new(Health { node: Some(1), connected: true, leader: Some(2), ..Health::default() }),
+            health: tokio::sync::watch::Sender::new(Health {
+                node: Some(1),
+                connected: true,
+                leader: Some(2),
+                ..Health::default()
+            }),
             actor: "first-operator".parse().expect("an id"),
             now,
             changed: tokio::sync::watch::Sender::default(),
             asked: Shared::default(),
             next: Shared::new(1 << 40),
         };
-        let command = Command::InitCluster { cluster: "test".into(), operator: Secret::TokenHash([1; 32]) };
+        let command =
+            Command::InitCluster { cluster: "test".into(), operator: Secret::TokenHash([1; 32]) };
         fake.execute(Actor::System, fake.new_request_id(), command, Vec::new(), None);
         let operator = fake.state.borrow().credentials.keys().next().cloned();
         Self { actor: operator.expect("the first operator"), ..fake }
@@ -156,7 +162,11 @@ impl Fake {
 
     /// Another cluster with the same policy and audit.
     pub fn copy(&self) -> Self {
-        let fake = Self { actor: self.actor.clone(), next: Shared::new(*self.next.borrow()), ..Self::at(self.now) };
+        let fake = Self {
+            actor: self.actor.clone(),
+            next: Shared::new(*self.next.borrow()),
+            ..Self::at(self.now)
+        };
         *fake.state.borrow_mut() = self.state.borrow().clone();
         *fake.rows.borrow_mut() = self.rows.borrow().clone();
         fake
@@ -177,16 +187,35 @@ impl Fake {
         let viewer = self.viewer();
         let org = org.or(viewer.org()).map_or("", |org| org.as_str());
         let whole = viewer.sees_all(&self.state.borrow(), org);
-        if whole { Ok(()) } else { Err(CallError::new(ApiError::FORBIDDEN, format!("this is asked of `{org}` as a whole"))) }
+        if whole {
+            Ok(())
+        } else {
+            Err(CallError::new(ApiError::FORBIDDEN, format!("this is asked of `{org}` as a whole")))
+        }
     }
 
     fn viewer(&self) -> Viewer {
         Viewer::of_credential(&self.state.borrow(), &self.actor).expect("the operator")
     }
 
-    fn execute(&self, actor: Actor, request_id: RequestId, command: Command, reads: Vec<(ObjectId, Revision)>, reason: Option<&str>) -> Outcome {
+    fn execute(
+        &self,
+        actor: Actor,
+        request_id: RequestId,
+        command: Command,
+        reads: Vec<(ObjectId, Revision)>,
+        reason: Option<&str>,
+    ) -> Outcome {
         let reason = reason.map(std::sync::Arc::from);
-        let envelope = Envelope { request_id, actor, proposed_at: Tick(self.now), reads, reason, job: None, command };
+        let envelope = Envelope {
+            request_id,
+            actor,
+            proposed_at: Tick(self.now),
+            reads,
+            reason,
+            job: None,
+            command,
+        };
         let executed = execute(&mut self.state.borrow_mut(), &envelope);
         self.rows.borrow_mut().extend(executed.row);
         self.changed.send_replace(self.revision());
@@ -195,7 +224,13 @@ impl Fake {
 
     /// Runs a command as the operator.
     pub fn run(&self, command: Command) -> Outcome {
-        self.execute(Actor::Credential(self.actor.clone()), self.new_request_id(), command, Vec::new(), None)
+        self.execute(
+            Actor::Credential(self.actor.clone()),
+            self.new_request_id(),
+            command,
+            Vec::new(),
+            None,
+        )
     }
 
     /// Runs a command that must be accepted.
@@ -265,16 +300,29 @@ impl Fake {
 
     fn row(&self, revision: Revision) -> Result<AuditRow, CallError> {
         if revision < self.floor.get() {
-            let message = format!("entry {revision} is no longer held: the first that is kept is {}", self.floor.get());
+            let message = format!(
+                "entry {revision} is no longer held: the first that is kept is {}",
+                self.floor.get()
+            );
             return Err(CallError::new(ApiError::COMPACTED, message));
         }
-        let missing = || CallError::new(ApiError::NOT_FOUND, format!("there is no entry {revision}"));
+        let missing =
+            || CallError::new(ApiError::NOT_FOUND, format!("there is no entry {revision}"));
         self.rows.borrow().iter().find(|row| row.revision == revision).cloned().ok_or_else(missing)
     }
 
     fn entry(&self, row: &AuditRow) -> AuditEntry {
-        let undoing: Vec<_> = self.rows.borrow().iter().filter_map(|later| Some((later.revision, undoes(later)?))).collect();
-        AuditEntry { changes: row.changes.clone(), undone_by: undone_by(row.revision, &undoing), ..AuditEntry::of(row, &self.state.borrow()) }
+        let undoing: Vec<_> = self
+            .rows
+            .borrow()
+            .iter()
+            .filter_map(|later| Some((later.revision, undoes(later)?)))
+            .collect();
+        AuditEntry {
+            changes: row.changes.clone(),
+            undone_by: undone_by(row.revision, &undoing),
+            ..AuditEntry::of(row, &self.state.borrow())
+        }
     }
 
     /// The present revision.
@@ -284,13 +332,27 @@ impl Fake {
 
     fn node(&self, id: u64, asked: u64, hashes: bool) -> NodeStatus {
         if self.dead.borrow().contains(&id) {
-            return NodeStatus { id, error: Some("no answer".into()), role: "voter".into(), ..NodeStatus::default() };
+            return NodeStatus {
+                id,
+                error: Some("no answer".into()),
+                role: "voter".into(),
+                ..NodeStatus::default()
+            };
         }
         // Grows by a different amount each time, so that charts show something.
         let swell: u64 = (0..asked).map(|n| 300 + n % 7 * 90).sum();
         let applied = self.revision().0 + 41;
-        let member = |id: u64| Member { id, peer: format!("127.0.0.1:71{id:02}"), client: format!("127.0.0.1:70{id:02}"), role: "voter".into() };
-        let decisions = [("permit_group", 51_000 * id + swell), ("permit_default_group", 912_000), ("needs_write", 3_100 + asked * 4)];
+        let member = |id: u64| Member {
+            id,
+            peer: format!("127.0.0.1:71{id:02}"),
+            client: format!("127.0.0.1:70{id:02}"),
+            role: "voter".into(),
+        };
+        let decisions = [
+            ("permit_group", 51_000 * id + swell),
+            ("permit_default_group", 912_000),
+            ("needs_write", 3_100 + asked * 4),
+        ];
         NodeStatus {
             id,
             client: format!("127.0.0.1:70{id:02}"),
@@ -336,7 +398,8 @@ fn body(rejection: &Rejection) -> RejectionBody {
 }
 
 fn event(row: &AuditRow) -> Event {
-    let objects: Vec<String> = row.changes.iter().filter_map(|change| change.id()).map(|id| id.to_string()).collect();
+    let objects: Vec<String> =
+        row.changes.iter().filter_map(|change| change.id()).map(|id| id.to_string()).collect();
     Event {
         revision: row.revision,
         at: row.at,
@@ -364,9 +427,13 @@ fn change_sets(sets: &mut MemberSets, change: &MemberChange) {
 
 /// A short digest, which is the same for equal commands with equal impacts.
 fn digest(state: &State, commands: &[Command], impact: &impact::Impact) -> String {
-    let commands: Vec<_> = commands.iter().map(|command| preview::effective_command(state, command)).collect();
+    let commands: Vec<_> =
+        commands.iter().map(|command| preview::effective_command(state, command)).collect();
     let bytes = format!("{}{commands:?}", impact.lines().join("|")).into_bytes();
-    format!("{:x}", bytes.iter().fold(7u64, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(*byte))))
+    format!(
+        "{:x}",
+        bytes.iter().fold(7u64, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(*byte)))
+    )
 }
 
 impl Api for Fake {
@@ -377,14 +444,18 @@ impl Api for Fake {
     async fn explain(&self, request: CheckRequest) -> Result<ExplainReply, CallError> {
         self.answers().await?;
         let state = self.state.borrow();
-        let org = request.org.clone().unwrap_or_else(|| state.orgs.keys().next().map_or_else(String::new, ToString::to_string));
+        let org = request.org.clone().unwrap_or_else(|| {
+            state.orgs.keys().next().map_or_else(String::new, ToString::to_string)
+        });
         let bad = |why: String| CallError::new(ApiError::BAD_REQUEST, why);
         let subject = Subject::parse(&request.subject).map_err(bad)?;
         let ask = Ask::parse(&request.action, &request.resource).map_err(bad)?;
-        let given: Vec<Command> = request.given.iter().map(|bytes| decode_command(bytes).expect("a command")).collect();
+        let given: Vec<Command> =
+            request.given.iter().map(|bytes| decode_command(bytes).expect("a command")).collect();
         let mut state = state.clone();
         self.previewed(&given, false).changes.iter().for_each(|change| state.apply(change));
-        let explanation = explain(&state, &Request { org: &org, subject, ask, context: request.context.read() });
+        let explanation =
+            explain(&state, &Request { org: &org, subject, ask, context: request.context.read() });
         let verdict = explanation.reason.verdict();
         let reply = CheckReply {
             decision: verdict.as_str().to_owned(),
@@ -408,13 +479,28 @@ impl Api for Fake {
         let known = self.state.borrow().requests.contains_key(&request.request_id);
         if let Some(expect) = request.expect.as_ref().filter(|_| !known) {
             let preview = self.previewed(std::slice::from_ref(&command), true);
-            if preview.rejected.is_none() && digest(&self.state.borrow(), std::slice::from_ref(&command), &preview.impact) != *expect {
-                let message = "the change or its impact is no longer what was previewed: preview it again".to_owned();
-                return Written::Rejected(RejectionBody { code: RejectionCode::Conflict.as_str().to_owned(), message, ..RejectionBody::default() });
+            if preview.rejected.is_none()
+                && digest(&self.state.borrow(), std::slice::from_ref(&command), &preview.impact)
+                    != *expect
+            {
+                let message =
+                    "the change or its impact is no longer what was previewed: preview it again"
+                        .to_owned();
+                return Written::Rejected(RejectionBody {
+                    code: RejectionCode::Conflict.as_str().to_owned(),
+                    message,
+                    ..RejectionBody::default()
+                });
             }
         }
         let actor = Actor::Credential(self.actor.clone());
-        self.written(&self.execute(actor, request.request_id, command, request.reads, request.reason.as_deref()))
+        self.written(&self.execute(
+            actor,
+            request.request_id,
+            command,
+            request.reads,
+            request.reason.as_deref(),
+        ))
     }
 
     async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallError> {
@@ -424,7 +510,9 @@ impl Api for Fake {
             Known::NotApplied => OutcomeReply::NotApplied,
             Known::Expired => OutcomeReply::Expired,
             Known::Applied(outcome) => OutcomeReply::Known(match self.written(&outcome) {
-                Written::Committed { receipt, revision, changed, warnings } => SubmitReply::Committed { receipt, revision, changed, warnings },
+                Written::Committed { receipt, revision, changed, warnings } => {
+                    SubmitReply::Committed { receipt, revision, changed, warnings }
+                }
                 Written::Rejected(body) => SubmitReply::Rejected(body),
                 Written::Unknown(message) => SubmitReply::Unknown { message },
                 Written::Failed(error) => return Err(error),
@@ -434,7 +522,11 @@ impl Api for Fake {
 
     async fn preview(&self, request: PreviewRequest) -> Result<PreviewReply, CallError> {
         self.answers().await?;
-        let commands: Vec<Command> = request.commands.iter().map(|bytes| decode_command(bytes).expect("a command")).collect();
+        let commands: Vec<Command> = request
+            .commands
+            .iter()
+            .map(|bytes| decode_command(bytes).expect("a command"))
+            .collect();
         let preview = self.previewed(&commands, !request.without_impact);
         Ok(PreviewReply {
             revision: self.revision(),
@@ -451,14 +543,21 @@ impl Api for Fake {
     async fn faults(&self, command: &Command) -> Result<(Revision, Vec<RowFault>), CallError> {
         self.answers().await?;
         let faults = plan::faults(&self.state.borrow(), command);
-        let on_wire = |f: plan::RowFault| RowFault { row: f.row as u64, column: f.column.to_owned(), code: f.code.as_str().to_owned(), cause: f.cause };
+        let on_wire = |f: plan::RowFault| RowFault {
+            row: f.row as u64,
+            column: f.column.to_owned(),
+            code: f.code.as_str().to_owned(),
+            cause: f.cause,
+        };
         Ok((self.revision(), faults.into_iter().map(on_wire).collect()))
     }
 
     async fn whoami(&self) -> Result<WhoAmI, CallError> {
         self.answers().await?;
         let state = self.state.borrow();
-        let Some(viewer) = Viewer::of_credential(&state, &self.actor) else { return Err(CallError::Refused("revoked".to_owned())) };
+        let Some(viewer) = Viewer::of_credential(&state, &self.actor) else {
+            return Err(CallError::Refused("revoked".to_owned()));
+        };
         let only: Option<OrgCode> = state.orgs.keys().next().cloned();
         Ok(WhoAmI {
             credential: self.actor.to_string(),
@@ -467,7 +566,9 @@ impl Api for Fake {
                 CredentialKind::Operator => "operator",
                 CredentialKind::User { .. } => "user",
                 CredentialKind::Application { .. } => "application",
-                CredentialKind::EnforcementPoint { .. } | CredentialKind::Invitation { .. } => "other",
+                CredentialKind::EnforcementPoint { .. } | CredentialKind::Invitation { .. } => {
+                    "other"
+                }
             }
             .to_owned(),
             org: only,
@@ -510,11 +611,20 @@ impl Api for Fake {
         let mut changed = self.changed.subscribe();
         let from = request.from.unwrap_or_else(|| self.revision());
         loop {
-            let is_asked = |row: &&AuditRow| row.revision > from && request.org.as_ref().is_none_or(|org| row.org.as_ref() == Some(org));
-            let events: Vec<Event> = self.rows.borrow().iter().filter(is_asked).take(request.max).map(event).collect();
+            let is_asked = |row: &&AuditRow| {
+                row.revision > from
+                    && request.org.as_ref().is_none_or(|org| row.org.as_ref() == Some(org))
+            };
+            let events: Vec<Event> =
+                self.rows.borrow().iter().filter(is_asked).take(request.max).map(event).collect();
             if request.wait_ms == 0 || !events.is_empty() {
                 let next = events.last().map_or(from, |event| event.revision);
-                return Ok(WatchReply { events, next, receipt: Some(Receipt::new("test", 1, next)), compacted: None });
+                return Ok(WatchReply {
+                    events,
+                    next,
+                    receipt: Some(Receipt::new("test", 1, next)),
+                    compacted: None,
+                });
             }
             if changed.changed().await.is_err() {
                 std::future::pending::<()>().await;
@@ -538,27 +648,50 @@ impl Api for Fake {
         let actor = query.actor.as_deref().filter(|_| person.is_none());
         let theirs = person.map(|person| credentials_of(&state, None, person));
         let wanted = |row: &&AuditRow| {
-            let behind = |cursor: Revision| if query.oldest_first { row.revision > cursor } else { row.revision < cursor };
+            let behind = |cursor: Revision| {
+                if query.oldest_first { row.revision > cursor } else { row.revision < cursor }
+            };
             row.revision >= self.floor.get()
                 && query.org.as_ref().is_none_or(|org| row.org.as_ref() == Some(org))
-                && actor.is_none_or(|actor| matches!(&row.actor, Actor::Credential(id) if id.as_str() == actor))
+                && actor.is_none_or(
+                    |actor| matches!(&row.actor, Actor::Credential(id) if id.as_str() == actor),
+                )
                 && query.cursor.is_none_or(behind)
-                && theirs.as_ref().is_none_or(|theirs| matches!(&row.actor, Actor::Credential(id) if theirs.contains(id)))
-                && query.object.as_ref().is_none_or(|id| row.changes.iter().any(|c| c.id().as_ref() == Some(id)))
+                && theirs.as_ref().is_none_or(
+                    |theirs| matches!(&row.actor, Actor::Credential(id) if theirs.contains(id)),
+                )
+                && query
+                    .object
+                    .as_ref()
+                    .is_none_or(|id| row.changes.iter().any(|c| c.id().as_ref() == Some(id)))
                 && (text.is_empty() || AuditEntry::of(row, &state).mentions(&row.changes, &text))
                 && query.since.is_none_or(|since| row.at >= since)
                 && query.until.is_none_or(|until| row.at < until)
         };
-        let seen: Vec<AuditRow> = rows.iter().filter_map(|row| visible_part(&viewer, &state, row.clone())).collect();
+        let seen: Vec<AuditRow> =
+            rows.iter().filter_map(|row| visible_part(&viewer, &state, row.clone())).collect();
         let mut found: Vec<&AuditRow> = seen.iter().filter(wanted).collect();
         if !query.oldest_first {
             found.reverse();
         }
-        let shown = |row: &&AuditRow| AuditEntry { changes: row.changes.iter().take(3).cloned().collect(), ..self.entry(row) };
-        let page: Vec<AuditEntry> = found.iter().take(query.max.clamp(1, self.page.get())).map(shown).collect();
+        let shown = |row: &&AuditRow| AuditEntry {
+            changes: row.changes.iter().take(3).cloned().collect(),
+            ..self.entry(row)
+        };
+        let page: Vec<AuditEntry> =
+            found.iter().take(query.max.clamp(1, self.page.get())).map(shown).collect();
         let next = page.last().map(|e| e.revision).filter(|_| found.len() > page.len());
-        let in_force = query.until.and_then(|until| rows.iter().rev().find(|row| row.at < until)).map(|row| row.revision);
-        Ok(AuditReply { entries: page, next, floor: self.floor.get(), revision: self.revision(), in_force })
+        let in_force = query
+            .until
+            .and_then(|until| rows.iter().rev().find(|row| row.at < until))
+            .map(|row| row.revision);
+        Ok(AuditReply {
+            entries: page,
+            next,
+            floor: self.floor.get(),
+            revision: self.revision(),
+            in_force,
+        })
     }
 
     async fn audit_entry(&self, revision: Revision) -> Result<AuditEntry, CallError> {
@@ -568,12 +701,21 @@ impl Api for Fake {
         Ok(entry)
     }
 
-    async fn diff(&self, org: Option<OrgCode>, from: Revision, to: Revision) -> Result<DiffReply, CallError> {
+    async fn diff(
+        &self,
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> Result<DiffReply, CallError> {
         self.answers().await?;
         self.whole_org(org.as_ref())?;
         let after = self.state.borrow().clone();
         let rows = self.rows.borrow();
-        let changes: Vec<_> = rows.iter().filter(|row| row.revision > from && row.revision <= to).flat_map(|row| row.changes.clone()).collect();
+        let changes: Vec<_> = rows
+            .iter()
+            .filter(|row| row.revision > from && row.revision <= to)
+            .flat_map(|row| row.changes.clone())
+            .collect();
         let mut before = after.clone();
         changes.iter().rev().for_each(|change| before.apply(&change.inverse()));
         let impact = impact::impact(&before, &after, &changes);
@@ -585,12 +727,22 @@ impl Api for Fake {
         self.whole_org(request.org.as_ref())?;
         let next = self.denies.borrow_mut().pop_front();
         let refused = self.refused.borrow();
-        let has = |row: &&DenyRow| [&row.subject, &row.path, &row.reason, &row.method].iter().any(|field| field.contains(&request.text));
+        let has = |row: &&DenyRow| {
+            [&row.subject, &row.path, &row.reason, &row.method]
+                .iter()
+                .any(|field| field.contains(&request.text))
+        };
         next.unwrap_or_else(|| {
             let dead = self.dead.borrow().clone();
             let rows = refused.iter().filter(has).take(request.max).cloned().collect();
             let answered_by = (1..=3).filter(|id| !dead.contains(id)).collect();
-            Ok(DeniesReply { rows, answered_by, silent: dead, since: Tick(self.now - 3_540_000), dropped: 0 })
+            Ok(DeniesReply {
+                rows,
+                answered_by,
+                silent: dead,
+                since: Tick(self.now - 3_540_000),
+                dropped: 0,
+            })
         })
     }
 
@@ -599,8 +751,16 @@ impl Api for Fake {
         self.whole_org(request.org.as_ref())?;
         let state = self.state.borrow();
         let org = state.orgs.values().next().expect("an org");
-        let found = suggest::suggest(org, request.calls.iter().map(|(m, p, _)| (m.as_str(), p.as_str())), request.narrow);
-        let mut reply = SuggestReply { grants: found.grants, revision: state.revision, ..SuggestReply::default() };
+        let found = suggest::suggest(
+            org,
+            request.calls.iter().map(|(m, p, _)| (m.as_str(), p.as_str())),
+            request.narrow,
+        );
+        let mut reply = SuggestReply {
+            grants: found.grants,
+            revision: state.revision,
+            ..SuggestReply::default()
+        };
         for ((method, path, count), reason) in request.calls.into_iter().zip(found.left) {
             match reason {
                 None => reply.covered += count,
@@ -627,14 +787,27 @@ impl Api for Fake {
         let row = |grant: &usage::Used| {
             let at = used.iter().find(|(text, _)| *text == grant.to_string()).map(|(_, at)| *at);
             let created = grant.created_at(&state, &org.org.org);
-            let is_new = request.unused_days.is_some() && at.is_none() && created.is_some_and(|created| created.0 >= since);
-            UsageRow { kind: grant.kind().to_owned(), grant: grant.to_string(), first: at, last: at, is_new }
+            let is_new = request.unused_days.is_some()
+                && at.is_none()
+                && created.is_some_and(|created| created.0 >= since);
+            UsageRow {
+                kind: grant.kind().to_owned(),
+                grant: grant.to_string(),
+                first: at,
+                last: at,
+                is_new,
+            }
         };
-        let unused = |row: &UsageRow| request.unused_days.is_none() || row.last.is_none_or(|last| last.0 < since);
+        let unused = |row: &UsageRow| {
+            request.unused_days.is_none() || row.last.is_none_or(|last| last.0 < since)
+        };
         Ok(UsageReply {
             rows: page.grants.iter().map(row).filter(unused).collect(),
             next: page.grants.last().filter(|_| page.more).map(usage::Used::key),
-            windows: vec![UsageWindow { node: 1, since: Tick(self.now - 1_000), missed: 3, pending: 0 }, UsageWindow { node: 2, since: Tick(self.now - 2_000), ..UsageWindow::default() }],
+            windows: vec![
+                UsageWindow { node: 1, since: Tick(self.now - 1_000), missed: 3, pending: 0 },
+                UsageWindow { node: 2, since: Tick(self.now - 2_000), ..UsageWindow::default() },
+            ],
             silent: vec![3],
             since: Tick(self.now - 1_000),
             revision: state.revision,
@@ -660,8 +833,15 @@ impl Api for Fake {
         let org = request.org.as_ref().map_or("acme", |org| org.as_str());
         let ask = Ask::parse(&request.action, &request.resource).map_err(bad)?;
         let deed = whocan::SubjectlessRequest { org, ask, context: request.context.read() };
-        let kind = request.kind.as_deref().map(|kind| serde_json::from_value(kind.into()).expect("a kind"));
-        let page = whocan::PageOf { kind, after: request.cursor.map(Into::into), rows: if request.max == 0 { 2 } else { request.max.min(2) } };
+        let kind = request
+            .kind
+            .as_deref()
+            .map(|kind| serde_json::from_value(kind.into()).expect("a kind"));
+        let page = whocan::PageOf {
+            kind,
+            after: request.cursor.map(Into::into),
+            rows: if request.max == 0 { 2 } else { request.max.min(2) },
+        };
         let found = whocan::who_can(&state, &index, &deed, &page).map_err(bad)?;
         let row = |able: &whocan::Able| AbleRow {
             subject: able.subject.to_string(),
@@ -673,7 +853,12 @@ impl Api for Fake {
             rows: found.rows.iter().map(row).collect(),
             next: found.next.map(|next| next.to_string()),
             // Only who sees the whole org is told how many there are.
-            totals: found.totals.iter().filter(|_| self.whole_org(request.org.as_ref()).is_ok()).map(|(kind, count)| (format!("{kind:?}").to_lowercase(), *count)).collect(),
+            totals: found
+                .totals
+                .iter()
+                .filter(|_| self.whole_org(request.org.as_ref()).is_ok())
+                .map(|(kind, count)| (format!("{kind:?}").to_lowercase(), *count))
+                .collect(),
             revision: state.revision,
             staleness_ms: STALENESS_MS,
         })
@@ -688,16 +873,30 @@ impl Api for Fake {
         if request.nodes {
             can = WhatCan { closed: can.closed, nodes: can.nodes, ..WhatCan::default() };
         }
-        let total = (can.endpoints.len() + can.permissions.len() + can.scopes.len() + can.nodes.len() + can.privileges.len()) as u64;
-        Ok(WhatCanReply { can, total, next: None, revision: state.revision, staleness_ms: STALENESS_MS })
+        let total = (can.endpoints.len()
+            + can.permissions.len()
+            + can.scopes.len()
+            + can.nodes.len()
+            + can.privileges.len()) as u64;
+        Ok(WhatCanReply {
+            can,
+            total,
+            next: None,
+            revision: state.revision,
+            staleness_ms: STALENESS_MS,
+        })
     }
 
     async fn holdings(&self, request: HoldingsRequest) -> Result<HoldingsReply, CallError> {
         self.answers().await?;
         let state = self.state.borrow();
         let subject = match &self.viewer().kind {
-            CredentialKind::User { user, .. } if request.subject.is_empty() => format!("user:{user}"),
-            CredentialKind::Application { application, .. } if request.subject.is_empty() => format!("application:{application}"),
+            CredentialKind::User { user, .. } if request.subject.is_empty() => {
+                format!("user:{user}")
+            }
+            CredentialKind::Application { application, .. } if request.subject.is_empty() => {
+                format!("application:{application}")
+            }
             _named => request.subject,
         };
         let org = state.orgs.keys().next().expect("an org");
@@ -711,12 +910,20 @@ impl Api for Fake {
         let state = self.state.borrow();
         let org = state.orgs.values().next().expect("an org");
         let user = request.subject.strip_prefix("user:").and_then(|id| org.users.get(id));
-        let missing = || CallError::new(ApiError::NOT_FOUND, format!("there is no {}", request.subject));
+        let missing =
+            || CallError::new(ApiError::NOT_FOUND, format!("there is no {}", request.subject));
         let held = bailiwick_policy::scopes::of_user(&state, org, user.ok_or_else(missing)?);
-        let from: usize = request.cursor.as_deref().map_or(0, |cursor| cursor.parse().expect("a cursor"));
+        let from: usize =
+            request.cursor.as_deref().map_or(0, |cursor| cursor.parse().expect("a cursor"));
         let scopes: Vec<_> = held.iter().skip(from).take(2).cloned().collect();
         let next = (from + scopes.len() < held.len()).then(|| (from + scopes.len()).to_string());
-        Ok(ScopesReply { scopes, total: held.len() as u64, next, revision: state.revision, staleness_ms: STALENESS_MS })
+        Ok(ScopesReply {
+            scopes,
+            total: held.len() as u64,
+            next,
+            revision: state.revision,
+            staleness_ms: STALENESS_MS,
+        })
     }
 
     async fn cluster_status(&self, hashes: bool) -> Result<ClusterStatus, CallError> {
@@ -724,19 +931,40 @@ impl Api for Fake {
         let asked = self.asked.get();
         self.asked.set(asked + 1);
         let quorum = "3 voters, 2 must agree; tolerates 1 failure".to_owned();
-        let is_operator = Viewer::of_credential(&self.state.borrow(), &self.actor).is_none_or(|viewer| viewer.org().is_none());
-        let seen = |node: NodeStatus| if is_operator { node } else { NodeStatus { decisions: Default::default(), writes: 0, ..node } };
-        Ok(ClusterStatus { answered_by: 1, nodes: (1..=3).map(|id| seen(self.node(id, asked, hashes))).collect(), quorum })
+        let is_operator = Viewer::of_credential(&self.state.borrow(), &self.actor)
+            .is_none_or(|viewer| viewer.org().is_none());
+        let seen = |node: NodeStatus| {
+            if is_operator {
+                node
+            } else {
+                NodeStatus { decisions: Default::default(), writes: 0, ..node }
+            }
+        };
+        Ok(ClusterStatus {
+            answered_by: 1,
+            nodes: (1..=3).map(|id| seen(self.node(id, asked, hashes))).collect(),
+            quorum,
+        })
     }
 
     /// The first request only starts the backup. Later ones return pieces of ten bytes.
     async fn backup(&self, request: BackupRequest) -> Result<BackupReply, CallError> {
         self.answers().await?;
-        let reply = BackupReply { node: 2, index: 9, bytes: BACKUP.len() as u64, revision: Revision(7), ..BackupReply::default() };
+        let reply = BackupReply {
+            node: 2,
+            index: 9,
+            bytes: BACKUP.len() as u64,
+            revision: Revision(7),
+            ..BackupReply::default()
+        };
         if request.index.is_none() {
             return Ok(reply);
         }
-        assert_eq!((request.node, request.index), (Some(2), Some(9)), "the node that has it, and what it has");
+        assert_eq!(
+            (request.node, request.index),
+            (Some(2), Some(9)),
+            "the node that has it, and what it has"
+        );
         if request.offset > 0 && self.breaks.get() > 0 {
             self.breaks.set(self.breaks.get() - 1);
             return Err(CallError::NoNode("node 2 has gone".to_owned()));
@@ -748,16 +976,27 @@ impl Api for Fake {
     }
 
     /// The cluster has three voters, and the members that were added since.
-    async fn change_members(&self, request: MemberChangeRequest) -> Result<MemberChangeReply, CallError> {
+    async fn change_members(
+        &self,
+        request: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, CallError> {
         self.answers().await?;
         let mut sets = MemberSets { voters: vec![1, 2, 3], learners: Vec::new() };
-        let made: Vec<MemberChange> = self.members.borrow().iter().filter(|made| !made.dry_run).map(|made| made.change.clone()).collect();
+        let made: Vec<MemberChange> = self
+            .members
+            .borrow()
+            .iter()
+            .filter(|made| !made.dry_run)
+            .map(|made| made.change.clone())
+            .collect();
         made.iter().for_each(|change| change_sets(&mut sets, change));
         self.members.borrow_mut().push(request.clone());
         let before = sets.clone();
         change_sets(&mut sets, &request.change);
         let (node, moves) = match request.change {
-            MemberChange::Add { id, .. } | MemberChange::Promote { id } | MemberChange::Remove { id } => (id, false),
+            MemberChange::Add { id, .. }
+            | MemberChange::Promote { id }
+            | MemberChange::Remove { id } => (id, false),
             MemberChange::Transfer { to } => (to.unwrap_or(2), true),
         };
         let changed = moves || before != sets;

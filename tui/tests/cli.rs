@@ -38,7 +38,8 @@ fn it_ends_with_the_code_that_the_words_deserve() {
 #[test]
 fn errors_are_json_where_json_is_asked_for() {
     let output = bailiwick(&["--json", "whoami"]);
-    let value: serde_json::Value = serde_json::from_slice(&output.stdout).expect("one line of JSON");
+    let value: serde_json::Value =
+        serde_json::from_slice(&output.stdout).expect("one line of JSON");
     assert_eq!(value.get("code").and_then(|code| code.as_str()), Some("usage"));
     assert!(output.stderr.is_empty());
 }
@@ -54,6 +55,11 @@ fn completions_are_a_script_that_knows_the_subcommands() {
     for shell in ["bash", "zsh", "fish"] {
         let output = bailiwick(&["completions", shell]);
         let script = text(&output.stdout);
-        assert!(output.status.success() && script.contains("allocate") && script.contains("access-group"), "{shell}");
+        assert!(
+            output.status.success()
+                && script.contains("allocate")
+                && script.contains("access-group"),
+            "{shell}"
+        );
     }
 }

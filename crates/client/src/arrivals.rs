@@ -35,12 +35,19 @@ impl Arrivals {
 
     /// Waits for an answer until the node has been silent for the time `silence`, or until the time `whole` is over. A node
     /// isn't silent while part of an answer arrives from it, even if that answer is for another call.
-    pub async fn unless_silent<T>(&self, silence: Duration, whole: Duration, answer: impl Future<Output = T>) -> Result<T, Elapsed> {
+    pub async fn unless_silent<T>(
+        &self,
+        silence: Duration,
+        whole: Duration,
+        answer: impl Future<Output = T>,
+    ) -> Result<T, Elapsed> {
         let until = Instant::now() + whole;
         let (mut answer, mut time) = (pin!(answer), silence);
         loop {
             let before = self.bytes.load(Ordering::Relaxed);
-            let waited = timeout(time.min(until.saturating_duration_since(Instant::now())), &mut answer).await;
+            let waited =
+                timeout(time.min(until.saturating_duration_since(Instant::now())), &mut answer)
+                    .await;
             let bytes = self.bytes.load(Ordering::Relaxed);
             if waited.is_ok() || bytes == before || Instant::now() >= until {
                 return waited;
@@ -67,7 +74,9 @@ impl Net for Counted {
         Box::pin(async move {
             let arrivals = Arc::clone(&self.arrivals);
             let count = move |bytes: &[u8]| {
-                arrivals.bytes.fetch_add(u64::try_from(bytes.len()).unwrap_or_default(), Ordering::Relaxed);
+                arrivals
+                    .bytes
+                    .fetch_add(u64::try_from(bytes.len()).unwrap_or_default(), Ordering::Relaxed);
             };
             Ok(Box::new(InspectReader::new(self.net.connect(addr).await?, count)) as BoxIo)
         })
@@ -126,7 +135,11 @@ mod tests {
             _ = arrivals.unless_silent(SILENCE, 10 * SILENCE, pending::<()>()) => {}
             () = arriving => {}
         }
-        assert!(began.elapsed() >= 10 * SILENCE, "parts of an answer came all the time, between answers to others: {:?}", began.elapsed());
+        assert!(
+            began.elapsed() >= 10 * SILENCE,
+            "parts of an answer came all the time, between answers to others: {:?}",
+            began.elapsed()
+        );
         let arrivals = Arrivals::default();
         assert!(arrivals.unless_silent(SILENCE, 100 * SILENCE, pending::<()>()).await.is_err());
         assert_eq!(arrivals.unless_silent(SILENCE, SILENCE, ready(7)).await.ok(), Some(7));

@@ -6,10 +6,13 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest, ClusterStatus, DeniesReply,
-    DeniesRequest, DiffReply, ExplainReply, GetReply, HoldingsReply, HoldingsRequest, LONG_POLL_SLACK_MS, LintReply, ListReply, MemberChangeReply,
-    MemberChangeRequest, NodeStatus, OutcomeReply, PreviewReply,
-    PreviewRequest, RowFault, ScopesReply, ScopesRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, encode_command,
+    At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckManyReply,
+    CheckManyRequest, CheckReply, CheckRequest, ClusterStatus, DeniesReply, DeniesRequest,
+    DiffReply, ExplainReply, GetReply, HoldingsReply, HoldingsRequest, LONG_POLL_SLACK_MS,
+    LintReply, ListReply, MemberChangeReply, MemberChangeRequest, NodeStatus, OutcomeReply,
+    PreviewReply, PreviewRequest, RowFault, ScopesReply, ScopesRequest, SuggestReply,
+    SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
+    WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, encode_command,
 };
 use serde_bytes::ByteBuf;
 
@@ -53,19 +56,38 @@ impl Client {
     /// `Ok` is no permit: the decision may also be `deny`, or `indeterminate` if no node can tell. Use
     /// [`CheckReply::permits_fully`] unless you meet obligations.
     pub async fn check(&self, request: CheckRequest) -> Result<CheckReply, ClientError> {
-        self.read_until::<Checks, _, _, _>(self.limits_of_check(&request.at), call!(check, request), is_decided).await
+        self.read_until::<Checks, _, _, _>(
+            self.limits_of_check(&request.at),
+            call!(check, request),
+            is_decided,
+        )
+        .await
     }
 
     /// Decides several checks at one revision. As for `check`, `Ok` is no permit: see [`CheckManyReply::permits_fully`].
-    pub async fn check_many(&self, request: CheckManyRequest) -> Result<CheckManyReply, ClientError> {
-        let is_decided = |reply: &CheckManyReply| reply.answers.first().is_none_or(|(decision, _)| decision != INDETERMINATE);
-        let limits = if request.checks.len() <= FEW_CHECKS { self.limits_of_check(&request.at) } else { self.limits_of_long_check(&request.at) };
+    pub async fn check_many(
+        &self,
+        request: CheckManyRequest,
+    ) -> Result<CheckManyReply, ClientError> {
+        let is_decided = |reply: &CheckManyReply| {
+            reply.answers.first().is_none_or(|(decision, _)| decision != INDETERMINATE)
+        };
+        let limits = if request.checks.len() <= FEW_CHECKS {
+            self.limits_of_check(&request.at)
+        } else {
+            self.limits_of_long_check(&request.at)
+        };
         self.read_until::<Checks, _, _, _>(limits, call!(check_many, request), is_decided).await
     }
 
     /// Decides one check and explains the decision.
     pub async fn explain(&self, request: CheckRequest) -> Result<ExplainReply, ClientError> {
-        self.read_until::<Checks, _, _, _>(self.limits_of_long_check(&request.at), call!(explain, request), |answer| is_decided(&answer.reply)).await
+        self.read_until::<Checks, _, _, _>(
+            self.limits_of_long_check(&request.at),
+            call!(explain, request),
+            |answer| is_decided(&answer.reply),
+        )
+        .await
     }
 
     /// Returns the outcome of a request, from any node.
@@ -79,7 +101,10 @@ impl Client {
     }
 
     /// Returns every row of a put that would be rejected, and the revision at which the rows were checked.
-    pub async fn faults(&self, command: &Command) -> Result<(Revision, Vec<RowFault>), ClientError> {
+    pub async fn faults(
+        &self,
+        command: &Command,
+    ) -> Result<(Revision, Vec<RowFault>), ClientError> {
         let command = encode_command(command)?;
         self.read::<Changes, _, _, _>(self.slow(), call!(faults, command)).await
     }
@@ -100,7 +125,12 @@ impl Client {
     }
 
     /// What differs between two revisions of an org.
-    pub async fn diff(&self, org: Option<OrgCode>, from: Revision, to: Revision) -> Result<DiffReply, ClientError> {
+    pub async fn diff(
+        &self,
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> Result<DiffReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(diff, org, from, to)).await
     }
 
@@ -130,7 +160,10 @@ impl Client {
     }
 
     /// A page of the scopes that a subject holds, and how.
-    pub async fn effective_scopes(&self, request: ScopesRequest) -> Result<ScopesReply, ClientError> {
+    pub async fn effective_scopes(
+        &self,
+        request: ScopesRequest,
+    ) -> Result<ScopesReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(effective_scopes, request)).await
     }
 
@@ -169,7 +202,8 @@ impl Client {
 
     /// Returns the status of every member, as one of them sees it.
     pub async fn status(&self, hashes: bool) -> Result<ClusterStatus, ClientError> {
-        let status = self.read::<Members, _, _, _>(self.unmeasured(), call!(status, hashes)).await?;
+        let status =
+            self.read::<Members, _, _, _>(self.unmeasured(), call!(status, hashes)).await?;
         if let Some(leader) = leader_of(&status) {
             self.leader_is(Some(leader));
         }
@@ -184,7 +218,10 @@ impl Client {
 
     /// Changes the cluster's members, through any node. Repeating the same request is safe, and happens if a node fails in
     /// the middle.
-    pub async fn change_members(&self, request: MemberChangeRequest) -> Result<MemberChangeReply, ClientError> {
+    pub async fn change_members(
+        &self,
+        request: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, ClientError> {
         let limits = TimeLimits { whole: 2 * MEMBERS_WAIT, attempt: MEMBERS_WAIT, measures: false };
         self.read::<Members, _, _, _>(limits, call!(change_members, request)).await
     }
@@ -193,7 +230,9 @@ impl Client {
     pub async fn backup(&self, request: BackupRequest) -> Result<BackupReply, ClientError> {
         let limits = TimeLimits { whole: 2 * BACKUP_WAIT, attempt: BACKUP_WAIT, measures: false };
         match request.node.and_then(|id| self.place_of(id)) {
-            Some(place) => self.ask_node::<Members, _, _, _>(place, limits, call!(backup, request)).await,
+            Some(place) => {
+                self.ask_node::<Members, _, _, _>(place, limits, call!(backup, request)).await
+            }
             None => self.read::<Members, _, _, _>(limits, call!(backup, request)).await,
         }
     }
@@ -228,7 +267,11 @@ impl Client {
     /// check, and still another node can be asked.
     fn limits_of_long_check(&self, at: &At) -> TimeLimits {
         let usual = self.limits_of_check(at);
-        TimeLimits { whole: usual.whole.max(2 * NODE_WAIT), attempt: usual.attempt.max(NODE_WAIT), measures: false }
+        TimeLimits {
+            whole: usual.whole.max(2 * NODE_WAIT),
+            attempt: usual.attempt.max(NODE_WAIT),
+            measures: false,
+        }
     }
 
     /// The time limits of a read at a certain state. A node may wait for this state, so the time it takes doesn't say how
@@ -236,12 +279,19 @@ impl Client {
     fn limits_at(&self, at: &At) -> TimeLimits {
         match at {
             At::Local => self.limits(),
-            At::MaxStaleness(_) | At::AtLeast(_) | At::Linearizable | At::AtExactly(_) => self.unmeasured(),
+            At::MaxStaleness(_) | At::AtLeast(_) | At::Linearizable | At::AtExactly(_) => {
+                self.unmeasured()
+            }
         }
     }
 }
 
 /// The leader that the node with the newest term names.
 fn leader_of(status: &ClusterStatus) -> Option<u64> {
-    status.nodes.iter().filter(|node| node.error.is_none()).max_by_key(|node| node.term).and_then(|node| node.leader)
+    status
+        .nodes
+        .iter()
+        .filter(|node| node.error.is_none())
+        .max_by_key(|node| node.term)
+        .and_then(|node| node.leader)
 }

@@ -112,7 +112,15 @@ pub struct Change {
 impl Change {
     /// Creates a change that has only a command.
     pub fn new(command: Command) -> Self {
-        Self { command, request_id: None, reads: Vec::new(), expect: None, reason: None, job: None, timeout: None }
+        Self {
+            command,
+            request_id: None,
+            reads: Vec::new(),
+            expect: None,
+            reason: None,
+            job: None,
+            timeout: None,
+        }
     }
 }
 
@@ -175,19 +183,27 @@ impl Client {
     /// Creates a client of a cluster. Reads the certificates, and connects only when the first call is made, unless it
     /// probes. Must be called within a tokio runtime.
     pub fn connect(mut config: ClientConfig) -> Result<Self, ClientError> {
-        for time in [&mut config.read_timeout, &mut config.attempt_timeout, &mut config.write_timeout] {
+        for time in
+            [&mut config.read_timeout, &mut config.attempt_timeout, &mut config.write_timeout]
+        {
             *time = TIME_MAX.min(*time);
         }
         if config.nodes.is_empty() {
-            return Err(ClientError::Setup("no node is configured: name at least one as `host:port`".to_owned()));
+            return Err(ClientError::Setup(
+                "no node is configured: name at least one as `host:port`".to_owned(),
+            ));
         }
         for addr in &config.nodes {
             server_name_of(addr)?;
         }
         let tls = Arc::new(ArcSwap::new(tls_of(&config.ca, &config.credential)?));
         let count = config.nodes.len();
-        let machine = Machine { failover: Failover::new(config.failover, count, rand::random::<u16>().into()), troubles: vec![None; count] };
-        let health = watch::Sender::new(picture(&machine.failover, &config.nodes, &machine.troubles, false));
+        let machine = Machine {
+            failover: Failover::new(config.failover, count, rand::random::<u16>().into()),
+            troubles: vec![None; count],
+        };
+        let health =
+            watch::Sender::new(picture(&machine.failover, &config.nodes, &machine.troubles, false));
         let nodes = config.nodes.iter().map(|_| NodeSlots::default()).collect();
         let inner = Arc::new(Inner {
             credential: ArcSwap::from_pointee(config.credential.clone()),
@@ -250,7 +266,11 @@ impl Client {
     /// The configured time limits of a read. One node gets at most half of the time, so that another can be asked.
     pub fn limits(&self) -> TimeLimits {
         let config = &self.inner.config;
-        TimeLimits { whole: config.read_timeout, attempt: config.attempt_timeout.min(config.read_timeout / 2), measures: true }
+        TimeLimits {
+            whole: config.read_timeout,
+            attempt: config.attempt_timeout.min(config.read_timeout / 2),
+            measures: true,
+        }
     }
 
     /// Sends a call to any node, and to another one if that fails. All reads are made with this.
@@ -265,7 +285,12 @@ impl Client {
 
     /// Like `read`, but passes over nodes whose answers don't satisfy, as long as there are others. If nobody's does, returns
     /// the last such answer.
-    pub(crate) async fn read_until<S, T, F, Fut>(&self, limits: TimeLimits, call: F, satisfies: impl Fn(&T) -> bool) -> Result<T, ClientError>
+    pub(crate) async fn read_until<S, T, F, Fut>(
+        &self,
+        limits: TimeLimits,
+        call: F,
+        satisfies: impl Fn(&T) -> bool,
+    ) -> Result<T, ClientError>
     where
         S: Service,
         F: Fn(S::Stub, Context) -> Fut,
@@ -278,15 +303,28 @@ impl Client {
         let (mut last_answer, mut passed_over) = (None, Vec::new());
         loop {
             let left = until.saturating_duration_since(Instant::now());
-            let next = if last_answer.is_some() { round.next_at_once().filter(|_| !left.is_zero()) } else { round.next(Purpose::Read, left).await };
+            let next = if last_answer.is_some() {
+                round.next_at_once().filter(|_| !left.is_zero())
+            } else {
+                round.next(Purpose::Read, left).await
+            };
             let place = match next {
                 Some(place) => place,
-                None => return last_answer.ok_or_else(|| last_no.map_or_else(|| round.error(), ClientError::Api)),
+                None => {
+                    return last_answer
+                        .ok_or_else(|| last_no.map_or_else(|| round.error(), ClientError::Api));
+                }
             };
-            match self.inner.call::<S, _, _, _>(place, TimeLimits { whole: left, ..limits }, &call).await {
+            match self
+                .inner
+                .call::<S, _, _, _>(place, TimeLimits { whole: left, ..limits }, &call)
+                .await
+            {
                 Ok(Ok(answer)) if satisfies(&answer) => {
                     // Others are asked first from now on.
-                    passed_over.into_iter().for_each(|place| self.inner.failed(place, false, "it can't tell now".to_owned()));
+                    passed_over.into_iter().for_each(|place| {
+                        self.inner.failed(place, false, "it can't tell now".to_owned())
+                    });
                     return Ok(answer);
                 }
                 Ok(Ok(answer)) => {
@@ -302,14 +340,26 @@ impl Client {
                     last_no = Some(no);
                 }
                 Ok(Err(no)) => return Err(ClientError::Api(no)),
-                Err(CallFault::Unsendable(cause) | CallFault::Garbled(cause)) => return Err(ClientError::Message(cause)),
-                Err(CallFault::NotConnected(_) | CallFault::Busy | CallFault::Lost(_) | CallFault::Late) => round.failing_over(),
+                Err(CallFault::Unsendable(cause) | CallFault::Garbled(cause)) => {
+                    return Err(ClientError::Message(cause));
+                }
+                Err(
+                    CallFault::NotConnected(_)
+                    | CallFault::Busy
+                    | CallFault::Lost(_)
+                    | CallFault::Late,
+                ) => round.failing_over(),
             }
         }
     }
 
     /// Asks one node and no other.
-    pub async fn ask_node<S, T, F, Fut>(&self, place: usize, limits: TimeLimits, call: F) -> Result<T, ClientError>
+    pub async fn ask_node<S, T, F, Fut>(
+        &self,
+        place: usize,
+        limits: TimeLimits,
+        call: F,
+    ) -> Result<T, ClientError>
     where
         S: Service,
         F: Fn(S::Stub, Context) -> Fut,
@@ -317,7 +367,9 @@ impl Client {
     {
         match self.inner.call::<S, _, _, _>(place, limits.bounded(), &call).await {
             Ok(answer) => answer.map_err(ClientError::Api),
-            Err(fault) => Err(ClientError::NoNode { tried: vec![self.inner.sentence(place, &fault)] }),
+            Err(fault) => {
+                Err(ClientError::NoNode { tried: vec![self.inner.sentence(place, &fault)] })
+            }
         }
     }
 
@@ -337,7 +389,11 @@ impl Client {
     }
 
     /// Makes a change from a request in its final form, for retries that must be identical to the byte.
-    pub async fn submit_request(&self, request: SubmitRequest, time: Duration) -> Result<WriteOutcome, ClientError> {
+    pub async fn submit_request(
+        &self,
+        request: SubmitRequest,
+        time: Duration,
+    ) -> Result<WriteOutcome, ClientError> {
         let until = Instant::now() + time.min(TIME_MAX);
         let mut write = Write::new(request.request_id);
         let mut round = Round::new(&self.inner);
@@ -357,7 +413,11 @@ impl Client {
                 continue;
             };
             let left = until.saturating_duration_since(Instant::now());
-            let heard = if asking { self.ask_outcome(place, request.request_id, left).await } else { self.send(place, &request, left).await };
+            let heard = if asking {
+                self.ask_outcome(place, request.request_id, left).await
+            } else {
+                self.send(place, &request, left).await
+            };
             match &heard {
                 Heard::NotSent(_) | Heard::Lost(_) => round.failing_over(),
                 Heard::Error(no) => round.refused(no, until).await,
@@ -381,8 +441,18 @@ impl Client {
     }
 
     async fn ask_outcome(&self, place: Place, id: RequestId, left: Duration) -> Heard {
-        let call = |stub: <Changes as Service>::Stub, context| async move { stub.outcome(context, id).await };
-        match self.inner.call::<Changes, _, _, _>(place, TimeLimits::of(self.inner.config.attempt_timeout.min(left)), call).await {
+        let call = |stub: <Changes as Service>::Stub, context| async move {
+            stub.outcome(context, id).await
+        };
+        match self
+            .inner
+            .call::<Changes, _, _, _>(
+                place,
+                TimeLimits::of(self.inner.config.attempt_timeout.min(left)),
+                call,
+            )
+            .await
+        {
             Ok(Ok(reply)) => Heard::Outcome(reply),
             Ok(Err(no)) => Heard::Error(no),
             Err(fault) => heard(fault, &self.inner, place),
@@ -429,15 +499,24 @@ fn tls_of(ca: &Path, credential: &Credential) -> Result<Arc<rustls::ClientConfig
 
 /// The same configuration with the authorities that the file has now: one that was taken out is trusted no more. If the file can't
 /// be read, nothing changes.
-fn with_present_authorities(tls: &Arc<rustls::ClientConfig>, ca: &Path) -> Arc<rustls::ClientConfig> {
+fn with_present_authorities(
+    tls: &Arc<rustls::ClientConfig>,
+    ca: &Path,
+) -> Arc<rustls::ClientConfig> {
     let Ok(mut renewed) = caller_client_config(ca, None) else { return Arc::clone(tls) };
-    Arc::make_mut(&mut renewed).client_auth_cert_resolver = Arc::clone(&tls.client_auth_cert_resolver);
+    Arc::make_mut(&mut renewed).client_auth_cert_resolver =
+        Arc::clone(&tls.client_auth_cert_resolver);
     renewed
 }
 
 impl Inner {
     /// Makes one call to one node, and reports the result to `failover`.
-    async fn call<S, T, F, Fut>(self: &Arc<Self>, place: Place, limits: TimeLimits, call: F) -> Result<Result<T, ApiError>, CallFault>
+    async fn call<S, T, F, Fut>(
+        self: &Arc<Self>,
+        place: Place,
+        limits: TimeLimits,
+        call: F,
+    ) -> Result<Result<T, ApiError>, CallFault>
     where
         S: Service,
         F: Fn(S::Stub, Context) -> Fut,
@@ -456,16 +535,24 @@ impl Inner {
     fn ask_home<S: Service>(self: &Arc<Self>) {
         let Some(home) = self.lock().failover.home_to_ask(self.now_ms()) else { return };
         let inner = Arc::clone(self);
-        self.tasks.spawn_on(async move {
-            if inner.probe(home).await && inner.connection::<S>(home).await.is_ok() {
-                inner.note(&Event::HomeIsWell, None);
-            }
-        }, &self.runtime);
+        self.tasks.spawn_on(
+            async move {
+                if inner.probe(home).await && inner.connection::<S>(home).await.is_ok() {
+                    inner.note(&Event::HomeIsWell, None);
+                }
+            },
+            &self.runtime,
+        );
     }
 
     /// Makes one call to one node: connects if necessary, and applies the time limits. Reports an answer to `failover`, and
     /// leaves it to the caller to report a failure.
-    async fn ask<S, T, F, Fut>(&self, place: Place, limits: TimeLimits, call: F) -> Result<Result<T, ApiError>, CallFault>
+    async fn ask<S, T, F, Fut>(
+        &self,
+        place: Place,
+        limits: TimeLimits,
+        call: F,
+    ) -> Result<Result<T, ApiError>, CallFault>
     where
         S: Service,
         F: Fn(S::Stub, Context) -> Fut,
@@ -479,16 +566,20 @@ impl Inner {
         let connecting = silence.min(self.config.attempt_timeout).min(limits.whole);
         // Over a slow line, whoever has less time than that finds the connection when they ask again.
         let is_long = |time: Duration| time >= self.config.attempt_timeout / 2;
-        let connected = match arrivals.unless_silent(connecting, left(), self.connection::<S>(place)).await {
-            Ok(connected) => connected.map_err(CallFault::NotConnected),
-            Err(_) => {
-                if is_long(connecting) {
-                    S::slot(self.node(place)).give_up();
+        let connected =
+            match arrivals.unless_silent(connecting, left(), self.connection::<S>(place)).await {
+                Ok(connected) => connected.map_err(CallFault::NotConnected),
+                Err(_) => {
+                    if is_long(connecting) {
+                        S::slot(self.node(place)).give_up();
+                    }
+                    let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
+                    Err(CallFault::NotConnected(Arc::new(ConnectError::Unreachable {
+                        addr,
+                        source: std::io::ErrorKind::TimedOut.into(),
+                    })))
                 }
-                let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
-                Err(CallFault::NotConnected(Arc::new(ConnectError::Unreachable { addr, source: std::io::ErrorKind::TimedOut.into() })))
-            }
-        };
+            };
         match connected {
             Ok(live) => {
                 let asked = Instant::now();
@@ -497,8 +588,15 @@ impl Inner {
                 let call = call(live.stub.clone(), context_within(time));
                 // People cancel other reads, which may take long.
                 let is_check = limits.measures && !S::LONG_ANSWERS;
-                let waiting = is_check.then(|| Waiting { inner: self, place, live: &live, asked, received: arrivals.received() });
-                let answer = arrivals.unless_silent(silence + ANSWER_SLACK, time + ANSWER_SLACK, call).await;
+                let waiting = is_check.then(|| Waiting {
+                    inner: self,
+                    place,
+                    live: &live,
+                    asked,
+                    received: arrivals.received(),
+                });
+                let answer =
+                    arrivals.unless_silent(silence + ANSWER_SLACK, time + ANSWER_SLACK, call).await;
                 // The caller hasn't given up.
                 std::mem::forget(waiting);
                 let took = asked.elapsed();
@@ -544,15 +642,22 @@ impl Inner {
                     self.node(place).answered_check.store(true, Ordering::Relaxed);
                 }
                 let event = match took {
-                    Some(took) => Event::Answered { place, round_trip_us: u64::try_from(took.as_micros()).unwrap_or(u64::MAX) },
+                    Some(took) => Event::Answered {
+                        place,
+                        round_trip_us: u64::try_from(took.as_micros()).unwrap_or(u64::MAX),
+                    },
                     None => Event::Connected { place, id: live.hello.node },
                 };
                 self.note(&event, None);
                 Ok(answer)
             }
-            Ok(Err(RpcError::Server(error))) if error.kind == std::io::ErrorKind::WouldBlock => Err(CallFault::Busy),
+            Ok(Err(RpcError::Server(error))) if error.kind == std::io::ErrorKind::WouldBlock => {
+                Err(CallFault::Busy)
+            }
             // The call was served.
-            Ok(Err(RpcError::Server(error))) if error.kind == NO_ROOM => Err(CallFault::Lost(error.detail)),
+            Ok(Err(RpcError::Server(error))) if error.kind == NO_ROOM => {
+                Err(CallFault::Lost(error.detail))
+            }
             Ok(Err(RpcError::Server(error))) => Err(CallFault::Garbled(error.detail)),
             Ok(Err(RpcError::Send(error))) => Err(CallFault::Unsendable(error.to_string())),
             Ok(Err(error @ (RpcError::Shutdown | RpcError::Channel(_)))) => {
@@ -575,16 +680,27 @@ impl Inner {
     /// Connects on a task of its own, so that the other callers get the connection even if the first one stops waiting.
     fn dial<S: Service>(&self, place: Place) -> BoxFuture<'static, Dialled<S>> {
         let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
-        let closed = Arc::new(ConnectError::Unreachable { addr: addr.clone(), source: std::io::Error::other("the client is closed") });
+        let closed = Arc::new(ConnectError::Unreachable {
+            addr: addr.clone(),
+            source: std::io::Error::other("the client is closed"),
+        });
         let credential = self.credential.load_full();
         let token = match &*credential {
             Credential::Token(token) => Some(token.clone()),
             Credential::None | Credential::Certificate(_) => None,
         };
-        let hello = ClientHello::new(S::NAME, &self.config.name).with_token(token).compressed(S::LONG_ANSWERS);
-        let net = Counted { net: self.config.net.clone(), arrivals: Arc::clone(&self.node(place).arrivals) };
-        let (present, ca, tasks) = (Arc::clone(&self.tls), self.config.ca.clone(), self.tasks.clone());
-        let wrong = |addr: &str, cause: String| Arc::new(ConnectError::Tls { addr: addr.to_owned(), cause });
+        let hello = ClientHello::new(S::NAME, &self.config.name)
+            .with_token(token)
+            .compressed(S::LONG_ANSWERS);
+        let net = Counted {
+            net: self.config.net.clone(),
+            arrivals: Arc::clone(&self.node(place).arrivals),
+        };
+        let (present, ca, tasks) =
+            (Arc::clone(&self.tls), self.config.ca.clone(), self.tasks.clone());
+        let wrong = |addr: &str, cause: String| {
+            Arc::new(ConnectError::Tls { addr: addr.to_owned(), cause })
+        };
         let died = addr.clone();
         let connecting = async move {
             let name = server_name_of(&addr).map_err(|error| wrong(&addr, error.to_string()))?;
@@ -592,7 +708,8 @@ impl Inner {
             let tls = present.load_full();
             let mut connected = connect(&net, &addr, Arc::clone(&tls), name.clone(), &hello).await;
             // The certificate may have been renewed since it was read.
-            let may_help = connected.as_ref().is_err_and(|error| !error.is_passing()) && matches!(&*credential, Credential::Certificate(_));
+            let may_help = connected.as_ref().is_err_and(|error| !error.is_passing())
+                && matches!(&*credential, Credential::Certificate(_));
             if may_help
                 && let Ok(renewed) = tls_of(&ca, &credential)
                 && let Ok(again) = connect(&net, &addr, Arc::clone(&renewed), name, &hello).await
@@ -604,7 +721,10 @@ impl Inner {
             Ok(Live::new(connected.map_err(Arc::new)?, &tasks))
         };
         let stop = self.stop.clone();
-        let dialling = self.tasks.spawn_on(async move { stop.run_until_cancelled(connecting).await.unwrap_or(Err(closed)) }, &self.runtime);
+        let dialling = self.tasks.spawn_on(
+            async move { stop.run_until_cancelled(connecting).await.unwrap_or(Err(closed)) },
+            &self.runtime,
+        );
         let fallen = move |error: tokio::task::JoinError| {
             Arc::new(ConnectError::Unreachable { addr: died, source: std::io::Error::other(error) })
         };
@@ -612,7 +732,8 @@ impl Inner {
     }
 
     fn node(&self, place: Place) -> &NodeSlots {
-        static NOBODY: std::sync::LazyLock<NodeSlots> = std::sync::LazyLock::new(NodeSlots::default);
+        static NOBODY: std::sync::LazyLock<NodeSlots> =
+            std::sync::LazyLock::new(NodeSlots::default);
         self.nodes.get(place).unwrap_or(&NOBODY)
     }
 
@@ -631,19 +752,30 @@ impl Inner {
                     *known = None;
                 }
             }
-            (Event::Failed { .. } | Event::Leader { .. } | Event::Reloaded | Event::HomeIsWell, Some((place, cause))) => {
+            (
+                Event::Failed { .. } | Event::Leader { .. } | Event::Reloaded | Event::HomeIsWell,
+                Some((place, cause)),
+            ) => {
                 if let Some(known) = machine.troubles.get_mut(place) {
                     *known = Some(cause);
                 }
             }
-            (Event::Failed { .. } | Event::Leader { .. } | Event::Reloaded | Event::HomeIsWell, None) => {}
+            (
+                Event::Failed { .. } | Event::Leader { .. } | Event::Reloaded | Event::HomeIsWell,
+                None,
+            ) => {}
         }
         self.publish(&machine);
     }
 
     fn publish(&self, machine: &Machine) {
         let failing_over = self.failing_over.load(Ordering::Relaxed) > 0;
-        self.health.send_replace(picture(&machine.failover, &self.config.nodes, &machine.troubles, failing_over));
+        self.health.send_replace(picture(
+            &machine.failover,
+            &self.config.nodes,
+            &machine.troubles,
+            failing_over,
+        ));
     }
 
     fn sentence(&self, place: Place, fault: &CallFault) -> String {
@@ -674,9 +806,18 @@ struct Waiting<'a, S: Service> {
 impl<S: Service> Drop for Waiting<'_, S> {
     fn drop(&mut self) {
         let is_silent = self.inner.node(self.place).arrivals.received() == self.received;
-        let usual = self.inner.lock().failover.nodes().get(self.place).and_then(|node| node.round_trip_us).unwrap_or_default();
+        let usual = self
+            .inner
+            .lock()
+            .failover
+            .nodes()
+            .get(self.place)
+            .and_then(|node| node.round_trip_us)
+            .unwrap_or_default();
         // A busy node may be late once, and over a long line every answer takes a while.
-        let enough = SILENCE_MIN.max(self.inner.config.attempt_timeout / 2).max(2 * Duration::from_micros(usual));
+        let enough = SILENCE_MIN
+            .max(self.inner.config.attempt_timeout / 2)
+            .max(2 * Duration::from_micros(usual));
         if is_silent && self.asked.elapsed() >= enough {
             self.live.discard();
             self.inner.failed(self.place, false, CallFault::Late.to_string());
@@ -704,8 +845,16 @@ async fn probe_for_ever(client: std::sync::Weak<Inner>, every: Duration, stop: C
 impl Inner {
     /// Asks one node for its status, which also names the leader. Returns whether the node is well.
     async fn probe(&self, place: Place) -> bool {
-        let call = |stub: <crate::pool::Members as Service>::Stub, context| async move { stub.node(context, false).await };
-        let asked = self.ask::<crate::pool::Members, _, _, _>(place, TimeLimits { measures: true, ..TimeLimits::of(self.config.attempt_timeout) }, call).await;
+        let call = |stub: <crate::pool::Members as Service>::Stub, context| async move {
+            stub.node(context, false).await
+        };
+        let asked = self
+            .ask::<crate::pool::Members, _, _, _>(
+                place,
+                TimeLimits { measures: true, ..TimeLimits::of(self.config.attempt_timeout) },
+                call,
+            )
+            .await;
         let answers_checks = self.node(place).answered_check.swap(false, Ordering::Relaxed);
         let is_busy = |error: &ConnectError| matches!(error, ConnectError::Refused { refusal, .. } if refusal.code == RefusalCode::BUSY);
         match asked {
@@ -733,7 +882,11 @@ mod tests {
     fn a_small_write_leaves_a_silent_node_soon_after_a_node_would_have_given_it_up() {
         let seconds = Duration::from_secs;
         assert_eq!(time_of_write(100, seconds(20), seconds(2)), seconds(6));
-        assert_eq!(time_of_write(LARGE_COMMAND, seconds(20), seconds(2)), seconds(10), "it may take long to send");
+        assert_eq!(
+            time_of_write(LARGE_COMMAND, seconds(20), seconds(2)),
+            seconds(10),
+            "it may take long to send"
+        );
         assert_eq!(time_of_write(100, seconds(3), seconds(2)), seconds(2));
         assert_eq!(time_of_write(100, seconds(1), seconds(2)), seconds(1));
     }

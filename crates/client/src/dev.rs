@@ -91,7 +91,9 @@ impl DevCluster {
     /// The path of the file for this user: in `BAILIWICK_DEV_STATE`, as for `bailiwick-node dev`, or else where the XDG rules
     /// have it.
     pub fn path(lookup: Lookup<'_>) -> Result<PathBuf, DevError> {
-        let set = lookup("BAILIWICK_DEV_STATE").filter(|folder| !folder.is_empty()).map(|folder| PathBuf::from(folder).join(DEV_FILE));
+        let set = lookup("BAILIWICK_DEV_STATE")
+            .filter(|folder| !folder.is_empty())
+            .map(|folder| PathBuf::from(folder).join(DEV_FILE));
         set.or_else(|| state_file(lookup, DEV_FILE)).ok_or(DevError::NoHome)
     }
 
@@ -101,12 +103,16 @@ impl DevCluster {
             std::io::ErrorKind::NotFound => DevError::NotRunning(path.to_owned()),
             _ => DevError::File { path: path.to_owned(), cause: error.to_string() },
         })?;
-        serde_json::from_str(&text).map_err(|error| DevError::File { path: path.to_owned(), cause: error.to_string() })
+        serde_json::from_str(&text)
+            .map_err(|error| DevError::File { path: path.to_owned(), cause: error.to_string() })
     }
 
     /// The configuration of a client that acts as the cluster's first operator.
     pub fn client_config(&self) -> ClientConfig {
-        let own = KeyFiles { certificate: self.operator.certificate.clone(), key: self.operator.key.clone() };
+        let own = KeyFiles {
+            certificate: self.operator.certificate.clone(),
+            key: self.operator.key.clone(),
+        };
         let nodes = self.nodes.iter().map(|node| node.client.clone()).collect();
         ClientConfig::new(nodes, self.ca.clone(), Credential::Certificate(own))
     }
@@ -129,15 +135,29 @@ mod tests {
         assert_eq!((dev.org.as_str(), dev.owner_token.clone()), ("demo", None));
         let config = dev.client_config();
         assert_eq!(config.nodes, vec!["127.0.0.1:7001"]);
-        assert_eq!(config.credential, Credential::Certificate(KeyFiles { certificate: "/d/op.pem".into(), key: "/d/op.key".into() }));
-        assert_eq!(serde_json::from_str::<DevCluster>(&serde_json::to_string(&dev).unwrap()).unwrap(), dev);
+        assert_eq!(
+            config.credential,
+            Credential::Certificate(KeyFiles {
+                certificate: "/d/op.pem".into(),
+                key: "/d/op.key".into()
+            })
+        );
+        assert_eq!(
+            serde_json::from_str::<DevCluster>(&serde_json::to_string(&dev).unwrap()).unwrap(),
+            dev
+        );
     }
 
     #[test]
     fn errors_name_the_file_and_the_remedy() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join(DEV_FILE);
-        assert!(DevCluster::read(&path).unwrap_err().to_string().ends_with("start one with `bailiwick-node dev`"));
+        assert!(
+            DevCluster::read(&path)
+                .unwrap_err()
+                .to_string()
+                .ends_with("start one with `bailiwick-node dev`")
+        );
         std::fs::write(&path, "{").unwrap();
         let told = DevCluster::read(&path).unwrap_err().to_string();
         assert!(told.contains("dev.json") && told.contains("line 1"), "{told}");

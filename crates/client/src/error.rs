@@ -61,7 +61,10 @@ fn together(tried: &[String]) -> String {
             None => told.push((vec![node], why)),
         }
     }
-    told.iter().map(|(nodes, why)| format!("{}{why}", nodes.join(", "))).collect::<Vec<_>>().join("; ")
+    told.iter()
+        .map(|(nodes, why)| format!("{}{why}", nodes.join(", ")))
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 #[cfg(test)]
@@ -70,7 +73,13 @@ mod tests {
 
     #[test]
     fn nodes_with_the_same_error_share_its_text() {
-        let tried = ["`a:1` refused: gone", "`b:1`: no route", "`c:1` refused: gone", "never tried"].map(str::to_owned).to_vec();
-        assert_eq!(ClientError::Refused { tried }.to_string(), "every node refuses us: `a:1`, `c:1` refused: gone; `b:1`: no route; never tried");
+        let tried =
+            ["`a:1` refused: gone", "`b:1`: no route", "`c:1` refused: gone", "never tried"]
+                .map(str::to_owned)
+                .to_vec();
+        assert_eq!(
+            ClientError::Refused { tried }.to_string(),
+            "every node refuses us: `a:1`, `c:1` refused: gone; `b:1`: no route; never tried"
+        );
     }
 }

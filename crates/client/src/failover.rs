@@ -146,7 +146,15 @@ impl Failover {
     pub fn new(settings: Settings, nodes: usize, start: usize) -> Self {
         let home = start % nodes.max(1);
         let step = if (start / nodes.max(1)).is_multiple_of(2) { 1 } else { nodes.max(2) - 1 };
-        Self { settings, nodes: vec![Node::default(); nodes], leader: None, favourite: home, home, ask_home_at_ms: 0, step }
+        Self {
+            settings,
+            nodes: vec![Node::default(); nodes],
+            leader: None,
+            favourite: home,
+            home,
+            ask_home_at_ms: 0,
+            step,
+        }
     }
 
     /// What is known of each node, by place.
@@ -188,7 +196,8 @@ impl Failover {
                     // A node that fails has often been slow before, which says nothing about it now.
                     let known = node.round_trip_us.filter(|_| node.health == Health::Up);
                     node.up();
-                    node.round_trip_us = Some(known.map_or(round_trip_us, |old| old - old / 8 + round_trip_us / 8));
+                    node.round_trip_us =
+                        Some(known.map_or(round_trip_us, |old| old - old / 8 + round_trip_us / 8));
                 }
                 self.choose_favourite();
             }
@@ -199,7 +208,9 @@ impl Failover {
                         Health::Down { retry_at_ms, .. } if retry_at_ms > now_ms => retry_at_ms,
                         Health::Unknown | Health::Up | Health::Down { .. } => {
                             node.failures = node.failures.saturating_add(1);
-                            now_ms.saturating_add(self.settings.wait_ms(node.failures, jitter_permille))
+                            now_ms.saturating_add(
+                                self.settings.wait_ms(node.failures, jitter_permille),
+                            )
                         }
                     };
                     node.health = Health::Down { retry_at_ms, lasting };
@@ -209,7 +220,8 @@ impl Failover {
                     }
                 }
                 if place == self.home {
-                    self.ask_home_at_ms = now_ms.saturating_add(half_random(self.settings.return_ms, jitter_permille));
+                    self.ask_home_at_ms = now_ms
+                        .saturating_add(half_random(self.settings.return_ms, jitter_permille));
                 }
                 self.choose_favourite();
             }
@@ -232,7 +244,10 @@ impl Failover {
     /// Chooses a node among those that aren't yet `tried` in this round.
     pub fn pick(&self, now_ms: u64, purpose: Purpose, tried: &[Place]) -> Decision {
         let free = |place: &Place| !tried.contains(place);
-        if purpose == Purpose::Write && let Some(leader) = self.leader_place().filter(free) && self.is_free(leader, now_ms) {
+        if purpose == Purpose::Write
+            && let Some(leader) = self.leader_place().filter(free)
+            && self.is_free(leader, now_ms)
+        {
             return Decision::Use(leader);
         }
         let candidates = self.in_order().filter(free).filter(|place| self.is_free(*place, now_ms));
@@ -275,9 +290,15 @@ impl Failover {
             // Tried in this round and alive: its answer was "not now", so it is asked again soon.
             Health::Unknown | Health::Up => None,
         });
-        let ms = left.min().unwrap_or(self.settings.retry_ms_min).clamp(1, self.settings.retry_ms_max.max(1));
-        let anybody_alive = self.nodes.iter().any(|node| !matches!(node.health, Health::Down { .. }));
-        Decision::Wait { ms: if anybody_alive { ms.min(self.settings.retry_ms_min.max(1)) } else { ms } }
+        let ms = left
+            .min()
+            .unwrap_or(self.settings.retry_ms_min)
+            .clamp(1, self.settings.retry_ms_max.max(1));
+        let anybody_alive =
+            self.nodes.iter().any(|node| !matches!(node.health, Health::Down { .. }));
+        Decision::Wait {
+            ms: if anybody_alive { ms.min(self.settings.retry_ms_min.max(1)) } else { ms },
+        }
     }
 
     fn leader_place(&self) -> Option<Place> {
@@ -291,10 +312,17 @@ impl Failover {
         let up = |node: &Node| node.health == Health::Up;
         let now = self.nodes.get(self.favourite).copied().unwrap_or_default();
         let near = |node: &Node| node.round_trip_us.unwrap_or(u64::MAX);
-        let nearest = self.nodes.iter().enumerate().filter(|(_, node)| up(node)).min_by_key(|(_, node)| near(node));
+        let nearest = self
+            .nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, node)| up(node))
+            .min_by_key(|(_, node)| near(node));
         let Some((place, other)) = nearest else { return };
         let much_nearer = match (now.round_trip_us, other.round_trip_us) {
-            (Some(now), Some(other)) => other < now / 2 && now.saturating_sub(other) >= self.settings.nearer_us_min,
+            (Some(now), Some(other)) => {
+                other < now / 2 && now.saturating_sub(other) >= self.settings.nearer_us_min
+            }
             (None, _) | (_, None) => false,
         };
         // A favourite that was never tried stays the favourite; one that is down doesn't.
@@ -315,7 +343,9 @@ impl Settings {
     /// The wait after so many failures, in milliseconds. It doubles with each failure up to the maximum, and half of it is
     /// random.
     pub fn wait_ms(&self, failures: u32, jitter_permille: u32) -> u64 {
-        let doubled = self.retry_ms_min.saturating_mul(1u64.checked_shl(failures.saturating_sub(1)).unwrap_or(u64::MAX));
+        let doubled = self
+            .retry_ms_min
+            .saturating_mul(1u64.checked_shl(failures.saturating_sub(1)).unwrap_or(u64::MAX));
         half_random(doubled.clamp(1, self.retry_ms_max.max(1)), jitter_permille)
     }
 }
@@ -345,7 +375,11 @@ mod tests {
         assert_eq!(m.pick(0, Purpose::Read, &[]), Decision::Use(0));
         m.on(0, &Event::Answered { place: 0, round_trip_us: 8_000 });
         m.on(0, &Event::Answered { place: 1, round_trip_us: 7_000 });
-        assert_eq!(m.pick(0, Purpose::Read, &[]), Decision::Use(0), "a little nearer is no reason to move");
+        assert_eq!(
+            m.pick(0, Purpose::Read, &[]),
+            Decision::Use(0),
+            "a little nearer is no reason to move"
+        );
         m.on(0, &Event::Answered { place: 2, round_trip_us: 500 });
         assert_eq!(m.pick(0, Purpose::Read, &[]), Decision::Use(2));
     }
@@ -378,7 +412,11 @@ mod tests {
         m.on(0, &answered(0, 9_000));
         m.on(0, &failed(0));
         m.on(0, &answered(1, 500));
-        assert_eq!(m.home_to_ask(44_999), None, "a node that fails again and again would cost a call each time");
+        assert_eq!(
+            m.home_to_ask(44_999),
+            None,
+            "a node that fails again and again would cost a call each time"
+        );
         assert_eq!(m.home_to_ask(45_000), Some(0));
         assert_eq!(m.home_to_ask(45_000), None, "it is asked once");
         assert_eq!(m.home_to_ask(105_000), Some(0), "the answer was lost");
@@ -445,8 +483,11 @@ mod tests {
         let place = 0..nodes;
         let event = prop_oneof![
             (place.clone(), 1u64..5).prop_map(|(place, id)| Event::Connected { place, id }),
-            (place.clone(), 0u64..50_000).prop_map(|(place, round_trip_us)| Event::Answered { place, round_trip_us }),
-            (place, any::<bool>(), 0u32..2_000).prop_map(|(place, lasting, jitter_permille)| Event::Failed { place, lasting, jitter_permille }),
+            (place.clone(), 0u64..50_000)
+                .prop_map(|(place, round_trip_us)| Event::Answered { place, round_trip_us }),
+            (place, any::<bool>(), 0u32..2_000).prop_map(|(place, lasting, jitter_permille)| {
+                Event::Failed { place, lasting, jitter_permille }
+            }),
             proptest::option::of(1u64..5).prop_map(|id| Event::Leader { id }),
             Just(Event::Reloaded),
             Just(Event::HomeIsWell),

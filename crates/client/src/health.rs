@@ -43,7 +43,12 @@ pub struct NodeHealth {
 }
 
 /// Describes the nodes from the state of `failover`.
-pub(crate) fn picture(machine: &Failover, addrs: &[String], troubles: &[Option<String>], failing_over: bool) -> ClusterHealth {
+pub(crate) fn picture(
+    machine: &Failover,
+    addrs: &[String],
+    troubles: &[Option<String>],
+    failing_over: bool,
+) -> ClusterHealth {
     let nodes: Vec<NodeHealth> = machine
         .nodes()
         .iter()
@@ -62,7 +67,14 @@ pub(crate) fn picture(machine: &Failover, addrs: &[String], troubles: &[Option<S
         })
         .collect();
     let up = |place: &usize| nodes.get(*place).is_some_and(|node| node.up == Some(true));
-    let reading_from = Some(machine.favourite()).filter(up).or_else(|| (0..nodes.len()).find(|place| up(place)));
+    let reading_from =
+        Some(machine.favourite()).filter(up).or_else(|| (0..nodes.len()).find(|place| up(place)));
     let failing_over = failing_over && reading_from.is_none();
-    ClusterHealth { reading_from, leader: machine.leader(), failing_over, changed: std::time::Instant::now(), nodes }
+    ClusterHealth {
+        reading_from,
+        leader: machine.leader(),
+        failing_over,
+        changed: std::time::Instant::now(),
+        nodes,
+    }
 }

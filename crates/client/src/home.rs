@@ -38,8 +38,14 @@ mod tests {
     #[test]
     fn the_xdg_rules() {
         let only_home = |name: &str| (name == "HOME").then(|| "/home/a".to_owned());
-        assert_eq!(state_file(&only_home, "dev.json"), Some("/home/a/.local/state/bailiwick/dev.json".into()));
-        assert_eq!(config_file(&only_home, "config.toml"), Some("/home/a/.config/bailiwick/config.toml".into()));
+        assert_eq!(
+            state_file(&only_home, "dev.json"),
+            Some("/home/a/.local/state/bailiwick/dev.json".into())
+        );
+        assert_eq!(
+            config_file(&only_home, "config.toml"),
+            Some("/home/a/.config/bailiwick/config.toml".into())
+        );
         let set = |name: &str| Some(if name == "HOME" { "/home/a" } else { "/x" }.to_owned());
         assert_eq!(state_file(&set, "dev.json"), Some("/x/bailiwick/dev.json".into()));
         let relative = |name: &str| Some(if name == "HOME" { "/home/a" } else { "x" }.to_owned());

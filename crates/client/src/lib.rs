@@ -34,16 +34,16 @@ pub mod failover;
 pub mod write;
 
 mod arrivals;
-pub mod error;
+pub mod calls;
+pub mod client;
 pub mod config;
+pub mod error;
 pub mod health;
 pub mod pool;
-pub mod client;
-pub mod calls;
 pub mod session;
 
-pub mod home;
 pub mod dev;
+pub mod home;
 pub mod profile;
 
 pub use client::{Change, Client, TimeLimits, new_request_id};

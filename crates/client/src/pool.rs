@@ -1,8 +1,8 @@
 //! Connections: one for each node and service.
 
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bailiwick_rpc::api::{AdminClient, BrowseClient, CheckClient, ClusterClient};
 use bailiwick_rpc::connect::Connected;
@@ -105,7 +105,10 @@ impl<S: Service> Clone for Live<S> {
 
 impl<S: Service> fmt::Debug for Live<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Live").field("service", &S::NAME).field("hello", &self.hello).finish_non_exhaustive()
+        f.debug_struct("Live")
+            .field("service", &S::NAME)
+            .field("hello", &self.hello)
+            .finish_non_exhaustive()
     }
 }
 
@@ -125,7 +128,6 @@ impl<S: Service> Live<S> {
         });
         Self { stub, hello, alive }
     }
-
 }
 
 impl<S: Service> Link for Live<S> {

@@ -136,12 +136,22 @@ impl Profiles {
         let bad = |cause: String| ProfileError::File { path: path.to_owned(), cause };
         let text = match std::fs::read_to_string(path) {
             Ok(text) => text,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Self::default()),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+                return Ok(Self::default());
+            }
             Err(error) => return Err(bad(error.to_string())),
         };
         let mut profiles: Self = toml::from_str(&text).map_err(|error| {
-            let line = 1 + text.get(..error.span().map_or(0, |place| place.start)).unwrap_or_default().matches('\n').count();
-            let remedy = if error.message().ends_with("expected `profile` or `console`") { ": a profile's section is `[profile.NAME]`" } else { "" };
+            let line = 1 + text
+                .get(..error.span().map_or(0, |place| place.start))
+                .unwrap_or_default()
+                .matches('\n')
+                .count();
+            let remedy = if error.message().ends_with("expected `profile` or `console`") {
+                ": a profile's section is `[profile.NAME]`"
+            } else {
+                ""
+            };
             bad(format!("line {line}: {}{remedy}", error.message()))
         })?;
         let folder = path.parent().unwrap_or(Path::new("."));
@@ -153,15 +163,23 @@ impl Profiles {
 
     /// Returns a profile by its name.
     pub fn get(&self, name: &str) -> Result<&Profile, ProfileError> {
-        self.profile.get(name).ok_or_else(|| ProfileError::Unknown { name: name.to_owned(), known: self.profile.keys().cloned().collect() })
+        self.profile.get(name).ok_or_else(|| ProfileError::Unknown {
+            name: name.to_owned(),
+            known: self.profile.keys().cloned().collect(),
+        })
     }
 
     /// The configuration of a client for a profile.
     pub fn client_config(&self, name: &str) -> Result<ClientConfig, ProfileError> {
         let profile = self.get(name)?;
-        let credential = profile.credential().map_err(|cause| ProfileError::Profile { name: name.to_owned(), cause })?;
+        let credential = profile
+            .credential()
+            .map_err(|cause| ProfileError::Profile { name: name.to_owned(), cause })?;
         if profile.nodes.is_empty() {
-            return Err(ProfileError::Profile { name: name.to_owned(), cause: "`nodes` is empty: name at least one as `host:port`".to_owned() });
+            return Err(ProfileError::Profile {
+                name: name.to_owned(),
+                cause: "`nodes` is empty: name at least one as `host:port`".to_owned(),
+            });
         }
         Ok(ClientConfig::new(profile.nodes.clone(), profile.ca.clone(), credential))
     }
@@ -171,16 +189,25 @@ impl Profile {
     /// The credential, with the token read from its file.
     fn credential(&self) -> Result<Credential, String> {
         match (&self.certificate, &self.key, &self.token_file) {
-            (Some(certificate), Some(key), None) => Ok(Credential::Certificate(KeyFiles { certificate: certificate.clone(), key: key.clone() })),
+            (Some(certificate), Some(key), None) => Ok(Credential::Certificate(KeyFiles {
+                certificate: certificate.clone(),
+                key: key.clone(),
+            })),
             (None, None, Some(file)) => {
-                let text = std::fs::read_to_string(file).map_err(|error| format!("`{}`: {error}", file.display()))?;
-                let token = Token::parse(&text).map_err(|error| format!("`{}`: {error}", file.display()))?;
+                let text = std::fs::read_to_string(file)
+                    .map_err(|error| format!("`{}`: {error}", file.display()))?;
+                let token = Token::parse(&text)
+                    .map_err(|error| format!("`{}`: {error}", file.display()))?;
                 Ok(Credential::Token(token))
             }
-            (None, None, None) => Err("no credential: set `certificate` and `key`, or `token_file`".to_owned()),
+            (None, None, None) => {
+                Err("no credential: set `certificate` and `key`, or `token_file`".to_owned())
+            }
             (Some(_), None, _) => Err("`certificate` is set and `key` isn't".to_owned()),
             (None, Some(_), _) => Err("`key` is set and `certificate` isn't".to_owned()),
-            (Some(_), Some(_), Some(_)) => Err("both a certificate and `token_file` are set: keep one".to_owned()),
+            (Some(_), Some(_), Some(_)) => {
+                Err("both a certificate and `token_file` are set: keep one".to_owned())
+            }
         }
     }
 
@@ -203,42 +230,71 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join(PROFILE_FILE);
         std::fs::write(&path, text).unwrap();
-        let profiles = Profiles::read(&path, &|name| (name == "HOME").then(|| "/home/a".to_owned()));
+        let profiles =
+            Profiles::read(&path, &|name| (name == "HOME").then(|| "/home/a".to_owned()));
         (folder, profiles)
     }
 
     #[test]
     fn paths_count_from_the_file_or_from_home() {
-        let (folder, profiles) = read("[profile.north]\nnodes = [\"n1:7001\"]\nca = \"ca.pem\"\ncertificate = \"~/me.pem\"\nkey = \"/k\"\nread_only = true");
+        let (folder, profiles) = read(
+            "[profile.north]\nnodes = [\"n1:7001\"]\nca = \"ca.pem\"\ncertificate = \"~/me.pem\"\nkey = \"/k\"\nread_only = true",
+        );
         let profiles = profiles.unwrap();
         let config = profiles.client_config("north").unwrap();
         assert_eq!(config.ca, folder.path().join("ca.pem"));
-        assert_eq!(config.credential, Credential::Certificate(KeyFiles { certificate: "/home/a/me.pem".into(), key: "/k".into() }));
+        assert_eq!(
+            config.credential,
+            Credential::Certificate(KeyFiles {
+                certificate: "/home/a/me.pem".into(),
+                key: "/k".into()
+            })
+        );
         assert!(profiles.get("north").unwrap().read_only);
     }
 
     #[test]
     fn an_unknown_key_is_an_error_that_shows_its_place() {
-        let (_folder, profiles) = read("[profile.north]\nnodes = [\"n1:7001\"]\nca = \"ca.pem\"\nreadonly = true");
+        let (_folder, profiles) =
+            read("[profile.north]\nnodes = [\"n1:7001\"]\nca = \"ca.pem\"\nreadonly = true");
         let told = profiles.unwrap_err().to_string();
-        assert!(told.contains("config.toml") && told.contains("line 4") && told.contains("readonly"), "{told}");
+        assert!(
+            told.contains("config.toml") && told.contains("line 4") && told.contains("readonly"),
+            "{told}"
+        );
         // One line, as everything is that the console and scripts show.
         assert!(!told.contains('\n'), "{told}");
         let (_folder, profiles) = read("[north]\nnodes = []");
-        assert!(profiles.unwrap_err().to_string().ends_with("a profile's section is `[profile.NAME]`"));
+        assert!(
+            profiles.unwrap_err().to_string().ends_with("a profile's section is `[profile.NAME]`")
+        );
     }
 
     #[test]
     fn an_unknown_profile_is_told_with_those_there_are() {
-        let (_folder, profiles) = read("[profile.north]\nnodes = []\nca = \"c\"\ntoken_file = \"t\"\n[profile.south]\nnodes = []\nca = \"c\"");
+        let (_folder, profiles) = read(
+            "[profile.north]\nnodes = []\nca = \"c\"\ntoken_file = \"t\"\n[profile.south]\nnodes = []\nca = \"c\"",
+        );
         let profiles = profiles.unwrap();
-        assert_eq!(profiles.client_config("west").unwrap_err().to_string(), "no profile `west`: there are north, south");
-        assert!(profiles.client_config("south").unwrap_err().to_string().starts_with("profile `south`: no credential"));
+        assert_eq!(
+            profiles.client_config("west").unwrap_err().to_string(),
+            "no profile `west`: there are north, south"
+        );
+        assert!(
+            profiles
+                .client_config("south")
+                .unwrap_err()
+                .to_string()
+                .starts_with("profile `south`: no credential")
+        );
         assert!(profiles.client_config("north").unwrap_err().to_string().contains("No such file"));
     }
 
     #[test]
     fn no_file_means_no_profiles() {
-        assert_eq!(Profiles::read(Path::new("/nowhere/config.toml"), &|_| None), Ok(Profiles::default()));
+        assert_eq!(
+            Profiles::read(Path::new("/nowhere/config.toml"), &|_| None),
+            Ok(Profiles::default())
+        );
     }
 }

@@ -50,7 +50,9 @@ impl Session {
     pub fn remember(&self, receipt: &Receipt) {
         let mut last = self.lock();
         let newer = match (last.as_ref().and_then(Receipt::parts), receipt.parts()) {
-            (Some((cluster, incarnation, revision)), Some((c, i, r))) => c != cluster || (i, r) > (incarnation, revision),
+            (Some((cluster, incarnation, revision)), Some((c, i, r))) => {
+                c != cluster || (i, r) > (incarnation, revision)
+            }
             (None, _) => true,
             // A receipt that can't be parsed can't be compared: the later one counts.
             (Some(_), None) => true,
@@ -64,7 +66,8 @@ impl Session {
     /// since its cluster isn't known.
     pub fn saw(&self, revision: Revision) {
         let mut last = self.lock();
-        let raised = last.as_ref().and_then(Receipt::parts).filter(|(_, _, known)| *known < revision);
+        let raised =
+            last.as_ref().and_then(Receipt::parts).filter(|(_, _, known)| *known < revision);
         if let Some((cluster, incarnation, _)) = raised {
             *last = Some(Receipt::new(cluster, incarnation, revision));
         }

@@ -95,7 +95,13 @@ pub struct Write {
 impl Write {
     /// Creates the state of a write that wasn't sent yet.
     pub fn new(request_id: RequestId) -> Self {
-        Self { request_id, maybe: false, asking: false, conflict: None, last: NotMade::NotSent("no node was asked".to_owned()) }
+        Self {
+            request_id,
+            maybe: false,
+            asking: false,
+            conflict: None,
+            last: NotMade::NotSent("no node was asked".to_owned()),
+        }
     }
 
     /// Whether some node may have proposed the request. From then on `NotMade` is no longer possible.
@@ -108,18 +114,24 @@ impl Write {
         match heard {
             // A node may refuse a conflict before it proposes anything, which says nothing of an earlier copy: that may be what
             // this one conflicts with.
-            Heard::Answer(SubmitReply::Rejected(no)) if self.maybe && no.code == RejectionCode::Conflict.as_str() => {
+            Heard::Answer(SubmitReply::Rejected(no))
+                if self.maybe && no.code == RejectionCode::Conflict.as_str() =>
+            {
                 self.conflict = Some(no.message);
                 self.ask()
             }
-            Heard::Answer(reply) | Heard::Outcome(OutcomeReply::Known(reply)) => self.replied(reply),
+            Heard::Answer(reply) | Heard::Outcome(OutcomeReply::Known(reply)) => {
+                self.replied(reply)
+            }
             // The write wasn't applied when the node looked, but it may still be under way. Sending it again is safe, as its
             // id applies once.
             Heard::Outcome(OutcomeReply::NotApplied) => match &self.conflict {
                 Some(message) => self.unknown(message),
                 None => self.send(),
             },
-            Heard::Outcome(OutcomeReply::Expired) => self.unknown("its outcome is no longer kept: look at what it was to change"),
+            Heard::Outcome(OutcomeReply::Expired) => {
+                self.unknown("its outcome is no longer kept: look at what it was to change")
+            }
             Heard::Error(error) => self.refused(error),
             Heard::NotSent(cause) => {
                 self.last = NotMade::NotSent(cause);
@@ -143,10 +155,21 @@ impl Write {
         match reply {
             SubmitReply::Committed { receipt, revision, changed, warnings } => {
                 let request_id = self.request_id;
-                Next::Done(WriteOutcome::Committed(Committed { request_id, receipt, revision, changed, warnings }))
+                Next::Done(WriteOutcome::Committed(Committed {
+                    request_id,
+                    receipt,
+                    revision,
+                    changed,
+                    warnings,
+                }))
             }
             // That the id is too old, or too new, doesn't say what an earlier copy of the request did, or will do.
-            SubmitReply::Rejected(no) if self.maybe && [RejectionCode::RequestExpired, RejectionCode::RequestAhead].iter().any(|code| no.code == code.as_str()) => {
+            SubmitReply::Rejected(no)
+                if self.maybe
+                    && [RejectionCode::RequestExpired, RejectionCode::RequestAhead]
+                        .iter()
+                        .any(|code| no.code == code.as_str()) =>
+            {
                 self.unknown(&no.message)
             }
             SubmitReply::Rejected(no) => Next::Done(WriteOutcome::Rejected(no)),
@@ -192,7 +215,10 @@ impl Write {
     }
 
     fn unknown(&self, message: &str) -> Next {
-        Next::Done(WriteOutcome::Unknown { request_id: self.request_id, message: message.to_owned() })
+        Next::Done(WriteOutcome::Unknown {
+            request_id: self.request_id,
+            message: message.to_owned(),
+        })
     }
 
     fn last_words(&self) -> String {
@@ -214,7 +240,12 @@ mod tests {
     use proptest::prelude::*;
 
     fn committed() -> SubmitReply {
-        SubmitReply::Committed { receipt: Receipt("demo.1.7".into()), revision: Revision(7), changed: true, warnings: vec![] }
+        SubmitReply::Committed {
+            receipt: Receipt("demo.1.7".into()),
+            revision: Revision(7),
+            changed: true,
+            warnings: vec![],
+        }
     }
 
     fn rejected(code: &str) -> SubmitReply {
@@ -230,7 +261,11 @@ mod tests {
         let mut w = Write::new(RequestId(1));
         assert_eq!(w.on(Heard::Lost("connection reset".into())), Next::AskOutcome);
         assert!(is_unknown(&w.clone().on(Heard::TimeIsUp)));
-        assert_eq!(w.on(Heard::Outcome(OutcomeReply::NotApplied)), Next::Send, "the same id makes it safe");
+        assert_eq!(
+            w.on(Heard::Outcome(OutcomeReply::NotApplied)),
+            Next::Send,
+            "the same id makes it safe"
+        );
         assert!(is_unknown(&w.clone().on(Heard::TimeIsUp)), "not applied yet isn't never");
         assert!(matches!(w.on(Heard::Answer(committed())), Next::Done(WriteOutcome::Committed(_))));
     }
@@ -239,7 +274,10 @@ mod tests {
     fn what_was_never_proposed_is_an_error_and_not_unknown() {
         let mut w = Write::new(RequestId(1));
         assert_eq!(w.on(Heard::NotSent("connection refused".into())), Next::Send);
-        assert_eq!(w.on(Heard::Error(ApiError::new(ApiError::UNAVAILABLE, "no leader"))), Next::Send);
+        assert_eq!(
+            w.on(Heard::Error(ApiError::new(ApiError::UNAVAILABLE, "no leader"))),
+            Next::Send
+        );
         assert!(!w.may_have_happened());
         assert!(matches!(w.on(Heard::TimeIsUp), Next::NotMade(NotMade::Refused(_))));
         let bad = Heard::Error(ApiError::new(ApiError::BAD_REQUEST, "no such field"));
@@ -259,7 +297,10 @@ mod tests {
     #[test]
     fn too_old_is_a_no_only_if_nothing_went_before() {
         let expired = || Heard::Answer(rejected("request_expired"));
-        assert!(matches!(Write::new(RequestId(1)).on(expired()), Next::Done(WriteOutcome::Rejected(_))));
+        assert!(matches!(
+            Write::new(RequestId(1)).on(expired()),
+            Next::Done(WriteOutcome::Rejected(_))
+        ));
         let mut w = Write::new(RequestId(1));
         w.on(Heard::Lost("reset".into()));
         assert!(is_unknown(&w.on(expired())));
@@ -279,7 +320,15 @@ mod tests {
 
     fn fates() -> impl Strategy<Value = Vec<Fate>> {
         use Fate::*;
-        let one = prop_oneof![Just(Answered), Just(AnswerLost), Just(LateApply), Just(NotSent), Just(Unavailable), Just(Forbidden), Just(SaidUnknown)];
+        let one = prop_oneof![
+            Just(Answered),
+            Just(AnswerLost),
+            Just(LateApply),
+            Just(NotSent),
+            Just(Unavailable),
+            Just(Forbidden),
+            Just(SaidUnknown)
+        ];
         proptest::collection::vec(one, 0..12)
     }
 

@@ -4,20 +4,26 @@
 //! Read in the order below. Each folder may use those above it and none below: a test compares their imports with the table
 //! in ARCHITECTURE.md.
 
-pub mod limits;
-pub mod model;
+pub mod authority;
 pub mod catalogue;
 pub mod decide;
-pub mod authority;
+pub mod limits;
+pub mod model;
 pub mod plan;
 pub mod report;
 
 // The paths by which other crates name these modules.
 pub use authority::{rights as powers, visibility as view};
 pub use decide::{evaluate as reference, index, request as decision};
-pub use model::{access, command, ids, issuer, moment, name, object, outcome, path, people, permission, place, platform, proposal, reach, scopes, state, tree};
+pub use model::{
+    access, command, ids, issuer, moment, name, object, outcome, path, people, permission, place,
+    platform, proposal, reach, scopes, state, tree,
+};
 pub use plan::execute;
-pub use report::{audit, compare, document, entitlements, explain, impact, lint, list as query, preview, suggest, usage, what_can as whatcan, who_can as whocan, whoami};
+pub use report::{
+    audit, compare, document, entitlements, explain, impact, lint, list as query, preview, suggest,
+    usage, what_can as whatcan, who_can as whocan, whoami,
+};
 
 /// The name by which other crates import `entitlements`.
 pub mod holdings {

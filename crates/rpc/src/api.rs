@@ -26,7 +26,9 @@ pub use members::*;
 pub use usage::*;
 
 pub use crate::reports::*;
-pub use crate::services::{Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient};
+pub use crate::services::{
+    Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient,
+};
 
 /// Names of the services, as the preface gives them.
 pub const SERVICES: [&str; 4] = ["check", "admin", "browse", "cluster"];
@@ -44,7 +46,9 @@ pub const READS_MAX: usize = 4 * REVERT_CHANGES_MAX;
 
 /// Reads a list, and keeps one element more than `MAX` of a longer one: whoever serves the request refuses it by that length, and
 /// small elements can take a hundred times their bytes in memory.
-fn bounded<'de, const MAX: usize, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Vec<T>, D::Error> {
+fn bounded<'de, const MAX: usize, T: Deserialize<'de>, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Vec<T>, D::Error> {
     struct Elements<T, const MAX: usize>(PhantomData<T>);
 
     impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for Elements<T, MAX> {

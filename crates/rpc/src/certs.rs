@@ -12,8 +12,8 @@ use std::time::{Duration, SystemTime};
 
 use rcgen::string::Ia5String;
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose, SanType,
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
+    Issuer, KeyPair, KeyUsagePurpose, SanType,
 };
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -86,14 +86,17 @@ pub struct Issued {
 
 impl fmt::Debug for Issued {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Issued").field("certificate_pem", &self.certificate_pem).finish_non_exhaustive()
+        f.debug_struct("Issued")
+            .field("certificate_pem", &self.certificate_pem)
+            .finish_non_exhaustive()
     }
 }
 
 impl Issued {
     /// Writes `<stem>.pem` and `<stem>.key` into a folder, the key readable by its owner only; returns both paths.
     pub fn write(&self, folder: &Path, stem: &str) -> Result<(PathBuf, PathBuf), CertError> {
-        let (certificate, key) = (folder.join(format!("{stem}.pem")), folder.join(format!("{stem}.key")));
+        let (certificate, key) =
+            (folder.join(format!("{stem}.pem")), folder.join(format!("{stem}.key")));
         write_file(&key, &self.key_pem, 0o600)?;
         write_file(&certificate, &self.certificate_pem, 0o644)?;
         Ok((certificate, key))
@@ -135,19 +138,26 @@ impl Authority {
     /// An authority made by [`Authority::create`], from its two PEM texts.
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, CertError> {
         let bad = |told: &str| CertError::Authority(told.to_owned());
-        let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes()).map_err(|_| bad("the authority's certificate is no PEM"))?;
-        let (_, parsed) = X509Certificate::from_der(&der).map_err(|_| bad("the authority's certificate can't be read"))?;
+        let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes())
+            .map_err(|_| bad("the authority's certificate is no PEM"))?;
+        let (_, parsed) = X509Certificate::from_der(&der)
+            .map_err(|_| bad("the authority's certificate can't be read"))?;
         let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
         let cluster = name
             .and_then(|name| name.strip_prefix(AUTHORITY_NAME))
             .filter(|cluster| check_cluster(cluster).is_ok())
             .ok_or_else(|| bad("the certificate is no authority that `bailiwick` made: issue certificates where it was made"))?;
-        let key = KeyPair::from_pem(key_pem).map_err(|_| bad("the authority's key is no PKCS 8 in PEM"))?;
+        let key = KeyPair::from_pem(key_pem)
+            .map_err(|_| bad("the authority's key is no PKCS 8 in PEM"))?;
         if parsed.public_key().subject_public_key.data.as_ref() != key.public_key_raw() {
             return Err(bad("the authority's key is not the one of its certificate"));
         }
         let issuer = Issuer::new(authority_params(cluster), key);
-        Ok(Self { cluster: cluster.to_owned(), certificate_pem: certificate_pem.to_owned(), issuer })
+        Ok(Self {
+            cluster: cluster.to_owned(),
+            certificate_pem: certificate_pem.to_owned(),
+            issuer,
+        })
     }
 
     /// Reads `ca.pem` and `ca.key` of a folder, as [`Authority::write`] leaves them.
@@ -183,7 +193,12 @@ impl Authority {
     }
 
     /// A certificate of a node with a term of its own.
-    pub fn issue_node_for(&self, node: u64, hosts: &[&str], term: (SystemTime, SystemTime)) -> Result<Issued, CertError> {
+    pub fn issue_node_for(
+        &self,
+        node: u64,
+        hosts: &[&str],
+        term: (SystemTime, SystemTime),
+    ) -> Result<Issued, CertError> {
         let name = node_dns_name(node, &self.cluster);
         let mut names = vec![SanType::DnsName(ia5(&name)?)];
         for host in hosts {
@@ -202,10 +217,20 @@ impl Authority {
     }
 
     /// A certificate of an operator with a term of its own.
-    pub fn issue_operator_for(&self, name: &str, term: (SystemTime, SystemTime)) -> Result<Issued, CertError> {
+    pub fn issue_operator_for(
+        &self,
+        name: &str,
+        term: (SystemTime, SystemTime),
+    ) -> Result<Issued, CertError> {
         // The name becomes part of a URI and of terminals' lines.
-        if name.is_empty() || name.len() > 50 || !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-')) {
-            let told = format!("`{}` is no operator's name: 1 to 50 letters, digits, `.`, `_` and `-`", name.escape_debug());
+        if name.is_empty()
+            || name.len() > 50
+            || !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-'))
+        {
+            let told = format!(
+                "`{}` is no operator's name: 1 to 50 letters, digits, `.`, `_` and `-`",
+                name.escape_debug()
+            );
             return Err(CertError::Name(told));
         }
         let uri = SanType::URI(ia5(&format!("bailiwick://{}/operator/{name}", self.cluster))?);
@@ -228,7 +253,11 @@ impl Authority {
         params.use_authority_key_identifier_extension = true;
         (params.not_before, params.not_after) = (term.0.into(), term.1.into());
         let certificate = params.signed_by(&key, &self.issuer)?;
-        Ok(Issued { certificate_pem: certificate.pem(), key_pem: key.serialize_pem(), fingerprint: fingerprint(certificate.der()) })
+        Ok(Issued {
+            certificate_pem: certificate.pem(),
+            key_pem: key.serialize_pem(),
+            fingerprint: fingerprint(certificate.der()),
+        })
     }
 }
 
@@ -255,7 +284,12 @@ fn lasting(time: Duration) -> (SystemTime, SystemTime) {
 }
 
 fn ia5(text: &str) -> Result<Ia5String, CertError> {
-    Ia5String::try_from(text).map_err(|_| CertError::Name(format!("`{}` can't stand in a certificate: it isn't ASCII", text.escape_debug())))
+    Ia5String::try_from(text).map_err(|_| {
+        CertError::Name(format!(
+            "`{}` can't stand in a certificate: it isn't ASCII",
+            text.escape_debug()
+        ))
+    })
 }
 
 /// Written beside and renamed, so that nobody reads half of it, and with its mode from the first byte on.
@@ -266,7 +300,8 @@ fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), CertError> {
             Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(e),
             Ok(()) | Err(_) => {}
         }
-        let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;
+        let mut file =
+            fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;
         // The umask may have taken bits away; nothing may add any.
         file.set_permissions(fs::Permissions::from_mode(mode))?;
         file.write_all(text.as_bytes())?;
@@ -289,7 +324,10 @@ mod tests {
     fn a_node_is_named_by_its_certificate_and_an_operator_is_no_node() {
         let authority = Authority::create("demo").unwrap();
         let node = authority.issue_node(3, &["localhost", "127.0.0.1"]).unwrap();
-        assert_eq!(PeerIdentity::of_certificate(&der(&node)).unwrap(), PeerIdentity { node: 3, cluster: "demo".into() });
+        assert_eq!(
+            PeerIdentity::of_certificate(&der(&node)).unwrap(),
+            PeerIdentity { node: 3, cluster: "demo".into() }
+        );
         assert_eq!(node.fingerprint, fingerprint(&der(&node)));
         assert_eq!(hosts_of(&der(&node)), ["localhost", "127.0.0.1"]);
         let operator = authority.issue_operator("alice").unwrap();
@@ -300,7 +338,12 @@ mod tests {
     fn one_certificate_names_one_node() {
         let authority = Authority::create("demo").unwrap();
         let two = authority.issue_node(3, &["n4.demo.bailiwick.internal"]).unwrap();
-        assert!(PeerIdentity::of_certificate(&der(&two)).unwrap_err().message.contains("more than one node"));
+        assert!(
+            PeerIdentity::of_certificate(&der(&two))
+                .unwrap_err()
+                .message
+                .contains("more than one node")
+        );
     }
 
     #[test]
@@ -316,7 +359,10 @@ mod tests {
             assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600);
         }
         let other = Authority::create("demo").unwrap();
-        assert!(Authority::from_pem(other.certificate_pem(), &made.issuer.key().serialize_pem()).is_err());
+        assert!(
+            Authority::from_pem(other.certificate_pem(), &made.issuer.key().serialize_pem())
+                .is_err()
+        );
         fs::remove_dir_all(folder).unwrap();
     }
 

@@ -114,19 +114,25 @@ pub(crate) enum Incoming<Req> {
 }
 
 /// Reads what a client sent, with its deadline clamped to [`DEADLINE_MAX`].
-pub(crate) fn decode_request<Req: DeserializeOwned>(bytes: &[u8]) -> Result<Incoming<Req>, CodecError> {
+pub(crate) fn decode_request<Req: DeserializeOwned>(
+    bytes: &[u8],
+) -> Result<Incoming<Req>, CodecError> {
     match decode::<WireMessage<Req>>(bytes) {
-        Ok(WireMessage::Request(request)) => Ok(Incoming::Message(ClientMessage::Request(Request {
-            context: request.context.into(),
-            id: request.id,
-            message: request.message,
-        }))),
+        Ok(WireMessage::Request(request)) => {
+            Ok(Incoming::Message(ClientMessage::Request(Request {
+                context: request.context.into(),
+                id: request.id,
+                message: request.message,
+            })))
+        }
         Ok(WireMessage::Cancel { trace_context, request_id }) => {
             Ok(Incoming::Message(ClientMessage::Cancel { trace_context, request_id }))
         }
         // The body alone may be at fault: a newer client's method, a name that doesn't parse.
         Err(error) => match decode::<WireMessage<IgnoredAny>>(bytes) {
-            Ok(WireMessage::Request(request)) => Ok(Incoming::Unreadable { request_id: request.id, error }),
+            Ok(WireMessage::Request(request)) => {
+                Ok(Incoming::Unreadable { request_id: request.id, error })
+            }
             Ok(WireMessage::Cancel { .. }) | Err(_) => Err(error),
         },
     }
@@ -142,7 +148,10 @@ fn compress(bytes: &[u8]) -> io::Result<Bytes> {
 fn decompress(bytes: &[u8]) -> Result<Vec<u8>, CodecError> {
     let mut message = Vec::new();
     let longest = u64::try_from(FRAME_BYTES_MAX).unwrap_or(u64::MAX);
-    DeflateDecoder::new(bytes).take(longest.saturating_add(1)).read_to_end(&mut message).map_err(|e| CodecError::Read(e.to_string()))?;
+    DeflateDecoder::new(bytes)
+        .take(longest.saturating_add(1))
+        .read_to_end(&mut message)
+        .map_err(|e| CodecError::Read(e.to_string()))?;
     if message.len() > FRAME_BYTES_MAX {
         return Err(CodecError::TooLarge { bytes: message.len() });
     }
@@ -150,9 +159,14 @@ fn decompress(bytes: &[u8]) -> Result<Vec<u8>, CodecError> {
 }
 
 /// Writes an answer, compressed if it is long and the client `reads_compressed`; one too large becomes an error in its place.
-pub(crate) fn encode_response<Resp: Serialize>(response: &Response<Resp>, reads_compressed: bool) -> Result<Bytes, CodecError> {
+pub(crate) fn encode_response<Resp: Serialize>(
+    response: &Response<Resp>,
+    reads_compressed: bool,
+) -> Result<Bytes, CodecError> {
     match encode(response) {
-        Ok(bytes) if reads_compressed && COMPRESSED_BYTES.contains(&bytes.len()) => compress(&bytes).map_err(|e| CodecError::Write(e.to_string())),
+        Ok(bytes) if reads_compressed && COMPRESSED_BYTES.contains(&bytes.len()) => {
+            compress(&bytes).map_err(|e| CodecError::Write(e.to_string()))
+        }
         Ok(bytes) => Ok(bytes),
         Err(error) => encode(&refusal(response.request_id, &error)),
     }
@@ -206,7 +220,8 @@ impl Default for WireDuration {
 
 impl From<WireContext> for context::Context {
     fn from(wire: WireContext) -> Self {
-        let wanted = Duration::from_secs(wire.deadline.secs).saturating_add(Duration::from_nanos(wire.deadline.nanos.into()));
+        let wanted = Duration::from_secs(wire.deadline.secs)
+            .saturating_add(Duration::from_nanos(wire.deadline.nanos.into()));
         let mut context = context_within(wanted);
         context.trace_context = wire.trace_context;
         context
@@ -240,7 +255,10 @@ impl<Resp: DeserializeOwned> tokio_serde::Deserializer<Response<Resp>> for Clien
         let bytes: &[u8] = decompressed.as_deref().unwrap_or(bytes);
         decode(bytes).or_else(|error| {
             let head: AnswerHead = decode(bytes).map_err(|_| error.clone())?;
-            let told = ServerError::new(io::ErrorKind::InvalidData, format!("the node's answer is of another version: {error}"));
+            let told = ServerError::new(
+                io::ErrorKind::InvalidData,
+                format!("the node's answer is of another version: {error}"),
+            );
             Ok(Response { request_id: head.request_id, message: Err(told) })
         })
     }
@@ -289,10 +307,15 @@ mod tests {
 
     #[test]
     fn absurd_deadlines_are_clamped_and_nothing_panics() {
-        for (secs, nanos) in [(u64::MAX, u32::MAX), (u64::MAX, 0), (i64::MAX as u64, 0), (61, 0), (60, 999_999_999)] {
+        for (secs, nanos) in
+            [(u64::MAX, u32::MAX), (u64::MAX, 0), (i64::MAX as u64, 0), (61, 0), (60, 999_999_999)]
+        {
             let read = read(&request(secs, nanos));
             let left = read.context.deadline.saturating_duration_since(Instant::now());
-            assert!(left <= DEADLINE_MAX && left > DEADLINE_MAX - Duration::from_secs(5), "{secs}.{nanos}: {left:?}");
+            assert!(
+                left <= DEADLINE_MAX && left > DEADLINE_MAX - Duration::from_secs(5),
+                "{secs}.{nanos}: {left:?}"
+            );
         }
         let short = read(&request(2, 0)).context.deadline.saturating_duration_since(Instant::now());
         assert!(short <= Duration::from_secs(2));
@@ -309,10 +332,18 @@ mod tests {
         context.trace_context.trace_id = 9u128.into();
         let sent = ClientMessage::Request(Request { context, id: 11, message: "x".to_owned() });
         let read = read(&encode(&sent).unwrap());
-        assert_eq!((read.id, read.message.as_str(), u128::from(*read.context.trace_id())), (11, "x", 9));
-        let cancel = ClientMessage::<String>::Cancel { trace_context: context.trace_context, request_id: 11 };
+        assert_eq!(
+            (read.id, read.message.as_str(), u128::from(*read.context.trace_id())),
+            (11, "x", 9)
+        );
+        let cancel = ClientMessage::<String>::Cancel {
+            trace_context: context.trace_context,
+            request_id: 11,
+        };
         match decode_request::<String>(&encode(&cancel).unwrap()).unwrap() {
-            Incoming::Message(ClientMessage::Cancel { request_id, .. }) => assert_eq!(request_id, 11),
+            Incoming::Message(ClientMessage::Cancel { request_id, .. }) => {
+                assert_eq!(request_id, 11)
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -320,14 +351,19 @@ mod tests {
     #[test]
     fn an_unknown_method_can_still_be_answered() {
         match decode_request::<u8>(&request(1, 0)).unwrap() {
-            Incoming::Unreadable { request_id, error: CodecError::Read(_) } => assert_eq!(request_id, 3),
+            Incoming::Unreadable { request_id, error: CodecError::Read(_) } => {
+                assert_eq!(request_id, 3)
+            }
             other => panic!("{other:?}"),
         }
     }
 
     #[test]
     fn an_answer_too_large_becomes_an_error_of_its_own_call() {
-        let large = Response { request_id: 5, message: Ok(serde_bytes::ByteBuf::from(vec![0; FRAME_BYTES_MAX + 1])) };
+        let large = Response {
+            request_id: 5,
+            message: Ok(serde_bytes::ByteBuf::from(vec![0; FRAME_BYTES_MAX + 1])),
+        };
         let read: Response<()> = decode(&encode_response(&large, true).unwrap()).unwrap();
         assert_eq!(read.request_id, 5);
         assert!(read.message.unwrap_err().detail.contains("at most 8388608"));

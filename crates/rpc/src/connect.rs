@@ -21,7 +21,8 @@ use crate::preface::{self, Accepted, ClientHello, MAGIC, PROTOCOLS, Refusal, Ser
 use crate::transport::SecureIo;
 
 /// A client's half of a connection, as tarpc wants it.
-pub type ClientTransport<Req, Resp> = tarpc::serde_transport::Transport<SecureIo, Response<Resp>, ClientMessage<Req>, ClientCodec>;
+pub type ClientTransport<Req, Resp> =
+    tarpc::serde_transport::Transport<SecureIo, Response<Resp>, ClientMessage<Req>, ClientCodec>;
 
 /// Why there is no connection.
 #[derive(Debug)]
@@ -62,7 +63,9 @@ impl fmt::Display for ConnectError {
             Self::Unreachable { addr, source } => write!(f, "`{addr}` can't be reached: {source}"),
             Self::Tls { addr, cause } => write!(f, "no trust between us and `{addr}`: {cause}"),
             Self::Refused { addr, refusal } => write!(f, "`{addr}` refused: {refusal}"),
-            Self::Protocol { addr, cause } => write!(f, "`{addr}` doesn't answer as a node does: {cause}"),
+            Self::Protocol { addr, cause } => {
+                write!(f, "`{addr}` doesn't answer as a node does: {cause}")
+            }
         }
     }
 }
@@ -126,9 +129,14 @@ pub async fn connect(
     hello: &ClientHello,
 ) -> Result<Connected, ConnectError> {
     let unreachable = |source| ConnectError::Unreachable { addr: addr.to_owned(), source };
-    let late = |what: &str| unreachable(io::Error::new(io::ErrorKind::TimedOut, format!("{what} in time")));
+    let late = |what: &str| {
+        unreachable(io::Error::new(io::ErrorKind::TimedOut, format!("{what} in time")))
+    };
 
-    let io = timeout(CONNECT_TIMEOUT, net.connect(addr)).await.map_err(|_| late("no connection"))?.map_err(unreachable)?;
+    let io = timeout(CONNECT_TIMEOUT, net.connect(addr))
+        .await
+        .map_err(|_| late("no connection"))?
+        .map_err(unreachable)?;
     let handshake = TlsConnector::from(tls).connect(name, io);
     let io = timeout(HANDSHAKE_TIMEOUT, handshake).await.map_err(|_| late("no TLS handshake"))?;
     let mut io = TlsStream::from(io.map_err(|source| broken(addr, source))?);
@@ -137,18 +145,24 @@ pub async fn connect(
         preface::send(&mut io, hello).await?;
         preface::receive::<ServerHello>(&mut io).await
     };
-    let answer = timeout(PREFACE_TIMEOUT, exchange).await.map_err(|_| late("no answer to the preface"))?;
+    let answer =
+        timeout(PREFACE_TIMEOUT, exchange).await.map_err(|_| late("no answer to the preface"))?;
     match answer.map_err(|source| broken(addr, source))? {
-        ServerHello::Accepted(theirs) if theirs.magic == MAGIC && PROTOCOLS.contains(&theirs.protocol) => {
+        ServerHello::Accepted(theirs)
+            if theirs.magic == MAGIC && PROTOCOLS.contains(&theirs.protocol) =>
+        {
             // A node of before lets others in whatever their rules.
             let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
             preface::check_rules(&hello.service, theirs.rules).map_err(refused)?;
             Ok(Connected { hello: theirs, io })
         }
-        ServerHello::Accepted(hello) => {
-            Err(ConnectError::Protocol { addr: addr.to_owned(), cause: format!("it wants to speak protocol {}", hello.protocol) })
+        ServerHello::Accepted(hello) => Err(ConnectError::Protocol {
+            addr: addr.to_owned(),
+            cause: format!("it wants to speak protocol {}", hello.protocol),
+        }),
+        ServerHello::Refused(refusal) => {
+            Err(ConnectError::Refused { addr: addr.to_owned(), refusal })
         }
-        ServerHello::Refused(refusal) => Err(ConnectError::Refused { addr: addr.to_owned(), refusal }),
     }
 }
 
@@ -157,11 +171,13 @@ pub async fn connect(
 fn broken(addr: &str, source: io::Error) -> ConnectError {
     let addr = addr.to_owned();
     match source.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
-        Some(error @ (rustls::Error::InvalidMessage(_) | rustls::Error::InappropriateMessage { .. })) => {
-            ConnectError::Protocol { addr, cause: error.to_string() }
-        }
+        Some(
+            error @ (rustls::Error::InvalidMessage(_) | rustls::Error::InappropriateMessage { .. }),
+        ) => ConnectError::Protocol { addr, cause: error.to_string() },
         Some(error) => ConnectError::Tls { addr, cause: error.to_string() },
-        None if source.kind() == io::ErrorKind::InvalidData => ConnectError::Protocol { addr, cause: source.to_string() },
+        None if source.kind() == io::ErrorKind::InvalidData => {
+            ConnectError::Protocol { addr, cause: source.to_string() }
+        }
         None => ConnectError::Unreachable { addr, source },
     }
 }

@@ -37,7 +37,9 @@ pub struct CallerIdentity {
 impl fmt::Debug for CallerIdentity {
     /// Hashes of credentials are kept out of logs; four bytes are enough to tell two apart.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let short = |hash: &Option<[u8; 32]>| hash.as_ref().map(|h| h.iter().take(4).map(|b| format!("{b:02x}")).collect::<String>());
+        let short = |hash: &Option<[u8; 32]>| {
+            hash.as_ref().map(|h| h.iter().take(4).map(|b| format!("{b:02x}")).collect::<String>())
+        };
         f.debug_struct("CallerIdentity")
             .field("certificate", &short(&self.certificate_fingerprint))
             .field("token", &short(&self.token_hash))
@@ -49,7 +51,9 @@ impl CallerIdentity {
     /// From what TLS has verified and the preface has brought.
     pub(crate) fn new(certificates: Option<&[CertificateDer<'_>]>, hello: &ClientHello) -> Self {
         Self {
-            certificate_fingerprint: certificates.and_then(<[_]>::first).map(|der| fingerprint(der)),
+            certificate_fingerprint: certificates
+                .and_then(<[_]>::first)
+                .map(|der| fingerprint(der)),
             token_hash: hello.token.as_ref().map(crate::token::Token::hash),
         }
     }
@@ -68,19 +72,29 @@ impl PeerIdentity {
         let mut nodes = names.iter().filter_map(|name| parse_node_name(name));
         match (nodes.next(), nodes.next()) {
             (Some(node), None) => Ok(node),
-            (Some(_), Some(_)) => Err(refuse("the certificate names more than one node: issue one for each")),
-            (None, _) => Err(refuse("the certificate names no node: it needs a DNS name such as `n3.<cluster>.bailiwick.internal`")),
+            (Some(_), Some(_)) => {
+                Err(refuse("the certificate names more than one node: issue one for each"))
+            }
+            (None, _) => Err(refuse(
+                "the certificate names no node: it needs a DNS name such as `n3.<cluster>.bailiwick.internal`",
+            )),
         }
     }
 
     /// From what TLS has verified; of our cluster, or refused.
-    pub(crate) fn new(certificates: Option<&[CertificateDer<'_>]>, cluster: &str) -> Result<Self, Refusal> {
-        let der = certificates
-            .and_then(<[_]>::first)
-            .ok_or_else(|| Refusal::new(RefusalCode::CLUSTER, "nodes speak to each other with certificates only"))?;
+    pub(crate) fn new(
+        certificates: Option<&[CertificateDer<'_>]>,
+        cluster: &str,
+    ) -> Result<Self, Refusal> {
+        let der = certificates.and_then(<[_]>::first).ok_or_else(|| {
+            Refusal::new(RefusalCode::CLUSTER, "nodes speak to each other with certificates only")
+        })?;
         let peer = Self::of_certificate(der)?;
         if !peer.cluster.eq_ignore_ascii_case(cluster) {
-            let told = format!("this node is of cluster `{cluster}`, the certificate of `{}`", peer.cluster);
+            let told = format!(
+                "this node is of cluster `{cluster}`, the certificate of `{}`",
+                peer.cluster
+            );
             return Err(Refusal::new(RefusalCode::CLUSTER, told));
         }
         Ok(peer)
@@ -103,7 +117,11 @@ pub struct BadCluster(pub String);
 
 impl fmt::Display for BadCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "`{}` is no cluster name: lower-case letters, digits and inner `-`, at most {CLUSTER_BYTES_MAX}", self.0.escape_debug())
+        write!(
+            f,
+            "`{}` is no cluster name: lower-case letters, digits and inner `-`, at most {CLUSTER_BYTES_MAX}",
+            self.0.escape_debug()
+        )
     }
 }
 
@@ -111,8 +129,14 @@ impl std::error::Error for BadCluster {}
 
 /// A cluster's name is a label of a DNS name, in lower case.
 pub fn check_cluster(cluster: &str) -> Result<(), BadCluster> {
-    let letters = cluster.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
-    if !letters || cluster.is_empty() || cluster.len() > CLUSTER_BYTES_MAX || cluster.starts_with('-') || cluster.ends_with('-') {
+    let letters =
+        cluster.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
+    if !letters
+        || cluster.is_empty()
+        || cluster.len() > CLUSTER_BYTES_MAX
+        || cluster.starts_with('-')
+        || cluster.ends_with('-')
+    {
         return Err(BadCluster(cluster.chars().take(CLUSTER_BYTES_MAX + 1).collect()));
     }
     Ok(())
@@ -132,10 +156,14 @@ pub fn hosts_of(der: &[u8]) -> Vec<String> {
     let Ok((_, certificate)) = X509Certificate::from_der(der) else { return Vec::new() };
     let Ok(Some(names)) = certificate.subject_alternative_name() else { return Vec::new() };
     let host = |name: &GeneralName<'_>| match name {
-        GeneralName::DNSName(name) => Some((*name).to_owned()).filter(|name| parse_node_name(name).is_none()),
+        GeneralName::DNSName(name) => {
+            Some((*name).to_owned()).filter(|name| parse_node_name(name).is_none())
+        }
         GeneralName::IPAddress(bytes) => {
             let v4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
-            v4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from)).ok().map(|ip| ip.to_string())
+            v4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from))
+                .ok()
+                .map(|ip| ip.to_string())
         }
         _ => None,
     };
@@ -144,7 +172,9 @@ pub fn hosts_of(der: &[u8]) -> Vec<String> {
 
 fn dns_names(der: &[u8]) -> Result<Vec<String>, ()> {
     let (_, certificate) = X509Certificate::from_der(der).map_err(|_| ())?;
-    let Some(names) = certificate.subject_alternative_name().map_err(|_| ())? else { return Ok(Vec::new()) };
+    let Some(names) = certificate.subject_alternative_name().map_err(|_| ())? else {
+        return Ok(Vec::new());
+    };
     let dns = names.value.general_names.iter().filter_map(|name| match name {
         GeneralName::DNSName(name) => Some((*name).to_owned()),
         _ => None,
@@ -162,8 +192,15 @@ mod tests {
         assert_eq!(node("n3.demo.bailiwick.internal"), Some((3, "demo".to_owned())));
         assert_eq!(node("N3.Demo.Bailiwick.Internal"), Some((3, "demo".to_owned())));
         for wrong in [
-            "n03.demo.bailiwick.internal", "n+3.demo.bailiwick.internal", "n.demo.bailiwick.internal", "n3.bailiwick.internal",
-            "n3.a.b.bailiwick.internal", "x3.demo.bailiwick.internal", "n3.demo.bailiwick.internal.evil", "localhost", "*.demo.bailiwick.internal",
+            "n03.demo.bailiwick.internal",
+            "n+3.demo.bailiwick.internal",
+            "n.demo.bailiwick.internal",
+            "n3.bailiwick.internal",
+            "n3.a.b.bailiwick.internal",
+            "x3.demo.bailiwick.internal",
+            "n3.demo.bailiwick.internal.evil",
+            "localhost",
+            "*.demo.bailiwick.internal",
         ] {
             assert_eq!(node(wrong), None, "{wrong}");
         }

@@ -10,20 +10,20 @@ pub mod limits;
 pub mod codec;
 pub mod transport;
 
-pub mod token;
-pub mod identity;
 pub mod certs;
-pub mod tls;
+pub mod identity;
 pub mod renewal;
+pub mod tls;
+pub mod token;
 
-pub mod preface;
-pub mod net;
 pub mod connect;
-pub mod pool;
+pub mod net;
 pub mod pending_connections;
+pub mod pool;
+pub mod preface;
 pub mod server;
 
 pub mod api;
+pub mod peer;
 pub mod reports;
 pub mod services;
-pub mod peer;

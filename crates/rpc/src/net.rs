@@ -118,8 +118,14 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         // `localhost` may have an IPv6 address too.
-        assert_eq!(dial(&format!("localhost:{port}")).await.unwrap().peer_addr().unwrap().port(), port);
+        assert_eq!(
+            dial(&format!("localhost:{port}")).await.unwrap().peer_addr().unwrap().port(),
+            port
+        );
         drop(listener);
-        assert_eq!(dial(&format!("127.0.0.1:{port}")).await.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
+        assert_eq!(
+            dial(&format!("127.0.0.1:{port}")).await.unwrap_err().kind(),
+            io::ErrorKind::ConnectionRefused
+        );
     }
 }

@@ -142,7 +142,8 @@ impl PeerFaultCode {
 
     /// Whether it is certain that nothing was proposed.
     pub fn nothing_proposed(&self) -> bool {
-        [Self::NOT_LEADER, Self::UNAVAILABLE, Self::MALFORMED, Self::STOPPED, Self::NOT_MEMBER].contains(self)
+        [Self::NOT_LEADER, Self::UNAVAILABLE, Self::MALFORMED, Self::STOPPED, Self::NOT_MEMBER]
+            .contains(self)
     }
 }
 
@@ -171,7 +172,12 @@ mod tests {
 
     #[test]
     fn opaque_bytes_travel_as_bytes() {
-        let chunk = SnapshotChunk { id: "s1".into(), data: Bytes::from(vec![200; 1 << 20]), last: true, ..SnapshotChunk::default() };
+        let chunk = SnapshotChunk {
+            id: "s1".into(),
+            data: Bytes::from(vec![200; 1 << 20]),
+            last: true,
+            ..SnapshotChunk::default()
+        };
         let bytes = encode(&chunk).unwrap();
         assert!(bytes.len() < (1 << 20) + 100, "{}", bytes.len());
         assert_eq!(decode::<SnapshotChunk>(&bytes).unwrap(), chunk);

@@ -29,9 +29,13 @@ impl WaitingInner {
         for (network, _) in self.unproved.values() {
             *counts.entry(*network).or_default() += 1;
         }
-        let most = counts.into_iter().max_by_key(|(_, count)| *count).filter(|(_, count)| count * LARGE_PART > self.unproved.len());
+        let most = counts
+            .into_iter()
+            .max_by_key(|(_, count)| *count)
+            .filter(|(_, count)| count * LARGE_PART > self.unproved.len());
         let mut all = self.unproved.iter();
-        all.find(|(_, (network, _))| most.is_none_or(|(most, _)| *network == most)).map(|(number, _)| *number)
+        all.find(|(_, (network, _))| most.is_none_or(|(most, _)| *network == most))
+            .map(|(number, _)| *number)
     }
 }
 
@@ -41,7 +45,9 @@ impl Waiting {
     pub fn enter(&self, max: usize, from: &str, evicted: &AtomicU64) -> (u64, CancellationToken) {
         let mut inner = self.lock();
         while inner.unproved.len() >= max.max(1) {
-            if let Some((_, other)) = inner.least_wanted().and_then(|number| inner.unproved.remove(&number)) {
+            if let Some((_, other)) =
+                inner.least_wanted().and_then(|number| inner.unproved.remove(&number))
+            {
                 evicted.fetch_add(1, Ordering::Relaxed);
                 other.cancel();
             }
@@ -84,12 +90,24 @@ mod tests {
         let (waiting, evicted) = (Waiting::default(), AtomicU64::new(0));
         let enter = |from: &str| waiting.enter(4, from, &evicted);
         let slow = enter("10.0.0.1:4000");
-        let flood = ["[2001:db8::1]:9", "[2001:db8::2]:9", "[2001:db8::3]:9", "[2001:db8::4]:9", "[2001:db8::5]:9"].map(enter);
+        let flood = [
+            "[2001:db8::1]:9",
+            "[2001:db8::2]:9",
+            "[2001:db8::3]:9",
+            "[2001:db8::4]:9",
+            "[2001:db8::5]:9",
+        ]
+        .map(enter);
         assert!(!slow.1.is_cancelled());
         assert_eq!(flood.map(|(_, lost)| lost.is_cancelled()), [true, true, false, false, false]);
         let (many, lost) = (Waiting::default(), AtomicU64::new(0));
-        let all: Vec<_> = (0..20).map(|n| many.enter(16, &format!("10.0.{n}.1:9"), &lost)).collect();
-        assert_eq!(all.iter().take_while(|(_, lost)| lost.is_cancelled()).count(), 4, "nobody has much");
+        let all: Vec<_> =
+            (0..20).map(|n| many.enter(16, &format!("10.0.{n}.1:9"), &lost)).collect();
+        assert_eq!(
+            all.iter().take_while(|(_, lost)| lost.is_cancelled()).count(),
+            4,
+            "nobody has much"
+        );
         assert!(waiting.leave(slow.0));
         assert_eq!(evicted.load(Ordering::Relaxed), 2);
     }

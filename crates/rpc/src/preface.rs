@@ -90,13 +90,20 @@ impl ClientHello {
 
     /// The client's name as it may be logged: short, and without characters that move a terminal's cursor.
     pub fn client_name(&self) -> String {
-        self.client.chars().filter(|c| c.is_ascii_graphic() || *c == ' ').take(CLIENT_NAME_BYTES_MAX).collect()
+        self.client
+            .chars()
+            .filter(|c| c.is_ascii_graphic() || *c == ' ')
+            .take(CLIENT_NAME_BYTES_MAX)
+            .collect()
     }
 
     /// The newest protocol that both sides speak; or what to say instead.
     pub fn agree(&self) -> Result<u16, Refusal> {
         if self.magic != MAGIC {
-            return Err(Refusal::new(RefusalCode::PREFACE, "this is a Bailiwick node's RPC port, and the first frame was no preface"));
+            return Err(Refusal::new(
+                RefusalCode::PREFACE,
+                "this is a Bailiwick node's RPC port, and the first frame was no preface",
+            ));
         }
         let newest = self.protocol_max.min(*PROTOCOLS.end());
         if newest < self.protocol_min.max(*PROTOCOLS.start()) {
@@ -106,7 +113,10 @@ impl ClientHello {
                 RefusalCode::PROTOCOL,
                 format!(
                     "the node speaks protocols {} to {}, the client {} to {}: upgrade the {older}",
-                    ours.start(), ours.end(), theirs.start(), theirs.end(),
+                    ours.start(),
+                    ours.end(),
+                    theirs.start(),
+                    theirs.end(),
                 ),
             ));
         }
@@ -122,7 +132,12 @@ pub(crate) fn check_rules(service: &str, theirs: u32) -> Result<(), Refusal> {
     }
     let remedy = "run one version on all nodes. If only one differs, install that of the others there; to change the version of all, stop all \
                   cleanly with the one before, then start all with the new one";
-    Err(Refusal::new(RefusalCode::RULES, format!("this node applies entries by rules {RULES}, the other by rules {theirs}: {remedy}")))
+    Err(Refusal::new(
+        RefusalCode::RULES,
+        format!(
+            "this node applies entries by rules {RULES}, the other by rules {theirs}: {remedy}"
+        ),
+    ))
 }
 
 /// What a node answers.
@@ -179,7 +194,11 @@ impl Refusal {
     pub fn unknown_service(asked: &str, known: &[&str]) -> Self {
         Self {
             code: RefusalCode::SERVICE,
-            message: format!("no service `{}` on this port: there are {}", shown(asked), known.join(", ")),
+            message: format!(
+                "no service `{}` on this port: there are {}",
+                shown(asked),
+                known.join(", ")
+            ),
             services: known.iter().map(|name| (*name).to_owned()).collect(),
         }
     }
@@ -240,7 +259,10 @@ impl fmt::Debug for RefusalCode {
 }
 
 /// Sends one preface frame.
-pub(crate) async fn send<T: Serialize>(io: &mut (impl AsyncWrite + Unpin), hello: &T) -> io::Result<()> {
+pub(crate) async fn send<T: Serialize>(
+    io: &mut (impl AsyncWrite + Unpin),
+    hello: &T,
+) -> io::Result<()> {
     let body = encode(hello)?;
     let length = u32::try_from(body.len()).map_err(io::Error::other)?;
     let mut frame = Vec::with_capacity(body.len() + 4);
@@ -251,10 +273,14 @@ pub(crate) async fn send<T: Serialize>(io: &mut (impl AsyncWrite + Unpin), hello
 }
 
 /// Reads one preface frame and not a byte more.
-pub(crate) async fn receive<T: serde::de::DeserializeOwned>(io: &mut (impl AsyncRead + Unpin)) -> io::Result<T> {
+pub(crate) async fn receive<T: serde::de::DeserializeOwned>(
+    io: &mut (impl AsyncRead + Unpin),
+) -> io::Result<T> {
     let length = usize::try_from(io.read_u32().await?).map_err(io::Error::other)?;
     if length > PREFACE_BYTES_MAX {
-        let told = format!("the first frame claims {length} bytes, a preface has at most {PREFACE_BYTES_MAX}");
+        let told = format!(
+            "the first frame claims {length} bytes, a preface has at most {PREFACE_BYTES_MAX}"
+        );
         return Err(io::Error::new(io::ErrorKind::InvalidData, told));
     }
     let mut body = vec![0; length];
@@ -271,11 +297,19 @@ mod tests {
         let hello = ClientHello::new("check", "test");
         assert_eq!(hello.agree(), Ok(1));
         assert_eq!(ClientHello { protocol_max: 9, ..hello.clone() }.agree(), Ok(1));
-        let newer = ClientHello { protocol_min: 2, protocol_max: 3, ..hello.clone() }.agree().unwrap_err();
-        assert_eq!((newer.code, newer.message.ends_with("upgrade the node")), (RefusalCode::PROTOCOL, true));
-        let older = ClientHello { protocol_min: 0, protocol_max: 0, ..hello.clone() }.agree().unwrap_err();
+        let newer =
+            ClientHello { protocol_min: 2, protocol_max: 3, ..hello.clone() }.agree().unwrap_err();
+        assert_eq!(
+            (newer.code, newer.message.ends_with("upgrade the node")),
+            (RefusalCode::PROTOCOL, true)
+        );
+        let older =
+            ClientHello { protocol_min: 0, protocol_max: 0, ..hello.clone() }.agree().unwrap_err();
         assert!(older.message.ends_with("upgrade the client"));
-        assert_eq!(ClientHello { magic: "http".into(), ..hello }.agree().unwrap_err().code, RefusalCode::PREFACE);
+        assert_eq!(
+            ClientHello { magic: "http".into(), ..hello }.agree().unwrap_err().code,
+            RefusalCode::PREFACE
+        );
     }
 
     #[test]
@@ -288,12 +322,17 @@ mod tests {
             assert_eq!(refusal.code, RefusalCode::RULES);
             assert!(refusal.message.contains("stop all cleanly"), "{refusal}");
         }
-        assert_eq!(ClientHello { rules: 0, ..ClientHello::new("check", "test") }.agree(), Ok(1), "callers apply nothing");
+        assert_eq!(
+            ClientHello { rules: 0, ..ClientHello::new("check", "test") }.agree(),
+            Ok(1),
+            "callers apply nothing"
+        );
     }
 
     #[test]
     fn a_hello_never_shows_its_token_or_moves_a_cursor() {
-        let hello = ClientHello::new("check", "evil\u{1b}[2J\u{202e}name").with_token(Some(Token::parse("secret").unwrap()));
+        let hello = ClientHello::new("check", "evil\u{1b}[2J\u{202e}name")
+            .with_token(Some(Token::parse("secret").unwrap()));
         assert!(!format!("{hello:?}").contains("secret"));
         assert_eq!(hello.client_name(), "evil[2Jname");
     }
@@ -308,7 +347,14 @@ mod tests {
             service: &'static str,
             colour: &'static str,
         }
-        let bytes = encode(&Newer { magic: MAGIC, protocol_min: 1, protocol_max: 2, service: "check", colour: "red" }).unwrap();
+        let bytes = encode(&Newer {
+            magic: MAGIC,
+            protocol_min: 1,
+            protocol_max: 2,
+            service: "check",
+            colour: "red",
+        })
+        .unwrap();
         assert_eq!(decode::<ClientHello>(&bytes).unwrap().agree(), Ok(1));
     }
 }

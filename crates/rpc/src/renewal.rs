@@ -17,7 +17,10 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::{CertificateError, RootCertStore};
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
-use crate::tls::{CallerTls, Material, NodeFiles, PeerTls, TlsError, caller_config, provider, read_certificates, roots_of};
+use crate::tls::{
+    CallerTls, Material, NodeFiles, PeerTls, TlsError, caller_config, provider, read_certificates,
+    roots_of,
+};
 
 /// How long before its end a certificate is spoken of.
 pub const NOTICE: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -41,12 +44,19 @@ impl InUse {
     fn of(files: &NodeFiles, material: Material, peers: &PeerTls) -> Result<Self, TlsError> {
         let own = Expiry::of(&files.own.certificate, &material.chain)?;
         // A certificate that has ended is judged as of before its end, so that its authority is found.
-        let before_end = UnixTime::since_unix_epoch(Duration::from_secs(own.at_s.saturating_sub(1)));
+        let before_end =
+            UnixTime::since_unix_epoch(Duration::from_secs(own.at_s.saturating_sub(1)));
         let has_signed = |ca: &&CertificateDer<'static>| {
             let roots = roots_of(&files.ca, vec![(*ca).clone()]);
-            roots.and_then(|roots| verify(&material, roots, peers, peers.node(), before_end)).is_ok_and(|verified| verified.is_ok())
+            roots
+                .and_then(|roots| verify(&material, roots, peers, peers.node(), before_end))
+                .is_ok_and(|verified| verified.is_ok())
         };
-        let expiries = material.ca.iter().filter(has_signed).filter_map(|ca| Expiry::of(&files.ca, slice::from_ref(ca)).ok());
+        let expiries = material
+            .ca
+            .iter()
+            .filter(has_signed)
+            .filter_map(|ca| Expiry::of(&files.ca, slice::from_ref(ca)).ok());
         // A renewed authority may have both its certificates in the file: the later end counts.
         let authority = expiries.max_by_key(|expiry| expiry.at_s);
         Ok(Self { material, own, authority })
@@ -98,7 +108,8 @@ impl NodeTls {
         }
         let (configs, node) = (self.peers.configs(&material)?, self.peers.node());
         judge(&material, &self.peers, node, UnixTime::now()).map_err(Unfit::into_error)?;
-        let (caller, in_use) = (caller_config(&material)?, InUse::of(&self.files, material, &self.peers)?);
+        let (caller, in_use) =
+            (caller_config(&material)?, InUse::of(&self.files, material, &self.peers)?);
         self.peers.replace(configs);
         self.callers.replace(caller);
         self.in_use.store(Arc::new(in_use));
@@ -139,29 +150,50 @@ impl Unfit {
 
 /// Judges a node's certificate as the others do, both when they call it and when it calls them.
 fn judge(material: &Material, peers: &PeerTls, node: u64, at: UnixTime) -> Result<(), Unfit> {
-    let verified = material.roots().and_then(|roots| verify(material, roots, peers, node, at)).map_err(Unfit::Always)?;
+    let verified = material
+        .roots()
+        .and_then(|roots| verify(material, roots, peers, node, at))
+        .map_err(Unfit::Always)?;
     verified.map_err(|error| {
-        use CertificateError::{BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer};
+        use CertificateError::{
+            BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer,
+        };
         match error {
-            rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. }) => Unfit::Time(material.unfit("it has ended, or its authority has")),
+            rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. }) => {
+                Unfit::Time(material.unfit("it has ended, or its authority has"))
+            }
             rustls::Error::InvalidCertificate(NotValidYet | NotValidYetContext { .. }) => {
                 Unfit::Time(material.unfit("it isn't valid yet, or this machine's clock is behind"))
             }
             // Authorities of one name are told apart by what they sign.
-            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => Unfit::Always(material.unfit("no authority that this node believes has signed it")),
+            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
+                Unfit::Always(material.unfit("no authority that this node believes has signed it"))
+            }
             other => Unfit::Always(material.unfit(other.to_string())),
         }
     })
 }
 
 /// The outer error says that it can't be judged at all.
-fn verify(material: &Material, roots: RootCertStore, peers: &PeerTls, node: u64, at: UnixTime) -> Result<Result<(), rustls::Error>, TlsError> {
+fn verify(
+    material: &Material,
+    roots: RootCertStore,
+    peers: &PeerTls,
+    node: u64,
+    at: UnixTime,
+) -> Result<Result<(), rustls::Error>, TlsError> {
     let (roots, own, name) = (Arc::new(roots), material.own()?, peers.server_name(node)?);
     let between = material.chain.get(1..).unwrap_or_default();
     let setup = |error: rustls::server::VerifierBuilderError| TlsError::Setup(error.to_string());
-    let called = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider()).build().map_err(setup)?;
-    let calling = WebPkiClientVerifier::builder_with_provider(roots, provider()).build().map_err(setup)?;
-    Ok(called.verify_server_cert(own, between, &name, &[], at).and_then(|_| calling.verify_client_cert(own, between, at)).map(drop))
+    let called = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider())
+        .build()
+        .map_err(setup)?;
+    let calling =
+        WebPkiClientVerifier::builder_with_provider(roots, provider()).build().map_err(setup)?;
+    Ok(called
+        .verify_server_cert(own, between, &name, &[], at)
+        .and_then(|_| calling.verify_client_cert(own, between, at))
+        .map(drop))
 }
 
 /// When a certificate ends, in seconds since 1970; none if it can't be read.
@@ -196,7 +228,10 @@ impl Expiry {
 
     fn of(file: &Path, certificates: &[CertificateDer<'_>]) -> Result<Self, TlsError> {
         let first = certificates.iter().map(|der| term(der)).min().flatten();
-        let (at_s, from_s) = first.ok_or_else(|| TlsError::File { path: file.to_owned(), cause: "a certificate can't be read".to_owned() })?;
+        let (at_s, from_s) = first.ok_or_else(|| TlsError::File {
+            path: file.to_owned(),
+            cause: "a certificate can't be read".to_owned(),
+        })?;
         Ok(Self { file: file.to_owned(), from_s, at_s })
     }
 
@@ -225,7 +260,9 @@ impl Expiry {
     /// Says that it ends within [`NOTICE`], or has ended; none as long as there is time.
     pub fn notice(&self, now: SystemTime) -> Option<String> {
         let (file, day) = (self.file.display(), self.day());
-        let Some(left) = self.at_s.checked_sub(seconds(now)) else { return Some(format!("`{file}` ended on {day}")) };
+        let Some(left) = self.at_s.checked_sub(seconds(now)) else {
+            return Some(format!("`{file}` ended on {day}"));
+        };
         let days = match left / (24 * 3600) {
             0 => "within a day".to_owned(),
             1 => "in 1 day".to_owned(),
@@ -247,7 +284,8 @@ mod tests {
     fn a_certificate_is_late_when_less_than_a_quarter_of_its_term_is_left() {
         const DAY: u64 = 24 * 3600;
         let of_days = |term: u64, left: u64| {
-            let expiry = Expiry { file: "n1.pem".into(), from_s: 1_000 * DAY, at_s: (1_000 + term) * DAY };
+            let expiry =
+                Expiry { file: "n1.pem".into(), from_s: 1_000 * DAY, at_s: (1_000 + term) * DAY };
             expiry.is_late(SystemTime::UNIX_EPOCH + Duration::from_secs(expiry.at_s - left * DAY))
         };
         assert!(!of_days(8, 7) && !of_days(8, 2) && of_days(8, 1) && of_days(8, 0));
@@ -257,11 +295,25 @@ mod tests {
     #[test]
     fn an_end_is_spoken_of_a_month_before() {
         let expiry = Expiry { file: "n1.pem".into(), from_s: 0, at_s: 1_798_761_600 };
-        let before = |days: u64| SystemTime::UNIX_EPOCH + Duration::from_secs(expiry.at_s - days * 24 * 3600);
+        let before = |days: u64| {
+            SystemTime::UNIX_EPOCH + Duration::from_secs(expiry.at_s - days * 24 * 3600)
+        };
         assert_eq!(expiry.notice(before(30)), None);
-        assert_eq!(expiry.notice(before(29)).as_deref(), Some("`n1.pem` ends in 29 days, on 2027-01-01"));
-        assert_eq!(expiry.notice(before(1)).as_deref(), Some("`n1.pem` ends in 1 day, on 2027-01-01"));
-        assert_eq!(expiry.notice(before(0)).as_deref(), Some("`n1.pem` ends within a day, on 2027-01-01"));
-        assert_eq!(expiry.notice(before(0) + Duration::from_secs(1)).as_deref(), Some("`n1.pem` ended on 2027-01-01"));
+        assert_eq!(
+            expiry.notice(before(29)).as_deref(),
+            Some("`n1.pem` ends in 29 days, on 2027-01-01")
+        );
+        assert_eq!(
+            expiry.notice(before(1)).as_deref(),
+            Some("`n1.pem` ends in 1 day, on 2027-01-01")
+        );
+        assert_eq!(
+            expiry.notice(before(0)).as_deref(),
+            Some("`n1.pem` ends within a day, on 2027-01-01")
+        );
+        assert_eq!(
+            expiry.notice(before(0) + Duration::from_secs(1)).as_deref(),
+            Some("`n1.pem` ended on 2027-01-01")
+        );
     }
 }

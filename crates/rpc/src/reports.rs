@@ -165,7 +165,13 @@ impl Proposed {
         row.changes.iter().find_map(|change| match (&change.before, &change.after) {
             (Some(Object::Proposal(proposal)), None) => Some(Self {
                 id: proposal.id,
-                by: who(state, &Actor::Credential(proposal.maker.clone()), &proposal.meta.created_by).name.to_string(),
+                by: who(
+                    state,
+                    &Actor::Credential(proposal.maker.clone()),
+                    &proposal.meta.created_by,
+                )
+                .name
+                .to_string(),
                 credential: proposal.maker.to_string(),
                 command: proposal.command.name().to_owned(),
                 at: proposal.meta.created_at,

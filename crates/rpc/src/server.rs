@@ -6,8 +6,8 @@
 
 use std::fmt;
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bailiwick_policy::plan::RULES;
@@ -27,11 +27,11 @@ use tracing::{debug, error, info, warn};
 
 use crate::limits::{HANDSHAKE_TIMEOUT, PREFACE_TIMEOUT};
 use crate::net::{BoxIo, Listener};
-use crate::preface::{self, Accepted, ClientHello, MAGIC, Refusal, RefusalCode, ServerHello};
-use crate::tls::ServerTls;
-use crate::renewal::end;
-use crate::transport::{AnswerWriter, MessageMemory, SecureIo, ServerTransport};
 use crate::pending_connections::Waiting;
+use crate::preface::{self, Accepted, ClientHello, MAGIC, Refusal, RefusalCode, ServerHello};
+use crate::renewal::end;
+use crate::tls::ServerTls;
+use crate::transport::{AnswerWriter, MessageMemory, SecureIo, ServerTransport};
 
 /// How long the accept loop waits after the system refused it a connection (no descriptors left, mostly).
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -145,7 +145,11 @@ impl<I> Connection<I> {
 
 impl<I: fmt::Debug> fmt::Debug for Connection<I> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Connection").field("service", &self.hello.service).field("who", &self.who).field("from", &self.from).finish_non_exhaustive()
+        f.debug_struct("Connection")
+            .field("service", &self.hello.service)
+            .field("who", &self.who)
+            .field("from", &self.from)
+            .finish_non_exhaustive()
     }
 }
 
@@ -164,7 +168,8 @@ impl<I> Connection<I> {
         let borne = limits.in_flight_max.saturating_mul(2).max(1);
         // Room for the answer of every request that is let in: no handler waits for another's to be written.
         let config = tarpc::server::Config { pending_response_buffer: borne };
-        let requests = BaseChannel::new(config, transport).max_concurrent_requests(borne).requests();
+        let requests =
+            BaseChannel::new(config, transport).max_concurrent_requests(borne).requests();
         let readable = requests
             .take_while(|request| {
                 if let Err(error) = request {
@@ -268,7 +273,13 @@ where
     H: Handler<T::Identity>,
 {
     /// One connection from its first byte to its last.
-    async fn attend(self: Arc<Self>, io: BoxIo, from: String, number: u64, evicted: CancellationToken) {
+    async fn attend(
+        self: Arc<Self>,
+        io: BoxIo,
+        from: String,
+        number: u64,
+        evicted: CancellationToken,
+    ) {
         let greeted = tokio::select! {
             greeted = self.greet(io, from.clone()) => greeted,
             () = evicted.cancelled() => Err(io::Error::other("it had to make room for another handshake")),
@@ -295,25 +306,43 @@ where
     }
 
     /// TLS and preface. None when it was refused, and told so.
-    async fn greet(&self, io: BoxIo, from: String) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
+    async fn greet(
+        &self,
+        io: BoxIo,
+        from: String,
+    ) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
         let late = |what: &str| io::Error::new(io::ErrorKind::TimedOut, what.to_owned());
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(io);
-        let handshaken = timeout(self.limits.handshake_timeout, handshake).await.map_err(|_| late("no TLS handshake in time"))?;
+        let handshaken = timeout(self.limits.handshake_timeout, handshake)
+            .await
+            .map_err(|_| late("no TLS handshake in time"))?;
         let io = TlsStream::from(handshaken?);
-        timeout(self.limits.preface_timeout, self.preface(io, from)).await.map_err(|_| late("no preface in time"))?
+        timeout(self.limits.preface_timeout, self.preface(io, from))
+            .await
+            .map_err(|_| late("no preface in time"))?
     }
 
-    async fn preface(&self, mut io: SecureIo, from: String) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
+    async fn preface(
+        &self,
+        mut io: SecureIo,
+        from: String,
+    ) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
         let asked = match preface::receive::<ClientHello>(&mut io).await {
             Ok(hello) => self.judge(&io, &hello).map(|judged| (hello, judged)),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(Refusal::new(RefusalCode::PREFACE, error.to_string())),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                Err(Refusal::new(RefusalCode::PREFACE, error.to_string()))
+            }
             Err(error) => return Err(error),
         };
         match asked {
             Ok((hello, (protocol, who, admitted, place))) => {
                 preface::send(&mut io, &ServerHello::Accepted(self.accepted(protocol))).await?;
                 let (limits, stop) = (self.limits.clone(), self.stop.child_token());
-                Ok(Some((Connection { hello, who, protocol, from, memory: None, stop, io, limits }, admitted, place)))
+                Ok(Some((
+                    Connection { hello, who, protocol, from, memory: None, stop, io, limits },
+                    admitted,
+                    place,
+                )))
             }
             Err(refusal) => {
                 count(&self.stats.refused_total);
@@ -326,7 +355,11 @@ where
     }
 
     /// Who it is and whether it may; the last thing taken is a place, so that a stranger never holds one.
-    fn judge(&self, io: &SecureIo, hello: &ClientHello) -> Result<(u16, T::Identity, H::Admitted, OwnedSemaphorePermit), Refusal> {
+    fn judge(
+        &self,
+        io: &SecureIo,
+        hello: &ClientHello,
+    ) -> Result<(u16, T::Identity, H::Admitted, OwnedSemaphorePermit), Refusal> {
         let protocol = hello.agree()?;
         let who = self.tls.identify(io.get_ref().1.peer_certificates(), hello)?;
         let services = self.handler.services();
@@ -335,7 +368,10 @@ where
         }
         let admitted = self.handler.admit(hello, &who)?;
         let place = self.connections.clone().try_acquire_owned().map_err(|_| {
-            let told = format!("the node's {} connections are taken: try another node", self.limits.connections_max);
+            let told = format!(
+                "the node's {} connections are taken: try another node",
+                self.limits.connections_max
+            );
             Refusal::new(RefusalCode::BUSY, told)
         })?;
         Ok((protocol, who, admitted, place))

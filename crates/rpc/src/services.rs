@@ -13,7 +13,9 @@ pub trait Check {
     /// Decides one.
     async fn check(request: api::CheckRequest) -> Result<api::CheckReply, api::ApiError>;
     /// Decides several at one revision.
-    async fn check_many(request: api::CheckManyRequest) -> Result<api::CheckManyReply, api::ApiError>;
+    async fn check_many(
+        request: api::CheckManyRequest,
+    ) -> Result<api::CheckManyReply, api::ApiError>;
     /// Decides one and says why.
     async fn explain(request: api::CheckRequest) -> Result<api::ExplainReply, api::ApiError>;
 }
@@ -49,7 +51,11 @@ pub trait Browse {
     /// One entry of the audit with all that it changed.
     async fn audit_entry(revision: Revision) -> Result<api::AuditEntry, api::ApiError>;
     /// What differs between two revisions of an org, and whose access does. Either may be the older.
-    async fn diff(org: Option<OrgCode>, from: Revision, to: Revision) -> Result<api::DiffReply, api::ApiError>;
+    async fn diff(
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> Result<api::DiffReply, api::ApiError>;
     /// What was refused lately, by every node's own count.
     async fn denies(request: api::DeniesRequest) -> Result<api::DeniesReply, api::ApiError>;
     /// When grants were last used, by every node's own count.
@@ -61,7 +67,9 @@ pub trait Browse {
     /// What a subject may do.
     async fn what_can(request: api::WhatCanRequest) -> Result<api::WhatCanReply, api::ApiError>;
     /// The scopes that a subject holds, and how.
-    async fn effective_scopes(request: api::ScopesRequest) -> Result<api::ScopesReply, api::ApiError>;
+    async fn effective_scopes(
+        request: api::ScopesRequest,
+    ) -> Result<api::ScopesReply, api::ApiError>;
     /// All that a user or an application holds, by which way and until when.
     async fn holdings(request: api::HoldingsRequest) -> Result<api::HoldingsReply, api::ApiError>;
     /// What is lawful in an org and still most likely a mistake.
@@ -76,7 +84,9 @@ pub trait Cluster {
     /// How the node that answers is.
     async fn node(hashes: bool) -> Result<api::NodeStatus, api::ApiError>;
     /// Adds, promotes or removes a node, or moves leadership. Runs to its end even if the caller goes away.
-    async fn change_members(request: api::MemberChangeRequest) -> Result<api::MemberChangeReply, api::ApiError>;
+    async fn change_members(
+        request: api::MemberChangeRequest,
+    ) -> Result<api::MemberChangeReply, api::ApiError>;
     /// Takes a backup, or sends the next piece of one.
     async fn backup(request: api::BackupRequest) -> Result<api::BackupReply, api::ApiError>;
 }

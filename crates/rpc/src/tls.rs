@@ -22,7 +22,8 @@ use crate::preface::{ClientHello, Refusal};
 const PEER_VERSIONS: &[&SupportedProtocolVersion] = &[&rustls::version::TLS13];
 
 /// Gateways in front of the callers' doors may be older.
-const CALLER_VERSIONS: &[&SupportedProtocolVersion] = &[&rustls::version::TLS13, &rustls::version::TLS12];
+const CALLER_VERSIONS: &[&SupportedProtocolVersion] =
+    &[&rustls::version::TLS13, &rustls::version::TLS12];
 
 /// A certificate with its key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -82,7 +83,11 @@ pub trait ServerTls: Send + Sync + 'static {
     fn server_config(&self) -> Arc<ServerConfig>;
 
     /// Who is there, by the certificates that TLS has verified and the preface; or why nobody may be.
-    fn identify(&self, certificates: Option<&[CertificateDer<'_>]>, hello: &ClientHello) -> Result<Self::Identity, Refusal>;
+    fn identify(
+        &self,
+        certificates: Option<&[CertificateDer<'_>]>,
+        hello: &ClientHello,
+    ) -> Result<Self::Identity, Refusal>;
 }
 
 /// TLS between nodes, both ways.
@@ -138,7 +143,8 @@ impl PeerTls {
 
     /// The name that a node's certificate must bear when that node is addressed.
     pub fn server_name(&self, node: u64) -> Result<ServerName<'static>, TlsError> {
-        ServerName::try_from(node_dns_name(node, &self.cluster)).map_err(|e| TlsError::Setup(e.to_string()))
+        ServerName::try_from(node_dns_name(node, &self.cluster))
+            .map_err(|e| TlsError::Setup(e.to_string()))
     }
 }
 
@@ -149,15 +155,24 @@ impl ServerTls for PeerTls {
         self.now.load().server.clone()
     }
 
-    fn identify(&self, certificates: Option<&[CertificateDer<'_>]>, _: &ClientHello) -> Result<PeerIdentity, Refusal> {
+    fn identify(
+        &self,
+        certificates: Option<&[CertificateDer<'_>]>,
+        _: &ClientHello,
+    ) -> Result<PeerIdentity, Refusal> {
         PeerIdentity::new(certificates, &self.cluster)
     }
 }
 
 fn peer_configs(material: &Material, cluster: &str, node: u64) -> Result<PeerConfigs, TlsError> {
-    let named = PeerIdentity::of_certificate(material.own()?).map_err(|refusal| material.unfit(refusal.message))?;
+    let named = PeerIdentity::of_certificate(material.own()?)
+        .map_err(|refusal| material.unfit(refusal.message))?;
     if named.node != node || named.cluster != cluster {
-        return Err(material.unfit(format!("it names `{}`, this node is `{}`", named.dns_name(), node_dns_name(node, cluster))));
+        return Err(material.unfit(format!(
+            "it names `{}`, this node is `{}`",
+            named.dns_name(),
+            node_dns_name(node, cluster)
+        )));
     }
     let roots = Arc::new(material.roots()?);
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
@@ -173,7 +188,10 @@ fn peer_configs(material: &Material, cluster: &str, node: u64) -> Result<PeerCon
         .with_root_certificates(roots)
         .with_client_auth_cert(material.chain.clone(), material.key.clone_key())
         .map_err(|e| material.unpaired(&e))?;
-    Ok(PeerConfigs { server: without_resumption(server), client: client_without_resumption(client) })
+    Ok(PeerConfigs {
+        server: without_resumption(server),
+        client: client_without_resumption(client),
+    })
 }
 
 /// TLS of the doors for callers: the node proves itself, the caller may.
@@ -210,16 +228,21 @@ impl ServerTls for CallerTls {
         self.now.load_full()
     }
 
-    fn identify(&self, certificates: Option<&[CertificateDer<'_>]>, hello: &ClientHello) -> Result<CallerIdentity, Refusal> {
+    fn identify(
+        &self,
+        certificates: Option<&[CertificateDer<'_>]>,
+        hello: &ClientHello,
+    ) -> Result<CallerIdentity, Refusal> {
         Ok(CallerIdentity::new(certificates, hello))
     }
 }
 
 pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, TlsError> {
-    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(material.roots()?), provider())
-        .allow_unauthenticated()
-        .build()
-        .map_err(|e| TlsError::Setup(e.to_string()))?;
+    let verifier =
+        WebPkiClientVerifier::builder_with_provider(Arc::new(material.roots()?), provider())
+            .allow_unauthenticated()
+            .build()
+            .map_err(|e| TlsError::Setup(e.to_string()))?;
     let config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(CALLER_VERSIONS)?
         .with_client_cert_verifier(verifier)
@@ -229,7 +252,10 @@ pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, Tl
 }
 
 /// The configuration of somebody who calls a node: believes `ca`, and shows a certificate if there is one.
-pub fn caller_client_config(ca: &Path, own: Option<&KeyFiles>) -> Result<Arc<ClientConfig>, TlsError> {
+pub fn caller_client_config(
+    ca: &Path,
+    own: Option<&KeyFiles>,
+) -> Result<Arc<ClientConfig>, TlsError> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(PEER_VERSIONS)?
         .with_root_certificates(roots_of(ca, read_certificates(ca)?)?);
@@ -247,9 +273,13 @@ pub fn caller_client_config(ca: &Path, own: Option<&KeyFiles>) -> Result<Arc<Cli
 pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'static>, TlsError> {
     let bad = |cause: String| TlsError::File { path: file.to_owned(), cause };
     let chain = read_certificates(file)?;
-    let Some((own, between)) = chain.split_first() else { return Err(bad("no certificate in it".to_owned())) };
+    let Some((own, between)) = chain.split_first() else {
+        return Err(bad("no certificate in it".to_owned()));
+    };
     let roots = Arc::new(roots_of(ca, read_certificates(ca)?)?);
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider()).build().map_err(|e| TlsError::Setup(e.to_string()))?;
+    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider())
+        .build()
+        .map_err(|e| TlsError::Setup(e.to_string()))?;
     match verifier.verify_client_cert(own, between, UnixTime::now()) {
         Ok(_verified) => Ok(own.clone()),
         Err(error) => Err(bad(format!(
@@ -263,7 +293,8 @@ pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'stat
 pub fn server_name_of(addr: &str) -> Result<ServerName<'static>, TlsError> {
     let host = addr.rsplit_once(':').map_or(addr, |(host, _)| host);
     let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
-    ServerName::try_from(host.to_owned()).map_err(|_| TlsError::Setup(format!("`{}` is no host and port", addr.escape_debug())))
+    ServerName::try_from(host.to_owned())
+        .map_err(|_| TlsError::Setup(format!("`{}` is no host and port", addr.escape_debug())))
 }
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
@@ -312,17 +343,25 @@ impl Material {
     /// The certificate and the key don't belong together, or the key can't be used.
     fn unpaired(&self, error: &rustls::Error) -> TlsError {
         let cause = match error {
-            rustls::Error::InconsistentKeys(_) => format!("it is not the key of `{}`", self.files.own.certificate.display()),
+            rustls::Error::InconsistentKeys(_) => {
+                format!("it is not the key of `{}`", self.files.own.certificate.display())
+            }
             other => other.to_string(),
         };
         TlsError::File { path: self.files.own.key.clone(), cause }
     }
 }
 
-pub(crate) fn roots_of(path: &Path, certificates: Vec<CertificateDer<'static>>) -> Result<RootCertStore, TlsError> {
+pub(crate) fn roots_of(
+    path: &Path,
+    certificates: Vec<CertificateDer<'static>>,
+) -> Result<RootCertStore, TlsError> {
     let mut roots = RootCertStore::empty();
     for certificate in certificates {
-        roots.add(certificate).map_err(|e| TlsError::File { path: path.to_owned(), cause: format!("a CA certificate can't be used: {e}") })?;
+        roots.add(certificate).map_err(|e| TlsError::File {
+            path: path.to_owned(),
+            cause: format!("a CA certificate can't be used: {e}"),
+        })?;
     }
     Ok(roots)
 }
@@ -330,7 +369,8 @@ pub(crate) fn roots_of(path: &Path, certificates: Vec<CertificateDer<'static>>) 
 /// The certificates of a PEM file, at least one.
 pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let bad = |cause: String| TlsError::File { path: path.to_owned(), cause };
-    let found: Result<Vec<_>, _> = CertificateDer::pem_file_iter(path).map_err(|e| bad(e.to_string()))?.collect();
+    let found: Result<Vec<_>, _> =
+        CertificateDer::pem_file_iter(path).map_err(|e| bad(e.to_string()))?.collect();
     let found = found.map_err(|e| bad(e.to_string()))?;
     if found.is_empty() {
         return Err(bad("no certificate in it: a PEM section `CERTIFICATE` is wanted".to_owned()));
@@ -338,9 +378,12 @@ pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Tl
     Ok(found)
 }
 
-fn read_pair(files: &KeyFiles) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), TlsError> {
+fn read_pair(
+    files: &KeyFiles,
+) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), TlsError> {
     let chain = read_certificates(&files.certificate)?;
-    let key = PrivateKeyDer::from_pem_file(&files.key).map_err(|e| TlsError::File { path: files.key.clone(), cause: e.to_string() })?;
+    let key = PrivateKeyDer::from_pem_file(&files.key)
+        .map_err(|e| TlsError::File { path: files.key.clone(), cause: e.to_string() })?;
     Ok((chain, key))
 }
 

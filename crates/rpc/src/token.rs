@@ -18,7 +18,10 @@ pub struct BadToken;
 
 impl fmt::Display for BadToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "an access token has 1 to {TOKEN_BYTES_MAX} visible ASCII characters and nothing else")
+        write!(
+            f,
+            "an access token has 1 to {TOKEN_BYTES_MAX} visible ASCII characters and nothing else"
+        )
     }
 }
 
@@ -38,7 +41,10 @@ impl Token {
     /// Takes a token as typed or as read from a file; a line's end is cut off.
     pub fn parse(text: &str) -> Result<Self, BadToken> {
         let text = text.trim_end_matches(['\r', '\n']);
-        if text.is_empty() || text.len() > TOKEN_BYTES_MAX || !text.bytes().all(|b| b.is_ascii_graphic()) {
+        if text.is_empty()
+            || text.len() > TOKEN_BYTES_MAX
+            || !text.bytes().all(|b| b.is_ascii_graphic())
+        {
             return Err(BadToken);
         }
         Ok(Self(text.to_owned()))
@@ -73,6 +79,10 @@ mod tests {
         assert_eq!(one.reveal().len(), 67);
         assert!(!format!("{one:?}").contains(one.reveal()));
         assert_eq!(Token::parse(&format!("{}\n", one.reveal())), Ok(one));
-        assert!(Token::parse("").is_err() && Token::parse("a b").is_err() && Token::parse(&"x".repeat(600)).is_err());
+        assert!(
+            Token::parse("").is_err()
+                && Token::parse("a b").is_err()
+                && Token::parse(&"x".repeat(600)).is_err()
+        );
     }
 }

@@ -30,7 +30,9 @@ use tokio_rustls::TlsStream;
 use tokio_util::codec::{Decoder, Encoder, Framed, LengthDelimitedCodec};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
-use crate::codec::{CodecError, Incoming, decode_request, encode, encode_response, frames, refusal};
+use crate::codec::{
+    CodecError, Incoming, decode_request, encode, encode_response, frames, refusal,
+};
 use crate::limits::{FRAME_BYTES_MAX, REFUSALS_PENDING_MAX};
 use crate::net::BoxIo;
 
@@ -72,7 +74,12 @@ impl MessageMemory {
     fn hold(&self, bytes: usize) -> Result<Room, usize> {
         match u32::try_from(bytes.min(FRAME_BYTES_MAX) / 1_024).unwrap_or(u32::MAX) {
             0 => Ok(Room::new()),
-            kib => self.rooms.iter().enumerate().map(|(at, room)| room.clone().try_acquire_many_owned(kib).map_err(|_full| at)).collect(),
+            kib => self
+                .rooms
+                .iter()
+                .enumerate()
+                .map(|(at, room)| room.clone().try_acquire_many_owned(kib).map_err(|_full| at))
+                .collect(),
         }
     }
 
@@ -104,7 +111,11 @@ impl AnswerWriter {
     /// An answer in bytes. Fails if those before it, which wait to be sent, leave it no room.
     pub fn write<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
         let written = encode_response(response, self.compressed).and_then(|bytes| {
-            let room = self.memory.as_ref().map_or_else(|| Ok(Room::new()), |memory| memory.hold(bytes.len())).map_err(|_full| CodecError::NoRoom)?;
+            let room = self
+                .memory
+                .as_ref()
+                .map_or_else(|| Ok(Room::new()), |memory| memory.hold(bytes.len()))
+                .map_err(|_full| CodecError::NoRoom)?;
             Ok(Answer { bytes, room })
         });
         written.map_err(|error| error.told())
@@ -136,9 +147,22 @@ pub struct ServerTransport<Req> {
 impl<Req> ServerTransport<Req> {
     /// Over `io`, until `stop`, or until nothing has moved for `idle_max`. Without bounds for their `memory`, messages take what they
     /// like.
-    pub fn new(io: SecureIo, stop: CancellationToken, idle_max: Duration, memory: Option<MessageMemory>) -> Self {
+    pub fn new(
+        io: SecureIo,
+        stop: CancellationToken,
+        idle_max: Duration,
+        memory: Option<MessageMemory>,
+    ) -> Self {
         Self {
-            frames: Framed::new(InTurns { io, moved: 0 }, BoundedFrames { frames: frames(), memory: memory.clone(), held: None, begun: false }),
+            frames: Framed::new(
+                InTurns { io, moved: 0 },
+                BoundedFrames {
+                    frames: frames(),
+                    memory: memory.clone(),
+                    held: None,
+                    begun: false,
+                },
+            ),
             memory,
             held_back: None,
             held_since: None,
@@ -165,9 +189,15 @@ impl<Req> ServerTransport<Req> {
     /// The bytes of the next message, once the pacer lets it pass.
     fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<io::Result<BytesMut>>> {
         if self.held_back.is_none() {
-            let Some(frame) = ready!(self.frames.poll_next_unpin(cx)) else { return Poll::Ready(None) };
+            let Some(frame) = ready!(self.frames.poll_next_unpin(cx)) else {
+                return Poll::Ready(None);
+            };
             let bytes = frame.as_ref().map_or(0, BytesMut::len);
-            let Some(pause) = self.memory.as_ref().and_then(|memory| memory.pacer.as_ref()?.pause(bytes)) else { return Poll::Ready(Some(frame)) };
+            let Some(pause) =
+                self.memory.as_ref().and_then(|memory| memory.pacer.as_ref()?.pause(bytes))
+            else {
+                return Poll::Ready(Some(frame));
+            };
             (self.held_back, self.held_since) = (Some((frame, pause)), Some(Instant::now()));
         }
         if let Some((_, pause)) = &mut self.held_back {
@@ -208,7 +238,9 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
                 };
                 let Some(bytes) = read.transpose()? else { return Poll::Ready(None) };
                 self.idle.touch();
-                if let (Some(held), Some(memory)) = (self.frames.codec_mut().held.take(), &self.memory) {
+                if let (Some(held), Some(memory)) =
+                    (self.frames.codec_mut().held.take(), &self.memory)
+                {
                     let pacer = memory.pacer.clone();
                     self.reading = Some(memory.reader.spawn_blocking(move || {
                         let began = Instant::now();
@@ -225,8 +257,13 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
             match incoming {
                 Incoming::Message(mut message) => {
                     // Its sender's time has run meanwhile.
-                    if let (ClientMessage::Request(Request { context, .. }), Some(since)) = (&mut message, held_since) {
-                        context.deadline = context.deadline.checked_sub(since.elapsed()).unwrap_or(context.deadline);
+                    if let (ClientMessage::Request(Request { context, .. }), Some(since)) =
+                        (&mut message, held_since)
+                    {
+                        context.deadline = context
+                            .deadline
+                            .checked_sub(since.elapsed())
+                            .unwrap_or(context.deadline);
                     }
                     return Poll::Ready(Some(Ok(message)));
                 }
@@ -248,7 +285,10 @@ impl<Req> Sink<Response<Answer>> for ServerTransport<Req> {
         ready
     }
 
-    fn start_send(mut self: Pin<&mut Self>, Response { request_id, message }: Response<Answer>) -> io::Result<()> {
+    fn start_send(
+        mut self: Pin<&mut Self>,
+        Response { request_id, message }: Response<Answer>,
+    ) -> io::Result<()> {
         self.idle.touch();
         let bytes = match message {
             Ok(Answer { bytes, room }) => {
@@ -288,7 +328,8 @@ impl Decoder for BoundedFrames {
     type Error = io::Error;
 
     fn decode(&mut self, bytes: &mut BytesMut) -> io::Result<Option<BytesMut>> {
-        if let (false, Some(memory), Some(length)) = (self.begun, &self.memory, bytes.first_chunk()) {
+        if let (false, Some(memory), Some(length)) = (self.begun, &self.memory, bytes.first_chunk())
+        {
             let length = u32::from_be_bytes(*length) as usize;
             self.held = (length >= LARGE_BYTES).then(|| memory.let_in(length)).transpose()?;
             self.begun = true;
@@ -328,7 +369,11 @@ impl InTurns {
 }
 
 impl AsyncRead for InTurns {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         ready!(self.poll_turn(cx));
         let before = buf.filled().len();
         let read = Pin::new(&mut self.io).poll_read(cx, buf);
@@ -338,9 +383,15 @@ impl AsyncRead for InTurns {
 }
 
 impl AsyncWrite for InTurns {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         ready!(self.poll_turn(cx));
-        let written = ready!(Pin::new(&mut self.io).poll_write(cx, bytes.get(..TURN_BYTES).unwrap_or(bytes)))?;
+        let written = ready!(
+            Pin::new(&mut self.io).poll_write(cx, bytes.get(..TURN_BYTES).unwrap_or(bytes))
+        )?;
         self.moved += written;
         Poll::Ready(Ok(written))
     }
@@ -377,7 +428,10 @@ impl Idle {
             ready!(self.timer.as_mut().poll(cx));
             let due = self.moved + self.max;
             if due <= Instant::now() {
-                return Poll::Ready(io::Error::new(io::ErrorKind::TimedOut, "nothing has moved on the connection for too long"));
+                return Poll::Ready(io::Error::new(
+                    io::ErrorKind::TimedOut,
+                    "nothing has moved on the connection for too long",
+                ));
             }
             self.timer.as_mut().reset(due);
         }

@@ -99,7 +99,11 @@ pub struct AuditReader {
 type EachRow<'a> = &'a mut dyn FnMut(Revision, &[u8]) -> Result<(), Fault>;
 
 impl AuditReader {
-    pub(crate) fn new<E: Engine>(present: Arc<ArcSwap<E>>, pending: Arc<PendingRows>, views: Views) -> Self {
+    pub(crate) fn new<E: Engine>(
+        present: Arc<ArcSwap<E>>,
+        pending: Arc<PendingRows>,
+        views: Views,
+    ) -> Self {
         Self { present, pending, views }
     }
 
@@ -115,17 +119,24 @@ impl AuditReader {
 
     /// A page of the rows about any of these subjects, or of all rows if there are none. A row may have megabytes: each is read
     /// when the iterator comes to it.
-    pub fn about(&self, subjects: &[AuditSubject], page: AuditPage) -> Result<impl Iterator<Item = Result<AuditRow, Fault>> + use<>, Fault> {
+    pub fn about(
+        &self,
+        subjects: &[AuditSubject],
+        page: AuditPage,
+    ) -> Result<impl Iterator<Item = Result<AuditRow, Fault>> + use<>, Fault> {
         // The view first: all its rows are pending or on disk. Then pending, then the disk: a row that is written in between is
         // then seen twice, never not at all.
         let head = self.views.load().revision;
-        let pending = self.pending.matching(|row| subjects.is_empty() || subjects.iter().any(|subject| subject.has(row)));
+        let pending = self
+            .pending
+            .matching(|row| subjects.is_empty() || subjects.iter().any(|subject| subject.has(row)));
         let engine = self.present.engine();
         let (low, high) = match page.order {
             Order::Up => (page.from, head),
             Order::Down => (Revision(0), page.from.min(head)),
         };
-        let mut revisions: Vec<Revision> = pending.keys().copied().filter(|at| (low..=high).contains(at)).collect();
+        let mut revisions: Vec<Revision> =
+            pending.keys().copied().filter(|at| (low..=high).contains(at)).collect();
         if subjects.is_empty() {
             // Each revision has a row.
             let all = low.max(self.floor_head(&*engine)?.0).0.max(1)..=high.0;
@@ -136,11 +147,17 @@ impl AuditReader {
         }
         for subject in subjects.iter().filter(|_| page.max > 0) {
             let (mut left, end) = (page.max, Revision(high.0.saturating_add(1)));
-            engine.scan(Space::AuditIndex, &subject.key(low), &subject.key(end), page.order, &mut |key, _nothing| {
-                revisions.push(keys::audit_index::revision(key)?);
-                left -= 1;
-                Ok(if left == 0 { Visit::Stop } else { Visit::On })
-            })?;
+            engine.scan(
+                Space::AuditIndex,
+                &subject.key(low),
+                &subject.key(end),
+                page.order,
+                &mut |key, _nothing| {
+                    revisions.push(keys::audit_index::revision(key)?);
+                    left -= 1;
+                    Ok(if left == 0 { Visit::Stop } else { Visit::On })
+                },
+            )?;
         }
         revisions.sort_unstable();
         revisions.dedup();
@@ -153,7 +170,9 @@ impl AuditReader {
                 return Ok(chained.row.clone());
             }
             let key = keys::audit::key(revision);
-            let value = engine.get(Space::Audit, &key)?.ok_or_else(|| Fault::new(FaultKind::Missing, "audit", format_args!("row {revision} is missing")))?;
+            let value = engine.get(Space::Audit, &key)?.ok_or_else(|| {
+                Fault::new(FaultKind::Missing, "audit", format_args!("row {revision} is missing"))
+            })?;
             Ok(keys::audit::decode(&key, &value)?.row)
         }))
     }
@@ -183,18 +202,27 @@ impl AuditReader {
         let mut rows = 0;
         let mut last = None;
         let high = keys::audit::key(Revision(view.revision.0.saturating_add(1)));
-        engine.scan(Space::Audit, &keys::audit::key(from), &high, Order::Up, &mut |key, value| {
-            head = link(&head, key, value)?;
-            last = Some(keys::audit::revision(key)?);
-            rows += 1;
-            Ok(Visit::On)
-        })?;
+        engine.scan(
+            Space::Audit,
+            &keys::audit::key(from),
+            &high,
+            Order::Up,
+            &mut |key, value| {
+                head = link(&head, key, value)?;
+                last = Some(keys::audit::revision(key)?);
+                rows += 1;
+                Ok(Visit::On)
+            },
+        )?;
         for (revision, chained) in pending.into_iter().filter(|(at, _)| Some(*at) > last) {
             head = link(&head, &keys::audit::key(revision), &chained.value)?;
             rows += 1;
         }
         if head != view.state.history {
-            return Err(Fault::corrupt("audit", format_args!("the chain does not end in the head of revision {}", view.revision)));
+            return Err(Fault::corrupt(
+                "audit",
+                format_args!("the chain does not end in the head of revision {}", view.revision),
+            ));
         }
         Ok(ChainVerdict { rows, from, head })
     }
@@ -233,12 +261,18 @@ impl AuditReader {
         let engine = self.present.engine();
         let mut last = None;
         let high = keys::audit::key(Revision(upto.0.saturating_add(1)));
-        engine.scan(Space::Audit, &keys::audit::key(from), &high, Order::Up, &mut |key, value| {
-            let revision = keys::audit::revision(key)?;
-            last = Some(revision);
-            visit(revision, value)?;
-            Ok(Visit::On)
-        })?;
+        engine.scan(
+            Space::Audit,
+            &keys::audit::key(from),
+            &high,
+            Order::Up,
+            &mut |key, value| {
+                let revision = keys::audit::revision(key)?;
+                last = Some(revision);
+                visit(revision, value)?;
+                Ok(Visit::On)
+            },
+        )?;
         for (revision, chained) in pending.into_iter().filter(|(at, _)| Some(*at) > last) {
             visit(revision, &chained.value)?;
         }
@@ -252,16 +286,23 @@ impl AuditReader {
         let mut bytes = 0u64;
         let mut cut = None;
         let high = keys::audit::key(Revision(upto.0.saturating_add(1)));
-        engine.scan(Space::Audit, &keys::audit::key(floor.0), &high, Order::Down, &mut |key, value| {
-            bytes += value.len() as u64;
-            if bytes > bytes_max {
-                // This row is the last that is left out: its head is what the next one follows.
-                let left_out = keys::audit::decode(key, value)?;
-                cut = Some((Revision(left_out.row.revision.0.saturating_add(1)), left_out.head));
-                return Ok(Visit::Stop);
-            }
-            Ok(Visit::On)
-        })?;
+        engine.scan(
+            Space::Audit,
+            &keys::audit::key(floor.0),
+            &high,
+            Order::Down,
+            &mut |key, value| {
+                bytes += value.len() as u64;
+                if bytes > bytes_max {
+                    // This row is the last that is left out: its head is what the next one follows.
+                    let left_out = keys::audit::decode(key, value)?;
+                    cut =
+                        Some((Revision(left_out.row.revision.0.saturating_add(1)), left_out.head));
+                    return Ok(Visit::Stop);
+                }
+                Ok(Visit::On)
+            },
+        )?;
         Ok(cut.unwrap_or(floor))
     }
 
@@ -277,7 +318,10 @@ impl AuditReader {
 pub(crate) fn link(head: &Head, key: &[u8], value: &[u8]) -> Result<Head, Fault> {
     let chained = keys::audit::decode(key, value)?;
     if !keys::audit::follows(head, value)? {
-        return Err(Fault::corrupt("audit", format_args!("the chain is broken before revision {}", chained.row.revision)));
+        return Err(Fault::corrupt(
+            "audit",
+            format_args!("the chain is broken before revision {}", chained.row.revision),
+        ));
     }
     Ok(chained.head)
 }

@@ -19,7 +19,9 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             // Keys and one-time codes are made anew wherever a content is put again.
             Object::Credential(credential) => match credential.kind {
                 CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => continue,
-                CredentialKind::Operator | CredentialKind::User { .. } | CredentialKind::EnforcementPoint { .. } => {
+                CredentialKind::Operator
+                | CredentialKind::User { .. }
+                | CredentialKind::EnforcementPoint { .. } => {
                     Arc::make_mut(credential).secret = Secret::TokenHash([0; 32]);
                 }
             },
@@ -97,13 +99,15 @@ mod tests {
     #[test]
     fn keys_codes_and_the_clock_do_not_count_and_every_bundle_and_assignment_does() {
         let last = sample::proposals::objects().into_iter().map(|(_, object)| object);
-        let objects: Vec<Object> = sample::objects().into_iter().chain(sample::later_objects()).chain(last).collect();
+        let objects: Vec<Object> =
+            sample::objects().into_iter().chain(sample::later_objects()).chain(last).collect();
         let whole = content_hash(&state(&objects));
         for left_out in &objects {
             let mut without = state(&objects);
             without.remove(&left_out.id());
             let key = matches!(left_out, Object::Credential(c) if matches!(c.kind, CredentialKind::Application { .. } | CredentialKind::Invitation { .. }));
-            let silent = key || matches!(left_out, Object::Clock(_) | Object::Retired(_) | Object::Proposal(_));
+            let silent = key
+                || matches!(left_out, Object::Clock(_) | Object::Retired(_) | Object::Proposal(_));
             assert_eq!(content_hash(&without) == whole, silent, "{}", left_out.id());
         }
     }

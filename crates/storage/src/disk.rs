@@ -60,7 +60,11 @@ impl DiskSpace {
 
     /// How much is free of what lacks more, as `200 MiB` or `12 files (inodes)`.
     pub fn free(&self) -> String {
-        if self.room_by_files() < self.room_by_bytes() { format!("{} files (inodes)", self.free_files) } else { format!("{} MiB", self.free_bytes >> 20) }
+        if self.room_by_files() < self.room_by_bytes() {
+            format!("{} files (inodes)", self.free_files)
+        } else {
+            format!("{} MiB", self.free_bytes >> 20)
+        }
     }
 
     /// Whether growth is refused.
@@ -103,7 +107,10 @@ pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
     let c_path = std::ffi::CString::new(path.as_os_str().as_bytes())
         .map_err(|_zero| Fault::new(FaultKind::Misuse, &place, "the path has a zero byte"))?;
     let mut answer = std::mem::MaybeUninit::<libc::statvfs>::uninit();
-    #[expect(unsafe_code, reason = "statvfs has no safe form in std; it fills the struct if it returns 0")]
+    #[expect(
+        unsafe_code,
+        reason = "statvfs has no safe form in std; it fills the struct if it returns 0"
+    )]
     let answer = unsafe {
         if libc::statvfs(c_path.as_ptr(), answer.as_mut_ptr()) != 0 {
             return Err(Fault::io(place, &std::io::Error::last_os_error()));
@@ -111,16 +118,30 @@ pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
         answer.assume_init()
     };
     #[expect(clippy::useless_conversion, reason = "the fields' widths differ by platform")]
-    let (block, free, total, free_files, total_files) =
-        (answer.f_frsize as u64, u64::from(answer.f_bavail), u64::from(answer.f_blocks), u64::from(answer.f_favail), u64::from(answer.f_files));
-    Ok(DiskSpace { free_bytes: block.saturating_mul(free), total_bytes: block.saturating_mul(total), free_files, total_files })
+    let (block, free, total, free_files, total_files) = (
+        answer.f_frsize as u64,
+        u64::from(answer.f_bavail),
+        u64::from(answer.f_blocks),
+        u64::from(answer.f_favail),
+        u64::from(answer.f_files),
+    );
+    Ok(DiskSpace {
+        free_bytes: block.saturating_mul(free),
+        total_bytes: block.saturating_mul(total),
+        free_files,
+        total_files,
+    })
 }
 
 /// Refuses so many bytes more, if they would take the room without which the log and the state can't go on.
 pub(crate) fn spare(folder: &Path, bytes: u64) -> io::Result<()> {
     match disk_free(folder) {
         Ok(space) if !space.spares(bytes) => {
-            let told = format!("{} MiB more don't fit beside what the log and the state need: {} MiB are free", bytes.div_ceil(1 << 20), space.free_bytes >> 20);
+            let told = format!(
+                "{} MiB more don't fit beside what the log and the state need: {} MiB are free",
+                bytes.div_ceil(1 << 20),
+                space.free_bytes >> 20
+            );
             Err(io::Error::new(io::ErrorKind::StorageFull, told))
         }
         // Where the room can't be determined, nothing is refused.
@@ -132,7 +153,12 @@ pub(crate) fn spare(folder: &Path, bytes: u64) -> io::Result<()> {
 pub(crate) fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     let temporary = path.with_extension("tmp");
     let fault = |e| Fault::io(path.display().to_string(), &e);
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).open(&temporary).map_err(fault)?;
+    let mut file = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .open(&temporary)
+        .map_err(fault)?;
     file.write_all(bytes).map_err(fault)?;
     file.sync_all().map_err(fault)?;
     drop(file);
@@ -156,7 +182,11 @@ pub(crate) fn sync_folder(folder: &Path) -> Result<(), Fault> {
 
 /// Makes a folder that only its owner may read, and its name in the one above. One that is there stays as it is.
 pub(crate) fn make_folder(folder: &Path) -> Result<(), Fault> {
-    DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(|e| Fault::io(folder.display().to_string(), &e))?;
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(folder)
+        .map_err(|e| Fault::io(folder.display().to_string(), &e))?;
     sync_folder(folder)?;
     match folder.parent() {
         Some(above) if !above.as_os_str().is_empty() => sync_folder(above),
@@ -189,19 +219,38 @@ mod tests {
 
     #[test]
     fn near_full_is_a_share_and_a_margin() {
-        let space = |free_bytes, total_bytes| DiskSpace { free_bytes, total_bytes, free_files: 0, total_files: 0 };
+        let space = |free_bytes, total_bytes| DiskSpace {
+            free_bytes,
+            total_bytes,
+            free_files: 0,
+            total_files: 0,
+        };
         assert!(!space(50 << 30, 100 << 30).near_full());
         assert!(space(4 << 30, 100 << 30).near_full(), "below five percent");
         assert!(space(200 << 20, 2 << 30).near_full(), "below the margin");
-        assert!(!space(40 << 20, 100 << 20).near_full(), "a small device has no margin, only a share");
-        assert!(!space(4 << 30, 100 << 30).refuses_growth() && space(200 << 20, 100 << 30).refuses_growth());
-        assert!(space(4 << 20, 100 << 20).refuses_growth() && !space(6 << 20, 100 << 20).refuses_growth());
+        assert!(
+            !space(40 << 20, 100 << 20).near_full(),
+            "a small device has no margin, only a share"
+        );
+        assert!(
+            !space(4 << 30, 100 << 30).refuses_growth()
+                && space(200 << 20, 100 << 30).refuses_growth()
+        );
+        assert!(
+            space(4 << 20, 100 << 20).refuses_growth()
+                && !space(6 << 20, 100 << 20).refuses_growth()
+        );
         let rooms = [250u64, 60, 30].map(|free| space(free << 20, 100 << 30).room());
         assert_eq!(rooms, [Room::Small, Room::Urgent, Room::Nothing]);
-        for (free, total) in [(200u64 << 20, 100u64 << 30), (4 << 20, 100 << 20), (200 << 20, 2 << 30)] {
+        for (free, total) in
+            [(200u64 << 20, 100u64 << 30), (4 << 20, 100 << 20), (200 << 20, 2 << 30)]
+        {
             let space = space(free, total);
             assert!(!space.refuses_growth() || space.near_full(), "no refusal without an alarm");
-            assert!(space.spares(0) && !space.spares(free), "half of the margin is left to the log");
+            assert!(
+                space.spares(0) && !space.spares(free),
+                "half of the margin is left to the log"
+            );
         }
         assert!(disk_free(Path::new("/")).unwrap().total_bytes > 0);
         assert_eq!(spare(Path::new("/"), u64::MAX).unwrap_err().kind(), io::ErrorKind::StorageFull);
@@ -209,10 +258,18 @@ mod tests {
 
     #[test]
     fn a_device_that_can_hold_no_more_files_is_full() {
-        let space = |free_files| DiskSpace { free_bytes: 50 << 30, total_bytes: 100 << 30, free_files, total_files: 1_000_000 };
+        let space = |free_files| DiskSpace {
+            free_bytes: 50 << 30,
+            total_bytes: 100 << 30,
+            free_files,
+            total_files: 1_000_000,
+        };
         let rooms = [50_000, 49_999, 255, 63, 31].map(|free| space(free).room());
         assert_eq!(rooms, [Room::Plenty, Room::Growth, Room::Small, Room::Urgent, Room::Nothing]);
-        assert_eq!([space(50_000).free(), space(49_999).free()], ["51200 MiB", "49999 files (inodes)"]);
+        assert_eq!(
+            [space(50_000).free(), space(49_999).free()],
+            ["51200 MiB", "49999 files (inodes)"]
+        );
     }
 
     #[test]

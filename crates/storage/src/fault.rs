@@ -34,7 +34,13 @@ impl FaultKind {
     pub fn may_pass(self) -> bool {
         match self {
             Self::Full | Self::Io => true,
-            Self::Corrupt | Self::Missing | Self::Stranger | Self::Newer | Self::Rules | Self::Stopped | Self::Misuse => false,
+            Self::Corrupt
+            | Self::Missing
+            | Self::Stranger
+            | Self::Newer
+            | Self::Rules
+            | Self::Stopped
+            | Self::Misuse => false,
         }
     }
 
@@ -44,14 +50,18 @@ impl FaultKind {
             Self::Corrupt | Self::Missing => {
                 "don't start this node again on this folder; remove it from the cluster and let it rejoin under a new node id with an empty folder"
             }
-            Self::Stranger => "point the node at its own data folder, or correct its id and cluster in the config",
+            Self::Stranger => {
+                "point the node at its own data folder, or correct its id and cluster in the config"
+            }
             Self::Newer => "start a version of the node at least as new as the one that wrote this",
             Self::Rules => {
                 "delete nothing: this node may be the only one that has the latest changes. If the cluster has a leader on this version \
                  (`bailiwick cluster status`), remove this node and let it rejoin under a new node id with an empty folder; otherwise start all \
                  with the version before, stop all of them cleanly, then start all with this one"
             }
-            Self::Full => "make room on the device, then restart the node; the database is closed until then",
+            Self::Full => {
+                "make room on the device, then restart the node; the database is closed until then"
+            }
             Self::Io => "look at the device and the system's log, then restart the node",
             Self::Stopped => "see the earlier fault in the log; restart the node",
             Self::Misuse => "this is a defect of the program; keep the log and report it",
@@ -108,7 +118,9 @@ impl std::error::Error for Fault {}
 impl From<Fault> for std::io::Error {
     fn from(fault: Fault) -> Self {
         let kind = match fault.kind {
-            FaultKind::Corrupt | FaultKind::Missing | FaultKind::Newer | FaultKind::Rules => std::io::ErrorKind::InvalidData,
+            FaultKind::Corrupt | FaultKind::Missing | FaultKind::Newer | FaultKind::Rules => {
+                std::io::ErrorKind::InvalidData
+            }
             FaultKind::Full => std::io::ErrorKind::StorageFull,
             FaultKind::Stranger | FaultKind::Misuse => std::io::ErrorKind::InvalidInput,
             FaultKind::Io | FaultKind::Stopped => std::io::ErrorKind::Other,

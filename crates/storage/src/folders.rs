@@ -2,10 +2,10 @@
 //! has forgotten what it voted for and what it acknowledged: the others know it by this, and don't let it take part.
 
 use std::collections::BTreeMap;
-use std::{fmt, fs};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
+use std::{fmt, fs};
 
 use serde::{Deserialize, Serialize};
 
@@ -38,13 +38,25 @@ impl Folder {
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('.');
         let (id, starts) = (parts.next()?, parts.next()?.parse().ok()?);
-        let numbers = parts.next().unwrap_or_default().split('-').filter(|number| !number.is_empty());
-        Some(Self { id: id.to_owned(), starts, numbers: numbers.map(|number| u32::from_str_radix(number, 16)).collect::<Result<_, _>>().ok()? })
+        let numbers =
+            parts.next().unwrap_or_default().split('-').filter(|number| !number.is_empty());
+        Some(Self {
+            id: id.to_owned(),
+            starts,
+            numbers: numbers
+                .map(|number| u32::from_str_radix(number, 16))
+                .collect::<Result<_, _>>()
+                .ok()?,
+        })
     }
 
     /// Whether this is the folder that was met before, at the same start or a later one.
     fn goes_on_from(&self, met: &Self) -> bool {
-        let Some(since) = self.starts.checked_sub(met.starts).and_then(|since| usize::try_from(since).ok()) else { return false };
+        let Some(since) =
+            self.starts.checked_sub(met.starts).and_then(|since| usize::try_from(since).ok())
+        else {
+            return false;
+        };
         match (met.numbers.last(), self.numbers.iter().rev().nth(since)) {
             (Some(met), Some(told)) => met == told,
             (None, _) | (_, None) => true,
@@ -54,7 +66,8 @@ impl Folder {
 
 impl fmt::Display for Folder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let numbers: Vec<String> = self.numbers.iter().map(|number| format!("{number:x}")).collect();
+        let numbers: Vec<String> =
+            self.numbers.iter().map(|number| format!("{number:x}")).collect();
         write!(f, "{}.{}.{}", self.id, self.starts, numbers.join("-"))
     }
 }
@@ -88,7 +101,9 @@ impl Record {
 
 fn read(file: &Path) -> Result<Option<Record>, Fault> {
     let place = file.display().to_string();
-    disk::read_if_there(file)?.map(|bytes| strict::from_slice(&place, frame::unwrap(&place, VERSION, &bytes)?.1)).transpose()
+    disk::read_if_there(file)?
+        .map(|bytes| strict::from_slice(&place, frame::unwrap(&place, VERSION, &bytes)?.1))
+        .transpose()
 }
 
 /// The data folders of this node and of those that it has met.
@@ -103,10 +118,22 @@ impl Folders {
     /// Counts a start on a folder. One that was copied is refused, unless it is said to have been `moved` whole.
     pub fn start(folder: &Path, moved: bool) -> Result<Self, Fault> {
         let file = folder.join(FILE);
-        let inode = fs::metadata(folder).map_err(|e| Fault::io(folder.display().to_string(), &e))?.ino();
+        let inode =
+            fs::metadata(folder).map_err(|e| Fault::io(folder.display().to_string(), &e))?.ino();
         let mut record = match read(&file)? {
             Some(record) => record,
-            None => Record { own: Folder { id: format!("{:032x}", rand::random::<u128>()), starts: 0, numbers: Vec::new() }, inode, others: BTreeMap::new(), refused: false, wrong: None, incarnations: BTreeMap::new() },
+            None => Record {
+                own: Folder {
+                    id: format!("{:032x}", rand::random::<u128>()),
+                    starts: 0,
+                    numbers: Vec::new(),
+                },
+                inode,
+                others: BTreeMap::new(),
+                refused: false,
+                wrong: None,
+                incarnations: BTreeMap::new(),
+            },
         };
         if record.inode != inode && !moved {
             let told = "this data folder was copied or moved. From an older copy a node forgets what it acknowledged: remove the node, and add it \
@@ -174,7 +201,9 @@ impl Folders {
     pub fn has_started_again(&self, node: u64, told: &str, own: u64) -> bool {
         let Some(theirs) = Folder::parse(told) else { return false };
         let record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
-        record.known(node, own).is_some_and(|known| known.id == theirs.id && known.starts < theirs.starts && theirs.goes_on_from(known))
+        record.known(node, own).is_some_and(|known| {
+            known.id == theirs.id && known.starts < theirs.starts && theirs.goes_on_from(known)
+        })
     }
 
     /// Takes in what another node says of its folder. Refuses one that has forgotten something, with what to do. The incarnations
@@ -229,7 +258,11 @@ mod tests {
         assert_eq!(us.meet(2, &second, (1, 1)), Ok(()));
         for us in [us, started(ours.path())] {
             assert!(us.meet(2, &first, (1, 1)).unwrap_err().contains("an older copy"));
-            assert!(us.meet(2, started(empty.path()).own(), (1, 1)).unwrap_err().contains("another data folder"));
+            assert!(
+                us.meet(2, started(empty.path()).own(), (1, 1))
+                    .unwrap_err()
+                    .contains("another data folder")
+            );
             assert_eq!(us.meet(2, &second, (1, 1)), Ok(()), "the one that it had");
             assert_eq!(us.meet(3, &first, (1, 1)), Ok(()), "another node");
             assert_eq!(us.meet(2, "", (1, 1)), Ok(()), "one that doesn't say");
@@ -249,14 +282,22 @@ mod tests {
             let original = fs::read(theirs.path().join(FILE)).unwrap();
             fs::write(theirs.path().join(FILE), &copy).unwrap();
             for _ in 0..2 * starts {
-                assert!(us.meet(2, started(theirs.path()).own(), (1, 1)).unwrap_err().contains("an older copy"));
+                assert!(
+                    us.meet(2, started(theirs.path()).own(), (1, 1))
+                        .unwrap_err()
+                        .contains("an older copy")
+                );
             }
             fs::write(theirs.path().join(FILE), original).unwrap();
         }
         for _ in 0..2 * KEPT {
             started(theirs.path());
         }
-        assert_eq!(us.meet(2, started(theirs.path()).own(), (1, 1)), Ok(()), "it has started often while nobody met it");
+        assert_eq!(
+            us.meet(2, started(theirs.path()).own(), (1, 1)),
+            Ok(()),
+            "it has started often while nobody met it"
+        );
     }
 
     #[test]
@@ -264,7 +305,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         started(folder.path()).refused().unwrap();
         let fault = Folders::start(folder.path(), false).unwrap_err();
-        assert!(fault.kind == FaultKind::Stranger && fault.to_string().contains("has refused"), "{fault}");
+        assert!(
+            fault.kind == FaultKind::Stranger && fault.to_string().contains("has refused"),
+            "{fault}"
+        );
         Folders::start(folder.path(), true).unwrap();
         started(folder.path());
     }
@@ -285,10 +329,17 @@ mod tests {
         let [first, second] = [0; 2].map(|_| started(theirs.path()).own().to_owned());
         assert!(!us.has_started_again(2, &first, 1), "never met");
         us.meet(2, &first, (1, 1)).unwrap();
-        assert!(us.has_started_again(2, &second, 1) && !us.has_started_again(2, &first, 1) && !us.has_started_again(2, "", 1));
+        assert!(
+            us.has_started_again(2, &second, 1)
+                && !us.has_started_again(2, &first, 1)
+                && !us.has_started_again(2, "", 1)
+        );
         assert!(!us.has_started_again(2, us.own(), 1), "another folder");
         us.meet(2, &second, (1, 1)).unwrap();
-        assert!(!us.has_started_again(2, &second, 1) && !us.has_started_again(2, &first, 1), "an older copy");
+        assert!(
+            !us.has_started_again(2, &second, 1) && !us.has_started_again(2, &first, 1),
+            "an older copy"
+        );
     }
 
     #[test]
@@ -297,7 +348,10 @@ mod tests {
         let own = started(from.path()).own().to_owned();
         fs::copy(from.path().join(FILE), to.path().join(FILE)).unwrap();
         let fault = Folders::start(to.path(), false).unwrap_err();
-        assert!(fault.kind == FaultKind::Stranger && fault.to_string().contains("--moved"), "{fault}");
+        assert!(
+            fault.kind == FaultKind::Stranger && fault.to_string().contains("--moved"),
+            "{fault}"
+        );
         assert_ne!(Folders::start(to.path(), true).unwrap().own(), own);
         started(to.path());
     }

@@ -41,7 +41,12 @@ pub struct Identity {
 impl Identity {
     /// That of a new folder.
     pub fn new(expected: &IdentityExpectation) -> Self {
-        Self { cluster: expected.cluster.clone(), node: expected.node, incarnation: 1, format: FORMAT_VERSION }
+        Self {
+            cluster: expected.cluster.clone(),
+            node: expected.node,
+            incarnation: 1,
+            format: FORMAT_VERSION,
+        }
     }
 
     /// Reads a folder's identity; none if it has no such file.
@@ -64,7 +69,8 @@ impl Identity {
         let (_version, payload) = frame::unwrap(place, VERSION, bytes)?;
         let found: Self = strict::from_slice(place, payload)?;
         if found.format > FORMAT_VERSION {
-            let cause = format_args!("format {} where {FORMAT_VERSION} is known", found.format).to_string();
+            let cause =
+                format_args!("format {} where {FORMAT_VERSION} is known", found.format).to_string();
             return Err(Fault::new(FaultKind::Newer, place, cause));
         }
         Ok(found)

@@ -69,7 +69,10 @@ pub struct Storage {
 impl Storage {
     /// Opens the data folder of this node of this cluster, or makes it if the folder is new.
     #[cfg(feature = "rocksdb")]
-    pub fn open(folder: &Path, expected: &IdentityExpectation) -> Result<Opened<crate::engine::RocksEngine>, Fault> {
+    pub fn open(
+        folder: &Path,
+        expected: &IdentityExpectation,
+    ) -> Result<Opened<crate::engine::RocksEngine>, Fault> {
         use crate::engine::{Database, RocksEngine};
         use crate::state::generations::FolderHome;
 
@@ -83,7 +86,14 @@ impl Storage {
         identity.check(folder, expected)?;
         let engine = Arc::new(RocksEngine::open(&folder.join(rocks::RAFT), Database::Raft)?);
         let home = Arc::new(FolderHome::new(&folder.join(rocks::STATE)));
-        let parts = Parts { engine, home, folder: folder.to_owned(), identity, driver: Driver::Thread, temporary: None };
+        let parts = Parts {
+            engine,
+            home,
+            folder: folder.to_owned(),
+            identity,
+            driver: Driver::Thread,
+            temporary: None,
+        };
         open_parts(parts)
     }
 
@@ -244,7 +254,9 @@ impl MemoryDisk {
     pub fn after_power_loss(&self) -> Result<Self, Fault> {
         Ok(Self {
             raft: Arc::new(self.raft.after_power_loss()),
-            home: Arc::new(MemoryHome::with(self.state()?.map(|state| Arc::new(state.after_power_loss())))),
+            home: Arc::new(MemoryHome::with(
+                self.state()?.map(|state| Arc::new(state.after_power_loss())),
+            )),
             folder: self.folder.clone(),
         })
     }
@@ -274,7 +286,8 @@ impl TemporaryFolder {
     fn new() -> Result<Self, Fault> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let n = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path = std::env::temp_dir().join(format!("bailiwick-memory-{}-{n}", std::process::id()));
+        let path =
+            std::env::temp_dir().join(format!("bailiwick-memory-{}-{n}", std::process::id()));
         std::fs::create_dir_all(&path).map_err(|e| Fault::io(path.display().to_string(), &e))?;
         Ok(Self(path))
     }
@@ -299,7 +312,11 @@ struct Parts<E: Engine, H: Home<E>> {
 fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Opened<E>, Fault> {
     let Parts { engine, home, folder, identity, driver, temporary } = parts;
     let state_engine = home.current()?.ok_or_else(|| {
-        Fault::new(FaultKind::Missing, folder.join("state").display().to_string(), "no generation of the state is there")
+        Fault::new(
+            FaultKind::Missing,
+            folder.join("state").display().to_string(),
+            "no generation of the state is there",
+        )
     })?;
     // At the same time: after a crash, everybody waits for the first node that is back.
     let (log_shared, loaded, snapshots) = thread::scope(|scope| {
@@ -310,14 +327,19 @@ fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Ope
         (log, loaded, snapshots.join().unwrap_or_else(|panic| resume_unwind(panic)))
     });
     let newer = |fault| log::perhaps_newer(&*engine, fault);
-    let (log_shared, loaded, snapshots) = (log_shared.map_err(newer)?, loaded.map_err(newer)?, Arc::new(snapshots?));
+    let (log_shared, loaded, snapshots) =
+        (log_shared.map_err(newer)?, loaded.map_err(newer)?, Arc::new(snapshots?));
     check_ends(&log_shared, &loaded.mark, &folder)?;
     if let Some((last, fault)) = &snapshots.damaged {
         if *last > loaded.mark.applied.map(|id| id.index) {
             return Err(fault.clone());
         }
         // The log goes on from the state. If any of it was purged, Raft builds another snapshot before it begins.
-        tracing::warn!(place = fault.place, cause = fault.cause, "a snapshot that is damaged or unreadable is left out: the state has all that was in it");
+        tracing::warn!(
+            place = fault.place,
+            cause = fault.cause,
+            "a snapshot that is damaged or unreadable is left out: the state has all that was in it"
+        );
     }
     log::check_rules(&*engine, loaded.mark.applied)?;
 
@@ -329,7 +351,15 @@ fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Ope
     let present = Arc::new(ArcSwap::new(state_engine));
     let audit = AuditReader::new(present.clone(), pending.clone(), views.clone());
 
-    let step = Persister::new(present, pending.clone(), marks.clone(), health.clone(), views.clone(), loaded.mark.clone(), driver);
+    let step = Persister::new(
+        present,
+        pending.clone(),
+        marks.clone(),
+        health.clone(),
+        views.clone(),
+        loaded.mark.clone(),
+        driver,
+    );
     let persister = Arc::new(Worker::start(driver, step, health.clone())?);
     let poked = Arc::downgrade(&persister);
     marks.on_wanted(move || {
@@ -392,18 +422,33 @@ fn first_view(loaded: &Loaded, index: &Index) -> View {
 fn check_ends(log: &LogShared, mark: &Watermark, folder: &Path) -> Result<(), Fault> {
     let (purged, last) = log.ends();
     let committed = log.committed();
-    let fault = |part: &str, cause: String| Err(Fault::corrupt(folder.join(part).display().to_string(), cause));
+    let fault = |part: &str, cause: String| {
+        Err(Fault::corrupt(folder.join(part).display().to_string(), cause))
+    };
     let text = |id: Option<LogId>| id.map_or("nothing".to_owned(), |id| id.to_string());
     let index = |id: Option<LogId>| id.map(|id| id.index);
     if index(purged) > index(mark.applied) {
-        return fault("state", format!("it ends at {}, but the log before {} was purged", text(mark.applied), text(purged)));
+        return fault(
+            "state",
+            format!(
+                "it ends at {}, but the log before {} was purged",
+                text(mark.applied),
+                text(purged)
+            ),
+        );
     }
     // After a snapshot was installed the log may end earlier, until it is purged.
     if index(mark.applied) > index(last) && mark.applied != mark.installed {
-        return fault("raft", format!("the log ends at {}, but {} has been applied", text(last), text(mark.applied)));
+        return fault(
+            "raft",
+            format!("the log ends at {}, but {} has been applied", text(last), text(mark.applied)),
+        );
     }
     if index(committed) > index(last) && index(committed) > index(mark.applied) {
-        return fault("raft", format!("the log ends at {}, but {} has been committed", text(last), text(committed)));
+        return fault(
+            "raft",
+            format!("the log ends at {}, but {} has been committed", text(last), text(committed)),
+        );
     }
     Ok(())
 }
@@ -432,7 +477,8 @@ mod rocks {
         if disk::read_if_there(&making)?.is_some() {
             for part in &parts {
                 if part.exists() {
-                    std::fs::remove_dir_all(part).map_err(|e| Fault::io(part.display().to_string(), &e))?;
+                    std::fs::remove_dir_all(part)
+                        .map_err(|e| Fault::io(part.display().to_string(), &e))?;
                 }
             }
         } else {

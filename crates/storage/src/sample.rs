@@ -15,7 +15,9 @@ pub(crate) mod issuers;
 mod people;
 pub(crate) mod proposals;
 
-use crate::types::{Entry, EntryPayload, LeaderId, LogId, Membership, Payload, PeerNode, StoredMembership};
+use crate::types::{
+    Entry, EntryPayload, LeaderId, LogId, Membership, Payload, PeerNode, StoredMembership,
+};
 
 pub(crate) fn id<T: std::str::FromStr>(text: &str) -> T
 where
@@ -29,11 +31,16 @@ pub(crate) fn log_id(term: u64, node_id: u64, index: u64) -> LogId {
 }
 
 pub(crate) fn entry(term: u64, node: u64, index: u64, payload: Vec<u8>) -> Entry {
-    Entry { log_id: log_id(term, node, index), payload: EntryPayload::Normal(Payload::from_bytes(payload.into())) }
+    Entry {
+        log_id: log_id(term, node, index),
+        payload: EntryPayload::Normal(Payload::from_bytes(payload.into())),
+    }
 }
 
 pub(crate) fn membership() -> Membership {
-    let node = |n: u64| (n, PeerNode { peer: format!("10.0.0.{n}:7001"), client: format!("10.0.0.{n}:7002") });
+    let node = |n: u64| {
+        (n, PeerNode { peer: format!("10.0.0.{n}:7001"), client: format!("10.0.0.{n}:7002") })
+    };
     let nodes: BTreeMap<u64, PeerNode> = (1..=4).map(node).collect();
     Membership::new(vec![BTreeSet::from([1, 2, 3]), BTreeSet::from([1, 2, 4])], nodes).unwrap()
 }
@@ -45,7 +52,10 @@ pub(crate) fn stored_membership(index: u64) -> StoredMembership {
 pub(crate) fn entries() -> Vec<Entry> {
     vec![
         Entry { log_id: log_id(3, 1, 7), payload: EntryPayload::Blank },
-        Entry { log_id: log_id(3, 1, 8), payload: EntryPayload::Normal(encode_envelope(&envelope(8))) },
+        Entry {
+            log_id: log_id(3, 1, 8),
+            payload: EntryPayload::Normal(encode_envelope(&envelope(8))),
+        },
         Entry { log_id: log_id(3, 1, 9), payload: EntryPayload::Membership(membership()) },
     ]
 }
@@ -66,14 +76,23 @@ pub(crate) fn envelopes() -> Vec<Envelope> {
     let with = |command| Envelope { command, reads: Vec::new(), reason: None, ..envelope(2) };
     vec![
         envelope(1),
-        with(Command::InitCluster { cluster: "c1".into(), operator: Secret::CertificateFingerprint([7; 32]) }),
+        with(Command::InitCluster {
+            cluster: "c1".into(),
+            operator: Secret::CertificateFingerprint([7; 32]),
+        }),
         with(Command::CreateOrg {
             org: id("acme"),
             name: id("Acme"),
             owner: id("ann"),
             owner_name: id("Ann"),
         }),
-        with(Command::Allocate { org: id("acme"), stores: vec![id("north-7")], tills: Vec::new(), group: Some("pos".into()), observe: false }),
+        with(Command::Allocate {
+            org: id("acme"),
+            stores: vec![id("north-7")],
+            tills: Vec::new(),
+            group: Some("pos".into()),
+            observe: false,
+        }),
         with(Command::CreateCredential {
             id: id("pep"),
             label: id("gateway"),
@@ -81,9 +100,18 @@ pub(crate) fn envelopes() -> Vec<Envelope> {
             secret: Secret::TokenHash([1; 32]),
         }),
         with(Command::Revert { of: Revision(7), changes: audit_row(7).changes }),
-        with(Command::MoveTill { org: id("acme"), store: id("north-7"), till: id("t1"), to: id("north-8") }),
+        with(Command::MoveTill {
+            org: id("acme"),
+            store: id("north-7"),
+            till: id("t1"),
+            to: id("north-8"),
+        }),
         with(Command::RetireNode { node: 4 }),
-        with(Command::RestoreCluster { incarnation: 9, retired_nodes: vec![4], operator: Some(Secret::CertificateFingerprint([7; 32])) }),
+        with(Command::RestoreCluster {
+            incarnation: 9,
+            retired_nodes: vec![4],
+            operator: Some(Secret::CertificateFingerprint([7; 32])),
+        }),
     ]
     .into_iter()
     .chain(people::commands().into_iter().map(with))
@@ -128,7 +156,13 @@ pub(crate) fn store(code: &str, name: &str, active: bool) -> Object {
 pub(crate) fn objects() -> Vec<Object> {
     let org = || id::<OrgCode>("acme");
     vec![
-        Object::Cluster(Arc::new(Cluster { id: "c1".into(), incarnation: 1, catalogue: 2, meta: meta(), retired_nodes: Vec::new() })),
+        Object::Cluster(Arc::new(Cluster {
+            id: "c1".into(),
+            incarnation: 1,
+            catalogue: 2,
+            meta: meta(),
+            retired_nodes: Vec::new(),
+        })),
         Object::Org(Arc::new(Org {
             org: org(),
             name: id("Acme"),
@@ -137,7 +171,14 @@ pub(crate) fn objects() -> Vec<Object> {
             default_observe: false,
             meta: meta(),
         })),
-        Object::Zone(Arc::new(Zone { org: org(), code: id("north"), name: id("North"), parent: None, meta: meta(), suspended: false })),
+        Object::Zone(Arc::new(Zone {
+            org: org(),
+            code: id("north"),
+            name: id("North"),
+            parent: None,
+            meta: meta(),
+            suspended: false,
+        })),
         Object::Concept(Arc::new(Concept {
             org: org(),
             code: id("express"),
@@ -229,10 +270,16 @@ pub(crate) fn later() -> Vec<(&'static str, Object)> {
                 "object-store-v1-observing"
             }
             Object::Group(o) => {
-                let cell = |class, narrow| Grant { resource: id("User groups"), class, levels: Levels::R, narrow: Some(narrow) };
+                let cell = |class, narrow| Grant {
+                    resource: id("User groups"),
+                    class,
+                    levels: Levels::R,
+                    narrow: Some(narrow),
+                };
                 let only = Narrow::Only(vec![id("GET /v2/a"), id("GET /v2/customers/{}")]);
                 let except = Narrow::Except(vec![id("GET /v2/b")]);
-                Arc::make_mut(o).grants = Arc::new(vec![cell(Class::Data, only), cell(Class::Config, except)]);
+                Arc::make_mut(o).grants =
+                    Arc::new(vec![cell(Class::Data, only), cell(Class::Config, except)]);
                 "object-access-group-v1-narrowed"
             }
             Object::Endpoint(o) => {
@@ -276,16 +323,24 @@ pub(crate) fn audit_row(revision: u64) -> AuditRow {
         job: None,
         reason: Some("a till was stolen".into()),
         command: "suspend".into(),
-        changes: vec![Change { before: Some(store("north-7", "North", true)), after: Some(store("north-7", "North", false)) }],
+        changes: vec![Change {
+            before: Some(store("north-7", "North", true)),
+            after: Some(store("north-7", "North", false)),
+        }],
     }
 }
 
 pub(crate) fn recorded(revision: u64) -> Vec<Recorded> {
     let with = |outcome| Recorded { actor: Actor::System, at: Tick(5), outcome };
     vec![
-        with(Outcome::Committed { revision: Revision(revision), changed: true, warnings: vec!["the group is inactive".into()] }),
+        with(Outcome::Committed {
+            revision: Revision(revision),
+            changed: true,
+            warnings: vec!["the group is inactive".into()],
+        }),
         with(Outcome::Rejected(
-            Rejection::new(RejectionCode::StoreUnknown, "store `x` in org `acme` not found").with_examples(["x"]),
+            Rejection::new(RejectionCode::StoreUnknown, "store `x` in org `acme` not found")
+                .with_examples(["x"]),
         )),
     ]
 }

@@ -156,7 +156,9 @@ impl Reply {
     /// The revision of the state after the entry.
     pub fn revision(&self) -> Revision {
         match self {
-            Self::Applied { revision, .. } | Self::Blank { revision } | Self::Membership { revision } => *revision,
+            Self::Applied { revision, .. }
+            | Self::Blank { revision }
+            | Self::Membership { revision } => *revision,
         }
     }
 

@@ -72,7 +72,8 @@ impl UsageStore {
         use crate::fault::FaultKind;
 
         let folder = data.join(FOLDER);
-        let opened = RocksEngine::open(&folder, Database::Usage).and_then(|engine| Self::of(Arc::new(engine), now));
+        let opened = RocksEngine::open(&folder, Database::Usage)
+            .and_then(|engine| Self::of(Arc::new(engine), now));
         let fault = match opened {
             Ok((store, read)) => return (Self { folder: Some(folder), ..store }, read),
             Err(fault) => fault,
@@ -90,7 +91,9 @@ impl UsageStore {
                 if folder.exists() {
                     tracing::warn!(%fault, "when grants were last used can't be read: it is counted anew from now on");
                 }
-                begin_anew(&folder).and_then(|()| RocksEngine::create(&folder, Database::Usage)).and_then(|engine| Self::of(Arc::new(engine), now))
+                begin_anew(&folder)
+                    .and_then(|()| RocksEngine::create(&folder, Database::Usage))
+                    .and_then(|engine| Self::of(Arc::new(engine), now))
             }
         };
         let (store, read) = anew.unwrap_or_else(|fault| {
@@ -105,7 +108,8 @@ impl UsageStore {
         use crate::engine::{Database, RocksEngine};
 
         let folder = self.folder.as_deref().unwrap_or(Path::new(FOLDER));
-        let open = if folder.join("CURRENT").exists() { RocksEngine::open } else { RocksEngine::create };
+        let open =
+            if folder.join("CURRENT").exists() { RocksEngine::open } else { RocksEngine::create };
         Ok(Arc::new(open(folder, Database::Usage)?))
     }
 
@@ -117,10 +121,16 @@ impl UsageStore {
     /// A new one in memory.
     pub fn memory(now: Tick) -> (Self, UsageRead) {
         let window = UsageWindow { since: now, missed: 0 };
-        (Self { engine: Some(Arc::new(MemoryEngine::default())), folder: None }, UsageRead { window, rows: Vec::new() })
+        (
+            Self { engine: Some(Arc::new(MemoryEngine::default())), folder: None },
+            UsageRead { window, rows: Vec::new() },
+        )
     }
 
-    #[cfg_attr(not(feature = "rocksdb"), expect(dead_code, reason = "only what is on a disk is read back"))]
+    #[cfg_attr(
+        not(feature = "rocksdb"),
+        expect(dead_code, reason = "only what is on a disk is read back")
+    )]
     fn of(engine: Arc<dyn Engine>, now: Tick) -> Result<(Self, UsageRead), Fault> {
         let window = match engine.get(Space::Usage, family::WINDOW)? {
             Some(value) => family::decode_window(&value)?,
@@ -142,7 +152,11 @@ impl UsageStore {
     }
 
     /// Writes the window and what changed, all or nothing; a grant without a mark is forgotten.
-    pub fn write<'a>(&mut self, window: UsageWindow, changed: impl IntoIterator<Item = (&'a str, &'a str, Option<UsageMark>)>) -> Result<(), Fault> {
+    pub fn write<'a>(
+        &mut self,
+        window: UsageWindow,
+        changed: impl IntoIterator<Item = (&'a str, &'a str, Option<UsageMark>)>,
+    ) -> Result<(), Fault> {
         let mut batch = Batch::default();
         batch.put(Space::Usage, family::WINDOW, family::window(window));
         for (org, grant, mark) in changed {
@@ -184,21 +198,52 @@ mod tests {
     #[test]
     fn marks_and_the_window_survive_and_a_mark_is_replaced_or_forgotten() {
         let (mut store, read) = UsageStore::of(Arc::new(MemoryEngine::default()), NOW).unwrap();
-        assert_eq!(read, UsageRead { window: UsageWindow { since: NOW, missed: 0 }, rows: Vec::new() });
+        assert_eq!(
+            read,
+            UsageRead { window: UsageWindow { since: NOW, missed: 0 }, rows: Vec::new() }
+        );
         let window = UsageWindow { missed: 2, ..read.window };
         let mark = |last| Some(UsageMark { first: 1, last });
-        store.write(window, [("acme", "02\tPOS", mark(1)), ("acme", "02\tAdmin", mark(1)), ("beta", "02\tPOS", mark(1))]).unwrap();
-        store.write(window, [("acme", "02\tPOS", mark(4)), ("acme", "02\tAdmin", None), ("beta", "02\tKiosk", None)]).unwrap();
-        let rows = [("acme", 4), ("beta", 1)].map(|(org, last)| UsageRow { org: org.into(), grant: "02\tPOS".into(), mark: UsageMark { first: 1, last } });
+        store
+            .write(
+                window,
+                [
+                    ("acme", "02\tPOS", mark(1)),
+                    ("acme", "02\tAdmin", mark(1)),
+                    ("beta", "02\tPOS", mark(1)),
+                ],
+            )
+            .unwrap();
+        store
+            .write(
+                window,
+                [
+                    ("acme", "02\tPOS", mark(4)),
+                    ("acme", "02\tAdmin", None),
+                    ("beta", "02\tKiosk", None),
+                ],
+            )
+            .unwrap();
+        let rows = [("acme", 4), ("beta", 1)].map(|(org, last)| UsageRow {
+            org: org.into(),
+            grant: "02\tPOS".into(),
+            mark: UsageMark { first: 1, last },
+        });
         let read = UsageStore::of(store.engine.unwrap(), Tick(NOW.0 + 1)).unwrap().1;
-        assert_eq!(read, UsageRead { window, rows: rows.to_vec() }, "the window is that of the first time");
+        assert_eq!(
+            read,
+            UsageRead { window, rows: rows.to_vec() },
+            "the window is that of the first time"
+        );
     }
 
     #[test]
     fn what_was_written_survives_the_loss_of_power() {
         let engine = Arc::new(MemoryEngine::default());
         let (mut store, read) = UsageStore::of(engine.clone(), NOW).unwrap();
-        store.write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 1 }))]).unwrap();
+        store
+            .write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 1 }))])
+            .unwrap();
         assert_eq!(written(&engine).rows.len(), 1);
         assert_eq!(written(&engine).window.since, NOW);
     }
@@ -207,7 +252,9 @@ mod tests {
     fn a_rotten_row_is_told_from_a_sound_one() {
         let engine = Arc::new(MemoryEngine::default());
         let (mut store, read) = UsageStore::of(engine.clone(), NOW).unwrap();
-        store.write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 1 }))]).unwrap();
+        store
+            .write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 1 }))])
+            .unwrap();
         for (nth, what) in [(0, "the window"), (1, "a mark")] {
             engine.rot(Space::Usage, nth, 9);
             let fault = UsageStore::of(Arc::new(engine.after_power_loss()), NOW).err().unwrap();
@@ -222,7 +269,9 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         let (mut store, read) = UsageStore::open(data.path(), NOW);
         assert_eq!(read.window.since, NOW);
-        store.write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 2 }))]).unwrap();
+        store
+            .write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 2 }))])
+            .unwrap();
         drop(store);
         let later = Tick(NOW.0 + 60_000);
         let (store, read) = UsageStore::open(data.path(), later);
@@ -230,7 +279,10 @@ mod tests {
         drop(store);
         std::fs::write(data.path().join(FOLDER).join("CURRENT"), "nonsense").unwrap();
         let (_store, read) = UsageStore::open(data.path(), later);
-        assert_eq!(read, UsageRead { window: UsageWindow { since: later, missed: 0 }, rows: Vec::new() });
+        assert_eq!(
+            read,
+            UsageRead { window: UsageWindow { since: later, missed: 0 }, rows: Vec::new() }
+        );
     }
 
     #[cfg(feature = "rocksdb")]
@@ -239,7 +291,9 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         std::fs::write(data.path().join(FOLDER), "in the way").unwrap();
         let (mut store, read) = UsageStore::open(data.path(), NOW);
-        let mut write = || store.write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 2 }))]);
+        let mut write = || {
+            store.write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 2 }))])
+        };
         assert!(write().is_err());
         std::fs::remove_file(data.path().join(FOLDER)).unwrap();
         write().unwrap();

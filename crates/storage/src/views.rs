@@ -77,7 +77,11 @@ impl Views {
         let progress = (first.applied_index(), first.revision);
         let first = Arc::new(first);
         Self(Arc::new(Inner {
-            kept: Mutex::new(VecDeque::from([Kept { since: Instant::now(), view: first.clone(), row_bytes: 0 }])),
+            kept: Mutex::new(VecDeque::from([Kept {
+                since: Instant::now(),
+                view: first.clone(),
+                row_bytes: 0,
+            }])),
             present: ArcSwap::new(first),
             progress: watch::Sender::new(progress),
         }))
@@ -135,7 +139,8 @@ impl Views {
             }
             let new = Kept { since: Instant::now(), view: view.clone(), row_bytes };
             let is_old = |kept: &Kept| {
-                kept.since.elapsed() > VIEWS_KEPT_FOR || new.written_bytes().saturating_sub(kept.written_bytes()) > UNSHARED_BYTES_MAX
+                kept.since.elapsed() > VIEWS_KEPT_FOR
+                    || new.written_bytes().saturating_sub(kept.written_bytes()) > UNSHARED_BYTES_MAX
             };
             while kept.len() >= VIEWS_KEPT_MAX || kept.front().is_some_and(is_old) {
                 kept.pop_front();
@@ -192,14 +197,25 @@ mod tests {
         let mut state = State::default();
         let mut index = Index::build(&state);
         let mut put = |revision: u64, objects: Vec<Object>| {
-            let changes: Vec<Change> = objects.into_iter().map(|object| Change { before: None, after: Some(object) }).collect();
+            let changes: Vec<Change> = objects
+                .into_iter()
+                .map(|object| Change { before: None, after: Some(object) })
+                .collect();
             changes.iter().for_each(|change| state.apply(change));
             index.apply(&state, &changes);
             View { state: state.clone(), index: index.clone(), ..view(revision, revision) }
         };
         let views = Views::new(put(0, crate::sample::objects()));
         for batch in 1..=100 {
-            views.publish(put(batch, (0..1_000).map(|n| crate::sample::store(&format!("s-{batch}-{n}"), "Store", true)).collect()), 0);
+            views.publish(
+                put(
+                    batch,
+                    (0..1_000)
+                        .map(|n| crate::sample::store(&format!("s-{batch}-{n}"), "Store", true))
+                        .collect(),
+                ),
+                0,
+            );
         }
         // A store is written to the state and to the index, and each sixteenth splits a leaf.
         let kept = || (0..1_000).filter(|revision| views.at(Revision(*revision)).is_some()).count();
@@ -212,8 +228,15 @@ mod tests {
         assert_eq!(kept(), 9);
 
         views.publish_installed(view(200, 200));
-        assert_eq!((views.at(Revision(150)).is_some(), views.at(Revision(200)).is_some()), (false, true));
-        assert_eq!(views.not_before(Revision(100)).map(|view| view.revision), Some(Revision(200)), "from it, older ones are rebuilt");
+        assert_eq!(
+            (views.at(Revision(150)).is_some(), views.at(Revision(200)).is_some()),
+            (false, true)
+        );
+        assert_eq!(
+            views.not_before(Revision(100)).map(|view| view.revision),
+            Some(Revision(200)),
+            "from it, older ones are rebuilt"
+        );
     }
 
     #[test]

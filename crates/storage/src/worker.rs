@@ -35,7 +35,9 @@ impl Driver {
                     .name(name.to_owned())
                     .spawn(move || drop(tx.send(work())))
                     .map_err(|e| Fault::io(name, &e))?;
-                rx.await.map_err(|_gone| Fault::new(FaultKind::Stopped, name, "the thread ended without an answer"))?
+                rx.await.map_err(|_gone| {
+                    Fault::new(FaultKind::Stopped, name, "the thread ended without an answer")
+                })?
             }
         }
     }

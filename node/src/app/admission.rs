@@ -91,7 +91,9 @@ impl Work {
     fn places(self) -> u32 {
         match self {
             Self::Question | Self::Remote => 1,
-            Self::Change(bytes) => u32::try_from(1 + bytes / CHANGE_PLACE_BYTES).unwrap_or(u32::MAX).min(CHANGES_MAX as u32 / 2),
+            Self::Change(bytes) => u32::try_from(1 + bytes / CHANGE_PLACE_BYTES)
+                .unwrap_or(u32::MAX)
+                .min(CHANGES_MAX as u32 / 2),
         }
     }
 }
@@ -202,14 +204,25 @@ impl Account {
             next_change: Mutex::new(Instant::now()),
             mib_every: Duration::from_secs(1) * part / shares.large_mib_per_s.max(1),
             next_message: Mutex::new(tokio::time::Instant::now()),
-            throttle: credential.clone().map(|credential| Arc::new(Throttle::new(org.clone(), credential, shares.throttled_percent))),
+            throttle: credential.clone().map(|credential| {
+                Arc::new(Throttle::new(org.clone(), credential, shares.throttled_percent))
+            }),
         }
     }
 
     /// Whether it holds nothing and holds nobody back, so that it may be forgotten.
     fn is_idle(&self) -> bool {
-        let held = [&self.memory_kib, &self.questions, &self.remote, &self.changes, &self.connections, &self.messages_kib];
-        held.into_iter().all(|permits| Arc::strong_count(permits) == 1) && lock(&self.next_change).elapsed() > Duration::from_secs(1) && self.throttled_until().is_none()
+        let held = [
+            &self.memory_kib,
+            &self.questions,
+            &self.remote,
+            &self.changes,
+            &self.connections,
+            &self.messages_kib,
+        ];
+        held.into_iter().all(|permits| Arc::strong_count(permits) == 1)
+            && lock(&self.next_change).elapsed() > Duration::from_secs(1)
+            && self.throttled_until().is_none()
     }
 
     fn throttled_until(&self) -> Option<tokio::time::Instant> {
@@ -239,7 +252,8 @@ impl Account {
     /// When a large message may be read. What wasn't used within the last second may be used at once.
     fn message_at(&self, bytes: usize) -> tokio::time::Instant {
         let (mut next, now) = (lock(&self.next_message), tokio::time::Instant::now());
-        let begins = (*next).clamp(now.checked_sub(Duration::from_secs(1)).unwrap_or(now), now + MESSAGE_WAIT_MAX);
+        let begins = (*next)
+            .clamp(now.checked_sub(Duration::from_secs(1)).unwrap_or(now), now + MESSAGE_WAIT_MAX);
         *next = begins + self.mib_every * kib(bytes) / 1_024;
         begins
     }
@@ -295,12 +309,22 @@ impl Admission {
         if accounts.len() > ACCOUNTS_MAX {
             accounts.retain(|_, account| !account.is_idle());
         }
-        [Some(credential.clone()), None]
-            .map(|whose| accounts.entry((org.clone(), whose)).or_insert_with_key(|holder| Arc::new(Account::new(&self.shares, holder))).clone())
+        [Some(credential.clone()), None].map(|whose| {
+            accounts
+                .entry((org.clone(), whose))
+                .or_insert_with_key(|holder| Arc::new(Account::new(&self.shares, holder)))
+                .clone()
+        })
     }
 
     /// Refuses a credential something. `counted` has the bytes of the request, if the refusal counts towards its throttle.
-    fn refuse(&self, org: &OrgCode, credential: &CredentialId, what: &str, counted: Option<usize>) -> ApiError {
+    fn refuse(
+        &self,
+        org: &OrgCode,
+        credential: &CredentialId,
+        what: &str,
+        counted: Option<usize>,
+    ) -> ApiError {
         let [own, _org] = self.accounts(org, credential);
         if let (Some(bytes), Some(throttle)) = (counted, &own.throttle)
             && self.fresh.staleness().is_none_or(|by| by <= TURN_WAIT)
@@ -316,9 +340,13 @@ impl Admission {
         let message = match own.throttled_until() {
             Some(ends) => {
                 let seconds = ends.duration_since(tokio::time::Instant::now()).as_secs() + 1;
-                format!("this credential went on asking although it was refused, and is throttled on this node for {seconds} s more: nothing was done; ask for less at once")
+                format!(
+                    "this credential went on asking although it was refused, and is throttled on this node for {seconds} s more: nothing was done; ask for less at once"
+                )
             }
-            None => format!("{what} of `{org}`, or of this credential, are under way on this node: nothing was done; try again later"),
+            None => format!(
+                "{what} of `{org}`, or of this credential, are under way on this node: nothing was done; try again later"
+            ),
         };
         ApiError::new(ApiError::OVERLOADED, message)
     }
@@ -333,41 +361,74 @@ impl Admission {
     pub fn message_memory(&self, viewer: &Viewer) -> MessageMemory {
         let accounts = viewer.org().map(|org| self.accounts(org, &viewer.credential));
         let rooms = accounts.iter().flatten().map(|account| account.messages_kib.clone()).collect();
-        let pacer = accounts.zip(self.throttle(viewer)).map(|(accounts, throttle)| Arc::new(Sender { accounts, throttle }) as Arc<dyn Pacer>);
+        let pacer = accounts
+            .zip(self.throttle(viewer))
+            .map(|(accounts, throttle)| Arc::new(Sender { accounts, throttle }) as Arc<dyn Pacer>);
         MessageMemory { rooms, reader: self.threads.messages.clone(), pacer }
     }
 
     /// Room for a request of so many bytes, now or not at all.
     pub fn hold(&self, viewer: &Viewer, bytes: usize) -> Result<Place, ApiError> {
-        let (Some(org), credential) = (viewer.org(), &viewer.credential) else { return Ok(Place::default()) };
+        let (Some(org), credential) = (viewer.org(), &viewer.credential) else {
+            return Ok(Place::default());
+        };
         let room = |(account, is_own): (Arc<Account>, bool)| {
             let room = account.memory_kib.clone().try_acquire_many_owned(kib(bytes));
             // Small requests fill this memory only while they wait for other nodes, which isn't the credential's fault.
-            room.map_err(|_full| self.refuse(org, credential, "too many requests, or too large ones,", (is_own && bytes >= LARGE_BYTES).then_some(bytes)))
+            room.map_err(|_full| {
+                self.refuse(
+                    org,
+                    credential,
+                    "too many requests, or too large ones,",
+                    (is_own && bytes >= LARGE_BYTES).then_some(bytes),
+                )
+            })
         };
-        self.accounts(org, credential).into_iter().zip([true, false]).map(room).collect::<Result<_, _>>().map(Place::of)
+        self.accounts(org, credential)
+            .into_iter()
+            .zip([true, false])
+            .map(room)
+            .collect::<Result<_, _>>()
+            .map(Place::of)
     }
 
     /// The same, and a turn for its work.
-    pub async fn enter(&self, viewer: &Viewer, bytes: usize, work: Work) -> Result<Place, ApiError> {
-        let (Some(org), credential) = (viewer.org(), &viewer.credential) else { return Ok(Place::default()) };
+    pub async fn enter(
+        &self,
+        viewer: &Viewer,
+        bytes: usize,
+        work: Work,
+    ) -> Result<Place, ApiError> {
+        let (Some(org), credential) = (viewer.org(), &viewer.credential) else {
+            return Ok(Place::default());
+        };
         let memory = self.hold(viewer, bytes)?;
         let is_user = matches!(viewer.kind, CredentialKind::User { .. });
         let turn = self.turn(org, credential, work, TURN_WAIT).await;
-        Ok(turn.map_err(|is_own| self.refuse_turn(org, credential, work, is_own && is_user))?.with(memory))
+        Ok(turn
+            .map_err(|is_own| self.refuse_turn(org, credential, work, is_own && is_user))?
+            .with(memory))
     }
 
     /// A turn for some work, if it comes within this time and within a second. Otherwise returns whether the credential itself has
     /// all of its turns.
-    async fn turn(&self, org: &OrgCode, credential: &CredentialId, work: Work, wait: Duration) -> Result<Place, bool> {
-        let (until, mut place) = (tokio::time::Instant::now() + wait.min(TURN_WAIT), Place::default());
+    async fn turn(
+        &self,
+        org: &OrgCode,
+        credential: &CredentialId,
+        work: Work,
+        wait: Duration,
+    ) -> Result<Place, bool> {
+        let (until, mut place) =
+            (tokio::time::Instant::now() + wait.min(TURN_WAIT), Place::default());
         for (account, is_own) in self.accounts(org, credential).into_iter().zip([true, false]) {
             let turn = account.turns(work).clone().acquire_many_owned(work.places());
             // Never closed.
             place.permits.extend(timeout_at(until, turn).await.map_err(|_late| is_own)?);
             // While a call waits for its throttle, it holds no turn of its org. Questions to other nodes take little of this one's time.
             if let Some(throttle) = account.throttle.as_ref().filter(|_| work != Work::Remote) {
-                place.throttled = timeout_at(until, throttle.turn()).await.map_err(|_late| is_own)?;
+                place.throttled =
+                    timeout_at(until, throttle.turn()).await.map_err(|_late| is_own)?;
             }
         }
         place.throttled.iter_mut().for_each(Turn::begin);
@@ -375,7 +436,13 @@ impl Admission {
     }
 
     /// Refuses a turn. `is_own` says whether the credential has taken all of its own; otherwise others of its org have taken theirs.
-    fn refuse_turn(&self, org: &OrgCode, credential: &CredentialId, work: Work, is_own: bool) -> ApiError {
+    fn refuse_turn(
+        &self,
+        org: &OrgCode,
+        credential: &CredentialId,
+        work: Work,
+        is_own: bool,
+    ) -> ApiError {
         let may_count = match work {
             // Questions that wait for those of other orgs keep their turns meanwhile.
             Work::Question => Arc::strong_count(&self.queued) == 1,
@@ -393,11 +460,18 @@ impl Admission {
     }
 
     /// Waits until a change of so many bytes may enter the log.
-    pub async fn pace(&self, org: Option<&OrgCode>, credential: &CredentialId, bytes: usize) -> Result<(), ApiError> {
+    pub async fn pace(
+        &self,
+        org: Option<&OrgCode>,
+        credential: &CredentialId,
+        bytes: usize,
+    ) -> Result<(), ApiError> {
         let Some(org) = org else { return Ok(()) };
         let count = u32::try_from(1 + bytes / CHANGE_BYTES).unwrap_or(u32::MAX);
         for (account, is_own) in self.accounts(org, credential).into_iter().zip([true, false]) {
-            let at = account.change_at(Instant::now(), count).ok_or_else(|| self.refuse(org, credential, "too many changes", is_own.then_some(0)))?;
+            let at = account.change_at(Instant::now(), count).ok_or_else(|| {
+                self.refuse(org, credential, "too many changes", is_own.then_some(0))
+            })?;
             tokio::time::sleep_until(at.into()).await;
         }
         Ok(())
@@ -406,14 +480,20 @@ impl Admission {
     /// Counts the bytes that a change takes in the log and in the audit beyond those of its request: as many as it has, so much has
     /// each node to do. The changes after it wait for them.
     pub fn charge(&self, org: Option<&OrgCode>, credential: &CredentialId, bytes: usize) {
-        let time = |account: &Account| account.change_every * u32::try_from(bytes / CHANGE_BYTES).unwrap_or(u32::MAX);
+        let time = |account: &Account| {
+            account.change_every * u32::try_from(bytes / CHANGE_BYTES).unwrap_or(u32::MAX)
+        };
         let accounts = org.into_iter().flat_map(|org| self.accounts(org, credential));
         accounts.for_each(|account| *lock(&account.next_change) += time(&account));
     }
 
     fn connections(&self, org: Option<&OrgCode>) -> Connections {
         let permits = |count| Arc::new(Semaphore::new(count));
-        let new = || Connections { standing: permits(CONNECTIONS_MAX), served: permits(SERVED_MAX), served_patiently: permits(SERVED_MAX) };
+        let new = || Connections {
+            standing: permits(CONNECTIONS_MAX),
+            served: permits(SERVED_MAX),
+            served_patiently: permits(SERVED_MAX),
+        };
         lock(&self.connections).entry(org.cloned()).or_insert_with(new).clone()
     }
 
@@ -429,9 +509,18 @@ impl Admission {
 
     /// Serves a connection of an org, or does other work for it, in turns: however many have something to do, a few at a time stand in
     /// the queue of those that are served, and other orgs' wait for these only. `patiently` says that patient threads do it.
-    pub async fn in_turn<T>(&self, org: Option<&OrgCode>, patiently: bool, work: impl Future<Output = T>) -> T {
+    pub async fn in_turn<T>(
+        &self,
+        org: Option<&OrgCode>,
+        patiently: bool,
+        work: impl Future<Output = T>,
+    ) -> T {
         let Connections { standing, served, served_patiently } = self.connections(org);
-        let (mut turns, mut turn, mut work) = (PollSemaphore::new(if patiently { served_patiently } else { served }), None, pin!(work));
+        let (mut turns, mut turn, mut work) = (
+            PollSemaphore::new(if patiently { served_patiently } else { served }),
+            None,
+            pin!(work),
+        );
         poll_fn(|cx| {
             if turn.is_none() {
                 turn = ready!(turns.poll_acquire(cx));
@@ -461,11 +550,16 @@ impl Admission {
 
     /// What the node's status says while somebody is refused. It names nobody: whoever sees it may not know of all orgs.
     pub fn alarm(&self) -> Option<String> {
-        let is_throttled = lock(&self.accounts).values().any(|account| account.throttled_until().is_some());
+        let is_throttled =
+            lock(&self.accounts).values().any(|account| account.throttled_until().is_some());
         let is_refused = lock(&self.refused).values().any(is_recent);
         let what = match (is_throttled, is_refused) {
-            (true, _) => "a credential goes on asking although it is refused, and is throttled: the log of this node names it; correct its program, or revoke it",
-            (false, true) => "an org asks for more than its share and is refused: the log of this node names it, `[shares]` in its configuration sets the share",
+            (true, _) => {
+                "a credential goes on asking although it is refused, and is throttled: the log of this node names it; correct its program, or revoke it"
+            }
+            (false, true) => {
+                "an org asks for more than its share and is refused: the log of this node names it, `[shares]` in its configuration sets the share"
+            }
             (false, false) => return None,
         };
         Some(what.to_owned())
@@ -479,7 +573,12 @@ fn is_recent(at: &Instant) -> bool {
 impl App {
     /// Answers a question that takes long: in its turn, and on threads that leave the processor to checks. It keeps its place
     /// until it has ended, whether its caller is there or not.
-    pub async fn ask<T, F>(&self, viewer: Viewer, bytes: usize, question: impl FnOnce(Self, Viewer) -> F) -> Result<T, ApiError>
+    pub async fn ask<T, F>(
+        &self,
+        viewer: Viewer,
+        bytes: usize,
+        question: impl FnOnce(Self, Viewer) -> F,
+    ) -> Result<T, ApiError>
     where
         T: Send + 'static,
         F: Future<Output = Result<T, ApiError>> + Send + 'static,
@@ -491,17 +590,30 @@ impl App {
             drop(place);
             answer
         });
-        asked.await.map_err(|ended| ApiError::new(ApiError::UNAVAILABLE, format!("the question ended early: {ended}")))?
+        asked.await.map_err(|ended| {
+            ApiError::new(ApiError::UNAVAILABLE, format!("the question ended early: {ended}"))
+        })?
     }
 
     /// What a change of so many bytes holds until Raft is done with it. Its credential may have been let in by another node.
-    pub async fn admit_change(&self, org: Option<&OrgCode>, credential: &CredentialId, bytes: usize) -> Result<Place, ApiError> {
+    pub async fn admit_change(
+        &self,
+        org: Option<&OrgCode>,
+        credential: &CredentialId,
+        bytes: usize,
+    ) -> Result<Place, ApiError> {
         let Some(org) = org else { return Ok(Place::default()) };
         self.turn(org, credential, Work::Change(bytes), TURN_WAIT).await
     }
 
     /// A turn for work that needs other nodes.
-    async fn turn(&self, org: &OrgCode, credential: &CredentialId, work: Work, wait: Duration) -> Result<Place, ApiError> {
+    async fn turn(
+        &self,
+        org: &OrgCode,
+        credential: &CredentialId,
+        work: Work,
+        wait: Duration,
+    ) -> Result<Place, ApiError> {
         let turn = self.admission.turn(org, credential, work, wait).await;
         turn.map_err(|is_own| {
             // Without a majority none of it ends, and the org has not asked for too much.
@@ -513,7 +625,11 @@ impl App {
     }
 
     /// Does work that others wait for, once it has one of some turns. The turn is the work's: a caller who goes away doesn't free it.
-    pub(super) async fn in_its_turn<T: Send + 'static>(&self, turns: &Arc<Semaphore>, work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
+    pub(super) async fn in_its_turn<T: Send + 'static>(
+        &self,
+        turns: &Arc<Semaphore>,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, JoinError> {
         let turn = self.admission.shared_turn(turns).await;
         let working = self.admission.threads.questions.spawn_blocking(move || {
             let _turn = turn;
@@ -524,10 +640,20 @@ impl App {
 
     /// What a check holds while it waits for the view that it is asked of; nothing if it needn't wait. Callers who get no turn are
     /// told before their deadline: otherwise they would take the node for one that has failed.
-    pub async fn admit_check(&self, viewer: &Viewer, at: &At, bytes: usize, deadline: Instant) -> Result<Place, ApiError> {
+    pub async fn admit_check(
+        &self,
+        viewer: &Viewer,
+        at: &At,
+        bytes: usize,
+        deadline: Instant,
+    ) -> Result<Place, ApiError> {
         let work = match at {
             At::Local => return Ok(Place::default()),
-            At::MaxStaleness(ms) if self.fresh.staleness().is_some_and(|s| s <= Duration::from_millis(*ms)) => return Ok(Place::default()),
+            At::MaxStaleness(ms)
+                if self.fresh.staleness().is_some_and(|s| s <= Duration::from_millis(*ms)) =>
+            {
+                return Ok(Place::default());
+            }
             At::AtLeast(_) => return self.admission.hold(viewer, bytes),
             At::MaxStaleness(_) | At::Linearizable => Work::Remote,
             At::AtExactly(_) => Work::Question,

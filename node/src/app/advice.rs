@@ -37,9 +37,16 @@ impl App {
     }
 
     /// The smallest group under which every call would have passed that any group can let pass.
-    pub async fn suggest(&self, viewer: &Viewer, request: SuggestRequest) -> Result<SuggestReply, ApiError> {
+    pub async fn suggest(
+        &self,
+        viewer: &Viewer,
+        request: SuggestRequest,
+    ) -> Result<SuggestReply, ApiError> {
         if request.calls.len() > SUGGEST_CALLS_MAX {
-            let message = format!("{} different calls: one question has at most {SUGGEST_CALLS_MAX}", request.calls.len());
+            let message = format!(
+                "{} different calls: one question has at most {SUGGEST_CALLS_MAX}",
+                request.calls.len()
+            );
             return Err(ApiError::new(ApiError::BAD_REQUEST, message));
         }
         let org = self.whole_org(viewer, request.org)?;
@@ -47,12 +54,22 @@ impl App {
         let (calls, narrow) = (request.calls, request.narrow);
         let task = tokio::task::spawn_blocking(move || {
             let state = view.state.orgs.get(&org).ok_or_else(|| gone(&org))?;
-            let found = suggest(state, calls.iter().map(|(method, path, _)| (method.as_str(), path.as_str())), narrow);
-            let mut reply = SuggestReply { grants: found.grants, revision: view.revision, ..SuggestReply::default() };
+            let found = suggest(
+                state,
+                calls.iter().map(|(method, path, _)| (method.as_str(), path.as_str())),
+                narrow,
+            );
+            let mut reply = SuggestReply {
+                grants: found.grants,
+                revision: view.revision,
+                ..SuggestReply::default()
+            };
             for ((method, path, count), reason) in calls.into_iter().zip(found.left) {
                 match reason {
                     None => reply.covered = reply.covered.saturating_add(count),
-                    Some(reason) => reply.left.push((method, path, reason.as_str().to_owned(), count)),
+                    Some(reason) => {
+                        reply.left.push((method, path, reason.as_str().to_owned(), count))
+                    }
                 }
             }
             reply.left_total = reply.left.len() as u64;

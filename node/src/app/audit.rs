@@ -45,7 +45,9 @@ pub(super) fn weight(row: &AuditRow) -> usize {
 
 /// What the entries that an org sees are read by: its own, and what was done to the platform's catalogue. Without an org, all are.
 pub(super) fn subjects_of(org: Option<&OrgCode>) -> Vec<AuditSubject> {
-    org.map_or_else(Vec::new, |org| vec![AuditSubject::Org(org.clone()), AuditSubject::Object(ObjectId::Platform)])
+    org.map_or_else(Vec::new, |org| {
+        vec![AuditSubject::Org(org.clone()), AuditSubject::Object(ObjectId::Platform)]
+    })
 }
 
 /// An entry as an org sees it. One that is no org's, such as a new catalogue or the end of what was limited in time, has only what
@@ -56,7 +58,9 @@ pub(super) fn of_org(mut row: AuditRow, org: &OrgCode) -> Option<AuditRow> {
     }
     // The cluster's first entry has the first catalogue in it, and is none's.
     let is_new_catalogue = &*row.command == "catalogue apply";
-    row.changes.retain(|change| change.org() == Some(org) || is_new_catalogue && change.id() == Some(ObjectId::Platform));
+    row.changes.retain(|change| {
+        change.org() == Some(org) || is_new_catalogue && change.id() == Some(ObjectId::Platform)
+    });
     Some(row).filter(|row| !row.changes.is_empty())
 }
 
@@ -78,7 +82,8 @@ struct Search {
 impl Search {
     fn parse(viewer: &Viewer, state: &State, query: AuditQuery) -> Result<Self, ApiError> {
         let org = viewer.org().cloned().or(query.org);
-        let actors = query.actor.map(|text| actors(viewer, state, org.as_ref(), &text)).transpose()?;
+        let actors =
+            query.actor.map(|text| actors(viewer, state, org.as_ref(), &text)).transpose()?;
         let max = if query.max == 0 { AUDIT_PAGE_MAX } else { query.max.min(AUDIT_PAGE_MAX) };
         Ok(Self {
             org,
@@ -105,13 +110,22 @@ impl Search {
     /// Whether an entry is asked for. The row must contain only what the viewer sees, since the text is looked for in all of it.
     fn wants(&self, row: &AuditRow, state: &State) -> bool {
         self.actors.as_ref().is_none_or(|actors| actors.contains(&row.actor))
-            && self.object.as_ref().is_none_or(|id| row.changes.iter().any(|c| c.id().as_ref() == Some(id)))
-            && (self.text.is_empty() || AuditEntry::of(row, state).mentions(&row.changes, &self.text))
+            && self
+                .object
+                .as_ref()
+                .is_none_or(|id| row.changes.iter().any(|c| c.id().as_ref() == Some(id)))
+            && (self.text.is_empty()
+                || AuditEntry::of(row, state).mentions(&row.changes, &self.text))
     }
 
     /// The revisions it can lie between, both included, and the one in force at the end of the time asked for. Entries are in the order
     /// of their times, but for some that a wrong clock has stamped.
-    fn range(&self, audit: &AuditReader, floor: Revision, head: Revision) -> Result<(Revision, Revision, Option<Revision>), Fault> {
+    fn range(
+        &self,
+        audit: &AuditReader,
+        floor: Revision,
+        head: Revision,
+    ) -> Result<(Revision, Revision, Option<Revision>), Fault> {
         let (mut low, mut high, mut in_force) = (floor, head, None);
         if let Some(since) = self.since {
             low = low.max(not_before(audit, floor, head, since)?);
@@ -173,21 +187,31 @@ impl Search {
     /// An entry of a page: of its changes those about the object asked for, else the first.
     fn entry_of(&self, row: &AuditRow, state: &State) -> AuditEntry {
         let about = |change: &&Change| self.object.is_none() || change.id() == self.object;
-        let changes = row.changes.iter().filter(about).take(PAGE_CHANGES).cloned().map(shown).collect();
+        let changes =
+            row.changes.iter().filter(about).take(PAGE_CHANGES).cloned().map(shown).collect();
         AuditEntry { changes, ..AuditEntry::of(row, state) }
     }
 }
 
 /// Whose entries are asked for: a credential's, or with `user:` those of all that a person has or had. Whoever sees all of an org
 /// is told that nobody there is called so.
-fn actors(viewer: &Viewer, state: &State, org: Option<&OrgCode>, text: &str) -> Result<Vec<Actor>, ApiError> {
+fn actors(
+    viewer: &Viewer,
+    state: &State,
+    org: Option<&OrgCode>,
+    text: &str,
+) -> Result<Vec<Actor>, ApiError> {
     let Some(person) = text.strip_prefix("user:") else {
-        let id = text.parse::<CredentialId>().map_err(|why| ApiError::new(ApiError::BAD_REQUEST, format!("the actor is a credential's id: {why}")))?;
+        let id = text.parse::<CredentialId>().map_err(|why| {
+            ApiError::new(ApiError::BAD_REQUEST, format!("the actor is a credential's id: {why}"))
+        })?;
         return Ok(vec![Actor::Credential(id)]);
     };
     let theirs = credentials_of(state, org, person);
     if theirs.is_empty() && org.is_none_or(|org| viewer.sees_all(state, org.as_str())) {
-        let message = format!("no user `{person}` had a way in: `user list` shows who there is, the id finds whoever was removed, and `actor` takes a credential of anybody");
+        let message = format!(
+            "no user `{person}` had a way in: `user list` shows who there is, the id finds whoever was removed, and `actor` takes a credential of anybody"
+        );
         return Err(ApiError::new(ApiError::NOT_FOUND, message));
     }
     Ok(theirs.into_iter().map(Actor::Credential).collect())
@@ -198,13 +222,23 @@ fn actors(viewer: &Viewer, state: &State, org: Option<&OrgCode>, text: &str) -> 
 fn undone(audit: &AuditReader, row: &AuditRow) -> Result<(Option<Revision>, usize), Fault> {
     let Command::Revert { changes, .. } = plan::inverse(row) else { return Ok((None, 0)) };
     let mut restored = changes.iter().rev().filter_map(Change::id);
-    let Some(object) = restored.find(|id| !matches!(id, ObjectId::Proposal(..) | ObjectId::Override(..))) else { return Ok((None, 0)) };
-    let page = AuditPage { from: Revision(row.revision.0.saturating_add(1)), order: Order::Up, max: BATCH_ROWS };
+    let Some(object) =
+        restored.find(|id| !matches!(id, ObjectId::Proposal(..) | ObjectId::Override(..)))
+    else {
+        return Ok((None, 0));
+    };
+    let page = AuditPage {
+        from: Revision(row.revision.0.saturating_add(1)),
+        order: Order::Up,
+        max: BATCH_ROWS,
+    };
     let (mut undoing, mut read) = (Vec::new(), 0);
     for by in audit.about(&[AuditSubject::Object(object)], page)? {
         let by = by?;
         read += weight(&by);
-        let Some(of) = undoes(&by).filter(|of| (row.revision..by.revision).contains(of)) else { continue };
+        let Some(of) = undoes(&by).filter(|of| (row.revision..by.revision).contains(of)) else {
+            continue;
+        };
         let later = if of == row.revision { None } else { audit.rows(of, 1)?.pop() };
         read += later.as_ref().map_or(0, weight);
         if restores(&by, later.as_ref().unwrap_or(row)) {
@@ -215,7 +249,12 @@ fn undone(audit: &AuditReader, row: &AuditRow) -> Result<(Option<Revision>, usiz
 }
 
 /// The first revision whose entry is not before a moment; the one after the head if there is none.
-fn not_before(audit: &AuditReader, floor: Revision, head: Revision, moment: Tick) -> Result<Revision, Fault> {
+fn not_before(
+    audit: &AuditReader,
+    floor: Revision,
+    head: Revision,
+    moment: Tick,
+) -> Result<Revision, Fault> {
     let (mut low, mut high) = (floor.0, head.0.saturating_add(1));
     while low < high {
         let middle = low + (high - low) / 2;
@@ -250,13 +289,21 @@ fn is_about_all(change: &Change) -> bool {
 }
 
 /// What differs over a run of rows, oldest first: each object once, as it was before the first and after the last.
-fn folded(rows: impl Iterator<Item = AuditRow>, org: &OrgCode, into: &mut BTreeMap<String, Change>) {
-    for change in rows.flat_map(|row| row.changes).filter(|c| c.org() == Some(org) || is_about_all(c)) {
+fn folded(
+    rows: impl Iterator<Item = AuditRow>,
+    org: &OrgCode,
+    into: &mut BTreeMap<String, Change>,
+) {
+    for change in
+        rows.flat_map(|row| row.changes).filter(|c| c.org() == Some(org) || is_about_all(c))
+    {
         let Some(id) = change.id() else { continue };
         match into.entry(id.to_string()) {
             Entry::Vacant(vacant) => drop(vacant.insert(change)),
             // It came and went.
-            Entry::Occupied(held) if held.get().before.is_none() && change.after.is_none() => drop(held.remove()),
+            Entry::Occupied(held) if held.get().before.is_none() && change.after.is_none() => {
+                drop(held.remove())
+            }
             Entry::Occupied(mut held) => held.get_mut().after = change.after,
         }
     }
@@ -276,7 +323,10 @@ fn differs(change: &Change) -> bool {
 /// Refuses a question about another org than the viewer's own: to them it isn't there.
 pub(super) fn only_own(viewer: &Viewer, asked: Option<&OrgCode>) -> Result<(), ApiError> {
     match (asked, viewer.org()) {
-        (Some(asked), Some(own)) if asked != own => Err(ApiError::new(ApiError::NOT_FOUND, format!("org_unknown: there is no org `{asked}`"))),
+        (Some(asked), Some(own)) if asked != own => Err(ApiError::new(
+            ApiError::NOT_FOUND,
+            format!("org_unknown: there is no org `{asked}`"),
+        )),
         _ => Ok(()),
     }
 }
@@ -291,9 +341,16 @@ fn faulty(fault: Fault) -> ApiError {
 
 impl App {
     /// The org that a question is about, if the viewer sees it.
-    pub(super) fn org_asked(&self, viewer: &Viewer, org: Option<OrgCode>) -> Result<OrgCode, ApiError> {
+    pub(super) fn org_asked(
+        &self,
+        viewer: &Viewer,
+        org: Option<OrgCode>,
+    ) -> Result<OrgCode, ApiError> {
         let Some(org) = org.or_else(|| viewer.org().cloned()) else {
-            return Err(ApiError::new(ApiError::BAD_REQUEST, "name the org: this credential spans all"));
+            return Err(ApiError::new(
+                ApiError::BAD_REQUEST,
+                "name the org: this credential spans all",
+            ));
         };
         if viewer.sees_org(org.as_str()) && self.views.load().state.orgs.contains_key(&org) {
             Ok(org)
@@ -303,16 +360,26 @@ impl App {
     }
 
     /// The same of what is asked of an org as a whole, which those alone are answered who see all of it.
-    pub(super) fn whole_org(&self, viewer: &Viewer, org: Option<OrgCode>) -> Result<OrgCode, ApiError> {
+    pub(super) fn whole_org(
+        &self,
+        viewer: &Viewer,
+        org: Option<OrgCode>,
+    ) -> Result<OrgCode, ApiError> {
         let org = self.org_asked(viewer, org)?;
         if viewer.sees_all(&self.views.load().state, org.as_str()) {
             return Ok(org);
         }
-        Err(ApiError::new(ApiError::FORBIDDEN, format!("this is asked of `{org}` as a whole: its owners and platform operators may")))
+        Err(ApiError::new(
+            ApiError::FORBIDDEN,
+            format!("this is asked of `{org}` as a whole: its owners and platform operators may"),
+        ))
     }
 
     /// Reads the audit off the runtime's threads, a few readers at a time: an entry may have megabytes.
-    pub(super) async fn read_audit<T: Send + 'static>(&self, read: impl FnOnce() -> Result<T, Fault> + Send + 'static) -> Result<T, ApiError> {
+    pub(super) async fn read_audit<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> Result<T, Fault> + Send + 'static,
+    ) -> Result<T, ApiError> {
         self.in_its_turn(&self.audit_readers, read).await.map_err(ended)?.map_err(faulty)
     }
 
@@ -327,27 +394,42 @@ impl App {
     }
 
     /// One entry with all that it changed, as far as it fits one answer.
-    pub async fn audit_entry(&self, viewer: &Viewer, revision: Revision) -> Result<AuditEntry, ApiError> {
+    pub async fn audit_entry(
+        &self,
+        viewer: &Viewer,
+        revision: Revision,
+    ) -> Result<AuditEntry, ApiError> {
         let (row, _is_whole) = self.audit_row(viewer, revision).await?;
         let (audit, about) = (self.audit.clone(), row.clone());
         let (undone_by, _read) = self.read_audit(move || undone(&audit, &about)).await?;
-        Ok(AuditEntry { changes: fitting(row.changes.iter().cloned()), undone_by, ..AuditEntry::of(&row, &self.views.load().state) })
+        Ok(AuditEntry {
+            changes: fitting(row.changes.iter().cloned()),
+            undone_by,
+            ..AuditEntry::of(&row, &self.views.load().state)
+        })
     }
 
     /// The command that would undo an entry. What it may not undo is refused when it is planned, not here.
     pub async fn inverse(&self, viewer: &Viewer, of: Revision) -> Result<ByteBuf, ApiError> {
         let (row, is_whole) = self.audit_row(viewer, of).await?;
         if !is_whole {
-            let message = format!("entry {of} can only be undone as a whole, and you see a part of it: ask an owner");
+            let message = format!(
+                "entry {of} can only be undone as a whole, and you see a part of it: ask an owner"
+            );
             return Err(ApiError::new(ApiError::FORBIDDEN, message));
         }
         let command = match plan::inverse(&row) {
-            Command::Revert { of, changes } => Command::Revert { of, changes: changes.into_iter().map(shown).collect() },
+            Command::Revert { of, changes } => {
+                Command::Revert { of, changes: changes.into_iter().map(shown).collect() }
+            }
             other => other,
         };
         let bytes = encode_command(&command)?;
         if bytes.len() > bailiwick_rpc::limits::FRAME_BYTES_MAX - 64 * 1024 {
-            let message = format!("entry {of} is too large to be undone at once ({} bytes): put back what it changed in parts", bytes.len());
+            let message = format!(
+                "entry {of} is too large to be undone at once ({} bytes): put back what it changed in parts",
+                bytes.len()
+            );
             return Err(ApiError::new(ApiError::BAD_REQUEST, message));
         }
         Ok(bytes)
@@ -362,39 +444,63 @@ impl App {
         if newest >= revision {
             return Ok(());
         }
-        Err(ApiError::new(ApiError::NOT_FOUND, format!("there is no revision {revision} yet: the present one is {newest}")))
+        Err(ApiError::new(
+            ApiError::NOT_FOUND,
+            format!("there is no revision {revision} yet: the present one is {newest}"),
+        ))
     }
 
     /// An entry as the viewer sees it, and whether they see all that it changed.
-    async fn audit_row(&self, viewer: &Viewer, revision: Revision) -> Result<(AuditRow, bool), ApiError> {
+    async fn audit_row(
+        &self,
+        viewer: &Viewer,
+        revision: Revision,
+    ) -> Result<(AuditRow, bool), ApiError> {
         self.must_have(revision).await?;
         let audit = self.audit.clone();
-        let (row, floor) = self.read_audit(move || Ok((audit.rows(revision, 1)?.into_iter().next(), audit.floor()?))).await?;
-        let row = row.filter(|row| row.revision == revision).and_then(|row| if let Some(org) = viewer.org() { of_org(row, org) } else { Some(row) });
+        let (row, floor) = self
+            .read_audit(move || Ok((audit.rows(revision, 1)?.into_iter().next(), audit.floor()?)))
+            .await?;
+        let row = row.filter(|row| row.revision == revision).and_then(|row| {
+            if let Some(org) = viewer.org() { of_org(row, org) } else { Some(row) }
+        });
         let changes = row.as_ref().map_or(0, |row| row.changes.len());
         match row.and_then(|row| visible_part(viewer, &self.views.load().state, row)) {
             Some(row) => {
                 let is_whole = row.changes.len() == changes;
                 Ok((row, is_whole))
             }
-            None if revision < floor && revision > Revision(0) => {
-                Err(ApiError::new(ApiError::COMPACTED, format!("entry {revision} is no longer held: the first that is kept is {floor}")))
+            None if revision < floor && revision > Revision(0) => Err(ApiError::new(
+                ApiError::COMPACTED,
+                format!("entry {revision} is no longer held: the first that is kept is {floor}"),
+            )),
+            None => {
+                Err(ApiError::new(ApiError::NOT_FOUND, format!("there is no entry {revision}")))
             }
-            None => Err(ApiError::new(ApiError::NOT_FOUND, format!("there is no entry {revision}"))),
         }
     }
 
     /// What differs between two revisions of an org.
-    pub async fn diff(&self, viewer: &Viewer, org: Option<OrgCode>, from: Revision, to: Revision) -> Result<DiffReply, ApiError> {
+    pub async fn diff(
+        &self,
+        viewer: &Viewer,
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> Result<DiffReply, ApiError> {
         let org = self.whole_org(viewer, org)?;
         let (low, high) = (from.min(to), from.max(to));
         if high.0 - low.0 > DIFF_ENTRIES_MAX {
-            let message = format!("{} entries lie between {low} and {high}: at most {DIFF_ENTRIES_MAX} can be compared", high.0 - low.0);
+            let message = format!(
+                "{} entries lie between {low} and {high}: at most {DIFF_ENTRIES_MAX} can be compared",
+                high.0 - low.0
+            );
             return Err(ApiError::new(ApiError::BAD_REQUEST, message));
         }
         self.must_have(high).await?;
         let (audit, about) = (self.audit.clone(), org.clone());
-        let mut changes = self.read_audit(move || changes_between(&audit, &about, low, high)).await??;
+        let mut changes =
+            self.read_audit(move || changes_between(&audit, &about, low, high)).await??;
         if from > to {
             changes = changes.iter().map(Change::inverse).collect();
         }
@@ -404,14 +510,22 @@ impl App {
         let is_same = changes.is_empty();
         // Of a change of the clock, only what began or ended in this org matters.
         changes.retain(|change| change.id() != Some(ObjectId::Clock));
-        let mut reply = DiffReply { changes_total: changes.len() as u64, from, to, ..DiffReply::default() };
+        let mut reply =
+            DiffReply { changes_total: changes.len() as u64, from, to, ..DiffReply::default() };
         if !is_same {
             let before = self.state_of(from).await.map_err(NoView::into_api)?;
             let after = self.state_of(to).await.map_err(NoView::into_api)?;
             let compared = tokio::task::spawn_blocking(move || {
-                let (old, new) = if before.clock <= after.clock { (&before, &after) } else { (&after, &before) };
-                let flipped = old.flipping(new.clock).map(|id| Change { before: before.get(id), after: after.get(id) });
-                let judged: Vec<Change> = changes.iter().cloned().chain(flipped.filter(|change| change.org() == Some(&org))).collect();
+                let (old, new) =
+                    if before.clock <= after.clock { (&before, &after) } else { (&after, &before) };
+                let flipped = old
+                    .flipping(new.clock)
+                    .map(|id| Change { before: before.get(id), after: after.get(id) });
+                let judged: Vec<Change> = changes
+                    .iter()
+                    .cloned()
+                    .chain(flipped.filter(|change| change.org() == Some(&org)))
+                    .collect();
                 (impact(&alone(&before, &org), &alone(&after, &org), &judged), changes)
             });
             let (impact, changes) = compared.await.map_err(ended)?;
@@ -431,12 +545,25 @@ fn alone(state: &State, org: &OrgCode) -> State {
 
 /// The changes of an org's entries after `low` up to `high`, one for each object; refused if some are no longer held, or if they are
 /// too many to be held at once. Time limits that ended and new versions of the platform's catalogue change an org, too.
-fn changes_between(audit: &AuditReader, org: &OrgCode, low: Revision, high: Revision) -> Result<Result<Vec<Change>, ApiError>, Fault> {
+fn changes_between(
+    audit: &AuditReader,
+    org: &OrgCode,
+    low: Revision,
+    high: Revision,
+) -> Result<Result<Vec<Change>, ApiError>, Fault> {
     if audit.floor()? > Revision(low.0.saturating_add(1)) {
         return Ok(Err(NoView::Indeterminate(Reason::Compacted).into_api()));
     }
-    let subjects = [AuditSubject::Org(org.clone()), AuditSubject::Object(ObjectId::Clock), AuditSubject::Object(ObjectId::Platform)];
-    let page = AuditPage { from: Revision(low.0.saturating_add(1)), order: Order::Up, max: usize::try_from(high.0 - low.0).unwrap_or(usize::MAX) };
+    let subjects = [
+        AuditSubject::Org(org.clone()),
+        AuditSubject::Object(ObjectId::Clock),
+        AuditSubject::Object(ObjectId::Platform),
+    ];
+    let page = AuditPage {
+        from: Revision(low.0.saturating_add(1)),
+        order: Order::Up,
+        max: usize::try_from(high.0 - low.0).unwrap_or(usize::MAX),
+    };
     let (mut changes, mut read) = (BTreeMap::new(), 0);
     for row in audit.about(&subjects, page)? {
         let row = row?;
@@ -466,7 +593,10 @@ pub(super) mod tests {
     use bailiwick_policy::permission::ModuleGrant;
     use bailiwick_policy::place::Place;
     use bailiwick_storage::engine::MemoryEngine;
-    use bailiwick_storage::{Driver, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Storage, TypeConfig, encode_envelope};
+    use bailiwick_storage::{
+        Driver, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Storage, TypeConfig,
+        encode_envelope,
+    };
     use openraft::storage::{RaftLogStorageExt, RaftStateMachine};
 
     use super::*;
@@ -480,12 +610,31 @@ pub(super) mod tests {
     impl Lived {
         pub async fn new() -> Self {
             let disk = MemoryDisk::new().unwrap();
-            let mut lived = Self { store: Storage::open_disk(&disk, Driver::Inline).unwrap(), disk };
-            lived.commit(Command::InitCluster { cluster: "c1".into(), operator: Secret::CertificateFingerprint([7; 32]) }).await;
+            let mut lived =
+                Self { store: Storage::open_disk(&disk, Driver::Inline).unwrap(), disk };
+            lived
+                .commit(Command::InitCluster {
+                    cluster: "c1".into(),
+                    operator: Secret::CertificateFingerprint([7; 32]),
+                })
+                .await;
             for org in ["acme", "rival"] {
                 let named = |text: &str| text.parse().unwrap();
-                lived.commit(Command::CreateOrg { org: org.parse().unwrap(), name: named(org), owner: "ann".parse().unwrap(), owner_name: named("Ann") }).await;
-                lived.commit(Command::SetDefault { org: org.parse().unwrap(), group: Some("Admin".into()), observe: false }).await;
+                lived
+                    .commit(Command::CreateOrg {
+                        org: org.parse().unwrap(),
+                        name: named(org),
+                        owner: "ann".parse().unwrap(),
+                        owner_name: named("Ann"),
+                    })
+                    .await;
+                lived
+                    .commit(Command::SetDefault {
+                        org: org.parse().unwrap(),
+                        group: Some("Admin".into()),
+                        observe: false,
+                    })
+                    .await;
             }
             lived
         }
@@ -494,21 +643,62 @@ pub(super) mod tests {
         pub async fn commit(&mut self, command: Command) -> Revision {
             let index = self.view().revision.0;
             let at = 1_780_000_000_000 + index;
-            let actor = if index == 0 { Actor::System } else { Actor::Credential("operator-1".parse().unwrap()) };
+            let actor = if index == 0 {
+                Actor::System
+            } else {
+                Actor::Credential("operator-1".parse().unwrap())
+            };
             let request_id = RequestId(u128::from(at) << 80 | u128::from(index));
-            let envelope = Envelope { request_id, actor, proposed_at: Tick(at), reads: Vec::new(), reason: None, job: None, command };
+            let envelope = Envelope {
+                request_id,
+                actor,
+                proposed_at: Tick(at),
+                reads: Vec::new(),
+                reason: None,
+                job: None,
+                command,
+            };
             let log_id = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index };
-            let entry = bailiwick_storage::Entry { log_id, payload: EntryPayload::Normal(encode_envelope(&envelope)) };
-            RaftLogStorageExt::<TypeConfig>::blocking_append(&mut self.store.log, [entry.clone()]).await.unwrap();
-            RaftStateMachine::<TypeConfig>::apply(&mut self.store.machine, futures::stream::iter([Ok((entry, None))])).await.unwrap();
-            assert_eq!(self.view().revision, Revision(index + 1), "`{}` is refused", envelope.command.name());
+            let entry = bailiwick_storage::Entry {
+                log_id,
+                payload: EntryPayload::Normal(encode_envelope(&envelope)),
+            };
+            RaftLogStorageExt::<TypeConfig>::blocking_append(&mut self.store.log, [entry.clone()])
+                .await
+                .unwrap();
+            RaftStateMachine::<TypeConfig>::apply(
+                &mut self.store.machine,
+                futures::stream::iter([Ok((entry, None))]),
+            )
+            .await
+            .unwrap();
+            assert_eq!(
+                self.view().revision,
+                Revision(index + 1),
+                "`{}` is refused",
+                envelope.command.name()
+            );
             self.view().revision
         }
 
         /// Makes or renames the stores of an org with these numbers.
-        pub async fn stores(&mut self, org: &str, mode: PutMode, numbers: std::ops::Range<usize>, name: &str) -> Revision {
-            let row = |n| StoreRow { name: Some(format!("{name} {n}").parse().unwrap()), ..StoreRow::new(format!("s{n}").parse().unwrap()) };
-            self.commit(Command::PutStores { org: org.parse().unwrap(), mode, rows: numbers.map(row).collect() }).await
+        pub async fn stores(
+            &mut self,
+            org: &str,
+            mode: PutMode,
+            numbers: std::ops::Range<usize>,
+            name: &str,
+        ) -> Revision {
+            let row = |n| StoreRow {
+                name: Some(format!("{name} {n}").parse().unwrap()),
+                ..StoreRow::new(format!("s{n}").parse().unwrap())
+            };
+            self.commit(Command::PutStores {
+                org: org.parse().unwrap(),
+                mode,
+                rows: numbers.map(row).collect(),
+            })
+            .await
         }
 
         pub fn view(&self) -> Arc<View> {
@@ -527,7 +717,9 @@ pub(super) mod tests {
         let half = lived.stores("acme", PutMode::Create, 0..60, "Store").await;
         let rivals = lived.stores("rival", PutMode::Create, 0..60, "Store").await;
         let all = lived.stores("acme", PutMode::Create, 60..120, "Store").await;
-        let between = |low, high| changes_between(&lived.store.audit, &"acme".parse().unwrap(), low, high).unwrap();
+        let between = |low, high| {
+            changes_between(&lived.store.audit, &"acme".parse().unwrap(), low, high).unwrap()
+        };
         assert_eq!(between(before, half).unwrap().len(), 60);
         assert_eq!(between(before, rivals).unwrap().len(), 60);
         assert_eq!(between(half, all).unwrap().len(), 60);
@@ -551,9 +743,14 @@ pub(super) mod tests {
         let (view, operator) = (lived.view(), lived.operator());
         let (mut cursor, mut pages, mut entries) = (None, 0, Vec::new());
         loop {
-            let query = AuditQuery { org: Some("acme".parse().unwrap()), cursor, ..AuditQuery::default() };
-            let reply = Search::parse(&operator, &view.state, query).unwrap().run(&lived.store.audit, &operator, &view).unwrap();
-            entries.extend(reply.entries.into_iter().map(|entry| (entry.revision, entry.undone_by)));
+            let query =
+                AuditQuery { org: Some("acme".parse().unwrap()), cursor, ..AuditQuery::default() };
+            let reply = Search::parse(&operator, &view.state, query)
+                .unwrap()
+                .run(&lived.store.audit, &operator, &view)
+                .unwrap();
+            entries
+                .extend(reply.entries.into_iter().map(|entry| (entry.revision, entry.undone_by)));
             pages += 1;
             cursor = reply.next;
             if cursor.is_none() {
@@ -561,9 +758,14 @@ pub(super) mod tests {
             }
         }
         assert!(pages > 1);
-        let of_acme = |revision: &Revision| ![Revision(1), Revision(4), Revision(5)].contains(revision);
+        let of_acme =
+            |revision: &Revision| ![Revision(1), Revision(4), Revision(5)].contains(revision);
         let all = (1..=undone_by.0).rev().map(Revision).filter(of_acme);
-        assert_eq!(entries, all.map(|revision| (revision, (revision == last).then_some(undone_by))).collect::<Vec<_>>());
+        assert_eq!(
+            entries,
+            all.map(|revision| (revision, (revision == last).then_some(undone_by)))
+                .collect::<Vec<_>>()
+        );
     }
 
     #[tokio::test]
@@ -571,10 +773,19 @@ pub(super) mod tests {
         let mut lived = Lived::new().await;
         let org: OrgCode = "acme".parse().unwrap();
         lived.stores("acme", PutMode::Create, 0..1, "Store").await;
-        let bob = UserRow { name: Some("Bob".parse().unwrap()), places: Field::To(vec![Place::Org]), ..UserRow::new("bob".parse().unwrap()) };
-        lived.commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![bob] }).await;
+        let bob = UserRow {
+            name: Some("Bob".parse().unwrap()),
+            places: Field::To(vec![Place::Org]),
+            ..UserRow::new("bob".parse().unwrap())
+        };
+        lived
+            .commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![bob] })
+            .await;
         let state = lived.view().state.clone();
-        let gone = [ObjectId::User(org.clone(), "bob".parse().unwrap()), ObjectId::Store(org.clone(), "s0".parse().unwrap())];
+        let gone = [
+            ObjectId::User(org.clone(), "bob".parse().unwrap()),
+            ObjectId::Store(org.clone(), "s0".parse().unwrap()),
+        ];
         let changes = gone.iter().map(|id| Change { before: state.get(id), after: None }).collect();
         let pruned = lived.commit(Command::Apply { org, changes }).await;
         let row = lived.store.audit.rows(pruned, 1).unwrap().remove(0);
@@ -589,8 +800,15 @@ pub(super) mod tests {
         lived.stores("rival", PutMode::Create, 0..50, "Store").await;
         let (view, operator) = (lived.view(), lived.operator());
         let found = |text: &str| {
-            let query = AuditQuery { org: Some("acme".parse().unwrap()), text: text.to_owned(), ..AuditQuery::default() };
-            let reply = Search::parse(&operator, &view.state, query).unwrap().run(&lived.store.audit, &operator, &view).unwrap();
+            let query = AuditQuery {
+                org: Some("acme".parse().unwrap()),
+                text: text.to_owned(),
+                ..AuditQuery::default()
+            };
+            let reply = Search::parse(&operator, &view.state, query)
+                .unwrap()
+                .run(&lived.store.audit, &operator, &view)
+                .unwrap();
             reply.entries.iter().map(|entry| entry.revision).collect::<Vec<_>>()
         };
         assert_eq!((found("STORE:s39"), found("store:s49")), (vec![made], Vec::new()));
@@ -602,18 +820,55 @@ pub(super) mod tests {
         let (org, bob): (OrgCode, UserId) = ("acme".parse().unwrap(), "bob".parse().unwrap());
         let made = lived.stores("acme", PutMode::Create, 0..2, "Store").await;
         let there = || vec!["store:s0".parse::<Place>().unwrap()];
-        let row = UserRow { name: Some("Bob".parse().unwrap()), user_type: Some(UserType::Admin), places: Field::To(there()), ..UserRow::new(bob.clone()) };
-        lived.commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![row] }).await;
-        let grants = vec![ModuleGrant { module: "Administration/Audit".parse().unwrap(), actions: "V".parse().unwrap() }];
-        lived.commit(Command::CreateSet { org: org.clone(), name: "Auditor".parse().unwrap(), description: "".into(), grants, clone_of: None }).await;
+        let row = UserRow {
+            name: Some("Bob".parse().unwrap()),
+            user_type: Some(UserType::Admin),
+            places: Field::To(there()),
+            ..UserRow::new(bob.clone())
+        };
+        lived
+            .commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![row] })
+            .await;
+        let grants = vec![ModuleGrant {
+            module: "Administration/Audit".parse().unwrap(),
+            actions: "V".parse().unwrap(),
+        }];
+        lived
+            .commit(Command::CreateSet {
+                org: org.clone(),
+                name: "Auditor".parse().unwrap(),
+                description: "".into(),
+                grants,
+                clone_of: None,
+            })
+            .await;
         let sets = vec![Assign::new("Auditor").at(there())];
-        lived.commit(Command::AssignSets { org: org.clone(), user: bob.clone(), verb: Verb::Add, sets, permissions: Vec::new() }).await;
-        let viewer = Viewer { credential: "bob".parse().unwrap(), label: "Bob".into(), kind: CredentialKind::User { org, user: bob } };
+        lived
+            .commit(Command::AssignSets {
+                org: org.clone(),
+                user: bob.clone(),
+                verb: Verb::Add,
+                sets,
+                permissions: Vec::new(),
+            })
+            .await;
+        let viewer = Viewer {
+            credential: "bob".parse().unwrap(),
+            label: "Bob".into(),
+            kind: CredentialKind::User { org, user: bob },
+        };
         let view = lived.view();
         let found = |text: &str| {
             let query = AuditQuery { text: text.to_owned(), ..AuditQuery::default() };
-            let reply = Search::parse(&viewer, &view.state, query).unwrap().run(&lived.store.audit, &viewer, &view).unwrap();
-            reply.entries.iter().map(|entry| (entry.revision, entry.changes_total)).collect::<Vec<_>>()
+            let reply = Search::parse(&viewer, &view.state, query)
+                .unwrap()
+                .run(&lived.store.audit, &viewer, &view)
+                .unwrap();
+            reply
+                .entries
+                .iter()
+                .map(|entry| (entry.revision, entry.changes_total))
+                .collect::<Vec<_>>()
         };
         assert_eq!((found("store:s0"), found("store:s1")), (vec![(made, 1)], Vec::new()));
     }
@@ -627,19 +882,38 @@ pub(super) mod tests {
         lived.stores("acme", PutMode::Edit, 0..1, "Shop").await;
         let (view, operator) = (lived.view(), lived.operator());
         let asked = |until: Option<Tick>| {
-            let query = AuditQuery { org: Some("acme".parse().unwrap()), until, max: 1, ..AuditQuery::default() };
-            let reply = Search::parse(&operator, &view.state, query).unwrap().run(&lived.store.audit, &operator, &view).unwrap();
+            let query = AuditQuery {
+                org: Some("acme".parse().unwrap()),
+                until,
+                max: 1,
+                ..AuditQuery::default()
+            };
+            let reply = Search::parse(&operator, &view.state, query)
+                .unwrap()
+                .run(&lived.store.audit, &operator, &view)
+                .unwrap();
             (reply.entries.first().map(|entry| entry.revision), reply.in_force)
         };
         let after = Tick(lived.store.audit.rows(theirs, 1).unwrap()[0].at.0 + 1);
         assert_eq!(asked(Some(after)), (Some(ours), Some(theirs)));
-        assert_eq!(asked(Some(Tick(1))), (None, None), "nothing is kept from before the cluster began");
+        assert_eq!(
+            asked(Some(Tick(1))),
+            (None, None),
+            "nothing is kept from before the cluster began"
+        );
         assert_eq!(asked(None).1, None);
     }
 
     fn zone(name: &str, by: &str) -> Object {
         let meta = Meta { updated_by: by.into(), ..Meta::default() };
-        Object::Zone(Arc::new(Zone { org: "acme".parse().unwrap(), code: "north".parse().unwrap(), name: name.parse().unwrap(), parent: None, meta, suspended: false }))
+        Object::Zone(Arc::new(Zone {
+            org: "acme".parse().unwrap(),
+            code: "north".parse().unwrap(),
+            name: name.parse().unwrap(),
+            parent: None,
+            meta,
+            suspended: false,
+        }))
     }
 
     fn row(revision: u64, org: Option<&str>, changes: Vec<Change>) -> AuditRow {
@@ -679,7 +953,10 @@ pub(super) mod tests {
             row(2, acme, change(Some(zone("N", "ann")), Some(zone("North", "bob")))),
         ]);
         assert_eq!(there_and_back, [], "who touched it last is no difference");
-        let came_and_went = between(vec![row(1, acme, change(None, Some(zone("N", "ann")))), row(2, acme, change(Some(zone("N", "ann")), None))]);
+        let came_and_went = between(vec![
+            row(1, acme, change(None, Some(zone("N", "ann")))),
+            row(2, acme, change(Some(zone("N", "ann")), None)),
+        ]);
         assert_eq!(came_and_went, []);
     }
 
@@ -688,7 +965,10 @@ pub(super) mod tests {
         let org: OrgCode = "acme".parse().unwrap();
         let platform = change(None, Some(Object::Platform(Arc::default())));
         let ours = change(None, Some(zone("N", "the cluster")));
-        let seen = |of: Option<&str>, command: &str, changes: Vec<Change>| of_org(AuditRow { command: command.into(), ..row(1, of, changes) }, &org).map(|row| row.changes);
+        let seen = |of: Option<&str>, command: &str, changes: Vec<Change>| {
+            of_org(AuditRow { command: command.into(), ..row(1, of, changes) }, &org)
+                .map(|row| row.changes)
+        };
         assert_eq!(seen(Some("acme"), "zone create", ours.clone()), Some(ours.clone()));
         assert_eq!(seen(Some("rival"), "zone create", Vec::new()), None);
         assert_eq!(seen(None, "catalogue apply", platform.clone()), Some(platform.clone()));

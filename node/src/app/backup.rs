@@ -92,7 +92,8 @@ impl Read for Hashing<'_> {
 /// Judges a file once more before anybody relies on it. Reads all of it.
 fn judged(file: SnapshotFile) -> Result<Kept, ApiError> {
     let mut source = Hashing { file: &file, offset: 0, hash: Sha256::new() };
-    let revision = snapshot::revision_of(&file.path().display().to_string(), &mut source).map_err(unavailable)?;
+    let revision = snapshot::revision_of(&file.path().display().to_string(), &mut source)
+        .map_err(unavailable)?;
     let id = hex(&source.hash.finalize());
     Ok(Kept { id, file, revision, read_at: Instant::now() })
 }
@@ -100,7 +101,11 @@ fn judged(file: SnapshotFile) -> Result<Kept, ApiError> {
 /// How much is free of what a disk has too little of for a snapshot; none if there is enough. A node whose disk runs full while it writes
 /// one ends, so there must be room for two of the last one's size.
 fn scant(space: &DiskSpace, last_bytes: u64) -> Option<String> {
-    if space.refuses_growth() { Some(space.free()) } else { (space.free_bytes <= 2 * last_bytes).then(|| format!("{} MiB", space.free_bytes >> 20)) }
+    if space.refuses_growth() {
+        Some(space.free())
+    } else {
+        (space.free_bytes <= 2 * last_bytes).then(|| format!("{} MiB", space.free_bytes >> 20))
+    }
 }
 
 fn unavailable(why: impl ToString) -> ApiError {
@@ -109,29 +114,51 @@ fn unavailable(why: impl ToString) -> ApiError {
 
 impl App {
     /// Takes a backup, or reads more of one.
-    pub async fn backup(&self, viewer: &Viewer, request: &BackupRequest) -> Result<BackupReply, ApiError> {
+    pub async fn backup(
+        &self,
+        viewer: &Viewer,
+        request: &BackupRequest,
+    ) -> Result<BackupReply, ApiError> {
         if viewer.kind != CredentialKind::Operator {
-            return Err(ApiError::new(ApiError::FORBIDDEN, "only a platform operator may take a backup: it holds every organisation"));
+            return Err(ApiError::new(
+                ApiError::FORBIDDEN,
+                "only a platform operator may take a backup: it holds every organisation",
+            ));
         }
         if !request.id.is_empty() {
-            let gone = || ApiError::new(ApiError::BACKUP_GONE, format!("node {} no longer has this backup: begin another", self.config.node));
-            return self.piece(self.backups.find(&request.id).ok_or_else(gone)?, request.offset).await;
+            let gone = || {
+                ApiError::new(
+                    ApiError::BACKUP_GONE,
+                    format!("node {} no longer has this backup: begin another", self.config.node),
+                )
+            };
+            return self
+                .piece(self.backups.find(&request.id).ok_or_else(gone)?, request.offset)
+                .await;
         }
         let index = match request.index {
             Some(index) => index,
-            None => self.choose(&At::Linearizable).await.map_err(NoView::into_api)?.view.applied_index().unwrap_or(0),
+            None => self
+                .choose(&At::Linearizable)
+                .await
+                .map_err(NoView::into_api)?
+                .view
+                .applied_index()
+                .unwrap_or(0),
         };
         let Some(file) = self.snapshot_from(index).await? else {
             return Ok(BackupReply { node: self.config.node, index, ..BackupReply::default() });
         };
-        let kept = tokio::task::spawn_blocking(move || judged(file)).await.map_err(unavailable)??;
+        let kept =
+            tokio::task::spawn_blocking(move || judged(file)).await.map_err(unavailable)??;
         self.backups.keep(kept.clone());
         self.piece(kept, request.offset).await
     }
 
     /// A snapshot that reaches an index of the log; none if it isn't written in time.
     async fn snapshot_from(&self, index: u64) -> Result<Option<SnapshotFile>, ApiError> {
-        let reaches = |file: &SnapshotFile| file.meta().last_log_id.is_some_and(|last| last.index >= index);
+        let reaches =
+            |file: &SnapshotFile| file.meta().last_log_id.is_some_and(|last| last.index >= index);
         let deadline = Instant::now() + WRITE_WAIT;
         loop {
             let present = self.storage.snapshot();
@@ -144,15 +171,23 @@ impl App {
             self.has_room_for_snapshot(present.map_or(0, |file| file.len()))?;
             let raft = &self.consensus.raft;
             raft.trigger().snapshot().await.map_err(unavailable)?;
-            let written = raft.wait(Some(LOOK)).metrics(|m| m.snapshot.is_some_and(|last| last.index >= index), "a snapshot").await;
+            let written = raft
+                .wait(Some(LOOK))
+                .metrics(|m| m.snapshot.is_some_and(|last| last.index >= index), "a snapshot")
+                .await;
             // Not yet: the next turn looks again.
             drop(written);
         }
     }
 
     fn has_room_for_snapshot(&self, last_bytes: u64) -> Result<(), ApiError> {
-        let Some(free) = scant(&self.storage.disk_free().map_err(unavailable)?, last_bytes) else { return Ok(()) };
-        let told = format!("only {free} are free on node {}, too little to write a backup: give it a larger disk, or ask another node", self.config.node);
+        let Some(free) = scant(&self.storage.disk_free().map_err(unavailable)?, last_bytes) else {
+            return Ok(());
+        };
+        let told = format!(
+            "only {free} are free on node {}, too little to write a backup: give it a larger disk, or ask another node",
+            self.config.node
+        );
         Err(ApiError::new(ApiError::DISK_FULL, told))
     }
 
@@ -171,9 +206,18 @@ mod tests {
 
     #[test]
     fn a_refusal_names_what_is_too_little() {
-        let space = |free_bytes, free_files| DiskSpace { free_bytes, total_bytes: 100 << 30, free_files, total_files: 1_000_000 };
+        let space = |free_bytes, free_files| DiskSpace {
+            free_bytes,
+            total_bytes: 100 << 30,
+            free_files,
+            total_files: 1_000_000,
+        };
         assert_eq!(scant(&space(6 << 30, 40_000), 2 << 30), None);
-        assert_eq!(scant(&space(6 << 30, 40_000), 3 << 30).as_deref(), Some("6144 MiB"), "so few files are enough");
+        assert_eq!(
+            scant(&space(6 << 30, 40_000), 3 << 30).as_deref(),
+            Some("6144 MiB"),
+            "so few files are enough"
+        );
         assert_eq!(scant(&space(6 << 30, 200), 0).as_deref(), Some("200 files (inodes)"));
     }
 }

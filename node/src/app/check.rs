@@ -41,12 +41,27 @@ fn org_of<'a>(viewer: &'a Viewer, asked: Option<&'a str>) -> Result<&'a str, Api
 
 /// Methods are upper-cased at the door (AG-4); other actions are read in any case.
 pub(super) fn upper(action: &str) -> Cow<'_, str> {
-    if action.bytes().any(|b| b.is_ascii_lowercase()) { Cow::Owned(action.to_ascii_uppercase()) } else { Cow::Borrowed(action) }
+    if action.bytes().any(|b| b.is_ascii_lowercase()) {
+        Cow::Owned(action.to_ascii_uppercase())
+    } else {
+        Cow::Borrowed(action)
+    }
 }
 
 /// A question with its parts parsed; its action is in upper case.
-fn question<'a>(org: &'a str, subject: &'a str, action: &'a str, resource: &'a str, context: &'a CheckContext) -> Result<Request<'a>, String> {
-    Ok(Request { org, subject: Subject::parse(subject)?, ask: Ask::parse(action, resource)?, context: context.read() })
+fn question<'a>(
+    org: &'a str,
+    subject: &'a str,
+    action: &'a str,
+    resource: &'a str,
+    context: &'a CheckContext,
+) -> Result<Request<'a>, String> {
+    Ok(Request {
+        org,
+        subject: Subject::parse(subject)?,
+        ask: Ask::parse(action, resource)?,
+        context: context.read(),
+    })
 }
 
 /// The answer to a question about what the asker may not ask about: as if it weren't there. None if they may. The place is judged where
@@ -87,9 +102,17 @@ fn is_present(at: &At) -> bool {
 }
 
 /// What has to be seen to, and where the permit holds if only there.
-pub(super) fn duties(decision: Decision, state: &State, request: &Request<'_>) -> (Vec<String>, Vec<String>) {
+pub(super) fn duties(
+    decision: Decision,
+    state: &State,
+    request: &Request<'_>,
+) -> (Vec<String>, Vec<String>) {
     let obligations = decision.obligations.names().map(str::to_owned).collect();
-    let places = if decision.obligations.contains(Obligations::PLACES) { people::places(state, request) } else { Vec::new() };
+    let places = if decision.obligations.contains(Obligations::PLACES) {
+        people::places(state, request)
+    } else {
+        Vec::new()
+    };
     (obligations, places.iter().map(ToString::to_string).collect())
 }
 
@@ -121,8 +144,13 @@ fn reply(decision: Decision, at: Option<(&Chosen, &Request<'_>)>, app: &App) -> 
 fn told<'a>(asked: &Request<'a>, resource: &'a str) -> (Cow<'a, str>, Cow<'a, str>) {
     match asked.ask {
         Ask::Endpoint { method, path } => {
-            let kind = query_once(path, "type").and_then(|given| given.parse::<ApplicationType>().ok());
-            let path = path.split('?').next().and_then(|path| path.split_inclusive('#').next()).unwrap_or_default();
+            let kind =
+                query_once(path, "type").and_then(|given| given.parse::<ApplicationType>().ok());
+            let path = path
+                .split('?')
+                .next()
+                .and_then(|path| path.split_inclusive('#').next())
+                .unwrap_or_default();
             (method.into(), kind.map_or(path.into(), |kind| format!("{path}?type={kind}").into()))
         }
         Ask::Module { action, .. } => (action.to_string().into(), resource.into()),
@@ -140,22 +168,40 @@ async fn take_turns(place: usize) {
 
 impl App {
     /// Decides one, before the caller's deadline. What the asker refuses although it is permitted is recorded as refused.
-    pub async fn check(&self, viewer: &Viewer, request: &CheckRequest, deadline: Instant, refuses: Option<Refuses>) -> Result<CheckReply, ApiError> {
+    pub async fn check(
+        &self,
+        viewer: &Viewer,
+        request: &CheckRequest,
+        deadline: Instant,
+        refuses: Option<Refuses>,
+    ) -> Result<CheckReply, ApiError> {
         let began = Instant::now();
         let reply = self.check_now(viewer, request, deadline, refuses).await;
         self.metrics.checked(began.elapsed());
         reply
     }
 
-    async fn check_now(&self, viewer: &Viewer, request: &CheckRequest, deadline: Instant, refuses: Option<Refuses>) -> Result<CheckReply, ApiError> {
+    async fn check_now(
+        &self,
+        viewer: &Viewer,
+        request: &CheckRequest,
+        deadline: Instant,
+        refuses: Option<Refuses>,
+    ) -> Result<CheckReply, ApiError> {
         not_invited(viewer)?;
         let (org, action) = (org_of(viewer, request.org.as_deref())?, upper(&request.action));
-        let asked = question(org, &request.subject, &action, &request.resource, &request.context).map_err(bad)?;
+        let asked = question(org, &request.subject, &action, &request.resource, &request.context)
+            .map_err(bad)?;
         match self.choose_by(&request.at, deadline).await {
             Ok(chosen) => {
                 let viewer = self.viewer_at(viewer, &request.at, &chosen.view)?;
                 let is_call = !request.is_test && is_present(&request.at);
-                let decision = self.decide(&viewer, &asked, (&request.resource, is_call && refuses.is_none()), &chosen);
+                let decision = self.decide(
+                    &viewer,
+                    &asked,
+                    (&request.resource, is_call && refuses.is_none()),
+                    &chosen,
+                );
                 let reply = reply(decision, Some((&chosen, &asked)), self);
                 if let Some(refuses) = refuses {
                     let refused = refuses(&reply);
@@ -176,33 +222,60 @@ impl App {
     }
 
     /// Decides several at one revision.
-    pub async fn check_many(&self, viewer: &Viewer, request: &CheckManyRequest, deadline: Instant) -> Result<CheckManyReply, ApiError> {
+    pub async fn check_many(
+        &self,
+        viewer: &Viewer,
+        request: &CheckManyRequest,
+        deadline: Instant,
+    ) -> Result<CheckManyReply, ApiError> {
         not_invited(viewer)?;
         if request.checks.len() > CHECKS_MAX {
-            return Err(bad(format!("{} checks: one call has at most {CHECKS_MAX}", request.checks.len())));
+            return Err(bad(format!(
+                "{} checks: one call has at most {CHECKS_MAX}",
+                request.checks.len()
+            )));
         }
         if !request.contexts.is_empty() && request.contexts.len() != request.checks.len() {
-            let message = format!("{} contexts of {} checks: give none, or one of each", request.contexts.len(), request.checks.len());
+            let message = format!(
+                "{} contexts of {} checks: give none, or one of each",
+                request.contexts.len(),
+                request.checks.len()
+            );
             return Err(bad(message));
         }
         let org = org_of(viewer, request.org.as_deref())?;
-        let actions: Vec<Cow<'_, str>> = request.checks.iter().map(|(_, action, _)| upper(action)).collect();
+        let actions: Vec<Cow<'_, str>> =
+            request.checks.iter().map(|(_, action, _)| upper(action)).collect();
         let blank = CheckContext::default();
         let mut all = Vec::with_capacity(request.checks.len());
-        for (place, ((subject, _, resource), action)) in request.checks.iter().zip(&actions).enumerate() {
+        for (place, ((subject, _, resource), action)) in
+            request.checks.iter().zip(&actions).enumerate()
+        {
             take_turns(place).await;
             let context = request.contexts.get(place).unwrap_or(&blank);
-            all.push(question(org, subject, action, resource, context).map_err(|why| bad(format!("check {place}: {why}")))?);
+            all.push(
+                question(org, subject, action, resource, context)
+                    .map_err(|why| bad(format!("check {place}: {why}")))?,
+            );
         }
-        let words = |decision: Decision| (decision.verdict().as_str().to_owned(), decision.reason.as_str().to_owned());
+        let words = |decision: Decision| {
+            (decision.verdict().as_str().to_owned(), decision.reason.as_str().to_owned())
+        };
         match self.choose_by(&request.at, deadline).await {
             Ok(chosen) => {
                 let viewer = self.viewer_at(viewer, &request.at, &chosen.view)?;
                 let mut named = 0;
-                let mut reply = CheckManyReply { revision: chosen.view.revision, staleness_ms: millis_up(chosen.staleness), ..CheckManyReply::default() };
-                for (place, (asked, (_, _, resource))) in all.iter().zip(&request.checks).enumerate() {
+                let mut reply = CheckManyReply {
+                    revision: chosen.view.revision,
+                    staleness_ms: millis_up(chosen.staleness),
+                    ..CheckManyReply::default()
+                };
+                for (place, (asked, (_, _, resource))) in
+                    all.iter().zip(&request.checks).enumerate()
+                {
                     take_turns(place).await;
-                    let decision = self.decide(&viewer, asked, (resource, is_present(&request.at)), &chosen);
+                    let decision =
+                        self.decide(&viewer, asked, (resource, is_present(&request.at)), &chosen);
                     if let Some(denied) = decision.would_deny {
                         reply.would_deny.push((place as u64, denied.as_str().to_owned()));
                     }
@@ -210,7 +283,9 @@ impl App {
                         let (obligations, places) = duties(decision, &chosen.view.state, asked);
                         named += places.len();
                         if named > PLACES_MAX {
-                            return Err(bad(format!("up to check {place}, the permits hold at more than {PLACES_MAX} places: ask about fewer at once")));
+                            return Err(bad(format!(
+                                "up to check {place}, the permits hold at more than {PLACES_MAX} places: ask about fewer at once"
+                            )));
                         }
                         if !places.is_empty() {
                             // Finding them can take as long as many checks.
@@ -237,14 +312,23 @@ impl App {
     }
 
     /// Decides one and says why.
-    pub async fn explain(&self, viewer: &Viewer, request: &CheckRequest, deadline: Instant) -> Result<ExplainReply, ApiError> {
+    pub async fn explain(
+        &self,
+        viewer: &Viewer,
+        request: &CheckRequest,
+        deadline: Instant,
+    ) -> Result<ExplainReply, ApiError> {
         not_invited(viewer)?;
         let (org, action) = (org_of(viewer, request.org.as_deref())?, upper(&request.action));
-        question(org, &request.subject, &action, &request.resource, &request.context).map_err(bad)?;
+        question(org, &request.subject, &action, &request.resource, &request.context)
+            .map_err(bad)?;
         let chosen = match self.choose_by(&request.at, deadline).await {
             Ok(chosen) => chosen,
             Err(NoView::Indeterminate(reason)) => {
-                return Ok(ExplainReply { reply: reply(reason.into(), None, self), explanation: None });
+                return Ok(ExplainReply {
+                    reply: reply(reason.into(), None, self),
+                    explanation: None,
+                });
             }
             Err(NoView::Bad(error)) => return Err(error),
         };
@@ -252,22 +336,40 @@ impl App {
         let given = self.given(&viewer, request, &chosen).await?;
         // In a large org it takes long to find what would help.
         let (app, request) = (self.clone(), request.clone());
-        let task = tokio::task::spawn_blocking(move || app.explain_at(&viewer, &request, &chosen, given.as_ref()));
-        task.await.map_err(|ended| ApiError::new(ApiError::UNAVAILABLE, format!("the question ended early: {ended}")))?
+        let task = tokio::task::spawn_blocking(move || {
+            app.explain_at(&viewer, &request, &chosen, given.as_ref())
+        });
+        task.await.map_err(|ended| {
+            ApiError::new(ApiError::UNAVAILABLE, format!("the question ended early: {ended}"))
+        })?
     }
 
     /// Explains at one state; `given` is the one that changes would leave, if any are taken as made.
-    fn explain_at(&self, viewer: &Viewer, request: &CheckRequest, chosen: &Chosen, given: Option<&State>) -> Result<ExplainReply, ApiError> {
+    fn explain_at(
+        &self,
+        viewer: &Viewer,
+        request: &CheckRequest,
+        chosen: &Chosen,
+        given: Option<&State>,
+    ) -> Result<ExplainReply, ApiError> {
         let (org, action) = (org_of(viewer, request.org.as_deref())?, upper(&request.action));
-        let asked = question(org, &request.subject, &action, &request.resource, &request.context).map_err(bad)?;
+        let asked = question(org, &request.subject, &action, &request.resource, &request.context)
+            .map_err(bad)?;
         // The chain of what the asker may not ask about is not told: to them it isn't there.
         let state = given.unwrap_or(&chosen.view.state);
         let hidden = hidden(viewer, state, &asked);
         if given.is_some() && hidden.is_none() {
             let explanation = explained(viewer, state, &asked, self.time());
-            let decision = Decision { reason: explanation.reason, obligations: explanation.obligations, would_deny: explanation.would_deny };
+            let decision = Decision {
+                reason: explanation.reason,
+                obligations: explanation.obligations,
+                would_deny: explanation.would_deny,
+            };
             let places = explanation.places.iter().map(ToString::to_string).collect();
-            return Ok(ExplainReply { reply: CheckReply { places, ..reply(decision, Some((chosen, &asked)), self) }, explanation: Some(explanation) });
+            return Ok(ExplainReply {
+                reply: CheckReply { places, ..reply(decision, Some((chosen, &asked)), self) },
+                explanation: Some(explanation),
+            });
         }
         let decision = hidden.map_or_else(|| decide(&chosen.view.index, &asked), Decision::from);
         self.metrics.decided(decision.reason);
@@ -276,27 +378,56 @@ impl App {
     }
 
     /// The state that commands would leave; none if none are given.
-    async fn given(&self, viewer: &Viewer, request: &CheckRequest, chosen: &Chosen) -> Result<Option<State>, ApiError> {
+    async fn given(
+        &self,
+        viewer: &Viewer,
+        request: &CheckRequest,
+        chosen: &Chosen,
+    ) -> Result<Option<State>, ApiError> {
         if request.given.is_empty() {
             return Ok(None);
         }
         if request.given.len() > PREVIEW_COMMANDS_MAX {
-            return Err(bad(format!("{} commands: one question has at most {PREVIEW_COMMANDS_MAX}", request.given.len())));
+            return Err(bad(format!(
+                "{} commands: one question has at most {PREVIEW_COMMANDS_MAX}",
+                request.given.len()
+            )));
         }
-        let (given, view, actor, time) = (request.given.clone(), chosen.view.clone(), Actor::Credential(viewer.credential.clone()), self.time());
+        let (given, view, actor, time) = (
+            request.given.clone(),
+            chosen.view.clone(),
+            Actor::Credential(viewer.credential.clone()),
+            self.time(),
+        );
         let planned = tokio::task::spawn_blocking(move || {
-            let commands = given.iter().map(|bytes| decode_command(bytes)).collect::<Result<Vec<Command>, ApiError>>()?;
+            let commands = given
+                .iter()
+                .map(|bytes| decode_command(bytes))
+                .collect::<Result<Vec<Command>, ApiError>>()?;
             let planned = preview(&view.state, &actor, &commands, time, false);
             let mut after = view.state.clone();
             planned.changes.iter().for_each(|change| after.apply(change));
-            planned.rejected.map_or(Ok(after), |(_, why)| Err(bad(format!("what is taken as done would be refused: {}", why.message))))
+            planned.rejected.map_or(Ok(after), |(_, why)| {
+                Err(bad(format!("what is taken as done would be refused: {}", why.message)))
+            })
         });
-        planned.await.map_err(|ended| ApiError::new(ApiError::UNAVAILABLE, format!("the question ended early: {ended}")))?.map(Some)
+        planned
+            .await
+            .map_err(|ended| {
+                ApiError::new(ApiError::UNAVAILABLE, format!("the question ended early: {ended}"))
+            })?
+            .map(Some)
     }
 
     /// Decides and counts. If it is about a call, notes what was permitted as a use, and records the decision. What is asked of
     /// the past or as a test is no call, and what the asker may not ask about is none either.
-    fn decide(&self, viewer: &Viewer, asked: &Request<'_>, (resource, is_call): (&str, bool), chosen: &Chosen) -> Decision {
+    fn decide(
+        &self,
+        viewer: &Viewer,
+        asked: &Request<'_>,
+        (resource, is_call): (&str, bool),
+        chosen: &Chosen,
+    ) -> Decision {
         if let Some(reason) = hidden(viewer, &chosen.view.state, asked) {
             self.metrics.decided(reason);
             // Whoever tries places that they don't know is seen.
@@ -305,7 +436,11 @@ impl App {
             }
             return reason.into();
         }
-        let decision = if is_call { self.usage.decide(&chosen.view, asked) } else { decide(&chosen.view.index, asked) };
+        let decision = if is_call {
+            self.usage.decide(&chosen.view, asked)
+        } else {
+            decide(&chosen.view.index, asked)
+        };
         self.metrics.decided(decision.reason);
         if is_call {
             self.record(asked, resource, chosen, (decision, None));
@@ -315,13 +450,33 @@ impl App {
 
     /// Puts what was refused into the deny feed, and one in so many decisions into their log. With a permit may stand why the call
     /// was refused all the same.
-    fn record(&self, asked: &Request<'_>, resource: &str, chosen: &Chosen, (decision, refused): (Decision, Option<&'static str>)) {
-        if decision.verdict() != Verdict::Permit || decision.would_deny.is_some() || refused.is_some() {
+    fn record(
+        &self,
+        asked: &Request<'_>,
+        resource: &str,
+        chosen: &Chosen,
+        (decision, refused): (Decision, Option<&'static str>),
+    ) {
+        if decision.verdict() != Verdict::Permit
+            || decision.would_deny.is_some()
+            || refused.is_some()
+        {
             let (action, on) = told(asked, resource);
-            self.denies.note(asked.org, &asked.subject.to_string(), &action, &on, (decision, refused));
+            self.denies.note(
+                asked.org,
+                &asked.subject.to_string(),
+                &action,
+                &on,
+                (decision, refused),
+            );
         }
         if self.decisions.draws() {
-            self.decisions.note(&chosen.view, asked, (&told(asked, resource).0, resource), (decision, refused));
+            self.decisions.note(
+                &chosen.view,
+                asked,
+                (&told(asked, resource).0, resource),
+                (decision, refused),
+            );
         }
     }
 }
@@ -333,10 +488,18 @@ fn explained(viewer: &Viewer, state: &State, asked: &Request<'_>, now: Tick) -> 
         let actor = Actor::Credential(viewer.credential.clone());
         explanation.remedies.retain(|remedy| {
             let may = |commands: &[Command]| preview(state, &actor, commands, now, false).rejected;
-            let proposed = |command: &Command| Some(Command::Propose { org: asked.org.parse().ok()?, command: Box::new(command.clone()), lasts_ms: None });
+            let proposed = |command: &Command| {
+                Some(Command::Propose {
+                    org: asked.org.parse().ok()?,
+                    command: Box::new(command.clone()),
+                    lasts_ms: None,
+                })
+            };
             match may(&remedy.commands) {
                 Some((_, why)) if why.code == RejectionCode::ApprovalRequired => {
-                    remedy.commands.iter().all(|command| proposed(command).is_some_and(|proposal| may(&[proposal]).is_none()))
+                    remedy.commands.iter().all(|command| {
+                        proposed(command).is_some_and(|proposal| may(&[proposal]).is_none())
+                    })
                 }
                 rejected => rejected.is_none(),
             }
@@ -356,12 +519,21 @@ mod tests {
             ("/orders?access_token=bw_1", "/orders"),
             ("/orders#access_token=bw_1?", "/orders#"),
             ("?access_token=bw_1", ""),
-            ("/ccadmin/v1/applicationIds?access_token=bw_1&type=extension", "/ccadmin/v1/applicationIds?type=extension"),
-            ("/ccadmin/v1/applicationIds?type=extension&type=application", "/ccadmin/v1/applicationIds"),
+            (
+                "/ccadmin/v1/applicationIds?access_token=bw_1&type=extension",
+                "/ccadmin/v1/applicationIds?type=extension",
+            ),
+            (
+                "/ccadmin/v1/applicationIds?type=extension&type=application",
+                "/ccadmin/v1/applicationIds",
+            ),
             ("/orders?type=bw_1", "/orders"),
         ];
         for (path, kept) in paths {
-            assert_eq!(told(&Request::call("acme", Subject::User("ann"), "GET", path), path).1, kept);
+            assert_eq!(
+                told(&Request::call("acme", Subject::User("ann"), "GET", path), path).1,
+                kept
+            );
         }
     }
 }

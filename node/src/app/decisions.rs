@@ -7,8 +7,8 @@
 use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
@@ -55,30 +55,56 @@ pub struct Decisions {
 impl Decisions {
     /// Writes to the file of the configuration; nothing without one.
     pub fn start(config: Option<&DecisionLog>) -> std::io::Result<Self> {
-        let Some(DecisionLog { file, one_in }) = config.cloned() else { return Ok(Self::default()) };
+        let Some(DecisionLog { file, one_in }) = config.cloned() else {
+            return Ok(Self::default());
+        };
         let (drawn, waiting) = sync_channel(WAITING_MAX);
         // A node doesn't start with a log that it can't write.
         open(&file)?;
         let dropped = Arc::<AtomicU64>::default();
         let counted = dropped.clone();
-        std::thread::Builder::new().name("decisions".to_owned()).spawn(move || write(&file, &waiting, &counted, has_room))?;
+        std::thread::Builder::new()
+            .name("decisions".to_owned())
+            .spawn(move || write(&file, &waiting, &counted, has_room))?;
         Ok(Self { drawn: Some(drawn), one_in: one_in.max(1), dropped, ..Self::default() })
     }
 
     /// Whether the next decision is to be logged.
     pub fn draws(&self) -> bool {
-        self.drawn.is_some() && self.seen.fetch_add(1, Ordering::Relaxed).is_multiple_of(self.one_in)
+        self.drawn.is_some()
+            && self.seen.fetch_add(1, Ordering::Relaxed).is_multiple_of(self.one_in)
     }
 
     /// Hands on a decision that was drawn. With a permit may stand why the call was refused all the same.
-    pub fn note(&self, view: &Arc<View>, asked: &Request<'_>, (action, resource): (&str, &str), (decision, refused): (Decision, Option<&'static str>)) {
+    pub fn note(
+        &self,
+        view: &Arc<View>,
+        asked: &Request<'_>,
+        (action, resource): (&str, &str),
+        (decision, refused): (Decision, Option<&'static str>),
+    ) {
         let Some(drawn) = &self.drawn else { return };
         let subject = match asked.subject {
             Subject::User(_) => "user:*".to_owned(),
-            Subject::Till(_) | Subject::Store(_) | Subject::Application(_) => asked.subject.to_string(),
+            Subject::Till(_) | Subject::Store(_) | Subject::Application(_) => {
+                asked.subject.to_string()
+            }
         };
-        let (org, action, resource) = (asked.org.to_owned(), action.to_owned(), resource.to_owned());
-        if drawn.try_send(Drawn { view: view.clone(), at: now(), org, subject, action, resource, decision, refused }).is_err() {
+        let (org, action, resource) =
+            (asked.org.to_owned(), action.to_owned(), resource.to_owned());
+        if drawn
+            .try_send(Drawn {
+                view: view.clone(),
+                at: now(),
+                org,
+                subject,
+                action,
+                resource,
+                decision,
+                refused,
+            })
+            .is_err()
+        {
             self.dropped.fetch_add(1, Ordering::Relaxed);
         }
     }
@@ -95,13 +121,20 @@ impl Drawn {
         let resource = match Ask::parse(action, resource) {
             Ok(Ask::Endpoint { method, path }) => {
                 let org = view.state.orgs.get(org.as_str());
-                let found = org.and_then(|org| MatchedEndpoint::find(&view.state.platform, org, method, path).ok());
+                let found = org.and_then(|org| {
+                    MatchedEndpoint::find(&view.state.platform, org, method, path).ok()
+                });
                 found.map_or("*", |endpoint| endpoint.template())
             }
-            Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. }) | Err(_) => resource.as_str(),
+            Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. }) | Err(_) => {
+                resource.as_str()
+            }
         };
         let obligations: Vec<&str> = decision.obligations.names().collect();
-        let (verdict, reason) = refused.map_or_else(|| (decision.verdict(), decision.reason.as_str()), |refused| (Verdict::Deny, refused));
+        let (verdict, reason) = refused.map_or_else(
+            || (decision.verdict(), decision.reason.as_str()),
+            |refused| (Verdict::Deny, refused),
+        );
         json!({
             "at_ms": at.0, "org": org, "subject": subject, "action": action, "resource": resource,
             "decision": verdict.as_str(), "reason": reason, "obligations": obligations,
@@ -121,7 +154,12 @@ fn has_room(file: &Path) -> bool {
 }
 
 /// Writes lines until nobody sends any more.
-fn write(file: &Path, waiting: &Receiver<Drawn>, dropped: &AtomicU64, has_room: impl Fn(&Path) -> bool) {
+fn write(
+    file: &Path,
+    waiting: &Receiver<Drawn>,
+    dropped: &AtomicU64,
+    has_room: impl Fn(&Path) -> bool,
+) {
     let (mut grows, mut works) = (has_room(file), true);
     let (mut lines, mut written) = (Vec::new(), Instant::now());
     loop {
@@ -169,17 +207,36 @@ mod tests {
 
     fn view() -> Arc<View> {
         let state = State::default();
-        Arc::new(View { index: Index::build(&state), state, revision: Revision(0), applied: None, membership: StoredMembership::default() })
+        Arc::new(View {
+            index: Index::build(&state),
+            state,
+            revision: Revision(0),
+            applied: None,
+            membership: StoredMembership::default(),
+        })
     }
 
     #[test]
     fn decisions_that_find_no_room_or_no_folder_are_counted() {
         let folder = tempfile::tempdir().expect("a folder");
-        let (file, lost) = (folder.path().join("decisions.json"), folder.path().join("removed/decisions.json"));
-        for (file, has_room, (written, dropped)) in [(&file, false, (0, 1)), (&lost, true, (0, 1)), (&file, true, (1, 0))] {
+        let (file, lost) =
+            (folder.path().join("decisions.json"), folder.path().join("removed/decisions.json"));
+        for (file, has_room, (written, dropped)) in
+            [(&file, false, (0, 1)), (&lost, true, (0, 1)), (&file, true, (1, 0))]
+        {
             let (sender, waiting) = sync_channel(1);
-            let [org, subject, action, resource] = ["acme", "till:s1/t1", "GET", "/v2/tasks"].map(str::to_owned);
-            let drawn = Drawn { view: view(), at: Tick(0), org, subject, action, resource, decision: Reason::PermitSet.into(), refused: Some("places_too_many") };
+            let [org, subject, action, resource] =
+                ["acme", "till:s1/t1", "GET", "/v2/tasks"].map(str::to_owned);
+            let drawn = Drawn {
+                view: view(),
+                at: Tick(0),
+                org,
+                subject,
+                action,
+                resource,
+                decision: Reason::PermitSet.into(),
+                refused: Some("places_too_many"),
+            };
             assert!(sender.send(drawn).is_ok());
             drop(sender);
             let counted = AtomicU64::new(0);
@@ -188,21 +245,36 @@ mod tests {
             assert_eq!((lines, counted.into_inner()), (written, dropped));
         }
         let line = std::fs::read_to_string(&file).expect("written");
-        assert!(line.contains(r#""decision":"deny""#) && line.contains("places_too_many"), "a permit that was refused all the same: {line}");
+        assert!(
+            line.contains(r#""decision":"deny""#) && line.contains("places_too_many"),
+            "a permit that was refused all the same: {line}"
+        );
     }
 
     #[test]
     fn one_in_so_many_is_written_without_who_and_which() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("decisions.json");
-        let decisions = Decisions::start(Some(&DecisionLog { file: file.clone(), one_in: 3 })).expect("started");
+        let decisions = Decisions::start(Some(&DecisionLog { file: file.clone(), one_in: 3 }))
+            .expect("started");
         let view = view();
         let asked = Request::call("acme", Subject::User("ann"), "GET", "/v2/customers/42?name=ann");
         for _ in (0..7).filter(|_| decisions.draws()) {
-            decisions.note(&view, &asked, ("GET", "/v2/customers/42?name=ann"), (Reason::OrgUnknown.into(), None));
+            decisions.note(
+                &view,
+                &asked,
+                ("GET", "/v2/customers/42?name=ann"),
+                (Reason::OrgUnknown.into(), None),
+            );
         }
         drop(decisions);
-        let lines = || -> Vec<Value> { std::fs::read_to_string(&file).unwrap_or_default().lines().filter_map(|line| serde_json::from_str(line).ok()).collect() };
+        let lines = || -> Vec<Value> {
+            std::fs::read_to_string(&file)
+                .unwrap_or_default()
+                .lines()
+                .filter_map(|line| serde_json::from_str(line).ok())
+                .collect()
+        };
         let until = std::time::Instant::now() + Duration::from_secs(30);
         while lines().len() < 3 && std::time::Instant::now() < until {
             std::thread::yield_now();
@@ -210,6 +282,12 @@ mod tests {
         let written = lines();
         assert_eq!(written.len(), 3, "{written:?}");
         let first = written.first().expect("a line").to_string();
-        assert!(first.contains("user:*") && first.contains("org_unknown") && !first.contains("ann") && !first.contains("customers"), "{first}");
+        assert!(
+            first.contains("user:*")
+                && first.contains("org_unknown")
+                && !first.contains("ann")
+                && !first.contains("customers"),
+            "{first}"
+        );
     }
 }

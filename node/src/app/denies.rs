@@ -14,8 +14,8 @@ use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 use futures::future::join_all;
 
-use super::write::now;
 use super::App;
+use super::write::now;
 use crate::raft::peers::Purpose;
 use crate::raft::wire;
 
@@ -61,7 +61,14 @@ struct Kept {
 
 impl Kept {
     fn key(&self) -> Key<'_> {
-        Key { org: &self.org, subject: &self.subject, method: &self.method, path: &self.path, reason: self.reason, observed: self.observed }
+        Key {
+            org: &self.org,
+            subject: &self.subject,
+            method: &self.method,
+            path: &self.path,
+            reason: self.reason,
+            observed: self.observed,
+        }
     }
 }
 
@@ -96,7 +103,14 @@ fn cut(text: &str, bytes: usize) -> &str {
 impl Feed {
     /// Notes a decision unless it is a plain permit. With a permit may stand why the call was refused all the same. Of an org that
     /// isn't there nobody has a feed.
-    pub fn note(&self, org: &str, subject: &str, method: &str, path: &str, (decision, refused): (Decision, Option<&'static str>)) {
+    pub fn note(
+        &self,
+        org: &str,
+        subject: &str,
+        method: &str,
+        path: &str,
+        (decision, refused): (Decision, Option<&'static str>),
+    ) {
         let (reason, observed) = match (decision.verdict(), refused, decision.would_deny) {
             (Verdict::Deny, ..) if decision.reason == Reason::OrgUnknown => return,
             (Verdict::Deny, ..) => (decision.reason.as_str(), false),
@@ -104,7 +118,8 @@ impl Feed {
             (Verdict::Permit, None, Some(denied)) => (denied.as_str(), true),
             (Verdict::Permit, None, None) | (Verdict::Indeterminate, ..) => return,
         };
-        let (subject, method, path) = (cut(subject, SUBJECT_BYTES), cut(method, METHOD_BYTES), cut(path, PATH_BYTES));
+        let (subject, method, path) =
+            (cut(subject, SUBJECT_BYTES), cut(method, METHOD_BYTES), cut(path, PATH_BYTES));
         self.add(Key { org, subject, method, path, reason, observed }, now());
     }
 
@@ -114,7 +129,9 @@ impl Feed {
         match self.shards.get(place).map(|shard| shard.try_lock()) {
             Some(Ok(mut shard)) => shard.add(key, hash, at),
             // A part is right after every statement; whoever panicked elsewhere hasn't spoilt it.
-            Some(Err(std::sync::TryLockError::Poisoned(poisoned))) => poisoned.into_inner().add(key, hash, at),
+            Some(Err(std::sync::TryLockError::Poisoned(poisoned))) => {
+                poisoned.into_inner().add(key, hash, at)
+            }
             Some(Err(std::sync::TryLockError::WouldBlock)) | None => {
                 self.missed.fetch_add(1, Ordering::Relaxed);
             }
@@ -124,11 +141,18 @@ impl Feed {
     /// What this node alone knows of an org: the latest first.
     pub fn of(&self, org: &str, text: &str, observed: Option<bool>, max: usize) -> DeniesReply {
         let text = fold(text);
-        let mut reply = DeniesReply { since: self.since, dropped: self.missed.load(Ordering::Relaxed), ..DeniesReply::default() };
+        let mut reply = DeniesReply {
+            since: self.since,
+            dropped: self.missed.load(Ordering::Relaxed),
+            ..DeniesReply::default()
+        };
         for shard in &self.shards {
             let shard = shard.lock().unwrap_or_else(PoisonError::into_inner);
-            reply.dropped = reply.dropped.saturating_add(shard.dropped.get(org).copied().unwrap_or(0));
-            reply.rows.extend(shard.rows.iter().filter(|row| *row.org == *org).map(row).filter(|row| has(row, &text) && observed.is_none_or(|observed| row.observed == observed)));
+            reply.dropped =
+                reply.dropped.saturating_add(shard.dropped.get(org).copied().unwrap_or(0));
+            reply.rows.extend(shard.rows.iter().filter(|row| *row.org == *org).map(row).filter(
+                |row| has(row, &text) && observed.is_none_or(|observed| row.observed == observed),
+            ));
         }
         latest(&mut reply.rows, max);
         reply
@@ -186,7 +210,10 @@ fn row(kept: &Kept) -> DenyRow {
 }
 
 fn has(row: &DenyRow, folded: &str) -> bool {
-    folded.is_empty() || [&row.subject, &row.method, &row.path, &row.reason].iter().any(|field| fold(field).contains(folded))
+    folded.is_empty()
+        || [&row.subject, &row.method, &row.path, &row.reason]
+            .iter()
+            .any(|field| fold(field).contains(folded))
 }
 
 fn latest(rows: &mut Vec<DenyRow>, max: usize) {
@@ -208,7 +235,13 @@ fn merged(answers: impl IntoIterator<Item = DeniesReply>, max: usize) -> DeniesR
         whole.since = whole.since.max(answer.since);
         whole.dropped = whole.dropped.saturating_add(answer.dropped);
         for row in answer.rows {
-            let key = (row.subject.clone(), row.method.clone(), row.path.clone(), row.reason.clone(), row.observed);
+            let key = (
+                row.subject.clone(),
+                row.method.clone(),
+                row.path.clone(),
+                row.reason.clone(),
+                row.observed,
+            );
             match rows.entry(key) {
                 std::collections::btree_map::Entry::Vacant(vacant) => {
                     vacant.insert(row);
@@ -233,27 +266,50 @@ impl App {
     /// What this node knows, for another that has judged who asks.
     pub fn own_denies(&self, question: &DeniesRequest) -> DeniesReply {
         let org = question.org.as_ref().map_or("", |org| org.as_str());
-        DeniesReply { answered_by: vec![self.config.node], ..self.denies.of(org, &question.text, question.observed, DENIES_MAX) }
+        DeniesReply {
+            answered_by: vec![self.config.node],
+            ..self.denies.of(org, &question.text, question.observed, DENIES_MAX)
+        }
     }
 
     /// What every node knows that answers in time; those that don't are named.
-    pub async fn denies(&self, viewer: &Viewer, request: DeniesRequest) -> Result<DeniesReply, ApiError> {
+    pub async fn denies(
+        &self,
+        viewer: &Viewer,
+        request: DeniesRequest,
+    ) -> Result<DeniesReply, ApiError> {
         let org = self.whole_org(viewer, request.org)?;
-        let question = DeniesRequest { org: Some(org), text: request.text, max: 0, observed: request.observed };
-        let bytes = wire::encode(&question).map_err(|e| ApiError::new(ApiError::BAD_REQUEST, e.to_string()))?;
+        let question = DeniesRequest {
+            org: Some(org),
+            text: request.text,
+            max: 0,
+            observed: request.observed,
+        };
+        let bytes = wire::encode(&question)
+            .map_err(|e| ApiError::new(ApiError::BAD_REQUEST, e.to_string()))?;
         let metrics = self.consensus.metrics();
         let members = metrics.membership_config.membership();
-        let others = members.nodes().filter(|(id, _)| **id != self.config.node).map(|(id, node)| {
-            let (id, bytes) = (*id, bytes.clone());
-            async move {
-                let call = self
-                    .consensus
-                    .peers
-                    .call((id, &node.peer), Purpose::Ask, ASK_WAIT, |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), bytes).await });
-                let answer = call.await.ok().and_then(Result::ok).and_then(|bytes| wire::decode::<DeniesReply>(&bytes).ok());
-                answer.unwrap_or_else(|| DeniesReply { silent: vec![id], ..DeniesReply::default() })
-            }
-        });
+        let others =
+            members.nodes().filter(|(id, _)| **id != self.config.node).map(|(id, node)| {
+                let (id, bytes) = (*id, bytes.clone());
+                async move {
+                    let call = self.consensus.peers.call(
+                        (id, &node.peer),
+                        Purpose::Ask,
+                        ASK_WAIT,
+                        |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), bytes).await },
+                    );
+                    let answer = call
+                        .await
+                        .ok()
+                        .and_then(Result::ok)
+                        .and_then(|bytes| wire::decode::<DeniesReply>(&bytes).ok());
+                    answer.unwrap_or_else(|| DeniesReply {
+                        silent: vec![id],
+                        ..DeniesReply::default()
+                    })
+                }
+            });
         let mut answers = join_all(others).await;
         answers.push(self.own_denies(&question));
         Ok(merged(answers, request.max))
@@ -265,7 +321,14 @@ mod tests {
     use super::*;
 
     fn key<'a>(org: &'a str, path: &'a str) -> Key<'a> {
-        Key { org, subject: "till:s1/t1", method: "GET", path, reason: Reason::NeedsRead.as_str(), observed: false }
+        Key {
+            org,
+            subject: "till:s1/t1",
+            method: "GET",
+            path,
+            reason: Reason::NeedsRead.as_str(),
+            observed: false,
+        }
     }
 
     #[test]
@@ -274,7 +337,13 @@ mod tests {
         for _ in 0..3 {
             feed.note("acme", "till:s1/t1", "GET", "/v1/x", (Reason::NeedsRead.into(), None));
         }
-        feed.note("acme", "till:s1/t1", "GET", "/v1/x", (Decision { would_deny: Some(Reason::NeedsRead), ..Reason::PermitGroup.into() }, None));
+        feed.note(
+            "acme",
+            "till:s1/t1",
+            "GET",
+            "/v1/x",
+            (Decision { would_deny: Some(Reason::NeedsRead), ..Reason::PermitGroup.into() }, None),
+        );
         feed.note("acme", "till:s1/t1", "GET", "/v1/x", (Reason::PermitGroup.into(), None));
         feed.note("acme", "till:s1/t1", "GET", "/v1/x", (Reason::Behind.into(), None));
         feed.note("nowhere", "till:s1/t1", "GET", "/v1/x", (Reason::OrgUnknown.into(), None));
@@ -284,8 +353,18 @@ mod tests {
         assert!(feed.of("nowhere", "", None, 0).rows.is_empty());
         assert_eq!(feed.of("acme", "NEEDS", None, 0).rows.len(), 2);
         assert!(feed.of("acme", "v2", None, 0).rows.is_empty());
-        feed.note("acme", "user:ann", "GET", "/v1/x", (Reason::PermitSet.into(), Some("places_too_many")));
-        assert_eq!(feed.of("acme", "places_too_many", Some(false), 0).rows.len(), 1, "a permit that was refused all the same");
+        feed.note(
+            "acme",
+            "user:ann",
+            "GET",
+            "/v1/x",
+            (Reason::PermitSet.into(), Some("places_too_many")),
+        );
+        assert_eq!(
+            feed.of("acme", "places_too_many", Some(false), 0).rows.len(),
+            1,
+            "a permit that was refused all the same"
+        );
     }
 
     #[test]
@@ -310,13 +389,23 @@ mod tests {
         (0..500).for_each(|n| feed.add(key("quiet", &format!("/{n}")), Tick(20_000 + n)));
         (0..10_000).for_each(|n| feed.add(key("loud", &format!("/again/{n}")), Tick(30_000 + n)));
         assert_eq!(feed.of("quiet", "", None, 0).rows.len(), 500);
-        assert_eq!(feed.of("quiet", "", None, 0).dropped, 0, "what is told of an org tells nothing of another");
+        assert_eq!(
+            feed.of("quiet", "", None, 0).dropped,
+            0,
+            "what is told of an org tells nothing of another"
+        );
     }
 
     #[test]
     fn long_texts_are_cut_between_characters() {
         let feed = Feed::default();
-        feed.note("acme", &"ü".repeat(500), "GET", &format!("/{}", "ü".repeat(500)), (Reason::PathMalformed.into(), None));
+        feed.note(
+            "acme",
+            &"ü".repeat(500),
+            "GET",
+            &format!("/{}", "ü".repeat(500)),
+            (Reason::PathMalformed.into(), None),
+        );
         let rows = feed.of("acme", "", None, 0).rows;
         assert!(rows[0].path.len() <= PATH_BYTES && rows[0].subject.len() <= SUBJECT_BYTES);
     }
@@ -334,12 +423,33 @@ mod tests {
 
     #[test]
     fn answers_add_up() {
-        let row = |count, first, last| DenyRow { subject: "store:s".into(), count, first: Tick(first), last: Tick(last), ..DenyRow::default() };
-        let one = DeniesReply { rows: vec![row(2, 5, 9)], answered_by: vec![2], since: Tick(1), dropped: 1, ..DeniesReply::default() };
-        let two = DeniesReply { rows: vec![row(3, 4, 6)], answered_by: vec![1], since: Tick(3), dropped: 2, ..DeniesReply::default() };
+        let row = |count, first, last| DenyRow {
+            subject: "store:s".into(),
+            count,
+            first: Tick(first),
+            last: Tick(last),
+            ..DenyRow::default()
+        };
+        let one = DeniesReply {
+            rows: vec![row(2, 5, 9)],
+            answered_by: vec![2],
+            since: Tick(1),
+            dropped: 1,
+            ..DeniesReply::default()
+        };
+        let two = DeniesReply {
+            rows: vec![row(3, 4, 6)],
+            answered_by: vec![1],
+            since: Tick(3),
+            dropped: 2,
+            ..DeniesReply::default()
+        };
         let lost = DeniesReply { silent: vec![3], ..DeniesReply::default() };
         let whole = merged([one, two, lost], 0);
         assert_eq!(whole.rows, [row(5, 4, 9)]);
-        assert_eq!((whole.answered_by, whole.silent, whole.since, whole.dropped), (vec![1, 2], vec![3], Tick(3), 3));
+        assert_eq!(
+            (whole.answered_by, whole.silent, whole.since, whole.dropped),
+            (vec![1, 2], vec![3], Tick(3), 3)
+        );
     }
 }

@@ -29,7 +29,11 @@ pub struct FullDisks(ArcSwap<Vec<(u64, Scant)>>);
 impl App {
     /// The room on this node's disk, if it is too little for growth.
     pub fn scant_room(&self) -> Option<Scant> {
-        self.storage.disk_free().ok().filter(DiskSpace::refuses_growth).map(|space| (space.room(), space.free()))
+        self.storage
+            .disk_free()
+            .ok()
+            .filter(DiskSpace::refuses_growth)
+            .map(|space| (space.room(), space.free()))
     }
 
     /// The voter whose disk has the least room, if that is too little for growth. Only a leader knows of others.
@@ -48,8 +52,14 @@ pub async fn looks(app: App, stop: CancellationToken) {
             () = stop.cancelled() => return,
             _ = looks.tick() => {}
         }
-        let answers = if app.consensus.is_leader() { app.consensus.ask_voters(TOPIC, ANSWER_WAIT).await } else { Vec::new() };
-        let full = answers.into_iter().filter_map(|(node, answer)| Some((node, wire::decode::<Option<Scant>>(&answer).ok()??)));
+        let answers = if app.consensus.is_leader() {
+            app.consensus.ask_voters(TOPIC, ANSWER_WAIT).await
+        } else {
+            Vec::new()
+        };
+        let full = answers.into_iter().filter_map(|(node, answer)| {
+            Some((node, wire::decode::<Option<Scant>>(&answer).ok()??))
+        });
         app.full_disks.0.store(full.collect::<Vec<_>>().into());
     }
 }

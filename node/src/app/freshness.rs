@@ -22,7 +22,10 @@ pub struct Moment {
 impl Moment {
     /// The present moment.
     pub fn now() -> Self {
-        Self { boot: since_boot(), wall: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default() }
+        Self {
+            boot: since_boot(),
+            wall: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(),
+        }
     }
 
     /// The moment that lies so long before the present.
@@ -54,7 +57,10 @@ fn since_boot() -> Duration {
     #[expect(unsafe_code, reason = "std has no clock that goes on while the machine is suspended")]
     let failed = unsafe { libc::clock_gettime(libc::CLOCK_BOOTTIME, &raw mut time) } != 0;
     assert!(!failed, "Linux has had this clock since 2.6.39");
-    Duration::new(u64::try_from(time.tv_sec).unwrap_or_default(), u32::try_from(time.tv_nsec).unwrap_or_default())
+    Duration::new(
+        u64::try_from(time.tv_sec).unwrap_or_default(),
+        u32::try_from(time.tv_nsec).unwrap_or_default(),
+    )
 }
 
 /// The moment as of which the view is known fresh.
@@ -73,7 +79,8 @@ impl Fresh {
             Some(old) if old.boot >= moment.boot => Some(old.clone()),
             Some(_) | None => Some(new.clone()),
         });
-        self.round_trip.store(u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+        self.round_trip
+            .store(u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
     /// How stale the view can be now; none before the first round.
@@ -83,7 +90,10 @@ impl Fresh {
 
     /// Whether only a jump of the wall clock speaks against the view being as fresh as this.
     pub fn is_in_doubt(&self, bound: Duration) -> bool {
-        self.as_of.load().as_ref().is_some_and(|as_of| as_of.elapsed() <= bound && as_of.elapsed_max() > bound)
+        self.as_of
+            .load()
+            .as_ref()
+            .is_some_and(|as_of| as_of.elapsed() <= bound && as_of.elapsed_max() > bound)
     }
 
     /// Microseconds that the last round's read index took.
@@ -100,7 +110,8 @@ mod tests {
     fn never_fresh_before_the_first_round_and_never_less_fresh_after_an_older_one() {
         let fresh = Fresh::default();
         assert_eq!(fresh.staleness(), None);
-        let (earlier, later) = (Moment { boot: Duration::ZERO, wall: Duration::ZERO }, Moment::now());
+        let (earlier, later) =
+            (Moment { boot: Duration::ZERO, wall: Duration::ZERO }, Moment::now());
         fresh.note(later, Duration::ZERO);
         fresh.note(earlier, Duration::ZERO);
         assert_eq!(fresh.as_of.load().as_deref(), Some(&later));
@@ -111,11 +122,17 @@ mod tests {
     fn time_that_a_machine_was_suspended_or_paused_has_passed() {
         let (second, hour) = (Duration::from_secs(1), Duration::from_secs(3_600));
         let before = Moment { boot: hour, wall: 100 * hour };
-        let after = |boot, wall| Moment { boot: before.boot + boot, wall: before.wall + wall }.since(before);
+        let after = |boot, wall| {
+            Moment { boot: before.boot + boot, wall: before.wall + wall }.since(before)
+        };
         assert_eq!(after(second, second), second);
         assert_eq!(after(hour, hour), hour, "suspended: both clocks know");
         assert_eq!(after(second, hour), hour, "paused from outside: the wall clock was set since");
         let back = Moment { boot: before.boot + second, wall: before.wall - hour };
-        assert_eq!(back.since(before), second, "a wall clock that is set back makes nothing fresher");
+        assert_eq!(
+            back.since(before),
+            second,
+            "a wall clock that is set back makes nothing fresher"
+        );
     }
 }

@@ -113,7 +113,11 @@ const PLACES_BYTES_MAX: usize = 6 * 1_024;
 fn refuses(reply: &CheckReply) -> Option<&'static str> {
     if reply.places.is_empty() {
         // To an API it would look like a permit everywhere.
-        return reply.obligations.iter().any(|obligation| obligation == "places").then_some(Reason::OutOfScope.as_str());
+        return reply
+            .obligations
+            .iter()
+            .any(|obligation| obligation == "places")
+            .then_some(Reason::OutOfScope.as_str());
     }
     let bytes = reply.places.iter().map(|place| place.len() + 1).sum::<usize>();
     (bytes > PLACES_BYTES_MAX).then_some(PLACES_TOO_MANY)
@@ -150,7 +154,8 @@ impl Refusal {
     /// Nobody can tell whether a credential lets in, or the node is asked for too much.
     fn of(error: ApiError, otherwise: impl FnOnce(String) -> Self) -> Self {
         if error.code == ApiError::UNAVAILABLE || error.code == ApiError::OVERLOADED {
-            let reason = if error.code == ApiError::OVERLOADED { "overloaded" } else { "state_unavailable" };
+            let reason =
+                if error.code == ApiError::OVERLOADED { "overloaded" } else { "state_unavailable" };
             return Self { outcome: Outcome::Indeterminate, reason, message: error.message };
         }
         otherwise(error.message)
@@ -160,7 +165,14 @@ impl Refusal {
 impl From<Refusal> for Answer {
     fn from(refusal: Refusal) -> Self {
         let Refusal { outcome, reason, message } = refusal;
-        Self { outcome, reason: reason.to_owned(), message, subject: None, asker: None, reply: CheckReply::default() }
+        Self {
+            outcome,
+            reason: reason.to_owned(),
+            message,
+            subject: None,
+            asker: None,
+            reply: CheckReply::default(),
+        }
     }
 }
 
@@ -170,7 +182,10 @@ impl App {
         let asker = if call.alone { self.lone_caller(call) } else { self.gateway(&call.gateway) };
         match asker {
             Ok(viewer) => {
-                let decided = self.admission.in_turn(viewer.org(), false, self.decide_for(&viewer, call, deadline)).await;
+                let decided = self
+                    .admission
+                    .in_turn(viewer.org(), false, self.decide_for(&viewer, call, deadline))
+                    .await;
                 Answer { asker: Some(viewer), ..decided.unwrap_or_else(Answer::from) }
             }
             Err(refusal) => refusal.into(),
@@ -180,41 +195,72 @@ impl App {
     /// A caller who asks about themselves.
     fn lone_caller(&self, call: &Call<'_>) -> Result<Viewer, Refusal> {
         if call.gateway != CallerIdentity::default() {
-            return Err(Refusal::gateway("callers ask here about themselves: a gateway asks at another address, such as `/authorize/request`"));
+            return Err(Refusal::gateway(
+                "callers ask here about themselves: a gateway asks at another address, such as `/authorize/request`",
+            ));
         }
         let key = bearer(call.authorization).filter(|text| !tokens::is_token(text));
-        let key = key.ok_or_else(|| Refusal::caller(CALLER_UNKNOWN, "callers ask here about themselves, by a key of Bailiwick's own in `Authorization`"))?;
-        match self.viewer(&identity(key)?).map_err(|error| Refusal::of(error, |why| Refusal::caller(CREDENTIAL_REFUSED, why)))? {
-            viewer @ Viewer { kind: CredentialKind::User { .. } | CredentialKind::Application { .. }, .. } => Ok(viewer),
-            other => Err(Refusal::gateway(format!("credential `{}` is neither a user's nor an application's", other.credential))),
+        let key = key.ok_or_else(|| {
+            Refusal::caller(
+                CALLER_UNKNOWN,
+                "callers ask here about themselves, by a key of Bailiwick's own in `Authorization`",
+            )
+        })?;
+        match self
+            .viewer(&identity(key)?)
+            .map_err(|error| Refusal::of(error, |why| Refusal::caller(CREDENTIAL_REFUSED, why)))?
+        {
+            viewer @ Viewer {
+                kind: CredentialKind::User { .. } | CredentialKind::Application { .. },
+                ..
+            } => Ok(viewer),
+            other => Err(Refusal::gateway(format!(
+                "credential `{}` is neither a user's nor an application's",
+                other.credential
+            ))),
         }
     }
 
     /// The gateway that asks, by what it has proved.
     pub fn gateway(&self, proved: &CallerIdentity) -> Result<Viewer, Refusal> {
         if *proved == CallerIdentity::default() {
-            return Err(Refusal::gateway("nothing says which gateway asks: it shows its own key in `X-Bailiwick-Key`, or a certificate"));
+            return Err(Refusal::gateway(
+                "nothing says which gateway asks: it shows its own key in `X-Bailiwick-Key`, or a certificate",
+            ));
         }
         let viewer = self.viewer(proved).map_err(|error| Refusal::of(error, Refusal::gateway))?;
         match viewer.kind {
             CredentialKind::EnforcementPoint { .. } => Ok(viewer),
-            CredentialKind::Operator | CredentialKind::User { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => {
-                let message = format!("credential `{}` is no enforcement point's: `bailiwick credential create enforcement-point` makes one", viewer.credential);
+            CredentialKind::Operator
+            | CredentialKind::User { .. }
+            | CredentialKind::Application { .. }
+            | CredentialKind::Invitation { .. } => {
+                let message = format!(
+                    "credential `{}` is no enforcement point's: `bailiwick credential create enforcement-point` makes one",
+                    viewer.credential
+                );
                 Err(Refusal::gateway(message))
             }
         }
     }
 
-    async fn decide_for(&self, viewer: &Viewer, call: &Call<'_>, deadline: Instant) -> Result<Answer, Refusal> {
+    async fn decide_for(
+        &self,
+        viewer: &Viewer,
+        call: &Call<'_>,
+        deadline: Instant,
+    ) -> Result<Answer, Refusal> {
         let subject = match &viewer.kind {
-            CredentialKind::EnforcementPoint { org } => match self.caller(viewer, org, call).await {
-                // It is open to whoever sends an old token too, to those whose token nobody can judge now, and to users and applications
-                // that the org doesn't know or has suspended. A check would deny these before it looks at the endpoint.
-                known if self.is_open(org, call, NOBODY) => {
-                    known.ok().filter(|known| Subject::parse(known).is_ok_and(|known| self.is_open(org, call, known)))
+            CredentialKind::EnforcementPoint { org } => {
+                match self.caller(viewer, org, call).await {
+                    // It is open to whoever sends an old token too, to those whose token nobody can judge now, and to users and applications
+                    // that the org doesn't know or has suspended. A check would deny these before it looks at the endpoint.
+                    known if self.is_open(org, call, NOBODY) => known.ok().filter(|known| {
+                        Subject::parse(known).is_ok_and(|known| self.is_open(org, call, known))
+                    }),
+                    known => Some(known?),
                 }
-                known => Some(known?),
-            },
+            }
             _asks_about_themselves => Some(own_subject(viewer)?),
         };
         let request = CheckRequest {
@@ -230,8 +276,14 @@ impl App {
             },
             ..CheckRequest::default()
         };
-        let _place = self.admit_check(viewer, &request.at, request.resource.len(), deadline).await.map_err(|error| Refusal::of(error, Refusal::malformed))?;
-        let reply = self.check(viewer, &request, deadline, Some(refuses)).await.map_err(|error| Refusal::of(error, Refusal::malformed))?;
+        let _place = self
+            .admit_check(viewer, &request.at, request.resource.len(), deadline)
+            .await
+            .map_err(|error| Refusal::of(error, Refusal::malformed))?;
+        let reply = self
+            .check(viewer, &request, deadline, Some(refuses))
+            .await
+            .map_err(|error| Refusal::of(error, Refusal::malformed))?;
         let outcome = match reply.decision.as_str() {
             "permit" => Outcome::Permit,
             "deny" => Outcome::Deny,
@@ -240,11 +292,21 @@ impl App {
         if let Some(reason) = refuses(&reply) {
             let message = match reply.places.len() {
                 0 => format!("no store lies where `{}` may do this", request.subject),
-                places => format!("`{}` may do this at {places} places alone, and a gateway can't pass on so many: let the API ask by itself", request.subject),
+                places => format!(
+                    "`{}` may do this at {places} places alone, and a gateway can't pass on so many: let the API ask by itself",
+                    request.subject
+                ),
             };
             return Err(Refusal { outcome: Outcome::Deny, reason, message });
         }
-        Ok(Answer { outcome, reason: reply.reason.clone(), message: String::new(), subject, asker: None, reply })
+        Ok(Answer {
+            outcome,
+            reason: reply.reason.clone(),
+            message: String::new(),
+            subject,
+            asker: None,
+            reply,
+        })
     }
 
     /// Whether a subject is permitted a call because its endpoint is open to everybody. Browsers ask by OPTIONS without any proof
@@ -257,10 +319,16 @@ impl App {
     }
 
     /// Who calls, by what the gateway forwards: the first proof counts that is known, and one that is wrong is never passed over.
-    async fn caller(&self, gateway: &Viewer, org: &OrgCode, call: &Call<'_>) -> Result<String, Refusal> {
+    async fn caller(
+        &self,
+        gateway: &Viewer,
+        org: &OrgCode,
+        call: &Call<'_>,
+    ) -> Result<String, Refusal> {
         let mut unjudged = None;
         if let Some(fingerprint) = call.certificate {
-            let shown = CallerIdentity { certificate_fingerprint: Some(fingerprint), token_hash: None };
+            let shown =
+                CallerIdentity { certificate_fingerprint: Some(fingerprint), token_hash: None };
             // A certificate may be for others than us: then something else says who calls.
             match self.viewer(&shown).map(|viewer| own_subject_in(org, &viewer)) {
                 Ok(Ok(subject)) => return Ok(subject),
@@ -271,14 +339,24 @@ impl App {
         // What is wrong with another org's key is nothing for this one.
         let is_ours = |key: &CallerIdentity| {
             let view = self.views.load();
-            let known = key.token_hash.and_then(|hash| view.state.credential_with(&Secret::TokenHash(hash)));
+            let known = key
+                .token_hash
+                .and_then(|hash| view.state.credential_with(&Secret::TokenHash(hash)));
             known.is_some_and(|credential| credential.kind.org() == Some(org))
         };
         match (bearer(call.authorization), call.subject) {
-            (Some(token), _) if tokens::is_token(token) => self.subject_of_token(gateway, org, token).await,
+            (Some(token), _) if tokens::is_token(token) => {
+                self.subject_of_token(gateway, org, token).await
+            }
             (Some(key), _) => {
                 let key = identity(key)?;
-                let refused = |why| if is_ours(&key) { Refusal::caller(CREDENTIAL_REFUSED, why) } else { not_in_force() };
+                let refused = |why| {
+                    if is_ours(&key) {
+                        Refusal::caller(CREDENTIAL_REFUSED, why)
+                    } else {
+                        not_in_force()
+                    }
+                };
                 let viewer = self.viewer(&key).map_err(|error| Refusal::of(error, refused))?;
                 own_subject_in(org, &viewer)
             }
@@ -309,7 +387,8 @@ fn by_token(call: &Call<'_>) -> bool {
 
 /// Whoever holds a key.
 pub fn identity(key: &str) -> Result<CallerIdentity, Refusal> {
-    let key = Token::parse(key).map_err(|why| Refusal::caller(CREDENTIAL_REFUSED, why.to_string()))?;
+    let key =
+        Token::parse(key).map_err(|why| Refusal::caller(CREDENTIAL_REFUSED, why.to_string()))?;
     Ok(CallerIdentity { certificate_fingerprint: None, token_hash: Some(key.hash()) })
 }
 
@@ -318,9 +397,12 @@ fn own_subject(viewer: &Viewer) -> Result<String, Refusal> {
     match &viewer.kind {
         CredentialKind::User { user, .. } => Ok(format!("user:{user}")),
         CredentialKind::Application { application, .. } => Ok(format!("application:{application}")),
-        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } | CredentialKind::Invitation { .. } => {
-            Err(Refusal::caller(CREDENTIAL_REFUSED, format!("credential `{}` is neither a user's nor an application's", viewer.credential)))
-        }
+        CredentialKind::Operator
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Invitation { .. } => Err(Refusal::caller(
+            CREDENTIAL_REFUSED,
+            format!("credential `{}` is neither a user's nor an application's", viewer.credential),
+        )),
     }
 }
 
@@ -356,18 +438,29 @@ mod tests {
             places: (0..places).map(|at| format!("store:{at}")).collect(),
             ..CheckReply::default()
         };
-        let refused = [reply(0, "mask"), reply(0, "places"), reply(9, "places"), reply(900, "places")].map(|reply| refuses(&reply));
+        let refused =
+            [reply(0, "mask"), reply(0, "places"), reply(9, "places"), reply(900, "places")]
+                .map(|reply| refuses(&reply));
         assert_eq!(refused, [None, Some("out_of_scope"), None, Some("places_too_many")]);
     }
 
     #[test]
     fn a_credential_is_somebody_of_its_own_org_only() {
-        let viewer = |kind| Viewer { credential: "c".parse().expect("an id"), label: "c".into(), kind };
-        let (acme, beta): (OrgCode, OrgCode) = ("acme".parse().expect("a code"), "beta".parse().expect("a code"));
-        let ann = viewer(CredentialKind::User { org: acme.clone(), user: "ann".parse().expect("an id") });
+        let viewer =
+            |kind| Viewer { credential: "c".parse().expect("an id"), label: "c".into(), kind };
+        let (acme, beta): (OrgCode, OrgCode) =
+            ("acme".parse().expect("a code"), "beta".parse().expect("a code"));
+        let ann =
+            viewer(CredentialKind::User { org: acme.clone(), user: "ann".parse().expect("an id") });
         assert_eq!(own_subject_in(&acme, &ann).ok().as_deref(), Some("user:ann"));
-        assert_eq!(own_subject_in(&beta, &ann).expect_err("another org").outcome, Outcome::Unauthenticated);
-        assert!(own_subject_in(&acme, &viewer(CredentialKind::EnforcementPoint { org: acme.clone() })).is_err());
+        assert_eq!(
+            own_subject_in(&beta, &ann).expect_err("another org").outcome,
+            Outcome::Unauthenticated
+        );
+        assert!(
+            own_subject_in(&acme, &viewer(CredentialKind::EnforcementPoint { org: acme.clone() }))
+                .is_err()
+        );
         assert!(own_subject_in(&acme, &viewer(CredentialKind::Operator)).is_err());
     }
 }

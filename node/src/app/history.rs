@@ -73,7 +73,8 @@ fn judge((us, own): (u64, Told), voters: &BTreeSet<u64>, told: &BTreeMap<u64, To
     if others.values().any(|agree| *agree > voters.len() / 2) {
         return Verdict::Outvoted;
     }
-    let differ: Vec<u64> = told.iter().filter(|(_, theirs)| **theirs != own).map(|(id, _)| *id).collect();
+    let differ: Vec<u64> =
+        told.iter().filter(|(_, theirs)| **theirs != own).map(|(id, _)| *id).collect();
     let agree = voters.iter().filter(|id| **id == us || told.contains_key(id)).count();
     match differ.is_empty() {
         false => Verdict::Differ(differ),
@@ -105,13 +106,18 @@ pub async fn rounds(app: App, stop: CancellationToken) {
 impl App {
     fn seen(&self) -> Seen {
         let view = self.views.load();
-        Seen { index: view.applied_index().unwrap_or(0), revision: view.revision, head: view.state.history }
+        Seen {
+            index: view.applied_index().unwrap_or(0),
+            revision: view.revision,
+            head: view.state.history,
+        }
     }
 
     /// This node's history at the entry that another asks about; none if it has not come so far, or no longer has it.
     pub async fn own_history(&self, asked: &Seen) -> Option<Told> {
         let mut progress = self.views.subscribe();
-        let reached = progress.wait_for(|(applied, _)| applied.is_some_and(|applied| applied >= asked.index));
+        let reached =
+            progress.wait_for(|(applied, _)| applied.is_some_and(|applied| applied >= asked.index));
         timeout(REACH_WAIT, reached).await.ok()?.ok()?;
         let own = self.seen();
         // At the same entry all must be the same. Later ones may have come here: then the revision asked about is looked up.
@@ -119,7 +125,8 @@ impl App {
             return Some(Told { revision: own.revision, head: own.head });
         }
         let (audit, revision) = (self.audit.clone(), asked.revision);
-        let head = tokio::task::spawn_blocking(move || audit.head_at(revision)).await.ok()?.ok()??;
+        let head =
+            tokio::task::spawn_blocking(move || audit.head_at(revision)).await.ok()?.ok()??;
         Some(Told { revision, head })
     }
 
@@ -129,14 +136,19 @@ impl App {
         let own = Told { revision: asked.revision, head: asked.head };
         let m = self.consensus.metrics();
         let membership = m.membership_config.membership();
-        let others = membership.nodes().filter(|(id, _)| **id != self.config.node).map(|(id, node)| async move {
-            let question = wire::encode(&asked).ok()?;
-            let call = self.consensus.peers.call((*id, &node.peer), Purpose::History, ANSWER_WAIT, |client, ctx| async move {
-                client.ask(ctx, TOPIC.to_owned(), question).await
-            });
-            let told: Option<Told> = wire::decode(&call.await.ok()?.ok()?).ok()?;
-            Some((*id, told?))
-        });
+        let others = membership.nodes().filter(|(id, _)| **id != self.config.node).map(
+            |(id, node)| async move {
+                let question = wire::encode(&asked).ok()?;
+                let call = self.consensus.peers.call(
+                    (*id, &node.peer),
+                    Purpose::History,
+                    ANSWER_WAIT,
+                    |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), question).await },
+                );
+                let told: Option<Told> = wire::decode(&call.await.ok()?.ok()?).ok()?;
+                Some((*id, told?))
+            },
+        );
         let told: BTreeMap<u64, Told> = join_all(others).await.into_iter().flatten().collect();
         let voters: BTreeSet<u64> = membership.voter_ids().collect();
         match judge((self.config.node, own), &voters, &told) {
@@ -202,9 +214,21 @@ mod tests {
     #[test]
     fn one_that_differs_from_a_majority_is_outvoted() {
         assert_eq!(judged(3, &[(2, at(7, 1)), (3, at(7, 1))]), Verdict::Same);
-        assert_eq!(judged(3, &[(2, at(7, 2)), (3, at(7, 2))]), Verdict::Outvoted, "another history");
-        assert_eq!(judged(3, &[(2, at(6, 1)), (3, at(6, 1))]), Verdict::Outvoted, "this node has a change that the others haven't");
-        assert_eq!(judged(5, &[(2, at(7, 2)), (3, at(7, 2)), (4, at(7, 1))]), Verdict::Differ(vec![2, 3]), "two of five are no majority");
+        assert_eq!(
+            judged(3, &[(2, at(7, 2)), (3, at(7, 2))]),
+            Verdict::Outvoted,
+            "another history"
+        );
+        assert_eq!(
+            judged(3, &[(2, at(6, 1)), (3, at(6, 1))]),
+            Verdict::Outvoted,
+            "this node has a change that the others haven't"
+        );
+        assert_eq!(
+            judged(5, &[(2, at(7, 2)), (3, at(7, 2)), (4, at(7, 1))]),
+            Verdict::Differ(vec![2, 3]),
+            "two of five are no majority"
+        );
     }
 
     #[test]
@@ -212,7 +236,15 @@ mod tests {
         assert_eq!(judged(3, &[]), Verdict::Unheard);
         assert_eq!(judged(3, &[(2, at(7, 1))]), Verdict::Same, "two of three");
         assert_eq!(judged(3, &[(2, at(7, 2))]), Verdict::Differ(vec![2]), "one of three");
-        assert_eq!(judged(3, &[(2, at(7, 2)), (3, at(7, 3))]), Verdict::Differ(vec![2, 3]), "each has another");
-        assert_eq!(judged(2, &[(2, at(7, 2)), (3, at(7, 2))]), Verdict::Differ(vec![2, 3]), "learners don't count");
+        assert_eq!(
+            judged(3, &[(2, at(7, 2)), (3, at(7, 3))]),
+            Verdict::Differ(vec![2, 3]),
+            "each has another"
+        );
+        assert_eq!(
+            judged(2, &[(2, at(7, 2)), (3, at(7, 2))]),
+            Verdict::Differ(vec![2, 3]),
+            "learners don't count"
+        );
     }
 }

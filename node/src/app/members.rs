@@ -7,10 +7,10 @@
 pub mod addresses;
 mod execute;
 mod own_membership;
+mod quorum_text;
 mod steps;
 #[cfg(test)]
 mod tests;
-mod quorum_text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,16 +97,24 @@ impl Picture {
     fn behind(&self, node: u64) -> Option<String> {
         match (self.is_heard(node), self.heard_ms.get(&node), self.lag.get(&node)) {
             (true, _, Some(lag)) if *lag <= LAG_MAX => None,
-            (true, _, Some(lag)) => Some(format!("lacks {lag} entries of the log, and may lack {LAG_MAX}")),
+            (true, _, Some(lag)) => {
+                Some(format!("lacks {lag} entries of the log, and may lack {LAG_MAX}"))
+            }
             (true, _, None) => Some("has not said yet how much of the log it has".to_owned()),
-            (false, Some(ms), _) => Some(format!("was last heard {}.{} s ago", ms / 1_000, ms % 1_000 / 100)),
+            (false, Some(ms), _) => {
+                Some(format!("was last heard {}.{} s ago", ms / 1_000, ms % 1_000 / 100))
+            }
             (false, None, _) => Some("was not heard yet".to_owned()),
         }
     }
 
     /// The voter, but the leader, that lacks least.
     fn successor(&self) -> Option<u64> {
-        let able = self.voters.iter().copied().filter(|id| *id != self.leader && self.behind(*id).is_none());
+        let able = self
+            .voters
+            .iter()
+            .copied()
+            .filter(|id| *id != self.leader && self.behind(*id).is_none());
         able.min_by_key(|id| self.lag.get(id).copied().unwrap_or(u64::MAX))
     }
 
@@ -116,9 +124,18 @@ impl Picture {
 
     /// A warning, if some of these voters are silent: what they tolerate is then used up in part.
     fn silent(&self, voters: &BTreeSet<u64>) -> Option<String> {
-        let silent: Vec<String> = voters.iter().filter(|id| !self.is_heard(**id)).map(|id| quorum_text::node(*id)).collect();
+        let silent: Vec<String> = voters
+            .iter()
+            .filter(|id| !self.is_heard(**id))
+            .map(|id| quorum_text::node(*id))
+            .collect();
         let verb = if silent.len() == 1 { "is" } else { "are" };
-        (!silent.is_empty()).then(|| format!("{} {verb} not heard now, which counts among the failures", silent.join(" and ")))
+        (!silent.is_empty()).then(|| {
+            format!(
+                "{} {verb} not heard now, which counts among the failures",
+                silent.join(" and ")
+            )
+        })
     }
 
     fn safe(&self, voters: &BTreeSet<u64>) -> Result<(), ApiError> {
@@ -126,7 +143,11 @@ impl Picture {
         if heard >= majority(voters.len()) {
             return Ok(());
         }
-        let silent: Vec<String> = voters.iter().filter(|id| !self.is_heard(**id)).map(|id| quorum_text::node(*id)).collect();
+        let silent: Vec<String> = voters
+            .iter()
+            .filter(|id| !self.is_heard(**id))
+            .map(|id| quorum_text::node(*id))
+            .collect();
         let told = format!(
             "{heard} of the {} were heard within a second, {} must agree: start {} first, or remove what is gone for good",
             quorum_text::voters(voters.len()),
@@ -145,7 +166,10 @@ impl Picture {
         if after.len() - late.len() >= majority(after.len()) {
             return Ok(());
         }
-        let told = format!("nothing could be changed afterwards, since {}: wait until one has caught up", late.join(" and "));
+        let told = format!(
+            "nothing could be changed afterwards, since {}: wait until one has caught up",
+            late.join(" and ")
+        );
         Err(ApiError::new(ApiError::VOTER_BEHIND, told))
     }
 
@@ -157,21 +181,32 @@ impl Picture {
 
     fn unknown(&self, id: u64) -> ApiError {
         if self.retired.contains(&id) {
-            let told = format!("node {id} was removed, and ids are never used again: give the new node another");
+            let told = format!(
+                "node {id} was removed, and ids are never used again: give the new node another"
+            );
             return ApiError::new(ApiError::NODE_RETIRED, told);
         }
-        let told = format!("no member is node {id}: `bailiwick cluster add {id} --peer HOST:PORT --client HOST:PORT` adds it");
+        let told = format!(
+            "no member is node {id}: `bailiwick cluster add {id} --peer HOST:PORT --client HOST:PORT` adds it"
+        );
         ApiError::new(ApiError::NODE_UNKNOWN, told)
     }
 }
 
 /// Ids of removed nodes.
 fn retired(state: &State) -> BTreeSet<u64> {
-    state.cluster.as_ref().map(|cluster| cluster.retired_nodes.iter().copied().collect()).unwrap_or_default()
+    state
+        .cluster
+        .as_ref()
+        .map(|cluster| cluster.retired_nodes.iter().copied().collect())
+        .unwrap_or_default()
 }
 
 fn sets_of(voters: &BTreeSet<u64>, nodes: impl Iterator<Item = u64>) -> MemberSets {
-    MemberSets { voters: voters.iter().copied().collect(), learners: nodes.filter(|id| !voters.contains(id)).collect() }
+    MemberSets {
+        voters: voters.iter().copied().collect(),
+        learners: nodes.filter(|id| !voters.contains(id)).collect(),
+    }
 }
 
 /// How many of so many voters must agree.
@@ -182,7 +217,9 @@ fn majority(voters: usize) -> usize {
 /// What a change comes to in this picture.
 pub fn plan(picture: &Picture, change: &MemberChange) -> Result<Plan, ApiError> {
     match change {
-        MemberChange::Add { id, peer, client } => add(picture, *id, PeerNode { peer: peer.clone(), client: client.clone() }),
+        MemberChange::Add { id, peer, client } => {
+            add(picture, *id, PeerNode { peer: peer.clone(), client: client.clone() })
+        }
         MemberChange::Promote { id } => promote(picture, *id),
         MemberChange::Remove { id } => remove(picture, *id),
         MemberChange::Transfer { to } => transfer(picture, *to),
@@ -190,7 +227,13 @@ pub fn plan(picture: &Picture, change: &MemberChange) -> Result<Plan, ApiError> 
 }
 
 fn unchanged(picture: &Picture, node: u64, line: String) -> Plan {
-    Plan { step: Step::Nothing, node, before: picture.sets(), after: picture.sets(), lines: vec![line] }
+    Plan {
+        step: Step::Nothing,
+        node,
+        before: picture.sets(),
+        after: picture.sets(),
+        lines: vec![line],
+    }
 }
 
 fn add(picture: &Picture, id: u64, node: PeerNode) -> Result<Plan, ApiError> {
@@ -201,22 +244,36 @@ fn add(picture: &Picture, id: u64, node: PeerNode) -> Result<Plan, ApiError> {
         return Err(picture.unknown(id));
     }
     let others = || picture.nodes.iter().filter(|(other, _)| **other != id).map(|(_, node)| node);
-    let faults = [addresses::fault(&node.peer, others().map(|other| &*other.peer)), addresses::fault(&node.client, others().map(|other| &*other.client))];
+    let faults = [
+        addresses::fault(&node.peer, others().map(|other| &*other.peer)),
+        addresses::fault(&node.client, others().map(|other| &*other.client)),
+    ];
     if let Some(told) = faults.into_iter().flatten().next() {
         return Err(ApiError::new(ApiError::BAD_REQUEST, told));
     }
     if let Some(known) = picture.nodes.get(&id) {
         let role = if picture.voters.contains(&id) { "voter" } else { "learner" };
         if role == "learner" && *known == node {
-            return Ok(unchanged(picture, id, format!("node {id} is a learner at {} already: nothing to change", node.peer)));
+            return Ok(unchanged(
+                picture,
+                id,
+                format!("node {id} is a learner at {} already: nothing to change", node.peer),
+            ));
         }
         // Nothing was ever sent to where it isn't: the address may be a mistake.
         if role == "voter" || picture.was_heard(id) {
-            let told = format!("node {id} is a {role} at {known} already: give the new node another id, or remove this one for good");
+            let told = format!(
+                "node {id} is a {role} at {known} already: give the new node another id, or remove this one for good"
+            );
             return Err(ApiError::new(ApiError::NODE_KNOWN, told));
         }
     }
-    let taken = |address: &str| picture.nodes.iter().find(|(other, node)| **other != id && (node.peer == address || node.client == address));
+    let taken = |address: &str| {
+        picture
+            .nodes
+            .iter()
+            .find(|(other, node)| **other != id && (node.peer == address || node.client == address))
+    };
     for address in [&node.peer, &node.client] {
         if let Some((other, _)) = taken(address) {
             let told = format!("`{address}` is node {other}'s: each node has addresses of its own");
@@ -229,14 +286,22 @@ fn add(picture: &Picture, id: u64, node: PeerNode) -> Result<Plan, ApiError> {
     }
     picture.safe(&picture.voters)?;
     let mut lines = vec![
-        format!("{}, as before: node {id} gets the log and serves checks, and has no vote", quorum_text::quorum(picture.voters.len())),
+        format!(
+            "{}, as before: node {id} gets the log and serves checks, and has no vote",
+            quorum_text::quorum(picture.voters.len())
+        ),
         format!("`bailiwick cluster promote {id}` gives it one, once it has caught up"),
     ];
-    let after = sets_of(&picture.voters, picture.nodes.keys().copied().chain([id]).collect::<BTreeSet<_>>().into_iter());
+    let after = sets_of(
+        &picture.voters,
+        picture.nodes.keys().copied().chain([id]).collect::<BTreeSet<_>>().into_iter(),
+    );
     let step = match picture.nodes.get(&id) {
         None => Step::Add(node),
         Some(known) => {
-            lines.push(format!("it was not heard yet at {known}, and is looked for at {node} from now on"));
+            lines.push(format!(
+                "it was not heard yet at {known}, and is looked for at {node} from now on"
+            ));
             Step::Correct(node)
         }
     };
@@ -248,10 +313,16 @@ fn promote(picture: &Picture, id: u64) -> Result<Plan, ApiError> {
         return Err(picture.unknown(id));
     }
     if picture.voters.contains(&id) {
-        return Ok(unchanged(picture, id, format!("node {id} is a voter already: nothing to change")));
+        return Ok(unchanged(
+            picture,
+            id,
+            format!("node {id} is a voter already: nothing to change"),
+        ));
     }
     if let Some(why) = picture.behind(id) {
-        let told = format!("node {id} {why}: see that it runs, wait until it has caught up, and ask again");
+        let told = format!(
+            "node {id} {why}: see that it runs, wait until it has caught up, and ask again"
+        );
         return Err(ApiError::new(ApiError::LEARNER_BEHIND, told));
     }
     let after: BTreeSet<u64> = picture.voters.iter().copied().chain([id]).collect();
@@ -270,7 +341,8 @@ fn remove(picture: &Picture, id: u64) -> Result<Plan, ApiError> {
             Err(picture.unknown(id))
         };
     }
-    let after: BTreeSet<u64> = picture.voters.iter().copied().filter(|voter| *voter != id).collect();
+    let after: BTreeSet<u64> =
+        picture.voters.iter().copied().filter(|voter| *voter != id).collect();
     if after.is_empty() {
         let told = format!("node {id} is the only voter: promote another first");
         return Err(ApiError::new(ApiError::LAST_VOTER, told));
@@ -279,7 +351,10 @@ fn remove(picture: &Picture, id: u64) -> Result<Plan, ApiError> {
     let left = picture.nodes.keys().copied().filter(|node| *node != id);
     let sets = sets_of(&after, left);
     let (step, mut lines) = if after.len() == picture.voters.len() {
-        (Step::RemoveLearner, vec![format!("{}, as before: node {id} had no vote", quorum_text::quorum(after.len()))])
+        (
+            Step::RemoveLearner,
+            vec![format!("{}, as before: node {id} had no vote", quorum_text::quorum(after.len()))],
+        )
     } else if id == picture.leader {
         let to = picture.successor().ok_or_else(|| no_successor(picture))?;
         let mut lines = vec![format!("node {id} leads: leadership moves to node {to} first")];
@@ -295,21 +370,33 @@ fn remove(picture: &Picture, id: u64) -> Result<Plan, ApiError> {
 
 fn no_successor(picture: &Picture) -> ApiError {
     let told = picture.late(&picture.voters).join("; ");
-    ApiError::new(ApiError::VOTER_BEHIND, format!("no other voter can lead now: {told}: wait until one has caught up"))
+    ApiError::new(
+        ApiError::VOTER_BEHIND,
+        format!("no other voter can lead now: {told}: wait until one has caught up"),
+    )
 }
 
 fn transfer(picture: &Picture, to: Option<u64>) -> Result<Plan, ApiError> {
     let to = match to {
-        Some(to) if to == picture.leader => return Ok(unchanged(picture, to, format!("node {to} leads already: nothing to change"))),
+        Some(to) if to == picture.leader => {
+            return Ok(unchanged(
+                picture,
+                to,
+                format!("node {to} leads already: nothing to change"),
+            ));
+        }
         Some(to) if picture.voters.contains(&to) => match picture.behind(to) {
             None => to,
             Some(why) => {
-                let told = format!("node {to} {why}: wait until it has caught up, or name another voter");
+                let told =
+                    format!("node {to} {why}: wait until it has caught up, or name another voter");
                 return Err(ApiError::new(ApiError::VOTER_BEHIND, told));
             }
         },
         Some(to) if picture.nodes.contains_key(&to) => {
-            let told = format!("node {to} is a learner, and only voters lead: `bailiwick cluster promote {to}` first");
+            let told = format!(
+                "node {to} is a learner, and only voters lead: `bailiwick cluster promote {to}` first"
+            );
             return Err(ApiError::new(ApiError::NOT_VOTER, told));
         }
         Some(to) => return Err(picture.unknown(to)),
@@ -321,8 +408,17 @@ fn transfer(picture: &Picture, to: Option<u64>) -> Result<Plan, ApiError> {
     };
     picture.safe(&picture.voters)?;
     let lines = vec![
-        format!("leadership: node {} → node {to}; writes wait for it, checks don't", picture.leader),
+        format!(
+            "leadership: node {} → node {to}; writes wait for it, checks don't",
+            picture.leader
+        ),
         format!("{}, as before", quorum_text::quorum(picture.voters.len())),
     ];
-    Ok(Plan { step: Step::Transfer, node: to, before: picture.sets(), after: picture.sets(), lines })
+    Ok(Plan {
+        step: Step::Transfer,
+        node: to,
+        before: picture.sets(),
+        after: picture.sets(),
+        lines,
+    })
 }

@@ -9,16 +9,16 @@ pub mod browse;
 pub mod check;
 pub mod decisions;
 pub mod denies;
+pub mod disk_space;
 pub mod freshness;
 pub mod gateway;
 pub mod history;
 pub mod members;
 pub mod past_views;
-pub mod who_can;
-pub mod disk_space;
 pub mod status;
 pub mod throttle;
 pub mod usage;
+pub mod who_can;
 pub mod write;
 
 use std::borrow::Cow;
@@ -45,10 +45,10 @@ use admission::{Admission, PatientThreads};
 use backup::Backups;
 use decisions::Decisions;
 use denies::Feed;
+use disk_space::FullDisks;
 use freshness::{Fresh, Moment};
 use gateway::keys::IssuerKeys;
 use past_views::Older;
-use disk_space::FullDisks;
 use usage::Usage;
 
 /// How long a question waits for a revision, a read index or a fresh round before it says that it can't tell, unless
@@ -150,15 +150,18 @@ impl NoView {
     pub fn into_api(self) -> ApiError {
         match self {
             Self::Bad(error) => error,
-            Self::Indeterminate(Reason::Behind) => {
-                ApiError::new(ApiError::BEHIND, "this node has not reached the revision asked for: try again, or another node")
-            }
-            Self::Indeterminate(Reason::Compacted) => {
-                ApiError::new(ApiError::COMPACTED, "that revision is no longer held: ask for a later one")
-            }
-            Self::Indeterminate(reason) => {
-                ApiError::new(ApiError::UNAVAILABLE, format!("{reason}: this node's state is too stale, or no leader can be asked"))
-            }
+            Self::Indeterminate(Reason::Behind) => ApiError::new(
+                ApiError::BEHIND,
+                "this node has not reached the revision asked for: try again, or another node",
+            ),
+            Self::Indeterminate(Reason::Compacted) => ApiError::new(
+                ApiError::COMPACTED,
+                "that revision is no longer held: ask for a later one",
+            ),
+            Self::Indeterminate(reason) => ApiError::new(
+                ApiError::UNAVAILABLE,
+                format!("{reason}: this node's state is too stale, or no leader can be asked"),
+            ),
         }
     }
 }
@@ -168,10 +171,20 @@ impl App {
     ///
     /// # Errors
     /// Says which file of the configuration can't be used.
-    pub fn new(config: Config, views: Views, consensus: Consensus, storage: Storage, audit: AuditReader, usage: Usage, threads: PatientThreads) -> Result<Self, ServeError> {
-        let differs = arc_swap::ArcSwapOption::from(consensus.peers.folders().wrong().map(Arc::new));
+    pub fn new(
+        config: Config,
+        views: Views,
+        consensus: Consensus,
+        storage: Storage,
+        audit: AuditReader,
+        usage: Usage,
+        threads: PatientThreads,
+    ) -> Result<Self, ServeError> {
+        let differs =
+            arc_swap::ArcSwapOption::from(consensus.peers.folders().wrong().map(Arc::new));
         let issuer_keys = IssuerKeys::new(config.issuer_ca.as_deref(), &config.data)?;
-        let decisions = Decisions::start(config.decision_log.as_ref()).map_err(|why| format!("`decision_log`: {why}"))?;
+        let decisions = Decisions::start(config.decision_log.as_ref())
+            .map_err(|why| format!("`decision_log`: {why}"))?;
         let fresh = Arc::new(Fresh::default());
         Ok(Self(Arc::new(Inner {
             admission: Admission::new(config.shares.clone(), threads, fresh.clone()),
@@ -209,7 +222,11 @@ impl App {
         let bound = Duration::from_millis(self.config.staleness_bound_ms);
         match self.fresh.staleness() {
             Some(staleness) if staleness <= bound => Ok(()),
-            Some(staleness) => Err(format!("the state is {} ms old, and {} ms are allowed", staleness.as_millis(), bound.as_millis())),
+            Some(staleness) => Err(format!(
+                "the state is {} ms old, and {} ms are allowed",
+                staleness.as_millis(),
+                bound.as_millis()
+            )),
             None => Err("no leader has been heard yet".to_owned()),
         }
     }
@@ -217,7 +234,9 @@ impl App {
     /// Whom a caller's proof lets in, as long as this node would know of a credential that was revoked.
     pub async fn fresh_viewer(&self, caller: &CallerIdentity) -> Result<Viewer, ApiError> {
         let viewer = self.viewer(caller)?;
-        self.within(Duration::from_millis(self.config.staleness_bound_ms), CHECK_WAIT).await.map_err(NoView::into_api)?;
+        self.within(Duration::from_millis(self.config.staleness_bound_ms), CHECK_WAIT)
+            .await
+            .map_err(NoView::into_api)?;
         Ok(viewer)
     }
 
@@ -279,10 +298,12 @@ impl App {
                 self.reach(revision, wait).await?;
                 self.within(bound, wait).await
             }
-            At::Linearizable => match tokio::time::timeout(wait.min(CHECK_WAIT), self.refresh()).await {
-                Ok(Ok(chosen)) => Ok(chosen),
-                Ok(Err(())) | Err(_) => Err(NoView::Indeterminate(Reason::Unavailable)),
-            },
+            At::Linearizable => {
+                match tokio::time::timeout(wait.min(CHECK_WAIT), self.refresh()).await {
+                    Ok(Ok(chosen)) => Ok(chosen),
+                    Ok(Err(())) | Err(_) => Err(NoView::Indeterminate(Reason::Unavailable)),
+                }
+            }
             At::AtExactly(revision) => {
                 if *revision > self.views.load().revision {
                     self.reach(*revision, wait).await?;
@@ -295,18 +316,34 @@ impl App {
     }
 
     /// The viewer by whom a view is judged that was asked for.
-    pub fn viewer_at<'v>(&self, viewer: &'v Viewer, at: &At, view: &View) -> Result<Cow<'v, Viewer>, ApiError> {
+    pub fn viewer_at<'v>(
+        &self,
+        viewer: &'v Viewer,
+        at: &At,
+        view: &View,
+    ) -> Result<Cow<'v, Viewer>, ApiError> {
         if !matches!(at, At::AtExactly(_)) {
             return Ok(Cow::Borrowed(viewer));
         }
-        let told = || format!("your rights have changed since revision {}: ask about the present, or have an owner ask", view.revision);
-        viewer.at(&self.views.load().state, &view.state).map(Cow::Owned).ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, told()))
+        let told = || {
+            format!(
+                "your rights have changed since revision {}: ask about the present, or have an owner ask",
+                view.revision
+            )
+        };
+        viewer
+            .at(&self.views.load().state, &view.state)
+            .map(Cow::Owned)
+            .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, told()))
     }
 
     /// The present view, if it is not staler than this. The staleness is read before the view is loaded, so that
     /// the view is at least as fresh as is said.
     fn present(&self, bound: Duration) -> Option<Chosen> {
-        let staleness = self.fresh.staleness().filter(|staleness| *staleness <= bound && self.differs.load().is_none())?;
+        let staleness = self
+            .fresh
+            .staleness()
+            .filter(|staleness| *staleness <= bound && self.differs.load().is_none())?;
         Some(Chosen { view: self.views.load(), staleness })
     }
 
@@ -335,7 +372,10 @@ impl App {
         let index = asked.map_err(|_| ())?;
         let round_trip = moment.elapsed();
         let mut progress = self.views.subscribe();
-        progress.wait_for(|(applied, _)| applied.is_some_and(|a| a >= index)).await.map_err(|_| ())?;
+        progress
+            .wait_for(|(applied, _)| applied.is_some_and(|a| a >= index))
+            .await
+            .map_err(|_| ())?;
         self.fresh.note(moment, round_trip);
         Ok(Chosen { view: self.views.load(), staleness: moment.elapsed_max() })
     }
@@ -352,12 +392,18 @@ impl App {
 
     /// The revision a receipt stands for, if it is one of this cluster in this incarnation.
     fn revision_of(&self, receipt: &Receipt) -> Result<Revision, NoView> {
-        let bad = |why: &str| NoView::Bad(ApiError::new(ApiError::BAD_REQUEST, format!("receipt `{receipt}`: {why}")));
-        let (cluster, incarnation, revision) = receipt.parts().ok_or_else(|| bad("it is CLUSTER.INCARNATION.REVISION, as a write returned it"))?;
+        let bad = |why: &str| {
+            NoView::Bad(ApiError::new(ApiError::BAD_REQUEST, format!("receipt `{receipt}`: {why}")))
+        };
+        let (cluster, incarnation, revision) = receipt
+            .parts()
+            .ok_or_else(|| bad("it is CLUSTER.INCARNATION.REVISION, as a write returned it"))?;
         let view = self.views.load();
         match &view.state.cluster {
             Some(own) if *own.id != *cluster => Err(bad("it is of another cluster")),
-            Some(own) if own.incarnation != incarnation => Err(bad("it is from before a backup was restored")),
+            Some(own) if own.incarnation != incarnation => {
+                Err(bad("it is from before a backup was restored"))
+            }
             Some(_) => Ok(revision),
             None => Err(NoView::Indeterminate(Reason::StateUnavailable)),
         }
@@ -387,17 +433,24 @@ fn why_not(state: &State, secret: &Secret) -> Option<String> {
         return Some(format!("credential `{id}` is not in force yet"));
     }
     Some(match &credential.kind {
-        CredentialKind::Application { application, .. } => format!("credential `{id}`: application `{application}` is suspended, or gone"),
+        CredentialKind::Application { application, .. } => {
+            format!("credential `{id}`: application `{application}` is suspended, or gone")
+        }
         CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => {
             format!("credential `{id}`: user `{user}` is suspended, or gone")
         }
-        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => format!("credential `{id}`: its org is gone"),
+        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => {
+            format!("credential `{id}`: its org is gone")
+        }
     })
 }
 
 /// What an invitation is told that asks for anything else.
 pub fn only_redeemed() -> ApiError {
-    ApiError::new(ApiError::FORBIDDEN, "an invitation is turned into a credential of its user, and does nothing else")
+    ApiError::new(
+        ApiError::FORBIDDEN,
+        "an invitation is turned into a credential of its user, and does nothing else",
+    )
 }
 
 /// Milliseconds of a duration, rounded up: a staleness is never understated.

@@ -34,7 +34,11 @@ pub struct Older {
 
 impl Default for Older {
     fn default() -> Self {
-        Self { turns: Arc::new(Semaphore::new(REBUILDS_MAX)), states: Kept::default(), views: Kept::default() }
+        Self {
+            turns: Arc::new(Semaphore::new(REBUILDS_MAX)),
+            states: Kept::default(),
+            views: Kept::default(),
+        }
     }
 }
 
@@ -62,7 +66,8 @@ fn keep<T: Send + 'static>(kept: &Kept<T>, revision: Revision, value: T) {
         tokio::time::sleep(KEPT_FOR).await;
         let Some(kept) = later.upgrade() else { return };
         let mut kept = lock(&kept);
-        let old = kept.iter().position(|(at, _)| *at == revision).and_then(|place| kept.remove(place));
+        let old =
+            kept.iter().position(|(at, _)| *at == revision).and_then(|place| kept.remove(place));
         // To free a large state takes long, and others wait for this thread.
         tokio::task::spawn_blocking(move || drop(old));
     });
@@ -71,7 +76,8 @@ fn keep<T: Send + 'static>(kept: &Kept<T>, revision: Revision, value: T) {
 impl App {
     /// The view of a revision: as it was published, or rebuilt with an index of its own.
     pub(super) async fn view_of(&self, revision: Revision) -> Result<Arc<View>, NoView> {
-        if let Some(view) = self.views.at(revision).or_else(|| recall(&self.older.views, revision)) {
+        if let Some(view) = self.views.at(revision).or_else(|| recall(&self.older.views, revision))
+        {
             return Ok(view);
         }
         self.rebuild(move |app| {
@@ -81,7 +87,13 @@ impl App {
             let Some(next) = app.views.not_before(revision) else { return Ok(None) };
             let Some(state) = app.state_from_audit(revision)? else { return Ok(None) };
             let index = Index::build(&state);
-            let view = Arc::new(View { index, revision, state, applied: next.applied, membership: next.membership.clone() });
+            let view = Arc::new(View {
+                index,
+                revision,
+                state,
+                applied: next.applied,
+                membership: next.membership.clone(),
+            });
             keep(&app.older.views, revision, view.clone());
             Ok(Some(view))
         })
@@ -99,7 +111,10 @@ impl App {
         self.rebuild(move |app| app.state_from_audit(revision)).await
     }
 
-    fn state_from_audit(&self, revision: Revision) -> Result<Option<State>, bailiwick_storage::Fault> {
+    fn state_from_audit(
+        &self,
+        revision: Revision,
+    ) -> Result<Option<State>, bailiwick_storage::Fault> {
         if let Some(state) = recall(&self.older.states, revision) {
             return Ok(Some(state));
         }

@@ -10,8 +10,8 @@ use super::members::{Standing, addresses, quorum_alarm, quorum_line};
 use super::{App, millis_up};
 use crate::config::Config;
 use crate::open_files;
-use crate::raft::{hex, wire};
 use crate::raft::peers::Purpose;
+use crate::raft::{hex, wire};
 use crate::renewal;
 
 /// How long a peer has to say how it is.
@@ -31,7 +31,12 @@ impl App {
         let role = |id: &u64| if voters.contains(id) { "voter" } else { "learner" }.to_owned();
         let members: Vec<Member> = membership
             .nodes()
-            .map(|(id, node)| Member { id: *id, peer: node.peer.clone(), client: node.client.clone(), role: role(id) })
+            .map(|(id, node)| Member {
+                id: *id,
+                peer: node.peer.clone(),
+                client: node.client.clone(),
+                role: role(id),
+            })
             .collect();
         let index = |log_id: Option<bailiwick_storage::LogId>| log_id.map_or(0, |l| l.index);
         let (writes, write_p50_us, write_p99_us) = self.metrics.writes();
@@ -49,10 +54,16 @@ impl App {
             alarms.push("state staler than the bound: checks answer indeterminate".to_owned());
         }
         if space.is_none_or(|s| s.near_full()) {
-            alarms.push(format!("disk nearly full: {} free", space.map_or_else(|| "0 MiB".to_owned(), |s| s.free())));
+            alarms.push(format!(
+                "disk nearly full: {} free",
+                space.map_or_else(|| "0 MiB".to_owned(), |s| s.free())
+            ));
         }
         if let Some(fault) = self.storage.snapshot_trouble() {
-            alarms.push(format!("no new snapshot: {}: {}: see to the disk, it is tried again by itself", fault.place, fault.cause));
+            alarms.push(format!(
+                "no new snapshot: {}: {}: see to the disk, it is tried again by itself",
+                fault.place, fault.cause
+            ));
         }
         alarms.extend(self.disk.alarm(self.config.node));
         alarms.extend(self.admission.alarm());
@@ -60,8 +71,15 @@ impl App {
         if let Some(fault) = self.storage.health().fault() {
             alarms.push(fault.to_string());
         }
-        alarms.extend(self.differs.load().iter().chain(self.disagrees.load().iter()).map(ToString::to_string));
-        alarms.extend(self.clock.alarms().chain(self.clock.limits_alarm(view.state.clock)).filter(|_| m.current_leader == Some(self.config.node)));
+        alarms.extend(
+            self.differs.load().iter().chain(self.disagrees.load().iter()).map(ToString::to_string),
+        );
+        alarms.extend(
+            self.clock
+                .alarms()
+                .chain(self.clock.limits_alarm(view.state.clock))
+                .filter(|_| m.current_leader == Some(self.config.node)),
+        );
         alarms.extend(renewal::alarms(self.consensus.peers.tls()));
         let standing = self.standing();
         alarms.extend(self.standing_alarm());
@@ -69,7 +87,10 @@ impl App {
         if let Some((picture, _)) = self.picture() {
             alarms.extend(quorum_alarm(&picture));
             if membership.get_joint_config().len() > 1 {
-                alarms.push("a change of members is under way: both the old and the new voters must agree".to_owned());
+                alarms.push(
+                    "a change of members is under way: both the old and the new voters must agree"
+                        .to_owned(),
+                );
             }
         }
         NodeStatus {
@@ -77,7 +98,11 @@ impl App {
             client: reached_at(&self.config, membership.get_node(&self.config.node)),
             error: None,
             cluster: self.config.cluster.clone(),
-            state: if standing == Standing::Waiting { "waiting".to_owned() } else { format!("{:?}", m.state).to_lowercase() },
+            state: if standing == Standing::Waiting {
+                "waiting".to_owned()
+            } else {
+                format!("{:?}", m.state).to_lowercase()
+            },
             role: standing.as_str().to_owned(),
             term: m.current_term,
             leader: m.current_leader,
@@ -108,7 +133,9 @@ impl App {
 
     /// The status of the cluster without hashes, kept for a tenth of a second. However often orgs ask, the other nodes have little to do.
     pub async fn recent_cluster_status(&self) -> ClusterStatus {
-        if let Some(recent) = self.recent_status.load_full().filter(|recent| recent.0.elapsed() < STATUS_KEPT) {
+        if let Some(recent) =
+            self.recent_status.load_full().filter(|recent| recent.0.elapsed() < STATUS_KEPT)
+        {
             return recent.1.clone();
         }
         let status = self.cluster_status(false).await;
@@ -121,11 +148,16 @@ impl App {
         let own = self.node_status(hashes).await;
         let within = if hashes { HASH_WAIT } else { STATUS_WAIT };
         let others = own.members.iter().filter(|m| m.id != own.id).map(|member| async move {
-            let asked = self
-                .consensus
-                .peers
-                .call((member.id, &member.peer), Purpose::Ask, within, |client, ctx| async move { client.node_status(ctx, hashes).await });
-            let answer = asked.await.map_err(|e| e.to_string()).and_then(|bytes| wire::decode(&bytes).map_err(|e| e.to_string()));
+            let asked = self.consensus.peers.call(
+                (member.id, &member.peer),
+                Purpose::Ask,
+                within,
+                |client, ctx| async move { client.node_status(ctx, hashes).await },
+            );
+            let answer = asked
+                .await
+                .map_err(|e| e.to_string())
+                .and_then(|bytes| wire::decode(&bytes).map_err(|e| e.to_string()));
             match answer {
                 Ok(status) => status,
                 Err(error) => NodeStatus {
@@ -142,9 +174,13 @@ impl App {
         nodes.push(own);
         nodes.sort_by_key(|n| n.id);
         // One that was removed knows only who the members were.
-        let own = nodes.iter().find(|n| n.id == self.config.node && n.role != Standing::Removed.as_str());
-        let voters: Vec<u64> = own.map_or_else(Vec::new, |own| own.members.iter().filter(|m| m.role == "voter").map(|m| m.id).collect());
-        let silent = nodes.iter().filter(|node| node.error.is_some() && voters.contains(&node.id)).count();
+        let own =
+            nodes.iter().find(|n| n.id == self.config.node && n.role != Standing::Removed.as_str());
+        let voters: Vec<u64> = own.map_or_else(Vec::new, |own| {
+            own.members.iter().filter(|m| m.role == "voter").map(|m| m.id).collect()
+        });
+        let silent =
+            nodes.iter().filter(|node| node.error.is_some() && voters.contains(&node.id)).count();
         let quorum = quorum_line(voters.len(), silent);
         ClusterStatus { answered_by: self.config.node, nodes, quorum }
     }
@@ -152,19 +188,35 @@ impl App {
 
 /// Where callers reach this node. One that is no member, and so isn't in the log, knows only where it listens.
 fn reached_at(config: &Config, logged: Option<&PeerNode>) -> String {
-    logged.map_or_else(|| config.client_listen.clone(), |logged| addresses::present(&config.initial_members, config.node, logged).client)
+    logged.map_or_else(
+        || config.client_listen.clone(),
+        |logged| addresses::present(&config.initial_members, config.node, logged).client,
+    )
 }
 
 /// What to add to `initial_members`. The node with the least id there forms a cluster if it starts without data, and none of the
 /// others there knows of one. So some of them must be among any majority of the present voters.
 fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
     let listed: Vec<u64> = config.initial_members.iter().map(|member| member.id).collect();
-    let (known, unlisted): (Vec<_>, Vec<_>) = members.iter().filter(|member| member.role == "voter").partition(|voter| listed.contains(&voter.id));
-    if listed.iter().min() != Some(&config.node) || unlisted.is_empty() || unlisted.len() < known.len() {
+    let (known, unlisted): (Vec<_>, Vec<_>) = members
+        .iter()
+        .filter(|member| member.role == "voter")
+        .partition(|voter| listed.contains(&voter.id));
+    if listed.iter().min() != Some(&config.node)
+        || unlisted.is_empty()
+        || unlisted.len() < known.len()
+    {
         return None;
     }
-    let entries: Vec<String> =
-        unlisted.iter().map(|voter| format!("{{ id = {}, peer = \"{}\", client = \"{}\" }}", voter.id, voter.peer, voter.client)).collect();
+    let entries: Vec<String> = unlisted
+        .iter()
+        .map(|voter| {
+            format!(
+                "{{ id = {}, peer = \"{}\", client = \"{}\" }}",
+                voter.id, voter.peer, voter.client
+            )
+        })
+        .collect();
     let told = "if this node lost its data, it would form a second cluster: in its configuration, add to `initial_members`, and restart it";
     Some(format!("{told}: {}", entries.join(", ")))
 }
@@ -172,7 +224,11 @@ fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
 /// Resident memory of this process, from the kernel; 0 where it doesn't say.
 fn resident_bytes() -> u64 {
     let Ok(text) = std::fs::read_to_string("/proc/self/status") else { return 0 };
-    let kib = text.lines().find_map(|l| l.strip_prefix("VmRSS:")).and_then(|l| l.split_whitespace().next()).and_then(|n| n.parse::<u64>().ok());
+    let kib = text
+        .lines()
+        .find_map(|l| l.strip_prefix("VmRSS:"))
+        .and_then(|l| l.split_whitespace().next())
+        .and_then(|n| n.parse::<u64>().ok());
     kib.unwrap_or(0) * 1024
 }
 
@@ -199,22 +255,45 @@ mod tests {
     #[test]
     fn a_member_that_listens_on_all_addresses_says_the_one_where_it_is_reached() {
         let added = added();
-        let logged = PeerNode { peer: "10.0.0.4:7400".to_owned(), client: "10.0.0.4:7410".to_owned() };
+        let logged =
+            PeerNode { peer: "10.0.0.4:7400".to_owned(), client: "10.0.0.4:7410".to_owned() };
         assert_eq!(reached_at(&added, Some(&logged)), "10.0.0.4:7410");
         assert_eq!(reached_at(&added, None), "0.0.0.0:7410", "it is no member yet");
-        assert_eq!(reached_at(&Config { node: 1, ..added }, Some(&logged)), "10.0.0.1:7410", "it has moved since it was added");
+        assert_eq!(
+            reached_at(&Config { node: 1, ..added }, Some(&logged)),
+            "10.0.0.1:7410",
+            "it has moved since it was added"
+        );
     }
 
     #[test]
     fn a_node_that_would_form_a_second_cluster_says_whom_to_list() {
         let alarm = |node: u64, listed: &[u64], voters: &[u64]| {
             let place = |id: u64, port: u64| format!("10.0.0.{id}:{port}");
-            let initial_members = listed.iter().map(|id| InitialMember { id: *id, peer: place(*id, 7400), client: place(*id, 7410) }).collect();
-            let member = |id: u64, role: &str| Member { id, peer: place(id, 7400), client: place(id, 7410), role: role.to_owned() };
-            let members: Vec<Member> = voters.iter().map(|id| member(*id, "voter")).chain([member(9, "learner")]).collect();
+            let initial_members = listed
+                .iter()
+                .map(|id| InitialMember {
+                    id: *id,
+                    peer: place(*id, 7400),
+                    client: place(*id, 7410),
+                })
+                .collect();
+            let member = |id: u64, role: &str| Member {
+                id,
+                peer: place(id, 7400),
+                client: place(id, 7410),
+                role: role.to_owned(),
+            };
+            let members: Vec<Member> = voters
+                .iter()
+                .map(|id| member(*id, "voter"))
+                .chain([member(9, "learner")])
+                .collect();
             unlisted_alarm(&Config { node, initial_members, ..added() }, &members)
         };
-        assert!(alarm(1, &[1], &[1, 4]).is_some_and(|told| told.ends_with(r#": { id = 4, peer = "10.0.0.4:7400", client = "10.0.0.4:7410" }"#)));
+        assert!(alarm(1, &[1], &[1, 4]).is_some_and(|told| {
+            told.ends_with(r#": { id = 4, peer = "10.0.0.4:7400", client = "10.0.0.4:7410" }"#)
+        }));
         assert!(alarm(1, &[1, 2, 3], &[1, 4, 5]).is_some(), "nodes 2 and 3 are gone");
         assert_eq!(alarm(1, &[1], &[1]), None);
         assert_eq!(alarm(1, &[1, 2, 3], &[1, 2, 3, 4]), None, "no majority without nodes 2 and 3");

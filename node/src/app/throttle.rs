@@ -77,7 +77,11 @@ struct Budget {
 
 impl Budget {
     fn new(pause_max: Duration) -> Self {
-        Self { turn: Arc::new(Semaphore::new(1)), paused_until: Mutex::new(Instant::now()), pause_max }
+        Self {
+            turn: Arc::new(Semaphore::new(1)),
+            paused_until: Mutex::new(Instant::now()),
+            pause_max,
+        }
     }
 
     /// Waits for the turns of those who came earlier, and for the pause after them.
@@ -110,7 +114,10 @@ impl Turn {
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        self.throttle.charge(&self.throttle.work, self.began.map_or(Duration::ZERO, |began| began.elapsed()));
+        self.throttle.charge(
+            &self.throttle.work,
+            self.began.map_or(Duration::ZERO, |began| began.elapsed()),
+        );
     }
 }
 
@@ -118,9 +125,23 @@ impl Throttle {
     /// A throttle that is off. While it is on, each budget has `percent` of one processor, from 1 to 100.
     pub fn new(org: OrgCode, credential: CredentialId, percent: u32) -> Self {
         let now = Instant::now();
-        let refusals = Mutex::new(Refusals { forgotten_at: now, within_limit_at: now, throttled_until: now, lasted: Duration::ZERO });
+        let refusals = Mutex::new(Refusals {
+            forgotten_at: now,
+            within_limit_at: now,
+            throttled_until: now,
+            lasted: Duration::ZERO,
+        });
         let [connections, large_messages, work] = [PAUSE_MAX, LASTS, LASTS].map(Budget::new);
-        Self { org, credential, percent, may_be_on: AtomicBool::new(false), refusals, connections, large_messages, work }
+        Self {
+            org,
+            credential,
+            percent,
+            may_be_on: AtomicBool::new(false),
+            refusals,
+            connections,
+            large_messages,
+            work,
+        }
     }
 
     /// When it ends; none if it is off.
@@ -138,7 +159,9 @@ impl Throttle {
     fn charge(&self, budget: &Budget, time: Duration) {
         let Some(ends) = self.ends() else { return };
         let (mut until, now) = (lock(&budget.paused_until), Instant::now());
-        *until = ((*until).max(now) + time * (100 - self.percent) / self.percent).min(now + budget.pause_max).min(ends);
+        *until = ((*until).max(now) + time * (100 - self.percent) / self.percent)
+            .min(now + budget.pause_max)
+            .min(ends);
     }
 
     /// Waits until a piece of work may begin. Returns none at once if the throttle is off.
@@ -179,13 +202,16 @@ impl Throttle {
         if refusals.throttled_until > now {
             return;
         }
-        let (before, limit) = (refusals.forgotten_at.max(now), now + FORGOTTEN_AFTER * REFUSALS_MAX);
-        refusals.forgotten_at = (before + FORGOTTEN_AFTER * count).min(limit + FORGOTTEN_AFTER * EXCESS_MAX);
+        let (before, limit) =
+            (refusals.forgotten_at.max(now), now + FORGOTTEN_AFTER * REFUSALS_MAX);
+        refusals.forgotten_at =
+            (before + FORGOTTEN_AFTER * count).min(limit + FORGOTTEN_AFTER * EXCESS_MAX);
         if before <= limit {
             refusals.within_limit_at = now;
         } else if now >= refusals.within_limit_at + tolerated {
             let is_again = now < refusals.throttled_until + LASTS;
-            refusals.lasted = if is_again { (2 * refusals.lasted).clamp(LASTS, LASTS_MAX) } else { LASTS };
+            refusals.lasted =
+                if is_again { (2 * refusals.lasted).clamp(LASTS, LASTS_MAX) } else { LASTS };
             refusals.throttled_until = now + refusals.lasted;
             self.may_be_on.store(true, Ordering::Relaxed);
             warn!(org = %self.org, credential = %self.credential, seconds = refusals.lasted.as_secs(), "a credential goes on asking although it is refused, and is throttled");
@@ -198,7 +224,10 @@ pub async fn metered(throttle: Option<Arc<Throttle>>, connection: impl Future<Ou
     let mut connection = pin!(connection);
     throttle.iter().for_each(|throttle| throttle.took(HANDSHAKE));
     poll_fn(|cx| {
-        let timed = throttle.as_ref().filter(|throttle| throttle.ends().is_some()).map(|throttle| (throttle, Instant::now()));
+        let timed = throttle
+            .as_ref()
+            .filter(|throttle| throttle.ends().is_some())
+            .map(|throttle| (throttle, Instant::now()));
         let polled = connection.as_mut().poll(cx);
         timed.inspect(|(throttle, began)| throttle.took(began.elapsed()));
         polled
@@ -249,7 +278,10 @@ mod tests {
         assert!(!is_throttled_by(1, 0, 100 * MS).await, "ten a second");
         assert!(is_throttled_by(2, 0, 100 * MS).await, "twenty a second");
         assert!(!is_throttled_by(10_000, 8 << 20, 2_000 * MS).await, "bursts, however large");
-        assert!(is_throttled_by(100, 0, 1_010 * MS).await, "calls that are sent again at once, and wait for a second");
+        assert!(
+            is_throttled_by(100, 0, 1_010 * MS).await,
+            "calls that are sent again at once, and wait for a second"
+        );
         assert!(is_throttled_by(1, 1 << 20, 500 * MS).await, "few large ones");
     }
 
@@ -306,7 +338,10 @@ mod tests {
             turns
         };
         let turns = futures::future::join_all((0..10).map(|_| worker())).await;
-        assert!(turns.iter().all(|turns| (10..=11).contains(turns)), "a hundredth of 20 s is 100 turns of 2 ms: {turns:?}");
+        assert!(
+            turns.iter().all(|turns| (10..=11).contains(turns)),
+            "a hundredth of 20 s is 100 turns of 2 ms: {turns:?}"
+        );
     }
 
     #[tokio::test(start_paused = true)]

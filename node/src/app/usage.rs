@@ -136,11 +136,15 @@ impl Usage {
             match &noted {
                 Noted::Request(at, owned) => {
                     if let Some(request) = owned.request() {
-                        usage::of(&state_at(*at), &request).iter().for_each(|grant| counts.mark(request.org, &grant.key(), minute));
+                        usage::of(&state_at(*at), &request)
+                            .iter()
+                            .for_each(|grant| counts.mark(request.org, &grant.key(), minute));
                     }
                 }
                 Noted::Credential(at, org, id) => {
-                    usage::of_credential(&state_at(*at), id).iter().for_each(|grant| counts.mark(org.as_str(), &grant.key(), minute));
+                    usage::of_credential(&state_at(*at), id)
+                        .iter()
+                        .for_each(|grant| counts.mark(org.as_str(), &grant.key(), minute));
                 }
             }
             looked += 1;
@@ -172,13 +176,22 @@ impl Usage {
             Some((place, tick(mark.first), tick(mark.last)))
         });
         let missed = window.missed.saturating_add(self.missed.load(Ordering::Relaxed));
-        MarksTold { marks: marks.collect(), window: UsageWindow { node, since: window.since, missed, pending: pending as u64 } }
+        MarksTold {
+            marks: marks.collect(),
+            window: UsageWindow { node, since: window.since, missed, pending: pending as u64 },
+        }
     }
 }
 
 /// A grant with the marks of all nodes.
 fn row(grant: &Used, mark: Option<(Tick, Tick)>) -> UsageRow {
-    UsageRow { kind: grant.kind().to_owned(), grant: grant.to_string(), first: mark.map(|(first, _)| first), last: mark.map(|(_, last)| last), is_new: false }
+    UsageRow {
+        kind: grant.kind().to_owned(),
+        grant: grant.to_string(),
+        first: mark.map(|(first, _)| first),
+        last: mark.map(|(_, last)| last),
+        is_new: false,
+    }
 }
 
 /// One page of what the nodes told about some grants: those that are wanted, as many as fit; and the grant that the next
@@ -214,8 +227,12 @@ fn page(
 /// When the last node was removed, by the latest entries about the cluster: what only that node had counted is gone. Zero if none
 /// was.
 fn last_removal(entries: impl IntoIterator<Item = (Tick, Vec<Change>)>) -> Tick {
-    let retired = |side: &Option<Object>| if let Some(Object::Cluster(cluster)) = side { cluster.retired_nodes.len() } else { 0 };
-    let removes = |(_, changes): &(Tick, Vec<Change>)| changes.iter().any(|change| retired(&change.after) > retired(&change.before));
+    let retired = |side: &Option<Object>| {
+        if let Some(Object::Cluster(cluster)) = side { cluster.retired_nodes.len() } else { 0 }
+    };
+    let removes = |(_, changes): &(Tick, Vec<Change>)| {
+        changes.iter().any(|change| retired(&change.after) > retired(&change.before))
+    };
     entries.into_iter().find(removes).map(|(at, _)| at).unwrap_or_default()
 }
 
@@ -230,7 +247,8 @@ impl App {
         // All nodes' questions wait for the lock on the counts.
         let looked = self.admission.threads.questions.spawn_blocking(move || {
             // The present state may no longer permit it. It judges only if too much has changed for the earlier one to be kept.
-            let state_at = |revision| app.views.at(revision).unwrap_or_else(|| app.views.load()).state.clone();
+            let state_at =
+                |revision| app.views.at(revision).unwrap_or_else(|| app.views.load()).state.clone();
             app.usage.look(state_at, patience)
         });
         looked.await.unwrap_or(0)
@@ -244,8 +262,21 @@ impl App {
             if counts.prune_due() {
                 // Under the lock, so that nothing in there was judged by a later state.
                 let view = app.views.load();
-                let granted = |code: &str| Some(usage::listed(&view.state, view.state.orgs.get(code)?, None, None, usize::MAX).grants);
-                counts.prune(|code| granted(code).unwrap_or_default().iter().map(Used::key).collect());
+                let granted = |code: &str| {
+                    Some(
+                        usage::listed(
+                            &view.state,
+                            view.state.orgs.get(code)?,
+                            None,
+                            None,
+                            usize::MAX,
+                        )
+                        .grants,
+                    )
+                };
+                counts.prune(|code| {
+                    granted(code).unwrap_or_default().iter().map(Used::key).collect()
+                });
                 counts.write();
             }
         };
@@ -259,11 +290,19 @@ impl App {
         let pending = self.look_at_use(LOOK_MAX).await;
         let app = self.clone();
         // It takes the lock on the counts, too.
-        self.admission.threads.questions.spawn_blocking(move || app.usage.told(app.config.node, &asked, pending)).await
+        self.admission
+            .threads
+            .questions
+            .spawn_blocking(move || app.usage.told(app.config.node, &asked, pending))
+            .await
     }
 
     /// A page of an org's grants with the marks of every node that answers in time; those that don't are named.
-    pub async fn usage(&self, viewer: &Viewer, request: UsageRequest) -> Result<UsageReply, ApiError> {
+    pub async fn usage(
+        &self,
+        viewer: &Viewer,
+        request: UsageRequest,
+    ) -> Result<UsageReply, ApiError> {
         if let Some(why) = request.of.as_deref().and_then(usage::unknown_kind) {
             return Err(ApiError::new(ApiError::BAD_REQUEST, why));
         }
@@ -277,14 +316,24 @@ impl App {
             let state = read.state.orgs.get(&about)?;
             Some(usage::listed(&read.state, state, of.as_deref(), cursor.as_deref(), scan))
         });
-        let gone = || ApiError::new(ApiError::NOT_FOUND, format!("org_unknown: there is no org `{org}`"));
+        let gone =
+            || ApiError::new(ApiError::NOT_FOUND, format!("org_unknown: there is no org `{org}`"));
         let listed = listing.await.map_err(ended)?.ok_or_else(gone)?;
-        let (audit, latest) = (self.audit.clone(), AuditPage { from: revision, order: Order::Down, max: BATCH_ROWS });
-        let rows = self.read_audit(move || audit.of(&AuditSubject::Object(ObjectId::Cluster), latest)).await?;
+        let (audit, latest) =
+            (self.audit.clone(), AuditPage { from: revision, order: Order::Down, max: BATCH_ROWS });
+        let rows = self
+            .read_audit(move || audit.of(&AuditSubject::Object(ObjectId::Cluster), latest))
+            .await?;
         let removed = last_removal(rows.into_iter().map(|row| (row.at, row.changes)));
         let (told, silent) = self.marks(&org, &listed.grants).await?;
-        let unused_before = request.unused_days.map(|days| Tick(self.time().0.saturating_sub(u64::from(days).saturating_mul(DAY_MS))));
-        let is_new = |grant: &Used| unused_before.is_some_and(|before| grant.created_at(&view.state, &org).is_some_and(|at| at >= before));
+        let unused_before = request
+            .unused_days
+            .map(|days| Tick(self.time().0.saturating_sub(u64::from(days).saturating_mul(DAY_MS))));
+        let is_new = |grant: &Used| {
+            unused_before.is_some_and(|before| {
+                grant.created_at(&view.state, &org).is_some_and(|at| at >= before)
+            })
+        };
         let (rows, next) = page(&listed.grants, listed.more, &told, unused_before, is_new, max);
         let mut windows: Vec<UsageWindow> = told.into_iter().map(|told| told.window).collect();
         windows.sort_by_key(|window| window.node);
@@ -293,9 +342,15 @@ impl App {
     }
 
     /// The marks of some grants, of every node; and the nodes that were silent.
-    async fn marks(&self, org: &OrgCode, grants: &[Used]) -> Result<(Vec<MarksTold>, Vec<u64>), ApiError> {
-        let asked = MarksAsked { org: org.to_string(), grants: grants.iter().map(Used::key).collect() };
-        let bytes = wire::encode(&asked).map_err(|e| ApiError::new(ApiError::BAD_REQUEST, e.to_string()))?;
+    async fn marks(
+        &self,
+        org: &OrgCode,
+        grants: &[Used],
+    ) -> Result<(Vec<MarksTold>, Vec<u64>), ApiError> {
+        let asked =
+            MarksAsked { org: org.to_string(), grants: grants.iter().map(Used::key).collect() };
+        let bytes = wire::encode(&asked)
+            .map_err(|e| ApiError::new(ApiError::BAD_REQUEST, e.to_string()))?;
         let metrics = self.consensus.metrics();
         let members = metrics.membership_config.membership();
         let others = members.nodes().filter(|(id, _)| **id != self.config.node).map(|(id, node)| {
@@ -367,7 +422,11 @@ mod tests {
     }
 
     fn point(id: &str) -> Viewer {
-        Viewer { credential: id.parse().unwrap(), label: "".into(), kind: CredentialKind::EnforcementPoint { org: "acme".parse().unwrap() } }
+        Viewer {
+            credential: id.parse().unwrap(),
+            label: "".into(),
+            kind: CredentialKind::EnforcementPoint { org: "acme".parse().unwrap() },
+        }
     }
 
     fn user(id: &str) -> Used {
@@ -375,7 +434,8 @@ mod tests {
     }
 
     fn told(marks: &[(u64, u64, u64)]) -> MarksTold {
-        let marks = marks.iter().map(|(place, first, last)| (*place, Tick(*first), Tick(*last))).collect();
+        let marks =
+            marks.iter().map(|(place, first, last)| (*place, Tick(*first), Tick(*last))).collect();
         MarksTold { marks, ..MarksTold::default() }
     }
 
@@ -383,9 +443,17 @@ mod tests {
     fn a_removed_node_takes_along_what_it_counted() {
         let cluster = |retired_nodes: &[u64]| {
             let (id, meta, retired_nodes) = ("c".into(), Meta::default(), retired_nodes.to_vec());
-            Some(Object::Cluster(Arc::new(Cluster { id, incarnation: 1, catalogue: 1, meta, retired_nodes })))
+            Some(Object::Cluster(Arc::new(Cluster {
+                id,
+                incarnation: 1,
+                catalogue: 1,
+                meta,
+                retired_nodes,
+            })))
         };
-        let entry = |at, before, after| (Tick(at), vec![Change { before: cluster(before), after: cluster(after) }]);
+        let entry = |at, before, after| {
+            (Tick(at), vec![Change { before: cluster(before), after: cluster(after) }])
+        };
         assert_eq!(last_removal([entry(12, &[3], &[3]), entry(9, &[], &[3])]), Tick(9));
         assert_eq!(last_removal([entry(12, &[3], &[3])]), Tick(0));
     }
@@ -393,7 +461,8 @@ mod tests {
     #[test]
     fn what_repeats_is_kept_once_and_what_finds_no_room_is_counted() {
         let usage = usage();
-        let viewers: Vec<Viewer> = (0..queue::ORG_MAX + 10).map(|n| point(&format!("pos-{n}"))).collect();
+        let viewers: Vec<Viewer> =
+            (0..queue::ORG_MAX + 10).map(|n| point(&format!("pos-{n}"))).collect();
         for _ in 0..3 {
             // A sieve that is asked so much forgets some of it: what is in the queue twice is only looked at twice.
             viewers.iter().for_each(|viewer| usage.note_credential(Revision(1), viewer));
@@ -402,7 +471,11 @@ mod tests {
         let missed = usage.told(1, &MarksAsked::default(), 0).window.missed;
         assert!(missed >= 10, "{missed}");
         usage.look(|_| State::default(), LOOK_MAX);
-        assert_eq!(usage.told(1, &MarksAsked::default(), 0).window.missed, missed, "it is told whether or not it was looked at");
+        assert_eq!(
+            usage.told(1, &MarksAsked::default(), 0).window.missed,
+            missed,
+            "it is told whether or not it was looked at"
+        );
     }
 
     #[test]
@@ -410,11 +483,34 @@ mod tests {
         let state_at = |revision: Revision| {
             let mut state = State::default();
             let (org, name) = (|| "acme".parse().unwrap(), || "Ann".parse().unwrap());
-            let acme = Org { org: org(), name: name(), active: true, default_group: None, meta: Meta::default(), default_observe: false };
+            let acme = Org {
+                org: org(),
+                name: name(),
+                active: true,
+                default_group: None,
+                meta: Meta::default(),
+                default_observe: false,
+            };
             let (user_type, active) = (UserType::Owner, revision == Revision(1));
-            let ann = User { org: org(), id: "ann".parse().unwrap(), name: name(), user_type, active, meta: Meta::default(), more: None };
-            let stock = Scope { org: org(), id: "acme.stock".parse().unwrap(), description: "".into(), own: false, meta: Meta::default() };
-            [Object::Org(acme.into()), Object::User(ann.into()), Object::Scope(stock.into())].iter().for_each(|object| state.put(object));
+            let ann = User {
+                org: org(),
+                id: "ann".parse().unwrap(),
+                name: name(),
+                user_type,
+                active,
+                meta: Meta::default(),
+                more: None,
+            };
+            let stock = Scope {
+                org: org(),
+                id: "acme.stock".parse().unwrap(),
+                description: "".into(),
+                own: false,
+                meta: Meta::default(),
+            };
+            [Object::Org(acme.into()), Object::User(ann.into()), Object::Scope(stock.into())]
+                .iter()
+                .for_each(|object| state.put(object));
             state
         };
         let (ask, context) = (Ask::Scope { scope: "acme.stock" }, Context::default());
@@ -434,9 +530,15 @@ mod tests {
         let usage = usage();
         for n in 0..3 * CLOCK_EVERY {
             let id = format!("s/{n}");
-            usage.keep(|| Noted::Request(Revision(1), Box::new(Owned::of(&Request::call("acme", Subject::User(&id), "GET", "/x")))));
+            usage.keep(|| {
+                Noted::Request(
+                    Revision(1),
+                    Box::new(Owned::of(&Request::call("acme", Subject::User(&id), "GET", "/x"))),
+                )
+            });
         }
-        let left: Vec<usize> = (0..4).map(|_| usage.look(|_| State::default(), Duration::ZERO)).collect();
+        let left: Vec<usize> =
+            (0..4).map(|_| usage.look(|_| State::default(), Duration::ZERO)).collect();
         assert_eq!(left, [2 * CLOCK_EVERY, CLOCK_EVERY, 0, 0]);
         assert_eq!(usage.told(1, &MarksAsked::default(), 0).window.missed, 0);
     }
@@ -444,12 +546,19 @@ mod tests {
     #[test]
     fn a_credential_is_marked_once_a_minute_and_operators_are_no_orgs() {
         let usage = usage();
-        for viewer in [point("pos-1"), point("pos-1"), Viewer { kind: CredentialKind::Operator, ..point("op") }] {
+        for viewer in [
+            point("pos-1"),
+            point("pos-1"),
+            Viewer { kind: CredentialKind::Operator, ..point("op") },
+        ] {
             usage.note_credential(Revision(1), &viewer);
         }
         assert_eq!(locked(&usage.queue).len(), 1);
         usage.look(|_| State::default(), LOOK_MAX);
-        let asked = MarksAsked { org: "acme".into(), grants: ["op", "pos-1"].map(|id| Used::Credential(id.parse().unwrap()).key()).into() };
+        let asked = MarksAsked {
+            org: "acme".into(),
+            grants: ["op", "pos-1"].map(|id| Used::Credential(id.parse().unwrap()).key()).into(),
+        };
         let told = usage.told(7, &asked, 0);
         assert_eq!(told.marks.iter().map(|(place, ..)| *place).collect::<Vec<_>>(), [1]);
         assert_eq!((told.window.node, told.window.since), (7, Tick(MINUTE_MS)));
@@ -458,9 +567,24 @@ mod tests {
     #[test]
     fn marks_of_several_nodes_are_one_from_the_first_to_the_last() {
         let grants = [user("ann"), user("bob"), user("cy")];
-        let (rows, next) = page(&grants, false, &[told(&[(0, 5, 9), (9, 1, 1)]), told(&[(0, 3, 4), (2, 7, 7)])], None, |_| false, 10);
-        let seen: Vec<_> = rows.iter().map(|row| (row.grant.as_str(), row.first, row.last)).collect();
-        assert_eq!(seen, [("user `ann`", Some(Tick(3)), Some(Tick(9))), ("user `bob`", None, None), ("user `cy`", Some(Tick(7)), Some(Tick(7)))]);
+        let (rows, next) = page(
+            &grants,
+            false,
+            &[told(&[(0, 5, 9), (9, 1, 1)]), told(&[(0, 3, 4), (2, 7, 7)])],
+            None,
+            |_| false,
+            10,
+        );
+        let seen: Vec<_> =
+            rows.iter().map(|row| (row.grant.as_str(), row.first, row.last)).collect();
+        assert_eq!(
+            seen,
+            [
+                ("user `ann`", Some(Tick(3)), Some(Tick(9))),
+                ("user `bob`", None, None),
+                ("user `cy`", Some(Tick(7)), Some(Tick(7)))
+            ]
+        );
         assert_eq!(next, None);
     }
 
@@ -468,14 +592,24 @@ mod tests {
     fn a_page_of_unused_ones_goes_on_where_it_stopped_even_if_it_is_empty() {
         let grants = [user("ann"), user("bob"), user("cy")];
         let used = [told(&[(0, 5, 9), (1, 5, 9)])];
-        let names = |rows: &[UsageRow]| rows.iter().map(|row| row.grant.clone()).collect::<Vec<_>>();
-        let (rows, next) = page(&grants, true, &used, Some(Tick(9)), |grant| *grant == user("cy"), 10);
+        let names =
+            |rows: &[UsageRow]| rows.iter().map(|row| row.grant.clone()).collect::<Vec<_>>();
+        let (rows, next) =
+            page(&grants, true, &used, Some(Tick(9)), |grant| *grant == user("cy"), 10);
         assert_eq!((names(&rows), next), (vec!["user `cy`".to_owned()], Some(user("cy").key())));
         assert!(rows[0].is_new);
         let (rows, next) = page(&grants[..2], true, &used, Some(Tick(9)), |_| true, 10);
-        assert_eq!((names(&rows), next), (vec![], Some(user("bob").key())), "empty, and it goes on");
+        assert_eq!(
+            (names(&rows), next),
+            (vec![], Some(user("bob").key())),
+            "empty, and it goes on"
+        );
         let (rows, next) = page(&grants, false, &used, Some(Tick(10)), |_| true, 1);
-        assert_eq!((names(&rows), next), (vec!["user `ann`".to_owned()], Some(user("ann").key())), "full, and it goes on");
+        assert_eq!(
+            (names(&rows), next),
+            (vec!["user `ann`".to_owned()], Some(user("ann").key())),
+            "full, and it goes on"
+        );
         assert!(!rows[0].is_new, "it was used");
     }
 }

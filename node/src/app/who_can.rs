@@ -8,7 +8,7 @@ use bailiwick_policy::scopes;
 use bailiwick_policy::view::Viewer;
 use bailiwick_policy::whatcan::{WhatCan, what_can};
 use bailiwick_policy::whoami::whoami;
-use bailiwick_policy::whocan::{Able, SubjectlessRequest, PageOf, SubjectKind, WhoCan, who_can};
+use bailiwick_policy::whocan::{Able, PageOf, SubjectKind, SubjectlessRequest, WhoCan, who_can};
 use bailiwick_rpc::api::*;
 use bailiwick_storage::View;
 
@@ -32,8 +32,11 @@ struct Cursor {
 
 impl Cursor {
     fn parse(text: &str) -> Result<Self, ApiError> {
-        let parts = text.split_once('.').and_then(|(revision, after)| Some((revision.parse().ok()?, after)));
-        let (revision, after) = parts.ok_or_else(|| bad(format!("cursor `{text}`: give it as the page before had it")))?;
+        let parts = text
+            .split_once('.')
+            .and_then(|(revision, after)| Some((revision.parse().ok()?, after)));
+        let (revision, after) = parts
+            .ok_or_else(|| bad(format!("cursor `{text}`: give it as the page before had it")))?;
         Ok(Self { revision: Revision(revision), after: after.to_owned() })
     }
 
@@ -43,7 +46,12 @@ impl Cursor {
 
     /// How many rows the pages before had.
     fn offset(&self) -> Result<usize, ApiError> {
-        self.after.parse().map_err(|_no_number| bad(format!("cursor `{}.{}`: give it as the page before had it", self.revision, self.after)))
+        self.after.parse().map_err(|_no_number| {
+            bad(format!(
+                "cursor `{}.{}`: give it as the page before had it",
+                self.revision, self.after
+            ))
+        })
     }
 }
 
@@ -96,7 +104,9 @@ fn subject_of(viewer: &Viewer, asked: &str) -> Result<String, ApiError> {
     match &viewer.kind {
         CredentialKind::User { user, .. } => Ok(format!("user:{user}")),
         CredentialKind::Application { application, .. } => Ok(format!("application:{application}")),
-        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } | CredentialKind::Invitation { .. } => {
+        CredentialKind::Operator
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Invitation { .. } => {
             Err(bad("name the subject: this credential is no user's and no application's"))
         }
     }
@@ -113,20 +123,35 @@ fn word(kind: SubjectKind) -> &'static str {
 
 fn kind_of(text: &str) -> Result<SubjectKind, ApiError> {
     let found = SubjectKind::ALL.into_iter().find(|kind| word(*kind) == text);
-    found.ok_or_else(|| bad(format!("`{text}` is no kind of subject: it is user, application, store or till")))
+    found.ok_or_else(|| {
+        bad(format!("`{text}` is no kind of subject: it is user, application, store or till"))
+    })
 }
 
 /// A page for a viewer who sees a part of the org: of those that may, the ones that are seen. Neither a count nor a cursor
 /// tells of the others. At a place that the viewer doesn't know, there are none.
-fn seen_who_can(view: &View, viewer: &Viewer, deed: &SubjectlessRequest<'_>, page: &PageOf) -> Result<WhoCan, String> {
+fn seen_who_can(
+    view: &View,
+    viewer: &Viewer,
+    deed: &SubjectlessRequest<'_>,
+    page: &PageOf,
+) -> Result<WhoCan, String> {
     if deed.context.place.is_some_and(|place| !viewer.knows_place(&view.state, place)) {
         return Ok(WhoCan::default());
     }
-    let seen = |able: &Able| Subject::parse(&able.subject).is_ok_and(|subject| viewer.may_check(&view.state, deed.org, subject, None));
+    let seen = |able: &Able| {
+        Subject::parse(&able.subject)
+            .is_ok_and(|subject| viewer.may_check(&view.state, deed.org, subject, None))
+    };
     let mut whole = WhoCan::default();
     let mut after = page.after.clone();
     loop {
-        let found = who_can(&view.state, &view.index, deed, &PageOf { kind: page.kind, after, rows: REACH_PAGE_MAX })?;
+        let found = who_can(
+            &view.state,
+            &view.index,
+            deed,
+            &PageOf { kind: page.kind, after, rows: REACH_PAGE_MAX },
+        )?;
         whole.rows.extend(found.rows.into_iter().filter(seen));
         after = found.next;
         if whole.rows.len() > page.rows || after.is_none() {
@@ -144,21 +169,38 @@ impl App {
     /// The org and the subject that are asked about, if this viewer may: else they aren't there (UM-2). Judged by the present
     /// view, and only once the one that was asked for is there: a node that lags must not deny what others know. A store or till
     /// has to be there in `asked`, the view that the question is about.
-    fn about(&self, viewer: &Viewer, org: Option<OrgCode>, subject: &str, asked: &View) -> Result<(OrgCode, String), ApiError> {
-        let org = org.or_else(|| viewer.org().cloned()).ok_or_else(|| bad("name the org: this credential spans all"))?;
+    fn about(
+        &self,
+        viewer: &Viewer,
+        org: Option<OrgCode>,
+        subject: &str,
+        asked: &View,
+    ) -> Result<(OrgCode, String), ApiError> {
+        let org = org
+            .or_else(|| viewer.org().cloned())
+            .ok_or_else(|| bad("name the org: this credential spans all"))?;
         let text = subject_of(viewer, subject)?;
         let parsed = Subject::parse(&text).map_err(bad)?;
         let view = self.views.load();
         if !view.state.orgs.contains_key(&org) || viewer.org().is_some_and(|own| *own != org) {
-            return Err(ApiError::new(ApiError::NOT_FOUND, format!("org_unknown: there is no org `{org}`")));
+            return Err(ApiError::new(
+                ApiError::NOT_FOUND,
+                format!("org_unknown: there is no org `{org}`"),
+            ));
         }
         let is_there = asked.state.orgs.get(&org).is_none_or(|org| match parsed {
             Subject::Store(code) => org.stores.contains_key(code),
-            Subject::Till(id) => id.split_once('/').and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?))).is_some_and(|key| org.tills.contains_key(&key)),
+            Subject::Till(id) => id
+                .split_once('/')
+                .and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)))
+                .is_some_and(|key| org.tills.contains_key(&key)),
             Subject::User(_) | Subject::Application(_) => true,
         });
         if !is_there || !viewer.may_check(&view.state, org.as_str(), parsed, None) {
-            return Err(ApiError::new(ApiError::NOT_FOUND, format!("subject_unknown: there is no `{text}`")));
+            return Err(ApiError::new(
+                ApiError::NOT_FOUND,
+                format!("subject_unknown: there is no `{text}`"),
+            ));
         }
         Ok((org, text))
     }
@@ -169,20 +211,31 @@ impl App {
     }
 
     /// A page of who may do something: of those that the viewer sees.
-    pub async fn who_can(&self, viewer: &Viewer, request: WhoCanRequest) -> Result<WhoCanReply, ApiError> {
+    pub async fn who_can(
+        &self,
+        viewer: &Viewer,
+        request: WhoCanRequest,
+    ) -> Result<WhoCanReply, ApiError> {
         let action = upper(&request.action).into_owned();
         Ask::parse(&action, &request.resource).map_err(bad)?;
         let kind = request.kind.as_deref().map(kind_of).transpose()?;
         let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
         let chosen = self.page_view(cursor.as_ref(), &request.at).await?;
-        let judged_by = self.viewer_at(viewer, &page_at(cursor.as_ref(), &request.at), &chosen.view)?.into_owned();
+        let judged_by = self
+            .viewer_at(viewer, &page_at(cursor.as_ref(), &request.at), &chosen.view)?
+            .into_owned();
         let org = self.org_asked(viewer, request.org.clone())?;
         let (staleness_ms, viewer) = (millis_up(chosen.staleness), judged_by);
         let task = tokio::task::spawn_blocking(move || {
             let view = chosen.view;
             let ask = Ask::parse(&action, &request.resource).map_err(bad)?;
-            let deed = SubjectlessRequest { org: org.as_str(), ask, context: request.context.read() };
-            let page = PageOf { kind, after: cursor.map(|cursor| cursor.after.into()), rows: rows(request.max) };
+            let deed =
+                SubjectlessRequest { org: org.as_str(), ask, context: request.context.read() };
+            let page = PageOf {
+                kind,
+                after: cursor.map(|cursor| cursor.after.into()),
+                rows: rows(request.max),
+            };
             let found = if viewer.sees_all(&view.state, org.as_str()) {
                 who_can(&view.state, &view.index, &deed, &page)
             } else {
@@ -200,7 +253,8 @@ impl App {
                     would_deny: able.decision.would_deny.map(|reason| reason.as_str().to_owned()),
                 })
             };
-            let (mut rows, mut next, mut named) = (Vec::with_capacity(found.rows.len()), found.next, 0);
+            let (mut rows, mut next, mut named) =
+                (Vec::with_capacity(found.rows.len()), found.next, 0);
             for able in &found.rows {
                 let row: AbleRow = row(able)?;
                 named += row.places.len();
@@ -214,7 +268,11 @@ impl App {
             Ok(WhoCanReply {
                 rows,
                 next: next.map(|after| Cursor::text(view.revision, after)),
-                totals: found.totals.into_iter().map(|(kind, count)| (word(kind).to_owned(), count)).collect(),
+                totals: found
+                    .totals
+                    .into_iter()
+                    .map(|(kind, count)| (word(kind).to_owned(), count))
+                    .collect(),
                 revision: view.revision,
                 staleness_ms,
             })
@@ -223,12 +281,21 @@ impl App {
     }
 
     /// A page of what a subject may do.
-    pub async fn what_can(&self, viewer: &Viewer, request: WhatCanRequest) -> Result<WhatCanReply, ApiError> {
+    pub async fn what_can(
+        &self,
+        viewer: &Viewer,
+        request: WhatCanRequest,
+    ) -> Result<WhatCanReply, ApiError> {
         let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
         let skip = cursor.as_ref().map_or(Ok(0), Cursor::offset)?;
         let chosen = self.page_view(cursor.as_ref(), &request.at).await?;
-        let (org, subject) = self.about(viewer, request.org.clone(), &request.subject, &chosen.view)?;
-        let is_hidden = request.context.place.as_deref().is_some_and(|place| !viewer.knows_place(&chosen.view.state, place));
+        let (org, subject) =
+            self.about(viewer, request.org.clone(), &request.subject, &chosen.view)?;
+        let is_hidden = request
+            .context
+            .place
+            .as_deref()
+            .is_some_and(|place| !viewer.knows_place(&chosen.view.state, place));
         let staleness_ms = millis_up(chosen.staleness);
         let task = tokio::task::spawn_blocking(move || {
             let view = chosen.view;
@@ -245,23 +312,39 @@ impl App {
             let total = Slice::page(&mut can, skip, rows);
             let end = skip.saturating_add(rows);
             let next = (end < total).then(|| Cursor::text(view.revision, end));
-            Ok(WhatCanReply { can, total: total as u64, next, revision: view.revision, staleness_ms })
+            Ok(WhatCanReply {
+                can,
+                total: total as u64,
+                next,
+                revision: view.revision,
+                staleness_ms,
+            })
         });
         task.await.map_err(ended)?
     }
 
     /// A page of the scopes that a subject holds (AC-23).
-    pub async fn effective_scopes(&self, viewer: &Viewer, request: ScopesRequest) -> Result<ScopesReply, ApiError> {
+    pub async fn effective_scopes(
+        &self,
+        viewer: &Viewer,
+        request: ScopesRequest,
+    ) -> Result<ScopesReply, ApiError> {
         let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
         let skip = cursor.as_ref().map_or(Ok(0), Cursor::offset)?;
         let chosen = self.page_view(cursor.as_ref(), &request.at).await?;
-        let (org, subject) = self.about(viewer, request.org.clone(), &request.subject, &chosen.view)?;
+        let (org, subject) =
+            self.about(viewer, request.org.clone(), &request.subject, &chosen.view)?;
         let revision = chosen.view.revision;
         let task = tokio::task::spawn_blocking(move || {
             let state = &chosen.view.state;
             let scopes = match (state.orgs.get(&org), Subject::parse(&subject).map_err(bad)?) {
-                (Some(of), Subject::User(id)) => of.users.get(id).map(|user| scopes::of_user(state, of, user)),
-                (Some(of), Subject::Application(id)) => of.applications.get(id).map(|application| scopes::of_application(state, of, application)),
+                (Some(of), Subject::User(id)) => {
+                    of.users.get(id).map(|user| scopes::of_user(state, of, user))
+                }
+                (Some(of), Subject::Application(id)) => of
+                    .applications
+                    .get(id)
+                    .map(|application| scopes::of_application(state, of, application)),
                 (Some(_), Subject::Store(_) | Subject::Till(_)) | (None, _) => None,
             };
             Ok::<_, ApiError>((scopes.unwrap_or_default(), millis_up(chosen.staleness)))
@@ -275,12 +358,18 @@ impl App {
     }
 
     /// All that a user or an application holds (APP-17).
-    pub async fn holdings(&self, viewer: &Viewer, request: HoldingsRequest) -> Result<HoldingsReply, ApiError> {
+    pub async fn holdings(
+        &self,
+        viewer: &Viewer,
+        request: HoldingsRequest,
+    ) -> Result<HoldingsReply, ApiError> {
         let chosen = self.choose(&request.at).await.map_err(NoView::into_api)?;
-        let (org, subject) = self.about(viewer, request.org.clone(), &request.subject, &chosen.view)?;
+        let (org, subject) =
+            self.about(viewer, request.org.clone(), &request.subject, &chosen.view)?;
         let parsed = Subject::parse(&subject).map_err(bad)?;
-        let held = whoami(&chosen.view.state, &org, parsed)
-            .ok_or_else(|| bad(format!("`{subject}` holds nothing by itself: users and applications do")))?;
+        let held = whoami(&chosen.view.state, &org, parsed).ok_or_else(|| {
+            bad(format!("`{subject}` holds nothing by itself: users and applications do"))
+        })?;
         Ok(HoldingsReply { held, staleness_ms: millis_up(chosen.staleness) })
     }
 }
@@ -294,7 +383,10 @@ mod tests {
     #[test]
     fn a_cursor_names_its_revision_and_comes_back() {
         let cursor = Cursor { revision: Revision(7), after: "till:north-7/t.1".to_owned() };
-        assert_eq!(Cursor::parse(&Cursor::text(cursor.revision, &cursor.after)), Ok(cursor.clone()));
+        assert_eq!(
+            Cursor::parse(&Cursor::text(cursor.revision, &cursor.after)),
+            Ok(cursor.clone())
+        );
         assert!(cursor.offset().is_err());
         assert_eq!(Cursor::parse("7.250").and_then(|cursor| cursor.offset()), Ok(250));
         for wrong in ["", "7", "x.1", ".1"] {
@@ -305,7 +397,8 @@ mod tests {
     #[test]
     fn pages_of_lists_that_follow_each_other_have_every_row_once() {
         let node = |n: usize| NodeCan { node: format!("n{n}").into(), full: true, limited: false };
-        let whole = WhatCan { nodes: (0..5).map(node).collect(), scopes: Vec::new(), ..WhatCan::default() };
+        let whole =
+            WhatCan { nodes: (0..5).map(node).collect(), scopes: Vec::new(), ..WhatCan::default() };
         let mut seen = Vec::new();
         for skip in [0, 2, 4] {
             let mut page = whole.clone();

@@ -35,7 +35,8 @@ impl<R: Read> Read for Hashing<R> {
 
 /// Reads and judges all of a backup; its state, and the SHA-256 of the file.
 pub(super) fn read(file: &Path) -> Result<(State, String), ServeError> {
-    let source = BufReader::with_capacity(COPY_BYTES, File::open(file).map_err(|why| at(file, why))?);
+    let source =
+        BufReader::with_capacity(COPY_BYTES, File::open(file).map_err(|why| at(file, why))?);
     let mut source = Hashing { source, hash: Sha256::new() };
     let state = snapshot::state_of("", &mut source).map_err(|fault| at(file, format!("this program can't restore it: it is damaged, no backup, or from a newer version, whose program verifies it ({})", fault.cause)))?;
     Ok((state, hex(&source.hash.finalize())))
@@ -43,7 +44,9 @@ pub(super) fn read(file: &Path) -> Result<(State, String), ServeError> {
 
 /// What a state is, in one line.
 pub(super) fn told(state: &State) -> String {
-    let cluster = state.cluster.as_ref().map_or("no cluster".to_owned(), |cluster| format!("cluster `{}`, incarnation {}", cluster.id, cluster.incarnation));
+    let cluster = state.cluster.as_ref().map_or("no cluster".to_owned(), |cluster| {
+        format!("cluster `{}`, incarnation {}", cluster.id, cluster.incarnation)
+    });
     format!("{cluster}, revision {}, content {}", state.revision, hex(&content_hash(state)))
 }
 
@@ -56,12 +59,16 @@ pub(super) fn verify(file: &Path) -> Result<String, ServeError> {
 /// Writes a backup from a stopped node's data.
 pub(super) async fn create(file: &Path, data: &Path) -> Result<String, ServeError> {
     if file.exists() {
-        return Err(at(file, "it is there already, and backups are never overwritten: name another file"));
+        return Err(at(
+            file,
+            "it is there already, and backups are never overwritten: name another file",
+        ));
     }
     super::refuse_wrong(data)?;
     let (identity, mut opened) = open_stopped(data)?;
     renew::catch_up(&mut opened, identity.node).await?;
-    let mut builder = RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
+    let mut builder =
+        RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
     let written = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await?.snapshot;
     copy(&written, file)?;
     let last = renew::log(&mut opened).get_log_state().await?.last_log_id.map(|last| last.index);
@@ -69,7 +76,13 @@ pub(super) async fn create(file: &Path, data: &Path) -> Result<String, ServeErro
     let left = last.unwrap_or(0).saturating_sub(view.applied_index().unwrap_or(0));
     let revision: Revision = view.revision;
     opened.storage.close();
-    let told = format!("node {} of cluster `{}`, revision {revision}: {} bytes in `{}`", identity.node, identity.cluster, written.len(), file.display());
+    let told = format!(
+        "node {} of cluster `{}`, revision {revision}: {} bytes in `{}`",
+        identity.node,
+        identity.cluster,
+        written.len(),
+        file.display()
+    );
     Ok(match left {
         0 => told,
         _ => format!(
@@ -85,7 +98,13 @@ fn copy(from: &SnapshotFile, to: &Path) -> Result<(), ServeError> {
     part.push(".part");
     let part = Path::new(&part);
     let fail = |why: io::Error| at(part, why);
-    let mut target = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(part).map_err(fail)?;
+    let mut target = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(0o600)
+        .open(part)
+        .map_err(fail)?;
     let mut offset = 0;
     while offset < from.len() {
         let bytes = from.read_at(offset, COPY_BYTES)?;
@@ -94,6 +113,7 @@ fn copy(from: &SnapshotFile, to: &Path) -> Result<(), ServeError> {
     }
     target.sync_all().and_then(|()| std::fs::rename(part, to)).map_err(fail)?;
     // Its name, too.
-    let folder = to.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let folder =
+        to.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(|why| at(folder, why))
 }

@@ -33,7 +33,9 @@ fn refuse_wrong(data: &Path) -> Result<(), ServeError> {
 #[derive(Subcommand)]
 pub enum BackupVerb {
     /// Writes a backup from a stopped node's data. From a running cluster, `bailiwick cluster backup` takes one.
-    #[command(after_help = "Example:\n  bailiwick-node backup create prod.backup --data /var/lib/bailiwick")]
+    #[command(
+        after_help = "Example:\n  bailiwick-node backup create prod.backup --data /var/lib/bailiwick"
+    )]
     Create {
         /// The file to write; it must not be there.
         file: PathBuf,
@@ -77,7 +79,10 @@ pub struct Target {
 
 impl Target {
     fn config(&self) -> Result<Config, ServeError> {
-        Ok(Config::load(&self.config, &Overrides { data: self.data.clone(), ..Overrides::default() })?)
+        Ok(Config::load(
+            &self.config,
+            &Overrides { data: self.data.clone(), ..Overrides::default() },
+        )?)
     }
 }
 
@@ -86,7 +91,9 @@ pub fn run(verb: &BackupVerb) -> Result<String, ServeError> {
     match verb {
         BackupVerb::Create { file, data } => block_on(files::create(file, data)),
         BackupVerb::Verify { file } => files::verify(file),
-        BackupVerb::Restore { file, target } => block_on(restore::restore(file, &target.config()?, target.operator.as_deref())),
+        BackupVerb::Restore { file, target } => {
+            block_on(restore::restore(file, &target.config()?, target.operator.as_deref()))
+        }
     }
 }
 
@@ -96,7 +103,11 @@ pub fn force_new_cluster(target: &Target, confirm: Option<&str>) -> Result<Strin
 }
 
 fn block_on<T>(work: impl Future<Output = Result<T, ServeError>>) -> Result<T, ServeError> {
-    tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?.block_on(work)
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()?
+        .block_on(work)
 }
 
 /// What goes before the cause of whatever is wrong with a file.

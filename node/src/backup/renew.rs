@@ -8,9 +8,14 @@ use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::object::Secret;
 use bailiwick_storage::engine::Engine;
-use bailiwick_storage::{Entry, EntryPayload, LeaderId, LogId, LogStore, Membership, Opened, PeerNode, TypeConfig, Vote, encode_envelope};
+use bailiwick_storage::{
+    Entry, EntryPayload, LeaderId, LogId, LogStore, Membership, Opened, PeerNode, TypeConfig, Vote,
+    encode_envelope,
+};
 use openraft::StorageHelper;
-use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine};
+use openraft::storage::{
+    RaftLogReader, RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine,
+};
 
 use crate::app::write::now;
 use crate::serve::ServeError;
@@ -30,26 +35,43 @@ pub(super) struct Renewal {
 }
 
 /// Wants the implementation for this configuration.
-pub(super) fn log<E: Engine>(opened: &mut Opened<E>) -> &mut (impl RaftLogStorage<TypeConfig> + use<E>) {
+pub(super) fn log<E: Engine>(
+    opened: &mut Opened<E>,
+) -> &mut (impl RaftLogStorage<TypeConfig> + use<E>) {
     &mut opened.log
 }
 
 /// Applies everything that the log knows to be committed.
-pub(super) async fn catch_up<E: Engine>(opened: &mut Opened<E>, node: u64) -> Result<(), ServeError> {
+pub(super) async fn catch_up<E: Engine>(
+    opened: &mut Opened<E>,
+    node: u64,
+) -> Result<(), ServeError> {
     let Opened { log, machine, .. } = opened;
-    StorageHelper::<TypeConfig, LogStore<E>, _>::new(log, machine).with_id(node).get_initial_state().await?;
+    StorageHelper::<TypeConfig, LogStore<E>, _>::new(log, machine)
+        .with_id(node)
+        .get_initial_state()
+        .await?;
     Ok(())
 }
 
 /// Begins the new incarnation. What was logged and never said to be committed is kept: it may have been acknowledged.
-pub(super) async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Result<(), ServeError> {
+pub(super) async fn renew<E: Engine>(
+    opened: &mut Opened<E>,
+    renewal: Renewal,
+) -> Result<(), ServeError> {
     let Renewal { node, voters, retired, operator, reason } = renewal;
-    let vote = RaftLogReader::<TypeConfig>::read_vote(&mut log(opened).get_log_reader().await).await?;
+    let vote =
+        RaftLogReader::<TypeConfig>::read_vote(&mut log(opened).get_log_reader().await).await?;
     let last = log(opened).get_log_state().await?.last_log_id;
-    let term = vote.map_or(0, |vote| vote.leader_id.term).max(last.map_or(0, |last| last.leader_id.term)) + 1;
+    let term =
+        vote.map_or(0, |vote| vote.leader_id.term).max(last.map_or(0, |last| last.leader_id.term))
+            + 1;
     log(opened).save_vote(&Vote::new(term, node)).await?;
 
-    let id = |behind: u64| LogId { leader_id: LeaderId { term, node_id: node }, index: last.map_or(0, |last| last.index + 1) + behind };
+    let id = |behind: u64| LogId {
+        leader_id: LeaderId { term, node_id: node },
+        index: last.map_or(0, |last| last.index + 1) + behind,
+    };
     let membership = Membership::new(vec![voters.keys().copied().collect()], voters)?;
     // Not before what was logged: then neither the entry nor its request can be too old.
     let at = Tick(now().0.max(opened.views.load().state.tick.0));
@@ -70,7 +92,14 @@ pub(super) async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut opened.log, entries).await?;
     log(opened).save_committed(Some(id(1))).await?;
     catch_up(opened, node).await?;
-    if opened.views.load().state.cluster.as_ref().is_none_or(|cluster| cluster.incarnation < incarnation) {
+    if opened
+        .views
+        .load()
+        .state
+        .cluster
+        .as_ref()
+        .is_none_or(|cluster| cluster.incarnation < incarnation)
+    {
         return Err("the new incarnation was not taken in: this is a defect of the program; keep the data folder, and report it".into());
     }
     replace_log(opened).await
@@ -78,7 +107,8 @@ pub(super) async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -
 
 /// Replaces all that is applied by a snapshot. So no other node applies it again, by the rules of another version.
 pub(crate) async fn replace_log<E: Engine>(opened: &mut Opened<E>) -> Result<(), ServeError> {
-    let mut builder = RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
+    let mut builder =
+        RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
     let snapshot = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await?;
     if let Some(last) = snapshot.meta.last_log_id {
         log(opened).purge(last).await?;

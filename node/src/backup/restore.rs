@@ -31,7 +31,10 @@ const COPY_BYTES: usize = 4 * 1024 * 1024;
 pub fn refuse_unfinished(data: &Path) -> Result<(), ServeError> {
     if data.join(UNFINISHED).exists() {
         not_beside_a_node(data)?;
-        return Err(at(data, "a backup was restored into this folder and did not come to its end: run `bailiwick-node backup restore` again"));
+        return Err(at(
+            data,
+            "a backup was restored into this folder and did not come to its end: run `bailiwick-node backup restore` again",
+        ));
     }
     Ok(())
 }
@@ -46,16 +49,34 @@ fn not_beside_a_node(data: &Path) -> Result<(), ServeError> {
 }
 
 /// Restores a backup, and says what is to be done next.
-pub(super) async fn restore(file: &Path, config: &Config, operator: Option<&Path>) -> Result<String, ServeError> {
+pub(super) async fn restore(
+    file: &Path,
+    config: &Config,
+    operator: Option<&Path>,
+) -> Result<String, ServeError> {
     first_node(config)?;
-    let operator = operator.map(crate::dev::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
+    let operator =
+        operator.map(crate::dev::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
     let data = &config.data;
     not_for_another_user(data)?;
     let (state, _) = files::read(file)?;
     match &state.cluster {
         Some(cluster) if *cluster.id == *config.cluster => {}
-        Some(cluster) => return Err(at(file, format!("this is a backup of cluster `{}`, and the configuration is of cluster `{}`", cluster.id, config.cluster))),
-        None => return Err(at(file, "this is the backup of a cluster that has no first entry yet: there is nothing to restore")),
+        Some(cluster) => {
+            return Err(at(
+                file,
+                format!(
+                    "this is a backup of cluster `{}`, and the configuration is of cluster `{}`",
+                    cluster.id, config.cluster
+                ),
+            ));
+        }
+        None => {
+            return Err(at(
+                file,
+                "this is the backup of a cluster that has no first entry yet: there is nothing to restore",
+            ));
+        }
     }
     let told = files::told(&state);
     let reason = format!("restored from a backup of revision {}", state.revision);
@@ -66,15 +87,32 @@ pub(super) async fn restore(file: &Path, config: &Config, operator: Option<&Path
     let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
     let mut opened = Storage::open(&made, &expected)?;
     install(&mut opened, file).await?;
-    let voters = config.initial_members.iter().map(|m| (m.id, PeerNode { peer: m.peer.clone(), client: m.client.clone() })).collect();
+    let voters = config
+        .initial_members
+        .iter()
+        .map(|m| (m.id, PeerNode { peer: m.peer.clone(), client: m.client.clone() }))
+        .collect();
     // Every folder of the new cluster is a new one, so its nodes may have ids of former ones.
-    renew(&mut opened, Renewal { node: config.node, voters, retired: Vec::new(), operator, reason }).await?;
+    renew(
+        &mut opened,
+        Renewal { node: config.node, voters, retired: Vec::new(), operator, reason },
+    )
+    .await?;
     let now = files::told(&opened.views.load().state);
     opened.storage.close();
     drop(opened);
     publish(data)?;
-    let others: Vec<String> = config.initial_members.iter().filter(|m| m.id != config.node).map(|m| format!("node {}", m.id)).collect();
-    let next = if others.is_empty() { "start this node".to_owned() } else { format!("start this node, and {} on empty data folders", others.join(" and ")) };
+    let others: Vec<String> = config
+        .initial_members
+        .iter()
+        .filter(|m| m.id != config.node)
+        .map(|m| format!("node {}", m.id))
+        .collect();
+    let next = if others.is_empty() {
+        "start this node".to_owned()
+    } else {
+        format!("start this node, and {} on empty data folders", others.join(" and "))
+    };
     Ok(format!("the backup: {told}\nrestored:   {now}\nnext: {next}"))
 }
 
@@ -83,7 +121,10 @@ fn first_node(config: &Config) -> Result<(), ServeError> {
     match config.initial_members.iter().map(|m| m.id).min() {
         Some(least) if least == config.node => Ok(()),
         Some(least) => {
-            let told = format!("restore on node {least}, which has the least id of `initial_members` and forms the cluster; node {} starts on an empty data folder", config.node);
+            let told = format!(
+                "restore on node {least}, which has the least id of `initial_members` and forms the cluster; node {} starts on an empty data folder",
+                config.node
+            );
             Err(told.into())
         }
         None => Err("`initial_members` is empty".into()),
@@ -99,7 +140,9 @@ pub(crate) fn not_for_another_user(data: &Path) -> Result<(), ServeError> {
     });
     match there {
         Some((folder, owner)) if owner != 0 && geteuid().is_root() => {
-            let told = format!("this belongs to user {owner}, and what is written here would be root's: {AS_THE_NODE}; if that is root, give root the folder");
+            let told = format!(
+                "this belongs to user {owner}, and what is written here would be root's: {AS_THE_NODE}; if that is root, give root the folder"
+            );
             Err(at(folder, told))
         }
         Some(_) | None => Ok(()),
@@ -117,7 +160,10 @@ fn make_room(data: &Path) -> Result<(), ServeError> {
         }
     }
     match PARTS.iter().chain(&LATER).map(|part| data.join(part)).find(|part| part.exists()) {
-        Some(part) => Err(at(&part, "there is data of a node already, and a backup is restored into an empty folder: move it away, or name another by --data")),
+        Some(part) => Err(at(
+            &part,
+            "there is data of a node already, and a backup is restored into an empty folder: move it away, or name another by --data",
+        )),
         None => Ok(()),
     }
 }
@@ -139,7 +185,11 @@ async fn install<E: Engine>(opened: &mut Opened<E>, file: &Path) -> Result<(), S
     loop {
         source.seek(SeekFrom::Start(receiving.len())).map_err(|why| at(file, why))?;
         chunk.clear();
-        source.by_ref().take(COPY_BYTES as u64).read_to_end(&mut chunk).map_err(|why| at(file, why))?;
+        source
+            .by_ref()
+            .take(COPY_BYTES as u64)
+            .read_to_end(&mut chunk)
+            .map_err(|why| at(file, why))?;
         if chunk.is_empty() {
             break;
         }
@@ -162,7 +212,10 @@ fn publish(data: &Path) -> Result<(), ServeError> {
         fs::rename(&from, &to).map_err(|why| at(&from, why))?;
     }
     let sync = || fs::File::open(data).and_then(|folder| folder.sync_all());
-    sync().and_then(|()| fs::remove_dir_all(&made)).and_then(|()| sync()).map_err(|why| at(data, why))
+    sync()
+        .and_then(|()| fs::remove_dir_all(&made))
+        .and_then(|()| sync())
+        .map_err(|why| at(data, why))
 }
 
 #[cfg(test)]
@@ -199,7 +252,12 @@ mod tests {
             fs::create_dir(data.join(part)).unwrap();
         }
         for refused in [refuse_unfinished(data), make_room(data)] {
-            assert!(refused.unwrap_err().to_string().contains("restoring`: this is left of a restoration"));
+            assert!(
+                refused
+                    .unwrap_err()
+                    .to_string()
+                    .contains("restoring`: this is left of a restoration")
+            );
         }
         for part in [UNFINISHED, "raft", "folders"] {
             fs::remove_dir(data.join(part)).unwrap();

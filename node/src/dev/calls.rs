@@ -32,14 +32,24 @@ impl Calls {
         Ok(Self { tls: caller_client_config(ca, Some(operator))?, addresses })
     }
 
-    async fn connected(&self, addr: &str, service: &str) -> Result<bailiwick_rpc::connect::Connected, ConnectError> {
-        let name = server_name_of(addr).map_err(|e| ConnectError::Tls { addr: addr.to_owned(), cause: e.to_string() })?;
-        let hello = ClientHello::new(service, concat!("bailiwick-node dev ", env!("CARGO_PKG_VERSION")));
+    async fn connected(
+        &self,
+        addr: &str,
+        service: &str,
+    ) -> Result<bailiwick_rpc::connect::Connected, ConnectError> {
+        let name = server_name_of(addr)
+            .map_err(|e| ConnectError::Tls { addr: addr.to_owned(), cause: e.to_string() })?;
+        let hello =
+            ClientHello::new(service, concat!("bailiwick-node dev ", env!("CARGO_PKG_VERSION")));
         connect(&Tcp, addr, self.tls.clone(), name, &hello).await
     }
 
     /// Waits until every node is fresh and knows a leader.
-    pub async fn ready(&self, within: Duration, mut dead: impl FnMut() -> Option<String>) -> Result<(), ServeError> {
+    pub async fn ready(
+        &self,
+        within: Duration,
+        mut dead: impl FnMut() -> Option<String>,
+    ) -> Result<(), ServeError> {
         let deadline = Instant::now() + within;
         let mut ticks = interval(Duration::from_millis(100));
         let mut last = "no node has answered yet".to_owned();
@@ -59,9 +69,16 @@ impl Calls {
     async fn all_fresh(&self) -> Result<(), String> {
         for addr in &self.addresses {
             let connected = self.connected(addr, "cluster").await.map_err(|e| e.to_string())?;
-            let client = ClusterClient::new(connected.client_config(), connected.transport()).spawn();
-            let status = client.node(context_within(CALL_WAIT), false).await.map_err(|e| e.to_string())?.map_err(|e| e.to_string())?;
-            if status.leader.is_none() || status.staleness_ms.is_none_or(|s| s > status.staleness_bound_ms) {
+            let client =
+                ClusterClient::new(connected.client_config(), connected.transport()).spawn();
+            let status = client
+                .node(context_within(CALL_WAIT), false)
+                .await
+                .map_err(|e| e.to_string())?
+                .map_err(|e| e.to_string())?;
+            if status.leader.is_none()
+                || status.staleness_ms.is_none_or(|s| s > status.staleness_bound_ms)
+            {
                 return Err(format!("node {} isn't fresh yet", status.id));
             }
         }
@@ -72,7 +89,11 @@ impl Calls {
         let mut last = None;
         for addr in &self.addresses {
             match self.connected(addr, "admin").await {
-                Ok(connected) => return Ok(AdminClient::new(connected.client_config(), connected.transport()).spawn()),
+                Ok(connected) => {
+                    return Ok(
+                        AdminClient::new(connected.client_config(), connected.transport()).spawn()
+                    );
+                }
                 Err(why) => last = Some(why),
             }
         }
@@ -84,7 +105,10 @@ impl Calls {
         let addr = self.addresses.first().ok_or("no node is known")?;
         let connected = self.connected(addr, "browse").await?;
         let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
-        match client.get(context_within(CALL_WAIT), ObjectId::Org(org.clone()), At::Linearizable).await? {
+        match client
+            .get(context_within(CALL_WAIT), ObjectId::Org(org.clone()), At::Linearizable)
+            .await?
+        {
             Ok(GetReply { item: Item::Org { org, .. }, .. }) => Ok(Some(org.name.to_string())),
             Ok(_) => Err("the node answered with something else".into()),
             Err(error) if error.code == ApiError::NOT_FOUND => Ok(None),
@@ -105,8 +129,12 @@ impl Calls {
         match self.admin().await?.submit(context_within(CALL_WAIT), request).await?? {
             SubmitReply::Committed { .. } => Ok(()),
             SubmitReply::Rejected(rejection) if made.contains(&rejection.code.as_str()) => Ok(()),
-            SubmitReply::Rejected(rejection) => Err(format!("{}: {rejection}", command.name()).into()),
-            SubmitReply::Unknown { message } => Err(format!("{}: outcome unknown: {message}", command.name()).into()),
+            SubmitReply::Rejected(rejection) => {
+                Err(format!("{}: {rejection}", command.name()).into())
+            }
+            SubmitReply::Unknown { message } => {
+                Err(format!("{}: outcome unknown: {message}", command.name()).into())
+            }
         }
     }
 }

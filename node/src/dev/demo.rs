@@ -41,7 +41,12 @@ pub(super) async fn load(calls: &Calls) -> Result<(), ServeError> {
     for command in commands(&org)? {
         match (&command, &name) {
             (Command::CreateOrg { .. }, Some(_)) => {}
-            (Command::CreateGroup { .. } | Command::CreateUserGroup { .. } | Command::RegisterApplication { .. }, _) => calls.submit(&command, &["name_taken"]).await?,
+            (
+                Command::CreateGroup { .. }
+                | Command::CreateUserGroup { .. }
+                | Command::RegisterApplication { .. },
+                _,
+            ) => calls.submit(&command, &["name_taken"]).await?,
             (_any_other, _) => calls.submit(&command, &[]).await?,
         }
     }
@@ -52,22 +57,46 @@ pub(super) async fn load(calls: &Calls) -> Result<(), ServeError> {
 pub fn commands(org: &OrgCode) -> Result<Vec<Command>, ServeError> {
     let mode = PutMode::Import;
     let mut commands = vec![
-        Command::CreateOrg { org: org.clone(), name: LOADING.parse()?, owner: "ada".parse()?, owner_name: "Ada Marsh".parse()? },
-        Command::PutEndpoints { org: org.clone(), mode, rows: rows(demo_file!("endpoints.csv"), endpoint)? },
+        Command::CreateOrg {
+            org: org.clone(),
+            name: LOADING.parse()?,
+            owner: "ada".parse()?,
+            owner_name: "Ada Marsh".parse()?,
+        },
+        Command::PutEndpoints {
+            org: org.clone(),
+            mode,
+            rows: rows(demo_file!("endpoints.csv"), endpoint)?,
+        },
         Command::SetDefault { org: org.clone(), group: Some("POS".into()), observe: false },
         Command::PutZones { org: org.clone(), mode, rows: rows(demo_file!("zones.csv"), zone)? },
-        Command::PutConcepts { org: org.clone(), mode, rows: rows(demo_file!("concepts.csv"), concept)? },
+        Command::PutConcepts {
+            org: org.clone(),
+            mode,
+            rows: rows(demo_file!("concepts.csv"), concept)?,
+        },
     ];
     commands.extend(groups(org)?);
-    commands.push(Command::PutStores { org: org.clone(), mode, rows: rows(demo_file!("stores.csv"), store)? });
-    commands.push(Command::PutTills { org: org.clone(), mode, rows: rows(demo_file!("tills.csv"), till)? });
+    commands.push(Command::PutStores {
+        org: org.clone(),
+        mode,
+        rows: rows(demo_file!("stores.csv"), store)?,
+    });
+    commands.push(Command::PutTills {
+        org: org.clone(),
+        mode,
+        rows: rows(demo_file!("tills.csv"), till)?,
+    });
     commands.extend(allocations(org)?);
     commands.extend(people(org)?);
     commands.push(Command::EditOrg { org: org.clone(), name: LOADED.parse()? });
     Ok(commands)
 }
 
-fn rows<R: for<'de> Deserialize<'de>, T>((name, text): (&str, &str), read: impl Fn(R) -> Result<T, ServeError>) -> Result<Vec<T>, ServeError> {
+fn rows<R: for<'de> Deserialize<'de>, T>(
+    (name, text): (&str, &str),
+    read: impl Fn(R) -> Result<T, ServeError>,
+) -> Result<Vec<T>, ServeError> {
     let mut reader = csv::Reader::from_reader(text.as_bytes());
     let mut all = Vec::new();
     for (at, row) in reader.deserialize::<R>().enumerate() {
@@ -134,7 +163,8 @@ struct StoreLine {
 }
 
 fn store(r: StoreLine) -> Result<StoreRow, ServeError> {
-    let ids: Vec<Arc<str>> = r.external_ids.split(';').filter(|id| !id.is_empty()).map(Arc::from).collect();
+    let ids: Vec<Arc<str>> =
+        r.external_ids.split(';').filter(|id| !id.is_empty()).map(Arc::from).collect();
     Ok(StoreRow {
         code: r.code,
         name: Some(r.name),
@@ -193,7 +223,12 @@ struct CellLine {
 /// One command for each group; its first row describes it.
 fn groups(org: &OrgCode) -> Result<Vec<Command>, ServeError> {
     let lines = rows(demo_file!("groups.csv"), |line: CellLine| {
-        let grant = Grant { resource: line.resource, class: line.class.parse()?, levels: line.levels.parse::<Levels>()?, narrow: None };
+        let grant = Grant {
+            resource: line.resource,
+            class: line.class.parse()?,
+            levels: line.levels.parse::<Levels>()?,
+            narrow: None,
+        };
         Ok((line.group, line.description, grant))
     })?;
     let mut order: Vec<(String, String)> = Vec::new();
@@ -206,7 +241,12 @@ fn groups(org: &OrgCode) -> Result<Vec<Command>, ServeError> {
     }
     let command = |(name, description): (String, String)| -> Result<Command, ServeError> {
         let grants = cells.get(&name).cloned().unwrap_or_default();
-        Ok(Command::CreateGroup { org: org.clone(), name: name.parse()?, description: description.into(), grants })
+        Ok(Command::CreateGroup {
+            org: org.clone(),
+            name: name.parse()?,
+            description: description.into(),
+            grants,
+        })
     };
     order.into_iter().map(command).collect()
 }
@@ -219,7 +259,9 @@ struct AllocationLine {
 
 /// One command for each group.
 fn allocations(org: &OrgCode) -> Result<Vec<Command>, ServeError> {
-    let lines = rows(demo_file!("allocations.csv"), |line: AllocationLine| Ok((line.access_group, line.store)))?;
+    let lines = rows(demo_file!("allocations.csv"), |line: AllocationLine| {
+        Ok((line.access_group, line.store))
+    })?;
     let mut by_group: BTreeMap<String, Vec<StoreCode>> = BTreeMap::new();
     for (group, store) in lines {
         by_group.entry(group).or_default().push(store);
@@ -249,19 +291,49 @@ struct UserLine {
 
 /// People of the back office with what they hold, and an application.
 fn people(org: &OrgCode) -> Result<Vec<Command>, ServeError> {
-    let lines = rows(demo_file!("users.csv"), |line: UserLine| Ok((line.place.parse::<Place>()?, line)))?;
+    let lines =
+        rows(demo_file!("users.csv"), |line: UserLine| Ok((line.place.parse::<Place>()?, line)))?;
     let row = |(place, line): &(Place, UserLine)| -> Result<UserRow, ServeError> {
         let (name, user_type) = (Some(line.name.clone()), Some(line.r#type.parse()?));
-        Ok(UserRow { name, user_type, email: text(&line.email), places: Field::To(vec![place.clone()]), ..UserRow::new(line.id.clone()) })
+        Ok(UserRow {
+            name,
+            user_type,
+            email: text(&line.email),
+            places: Field::To(vec![place.clone()]),
+            ..UserRow::new(line.id.clone())
+        })
     };
     let rows = lines.iter().map(row).collect::<Result<_, _>>()?;
-    let (name, description) = ("Customer service".parse()?, "Looks after orders and returns.".into());
-    let members = lines.iter().filter(|(_, line)| !line.group.is_empty()).map(|(_, line)| line.id.clone()).collect();
+    let (name, description) =
+        ("Customer service".parse()?, "Looks after orders and returns.".into());
+    let members = lines
+        .iter()
+        .filter(|(_, line)| !line.group.is_empty())
+        .map(|(_, line)| line.id.clone())
+        .collect();
     let mut commands = vec![
         Command::PutUsers { org: org.clone(), mode: PutMode::Import, rows },
-        Command::CreateUserGroup { org: org.clone(), name, description, audience: Default::default() },
-        Command::AssignControls { org: org.clone(), group: "customer-service".into(), verb: Verb::Add, controls: vec![Assign::new("ORDERS_EDITOR")], users: Vec::new() },
-        Command::AssignMembers { org: org.clone(), group: "customer-service".into(), verb: Verb::Add, users: members, bounds: Default::default(), applications: Vec::new() },
+        Command::CreateUserGroup {
+            org: org.clone(),
+            name,
+            description,
+            audience: Default::default(),
+        },
+        Command::AssignControls {
+            org: org.clone(),
+            group: "customer-service".into(),
+            verb: Verb::Add,
+            controls: vec![Assign::new("ORDERS_EDITOR")],
+            users: Vec::new(),
+        },
+        Command::AssignMembers {
+            org: org.clone(),
+            group: "customer-service".into(),
+            verb: Verb::Add,
+            users: members,
+            bounds: Default::default(),
+            applications: Vec::new(),
+        },
     ];
     commands.extend(lines.into_iter().map(|(place, line)| Command::AssignSets {
         org: org.clone(),
@@ -298,9 +370,11 @@ mod tests {
     fn the_demo_is_lawful() {
         let org: OrgCode = ORG.parse().expect("a code");
         let mut state = State::default();
-        let init = Command::InitCluster { cluster: "t".into(), operator: Secret::TokenHash([1; 32]) };
+        let init =
+            Command::InitCluster { cluster: "t".into(), operator: Secret::TokenHash([1; 32]) };
         let operator = Actor::Credential("operator-1".parse().expect("an id"));
-        let all = std::iter::once((Actor::System, init)).chain(commands(&org).expect("readable").into_iter().map(|c| (operator.clone(), c)));
+        let all = std::iter::once((Actor::System, init))
+            .chain(commands(&org).expect("readable").into_iter().map(|c| (operator.clone(), c)));
         for (at, (actor, command)) in all.enumerate() {
             let name = command.name();
             let now = Tick(1_000_000_000_000 + at as u64);
@@ -314,13 +388,22 @@ mod tests {
                 command,
             };
             let outcome = execute(&mut state, &envelope).outcome;
-            assert!(matches!(outcome, Outcome::Committed { changed: true, .. }), "{name}: {outcome:?}");
+            assert!(
+                matches!(outcome, Outcome::Committed { changed: true, .. }),
+                "{name}: {outcome:?}"
+            );
         }
         let harbour = state.orgs.get(&org).expect("there");
-        assert!(harbour.stores.len() >= 190 && harbour.zones.len() >= 5 && harbour.tills.len() >= 400);
+        assert!(
+            harbour.stores.len() >= 190 && harbour.zones.len() >= 5 && harbour.tills.len() >= 400
+        );
         let till = bailiwick_policy::decision::Subject::Till("north-7/t1");
-        let request = bailiwick_policy::decision::Request::call(ORG, till, "POST", "/v2/customers/42");
-        assert_eq!(bailiwick_policy::reference::decide(&state, &request).reason.as_str(), "permit_default_group");
+        let request =
+            bailiwick_policy::decision::Request::call(ORG, till, "POST", "/v2/customers/42");
+        assert_eq!(
+            bailiwick_policy::reference::decide(&state, &request).reason.as_str(),
+            "permit_default_group"
+        );
     }
 
     #[test]

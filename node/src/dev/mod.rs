@@ -78,7 +78,8 @@ struct DevOperator {
 
 /// SHA-256 of the first certificate in a PEM file.
 pub fn fingerprint_of(pem: &Path) -> Result<[u8; 32], ServeError> {
-    let read = bailiwick_rpc::tls::read_certificates(pem).map_err(|e| format!("first operator's certificate: {e}"))?;
+    let read = bailiwick_rpc::tls::read_certificates(pem)
+        .map_err(|e| format!("first operator's certificate: {e}"))?;
     let first = read.first().ok_or_else(|| format!("`{}` holds no certificate", pem.display()))?;
     Ok(fingerprint(first))
 }
@@ -95,7 +96,12 @@ async fn run_until_told(options: Options) -> Result<(), ServeError> {
     fs::create_dir_all(&state)?;
     // Held until this process ends: two that start at once would use the same data.
     let lock = fs::File::create(state.join("dev.lock"))?;
-    lock.try_lock().map_err(|_| format!("a dev cluster is starting, or runs, in `{}`: wait for it, or end it with scripts/down", state.display()))?;
+    lock.try_lock().map_err(|_| {
+        format!(
+            "a dev cluster is starting, or runs, in `{}`: wait for it, or end it with scripts/down",
+            state.display()
+        )
+    })?;
     refuse_if_running(&dev_json)?;
     let home = state.join("dev");
     if options.fresh && home.exists() {
@@ -131,9 +137,15 @@ async fn run_until_told(options: Options) -> Result<(), ServeError> {
 
 /// Waits for the cluster, loads the demo, says so, and stays until a child's end is all that is left. On SIGUSR1, nodes that have
 /// ended are started again.
-async fn bring_up(dev_json: &Path, operator: &KeyFiles, cluster: &mut Running, demo: bool) -> Result<(), ServeError> {
+async fn bring_up(
+    dev_json: &Path,
+    operator: &KeyFiles,
+    cluster: &mut Running,
+    demo: bool,
+) -> Result<(), ServeError> {
     let mut asked = signal(SignalKind::user_defined1())?;
-    let addresses: Vec<String> = cluster.configs.iter().map(|(_, config)| config.client_listen.clone()).collect();
+    let addresses: Vec<String> =
+        cluster.configs.iter().map(|(_, config)| config.client_listen.clone()).collect();
     let calls = calls::Calls::new(&cluster.home.join("ca.pem"), operator, addresses)?;
     calls.ready(READY_WAIT, || cluster.first_dead()).await?;
     if demo {
@@ -168,7 +180,11 @@ async fn bring_up(dev_json: &Path, operator: &KeyFiles, cluster: &mut Running, d
 fn default_state() -> Result<PathBuf, ServeError> {
     let base = match std::env::var_os("XDG_STATE_HOME").filter(|v| !v.is_empty()) {
         Some(dir) => PathBuf::from(dir),
-        None => PathBuf::from(std::env::var_os("HOME").ok_or("neither XDG_STATE_HOME nor HOME is set: give --state DIR")?).join(".local/state"),
+        None => PathBuf::from(
+            std::env::var_os("HOME")
+                .ok_or("neither XDG_STATE_HOME nor HOME is set: give --state DIR")?,
+        )
+        .join(".local/state"),
     };
     Ok(base.join("bailiwick"))
 }
@@ -176,14 +192,19 @@ fn default_state() -> Result<PathBuf, ServeError> {
 /// Whether a process lives. Signal 0 would need unsafe code; the kernel's own list doesn't.
 fn lives(pid: u32) -> bool {
     let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
-    let state = stat.rsplit_once(')').and_then(|(_, rest)| rest.split_whitespace().next().map(str::to_owned));
+    let state = stat
+        .rsplit_once(')')
+        .and_then(|(_, rest)| rest.split_whitespace().next().map(str::to_owned));
     state.is_some_and(|s| s != "Z" && s != "X")
 }
 
 fn refuse_if_running(dev_json: &Path) -> Result<(), ServeError> {
     let Ok(text) = fs::read(dev_json) else { return Ok(()) };
     let Ok(file) = serde_json::from_slice::<DevFile>(&text) else { return Ok(()) };
-    let living: Vec<u32> = std::iter::once(file.pid).chain(file.nodes.iter().map(|n| n.pid)).filter(|pid| lives(*pid)).collect();
+    let living: Vec<u32> = std::iter::once(file.pid)
+        .chain(file.nodes.iter().map(|n| n.pid))
+        .filter(|pid| lives(*pid))
+        .collect();
     if living.is_empty() {
         return Ok(());
     }
@@ -191,7 +212,10 @@ fn refuse_if_running(dev_json: &Path) -> Result<(), ServeError> {
 }
 
 fn remove_if_ours(dev_json: &Path) {
-    let ours = fs::read(dev_json).ok().and_then(|text| serde_json::from_slice::<DevFile>(&text).ok()).is_some_and(|f| f.pid == std::process::id());
+    let ours = fs::read(dev_json)
+        .ok()
+        .and_then(|text| serde_json::from_slice::<DevFile>(&text).ok())
+        .is_some_and(|f| f.pid == std::process::id());
     if ours && let Err(why) = fs::remove_file(dev_json) {
         warn!(%why, "`{}` can't be removed", dev_json.display());
     }
@@ -206,21 +230,44 @@ fn operator_files(authority: &Authority, home: &Path) -> Result<KeyFiles, ServeE
 }
 
 /// The configurations: those of the last time if there are any, with other ports where somebody else has taken them.
-fn configs(authority: &Authority, home: &Path, operator: &KeyFiles, base_port: u16) -> Result<Vec<(PathBuf, Config)>, ServeError> {
-    let files: Vec<PathBuf> = (1..=NODES).map(|id| home.join(format!("n{id}")).join("node.toml")).collect();
-    let saved = files.iter().filter(|file| file.exists()).map(|file| Config::load(file, &crate::config::Overrides::default()));
+fn configs(
+    authority: &Authority,
+    home: &Path,
+    operator: &KeyFiles,
+    base_port: u16,
+) -> Result<Vec<(PathBuf, Config)>, ServeError> {
+    let files: Vec<PathBuf> =
+        (1..=NODES).map(|id| home.join(format!("n{id}")).join("node.toml")).collect();
+    let saved = files
+        .iter()
+        .filter(|file| file.exists())
+        .map(|file| Config::load(file, &crate::config::Overrides::default()));
     let mut configs = saved.collect::<Result<Vec<_>, _>>()?;
     if configs.len() < files.len() {
-        configs = (1..=NODES).map(|id| new_config(authority, home, operator, id)).collect::<Result<_, _>>()?;
+        configs = (1..=NODES)
+            .map(|id| new_config(authority, home, operator, id))
+            .collect::<Result<_, _>>()?;
     }
     let wanted = configs.iter().zip(1..).flat_map(move |(config, id)| {
-        let saved = [port_of(&config.peer_listen), port_of(&config.client_listen), config.web_listen.as_deref().and_then(port_of)];
-        saved.into_iter().zip([id, 10 + id, 20 + id]).map(move |(saved, offset)| saved.unwrap_or(base_port.saturating_add(offset)))
+        let saved = [
+            port_of(&config.peer_listen),
+            port_of(&config.client_listen),
+            config.web_listen.as_deref().and_then(port_of),
+        ];
+        saved
+            .into_iter()
+            .zip([id, 10 + id, 20 + id])
+            .map(move |(saved, offset)| saved.unwrap_or(base_port.saturating_add(offset)))
     });
     let ports = free_ports(wanted)?;
     let (places, _) = ports.as_chunks::<3>();
-    let places: Vec<[String; 3]> = places.iter().map(|ports| ports.map(|port| format!("127.0.0.1:{port}"))).collect();
-    let member = |(id, [peer, client, _]): (u64, &[String; 3])| InitialMember { id, peer: peer.clone(), client: client.clone() };
+    let places: Vec<[String; 3]> =
+        places.iter().map(|ports| ports.map(|port| format!("127.0.0.1:{port}"))).collect();
+    let member = |(id, [peer, client, _]): (u64, &[String; 3])| InitialMember {
+        id,
+        peer: peer.clone(),
+        client: client.clone(),
+    };
     let members: Vec<InitialMember> = (1..=NODES).zip(&places).map(member).collect();
     for ((config, file), [peer, client, web]) in configs.iter_mut().zip(&files).zip(places) {
         (config.peer_listen, config.client_listen, config.web_listen) = (peer, client, Some(web));
@@ -231,10 +278,16 @@ fn configs(authority: &Authority, home: &Path, operator: &KeyFiles, base_port: u
 }
 
 /// The configuration of a new node, without addresses.
-fn new_config(authority: &Authority, home: &Path, operator: &KeyFiles, id: u64) -> Result<Config, ServeError> {
+fn new_config(
+    authority: &Authority,
+    home: &Path,
+    operator: &KeyFiles,
+    id: u64,
+) -> Result<Config, ServeError> {
     let folder = home.join(format!("n{id}"));
     fs::create_dir_all(&folder)?;
-    let (certificate, key) = authority.issue_node(id, &["localhost", "127.0.0.1"])?.write(&folder, "node")?;
+    let (certificate, key) =
+        authority.issue_node(id, &["localhost", "127.0.0.1"])?.write(&folder, "node")?;
     Ok(Config {
         cluster: CLUSTER.to_owned(),
         node: id,
@@ -261,9 +314,14 @@ fn port_of(address: &str) -> Option<u16> {
 /// The wanted ports, and others for those that are taken. They are let go again before the nodes take them: on a busy machine
 /// somebody else may be quicker, and the node then says so.
 fn free_ports(wanted: impl Iterator<Item = u16>) -> Result<Vec<u16>, ServeError> {
-    let take = |port: u16| TcpListener::bind(("127.0.0.1", port)).or_else(|_taken| TcpListener::bind(("127.0.0.1", 0)));
+    let take = |port: u16| {
+        TcpListener::bind(("127.0.0.1", port)).or_else(|_taken| TcpListener::bind(("127.0.0.1", 0)))
+    };
     let held = wanted.map(take).collect::<Result<Vec<_>, _>>()?;
-    Ok(held.iter().map(|listener| listener.local_addr().map(|address| address.port())).collect::<Result<_, _>>()?)
+    Ok(held
+        .iter()
+        .map(|listener| listener.local_addr().map(|address| address.port()))
+        .collect::<Result<_, _>>()?)
 }
 
 /// The three processes.
@@ -284,8 +342,18 @@ impl Running {
             if self.children.contains_key(&config.node) {
                 continue;
             }
-            let log = fs::OpenOptions::new().create(true).append(true).open(self.home.join(format!("n{}.log", config.node)))?;
-            let child = Command::new(&self.program).arg("serve").arg("--config").arg(file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(log).spawn()?;
+            let log = fs::OpenOptions::new()
+                .create(true)
+                .append(true)
+                .open(self.home.join(format!("n{}.log", config.node)))?;
+            let child = Command::new(&self.program)
+                .arg("serve")
+                .arg("--config")
+                .arg(file)
+                .stdin(Stdio::null())
+                .stdout(Stdio::null())
+                .stderr(log)
+                .spawn()?;
             info!(node = config.node, pid = child.id(), callers = config.client_listen, "started");
             self.children.insert(config.node, child);
         }
@@ -308,7 +376,10 @@ impl Running {
             ca: self.home.join("ca.pem"),
             pid: std::process::id(),
             nodes: self.configs.iter().map(node).collect(),
-            operator: DevOperator { certificate: operator.certificate.clone(), key: operator.key.clone() },
+            operator: DevOperator {
+                certificate: operator.certificate.clone(),
+                key: operator.key.clone(),
+            },
         };
         let beside = dev_json.with_extension("json.new");
         fs::write(&beside, serde_json::to_vec_pretty(&file)?)?;
@@ -316,11 +387,16 @@ impl Running {
     }
 
     fn ended(&mut self) -> Vec<(u64, std::process::ExitStatus)> {
-        self.children.iter_mut().filter_map(|(id, child)| child.try_wait().ok().flatten().map(|status| (*id, status))).collect()
+        self.children
+            .iter_mut()
+            .filter_map(|(id, child)| child.try_wait().ok().flatten().map(|status| (*id, status)))
+            .collect()
     }
 
     fn first_dead(&mut self) -> Option<String> {
-        self.ended().first().map(|(id, status)| format!("node {id} ended while starting ({status}): see dev/n{id}.log"))
+        self.ended().first().map(|(id, status)| {
+            format!("node {id} ended while starting ({status}): see dev/n{id}.log")
+        })
     }
 
     /// Asks each to stop, and kills those that don't.
@@ -352,7 +428,11 @@ fn terminate(pid: u32) {
 
 async fn told_to_stop() {
     // The nodes outlive a terminal that is closed, since it tells them to read their certificates.
-    let signals = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()), signal(SignalKind::hangup()));
+    let signals = (
+        signal(SignalKind::terminate()),
+        signal(SignalKind::interrupt()),
+        signal(SignalKind::hangup()),
+    );
     if let (Ok(mut terminate), Ok(mut interrupt), Ok(mut hangup)) = signals {
         tokio::select! {
             _ = terminate.recv() => {}

@@ -19,9 +19,9 @@ use tarpc::context::Context;
 use tokio::time::Instant;
 use tracing::error;
 
-use crate::app::{App, denies, history, disk_space, usage};
 use crate::app::members::{self, Answer, Asked};
 use crate::app::write::now;
+use crate::app::{App, denies, disk_space, history, usage};
 use crate::operator;
 use crate::raft::incoming_snapshots::Arriving;
 use crate::raft::peers::incarnation;
@@ -58,7 +58,9 @@ impl Handler<PeerIdentity> for PeersDoor {
     fn admit(&self, hello: &ClientHello, who: &PeerIdentity) -> Result<(), Refusal> {
         let own = incarnation(&self.app.views.load());
         same_incarnation(own, who.node, hello.incarnation)?;
-        if self.copies.lock().unwrap_or_else(PoisonError::into_inner).get(&who.node) == Some(&hello.folder) {
+        if self.copies.lock().unwrap_or_else(PoisonError::into_inner).get(&who.node)
+            == Some(&hello.folder)
+        {
             let told = format!(
                 "node {} runs already, and this is a copy of its disk: end it, and delete the copy. A new node starts on an empty data folder, under \
                  an id that was never used",
@@ -68,15 +70,24 @@ impl Handler<PeerIdentity> for PeersDoor {
         }
         let folders = self.app.consensus.peers.folders();
         // Whether it is the node itself is found out before it is served. Without a leader its vote may be needed at once.
-        if folders.has_started_again(who.node, &hello.folder, own) && self.app.consensus.leader().is_some() {
+        if folders.has_started_again(who.node, &hello.folder, own)
+            && self.app.consensus.leader().is_some()
+        {
             return Ok(());
         }
-        folders.meet(who.node, &hello.folder, (own, hello.incarnation)).map_err(|why| Refusal::new(RefusalCode::FORGOT, why))
+        folders
+            .meet(who.node, &hello.folder, (own, hello.incarnation))
+            .map_err(|why| Refusal::new(RefusalCode::FORGOT, why))
     }
 
     fn serve(&self, connection: Connection<PeerIdentity>, (): ()) -> BoxFuture<'static, ()> {
-        let peer = FromPeer { app: self.app.clone(), from: connection.who.node, arriving: self.arriving.clone() };
-        let (hello, from, copies) = (connection.hello.clone(), connection.from.clone(), self.copies.clone());
+        let peer = FromPeer {
+            app: self.app.clone(),
+            from: connection.who.node,
+            arriving: self.arriving.clone(),
+        };
+        let (hello, from, copies) =
+            (connection.hello.clone(), connection.from.clone(), self.copies.clone());
         Box::pin(async move {
             if peer.is_itself(&hello, &from, &copies).await {
                 connection.run(Peer::serve(peer)).await;
@@ -128,8 +139,16 @@ impl FromPeer {
                 // Otherwise the node has started once more since.
                 && is_later()
             {
-                error!(node = self.from, at = known.peer, copy = from, "a copy of the node's disk was started beside it, and is refused: end it");
-                copies.lock().unwrap_or_else(PoisonError::into_inner).insert(self.from, hello.folder.clone());
+                error!(
+                    node = self.from,
+                    at = known.peer,
+                    copy = from,
+                    "a copy of the node's disk was started beside it, and is refused: end it"
+                );
+                copies
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .insert(self.from, hello.folder.clone());
                 return false;
             }
         }
@@ -145,7 +164,10 @@ impl FromPeer {
     fn may_say(&self, vote: &Vote) -> Result<(), PeerFault> {
         let named = vote.leader_id.node_id;
         if named != self.from {
-            return Err(malformed(format!("node {} sent what only node {named} may say", self.from)));
+            return Err(malformed(format!(
+                "node {} sent what only node {named} may say",
+                self.from
+            )));
         }
         self.app.removed(self.from).map_or(Ok(()), Err)
     }
@@ -162,10 +184,14 @@ impl FromPeer {
             if app.consensus.is_leader() {
                 app.lead_change(&credential, &asked.request, deadline).await
             } else {
-                Answer::Again { begun: false, why: "leadership moved while the change was on its way".to_owned() }
+                Answer::Again {
+                    begun: false,
+                    why: "leadership moved while the change was on its way".to_owned(),
+                }
             }
         });
-        let answer = task.await.map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))?;
+        let answer =
+            task.await.map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))?;
         wire::encode(&answer).map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))
     }
 }
@@ -192,25 +218,38 @@ impl Peer for FromPeer {
         wire::encode(&answer).map_err(malformed)
     }
 
-    async fn snapshot_chunk(self, _: Context, chunk: SnapshotChunk) -> Result<ChunkAnswer, PeerFault> {
+    async fn snapshot_chunk(
+        self,
+        _: Context,
+        chunk: SnapshotChunk,
+    ) -> Result<ChunkAnswer, PeerFault> {
         let (vote, meta) = wire::decode_snapshot_meta(&chunk.meta).map_err(malformed)?;
         self.may_say(&vote)?;
         let raft = self.app.consensus.raft.clone();
         let install = move |snapshot| async move {
             let installed = raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
-            let answer = installed.map_err(|fatal| Fault::new(FaultKind::Stopped, "raft", fatal))?;
+            let answer =
+                installed.map_err(|fatal| Fault::new(FaultKind::Stopped, "raft", fatal))?;
             wire::encode(&answer).map_err(|garbled| Fault::new(FaultKind::Misuse, "raft", garbled))
         };
-        self.arriving.take(self.from, self.app.storage.snapshot_folder(), chunk, install).await.map_err(|fault| {
-            self.app.storage.note_snapshot_trouble(&fault);
-            PeerFault::new(PeerFaultCode::UNAVAILABLE, format!("{}: {}", fault.place, fault.cause))
-        })
+        self.arriving
+            .take(self.from, self.app.storage.snapshot_folder(), chunk, install)
+            .await
+            .map_err(|fault| {
+                self.app.storage.note_snapshot_trouble(&fault);
+                PeerFault::new(
+                    PeerFaultCode::UNAVAILABLE,
+                    format!("{}: {}", fault.place, fault.cause),
+                )
+            })
     }
 
     async fn transfer_leader(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
-        let request: TransferLeaderRequest<TypeConfig> = wire::decode(&request).map_err(malformed)?;
+        let request: TransferLeaderRequest<TypeConfig> =
+            wire::decode(&request).map_err(malformed)?;
         self.may_say(request.from_leader())?;
-        let answer = self.app.consensus.raft.handle_transfer_leader(request).await.map_err(stopped)?;
+        let answer =
+            self.app.consensus.raft.handle_transfer_leader(request).await.map_err(stopped)?;
         wire::encode(&answer).map_err(malformed)
     }
 
@@ -221,24 +260,29 @@ impl Peer for FromPeer {
         // On a task of its own: the node that forwarded may go away, the write goes on.
         let app = self.app.clone();
         let task = tokio::spawn(async move { app.submit_as(credential, submit, false).await });
-        let reply = task.await.map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))?;
+        let reply =
+            task.await.map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))?;
         wire::encode(&reply).map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))
     }
 
     async fn read_index(self, _: Context) -> Result<ReadIndex, PeerFault> {
         self.is_member()?;
         let consensus = &self.app.consensus;
-        let log_index = consensus
-            .read_index_as_leader()
-            .await
-            .map_err(|error| PeerFault { leader: consensus.metrics().current_leader, ..PeerFault::new(PeerFaultCode::NOT_LEADER, error.to_string()) })?;
+        let log_index = consensus.read_index_as_leader().await.map_err(|error| PeerFault {
+            leader: consensus.metrics().current_leader,
+            ..PeerFault::new(PeerFaultCode::NOT_LEADER, error.to_string())
+        })?;
         Ok(ReadIndex { log_index, term: consensus.metrics().current_term })
     }
 
     async fn node_status(self, _: Context, hashes: bool) -> Bytes {
         let status = match self.app.stranger(self.from) {
             None => self.app.node_status(hashes).await,
-            Some(fault) => NodeStatus { id: self.app.config.node, error: Some(fault.message), ..NodeStatus::default() },
+            Some(fault) => NodeStatus {
+                id: self.app.config.node,
+                error: Some(fault.message),
+                ..NodeStatus::default()
+            },
         };
         // Plain data into memory can't fail to be encoded; the asker would find an empty answer garbled.
         wire::encode(&status).unwrap_or_default()

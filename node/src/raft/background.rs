@@ -65,7 +65,8 @@ pub async fn members(app: App, stop: CancellationToken) {
         }
         // Held: this node is in the middle of a change itself.
         if let Ok(_turn) = app.changing.try_lock() {
-            let _tried_again_later = app.finish_joint(tokio::time::Instant::now() + ROUND_MAX).await;
+            let _tried_again_later =
+                app.finish_joint(tokio::time::Instant::now() + ROUND_MAX).await;
         }
     }
 }
@@ -96,7 +97,11 @@ async fn form(app: &App) {
     let formed = formed_already(app).await;
     let first = &app.config.initial_members;
     if !first.iter().any(|m| m.id == app.config.node) {
-        info!(node = app.config.node, "no member of the cluster yet, and not one of its first: {} adds it", app.config.adding());
+        info!(
+            node = app.config.node,
+            "no member of the cluster yet, and not one of its first: {} adds it",
+            app.config.adding()
+        );
         return;
     }
     if first.iter().map(|m| m.id).min() != Some(app.config.node) {
@@ -109,8 +114,10 @@ async fn form(app: &App) {
         );
         return;
     }
-    let members: BTreeMap<u64, PeerNode> =
-        first.iter().map(|m| (m.id, PeerNode { peer: m.peer.clone(), client: m.client.clone() })).collect();
+    let members: BTreeMap<u64, PeerNode> = first
+        .iter()
+        .map(|m| (m.id, PeerNode { peer: m.peer.clone(), client: m.client.clone() }))
+        .collect();
     match app.consensus.raft.initialize(members).await {
         Ok(()) => info!(cluster = app.config.cluster, "cluster formed"),
         Err(why) => warn!(%why, "the cluster was not formed by this node"),
@@ -119,15 +126,19 @@ async fn form(app: &App) {
 
 /// A first member that knows of members: then this one is late, or was there and has lost its data.
 async fn formed_already(app: &App) -> Option<u64> {
-    let others = app.config.initial_members.iter().filter(|m| m.id != app.config.node).map(|member| async move {
-        let call = app
-            .consensus
-            .peers
-            .call((member.id, &member.peer), Purpose::Ask, FORMED_WAIT, |client, ctx| async move { client.node_status(ctx, false).await });
-        let status: NodeStatus = wire::decode(&call.await.ok()?).ok()?;
-        // One that tells this node nothing, since it is no member any more, knows of members.
-        (!status.members.is_empty() || status.error.is_some()).then_some(member.id)
-    });
+    let others = app.config.initial_members.iter().filter(|m| m.id != app.config.node).map(
+        |member| async move {
+            let call = app.consensus.peers.call(
+                (member.id, &member.peer),
+                Purpose::Ask,
+                FORMED_WAIT,
+                |client, ctx| async move { client.node_status(ctx, false).await },
+            );
+            let status: NodeStatus = wire::decode(&call.await.ok()?).ok()?;
+            // One that tells this node nothing, since it is no member any more, knows of members.
+            (!status.members.is_empty() || status.error.is_some()).then_some(member.id)
+        },
+    );
     join_all(others).await.into_iter().flatten().next()
 }
 
@@ -140,9 +151,16 @@ async fn first_entry(app: &App, operator: &Secret) {
         reads: Vec::new(),
         reason: None,
         job: None,
-        command: Command::InitCluster { cluster: app.config.cluster.as_str().into(), operator: operator.clone() },
+        command: Command::InitCluster {
+            cluster: app.config.cluster.as_str().into(),
+            operator: operator.clone(),
+        },
     };
-    match app.consensus.propose(encode_envelope(&envelope), Duration::from_secs(5), Place::default()).await {
+    match app
+        .consensus
+        .propose(encode_envelope(&envelope), Duration::from_secs(5), Place::default())
+        .await
+    {
         super::Proposed::Applied { outcome, .. } => info!(?outcome, "first entry"),
         super::Proposed::NotLeader => app.consensus.leadership_moved().await,
         super::Proposed::Unknown(why) => warn!(why, "first entry"),
@@ -174,8 +192,12 @@ pub async fn snapshots(app: App, stop: CancellationToken) {
         let sent_before = std::mem::replace(&mut sent, app.consensus.peers.oldest_sent());
         let needed = [covered, before, sent, sent_before].into_iter().flatten().min();
         // Unless the disk has no room for that.
-        let upto = needed.filter(|_| app.storage.disk_free().is_ok_and(|space| !space.near_full())).or(covered);
-        let surplus = upto.and_then(|at| app.storage.log_surplus(at, timing.log_keep_entries, timing.snapshot_log_bytes));
+        let upto = needed
+            .filter(|_| app.storage.disk_free().is_ok_and(|space| !space.near_full()))
+            .or(covered);
+        let surplus = upto.and_then(|at| {
+            app.storage.log_surplus(at, timing.log_keep_entries, timing.snapshot_log_bytes)
+        });
         if surplus > purged {
             purged = surplus;
             if let Some(upto) = surplus
@@ -185,7 +207,8 @@ pub async fn snapshots(app: App, stop: CancellationToken) {
             }
         }
         let log_bytes = app.storage.log_bytes_after(covered);
-        let due = log_bytes >= timing.snapshot_log_bytes || last.elapsed() >= Duration::from_secs(timing.snapshot_age_s);
+        let due = log_bytes >= timing.snapshot_log_bytes
+            || last.elapsed() >= Duration::from_secs(timing.snapshot_age_s);
         if due && applied > covered && followed != Some(covered) {
             (last, followed) = (Instant::now(), Some(covered));
             info!(applied, covered, log_bytes, "snapshot triggered");
@@ -202,5 +225,9 @@ pub async fn death(app: App) -> String {
     // These change with the leader or the members only, and end with Raft. The others would wake this thread six times for each entry.
     let mut metrics = app.consensus.raft.server_metrics();
     while metrics.changed().await.is_ok() {}
-    app.consensus.metrics().running_state.err().map_or_else(|| "raft has stopped".to_owned(), |fatal| fatal.to_string())
+    app.consensus
+        .metrics()
+        .running_state
+        .err()
+        .map_or_else(|| "raft has stopped".to_owned(), |fatal| fatal.to_string())
 }

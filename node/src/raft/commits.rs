@@ -13,7 +13,10 @@ const WAIT_MAX: Duration = Duration::from_millis(1);
 
 /// A follower's `messages`, without those that tell nothing but a commit and are soon followed by one with entries. Each message must
 /// tell all that an earlier one without entries does.
-pub fn piggyback<M: Send>(messages: impl Stream<Item = M> + Send + Unpin, has_entries: fn(&M) -> bool) -> impl Stream<Item = M> + Send {
+pub fn piggyback<M: Send>(
+    messages: impl Stream<Item = M> + Send + Unpin,
+    has_entries: fn(&M) -> bool,
+) -> impl Stream<Item = M> + Send {
     futures::stream::unfold((messages.fuse(), Pace::Slow), move |(mut messages, pace)| async move {
         let mut message = messages.next().await?;
         if let (false, Pace::Fast) = (has_entries(&message), pace) {
@@ -53,18 +56,37 @@ mod tests {
             sleep_until(began + Duration::from_millis(at)).await;
             name
         });
-        piggyback(messages.boxed(), |name| name.is_uppercase()).map(|name| (name, began.elapsed().as_millis())).collect().await
+        piggyback(messages.boxed(), |name| name.is_uppercase())
+            .map(|name| (name, began.elapsed().as_millis()))
+            .collect()
+            .await
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_commit_of_a_change_that_comes_alone_is_told_at_once() {
-        assert_eq!(sent(&[('A', 0), ('a', 1), ('B', 9), ('b', 10), ('C', 20)]).await, [('A', 0), ('a', 1), ('B', 9), ('b', 10), ('C', 20)]);
+        assert_eq!(
+            sent(&[('A', 0), ('a', 1), ('B', 9), ('b', 10), ('C', 20)]).await,
+            [('A', 0), ('a', 1), ('B', 9), ('b', 10), ('C', 20)]
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn close_changes_carry_each_others_commits_and_the_last_is_told_soon() {
-        let made = [('A', 0), ('a', 1), ('B', 2), ('b', 3), ('C', 3), ('c', 4), ('D', 20), ('d', 21), ('E', 30)];
-        assert_eq!(sent(&made).await, [('A', 0), ('a', 1), ('B', 2), ('C', 3), ('c', 5), ('D', 20), ('d', 21), ('E', 30)]);
+        let made = [
+            ('A', 0),
+            ('a', 1),
+            ('B', 2),
+            ('b', 3),
+            ('C', 3),
+            ('c', 4),
+            ('D', 20),
+            ('d', 21),
+            ('E', 30),
+        ];
+        assert_eq!(
+            sent(&made).await,
+            [('A', 0), ('a', 1), ('B', 2), ('C', 3), ('c', 5), ('D', 20), ('d', 21), ('E', 30)]
+        );
     }
 
     #[tokio::test(start_paused = true)]

@@ -60,7 +60,13 @@ impl Default for Arriving {
 
 impl Arriving {
     /// Takes a piece into a file of this folder. With the last one, `install` gets the file, on a task of its own.
-    pub async fn take<F>(&self, from: u64, folder: &Path, chunk: SnapshotChunk, install: impl FnOnce(SnapshotFile) -> F + Send + 'static) -> Result<ChunkAnswer, Fault>
+    pub async fn take<F>(
+        &self,
+        from: u64,
+        folder: &Path,
+        chunk: SnapshotChunk,
+        install: impl FnOnce(SnapshotFile) -> F + Send + 'static,
+    ) -> Result<ChunkAnswer, Fault>
     where
         F: Future<Output = Result<Bytes, Fault>> + Send + 'static,
     {
@@ -76,7 +82,9 @@ impl Arriving {
             taken
         });
         let (next_offset, mut news) = match taken.await.map_err(ended)?? {
-            Taken::GoOn(next_offset) => return Ok(ChunkAnswer { next_offset, response: Bytes::new() }),
+            Taken::GoOn(next_offset) => {
+                return Ok(ChunkAnswer { next_offset, response: Bytes::new() });
+            }
             Taken::Installing(len, news) => (len, news),
         };
         let told = match timeout(self.news_wait, news.wait_for(Option::is_some)).await {
@@ -105,7 +113,12 @@ fn ended(why: impl std::fmt::Display) -> Fault {
     Fault::new(FaultKind::Stopped, "snapshot", why)
 }
 
-fn step<F>(held: &mut Option<Arrival>, chunk: &SnapshotChunk, folder: &Path, install: impl FnOnce(SnapshotFile) -> F + Send + 'static) -> Result<Taken, Fault>
+fn step<F>(
+    held: &mut Option<Arrival>,
+    chunk: &SnapshotChunk,
+    folder: &Path,
+    install: impl FnOnce(SnapshotFile) -> F + Send + 'static,
+) -> Result<Taken, Fault>
 where
     F: Future<Output = Result<Bytes, Fault>> + Send + 'static,
 {
@@ -134,13 +147,23 @@ where
                 (Stage::Pieces(receiving), Taken::GoOn(len))
             }
         }
-        Stage::Whole { len, news } => (Stage::Whole { len, news: news.clone() }, Taken::Installing(len, news)),
+        Stage::Whole { len, news } => {
+            (Stage::Whole { len, news: news.clone() }, Taken::Installing(len, news))
+        }
     };
-    *held = Some(Arrival { id: chunk.id.clone(), meta: chunk.meta.clone(), heard: Instant::now(), stage });
+    *held = Some(Arrival {
+        id: chunk.id.clone(),
+        meta: chunk.meta.clone(),
+        heard: Instant::now(),
+        stage,
+    });
     Ok(taken)
 }
 
-fn installing<F>(receiving: Receiving, install: impl FnOnce(SnapshotFile) -> F + Send + 'static) -> News
+fn installing<F>(
+    receiving: Receiving,
+    install: impl FnOnce(SnapshotFile) -> F + Send + 'static,
+) -> News
 where
     F: Future<Output = Result<Bytes, Fault>> + Send + 'static,
 {
@@ -184,13 +207,25 @@ mod tests {
     /// A snapshot of an empty state, in two pieces and a half.
     async fn pieces() -> Vec<SnapshotChunk> {
         let mut store = Storage::open_memory().expect("a store");
-        let mut builder = RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
-        let file = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await.expect("a snapshot").snapshot;
+        let mut builder =
+            RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
+        let file = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder)
+            .await
+            .expect("a snapshot")
+            .snapshot;
         let (len, size) = (file.len(), file.len() * 2 / 5);
         let offsets = [0, size, 2 * size];
         let piece = |offset| {
-            let data = file.read_at(offset, usize::try_from(size).expect("few bytes")).expect("a piece");
-            SnapshotChunk { id: "one".to_owned(), offset, last: offset + data.len() as u64 == len, data, len, ..SnapshotChunk::default() }
+            let data =
+                file.read_at(offset, usize::try_from(size).expect("few bytes")).expect("a piece");
+            SnapshotChunk {
+                id: "one".to_owned(),
+                offset,
+                last: offset + data.len() as u64 == len,
+                data,
+                len,
+                ..SnapshotChunk::default()
+            }
         };
         offsets.map(piece).to_vec()
     }
@@ -213,19 +248,33 @@ mod tests {
             Ok(Bytes::from_static(b"installed"))
         };
         for piece in &pieces[..2] {
-            let answer = arriving.take(1, folder.path(), piece.clone(), never).await.expect("an answer");
-            assert_eq!((answer.next_offset, answer.response.len()), (piece.offset + piece.data.len() as u64, 0));
+            let answer =
+                arriving.take(1, folder.path(), piece.clone(), never).await.expect("an answer");
+            assert_eq!(
+                (answer.next_offset, answer.response.len()),
+                (piece.offset + piece.data.len() as u64, 0)
+            );
         }
-        let last = arriving.take(1, folder.path(), pieces[2].clone(), install).await.expect("an answer");
-        assert_eq!((last.next_offset, last.response.len()), (pieces[2].len, 0), "all is there, and not installed yet");
+        let last =
+            arriving.take(1, folder.path(), pieces[2].clone(), install).await.expect("an answer");
+        assert_eq!(
+            (last.next_offset, last.response.len()),
+            (pieces[2].len, 0),
+            "all is there, and not installed yet"
+        );
 
-        let question = SnapshotChunk { offset: last.next_offset, data: Bytes::new(), ..pieces[2].clone() };
-        let ask = async || arriving.take(1, folder.path(), question.clone(), never).await.expect("an answer").response;
+        let question =
+            SnapshotChunk { offset: last.next_offset, data: Bytes::new(), ..pieces[2].clone() };
+        let ask = async || {
+            arriving
+                .take(1, folder.path(), question.clone(), never)
+                .await
+                .expect("an answer")
+                .response
+        };
         assert_eq!(ask().await, "");
         end.send(()).expect("it is waited for");
-        let told = async {
-            while ask().await != "installed" {}
-        };
+        let told = async { while ask().await != "installed" {} };
         timeout(BOUND, told).await.expect("it is told");
         assert_eq!(ask().await, "installed", "an answer may be lost");
         assert_eq!(left(folder.path()), 0);
@@ -235,7 +284,13 @@ mod tests {
     async fn what_was_broken_off_goes_on_where_it_was() {
         let (folder, pieces) = (tempfile::tempdir().expect("a folder"), pieces().await);
         let arriving = Arriving::default();
-        let take = async |from, piece: &SnapshotChunk| arriving.take(from, folder.path(), piece.clone(), never).await.expect("an answer").next_offset;
+        let take = async |from, piece: &SnapshotChunk| {
+            arriving
+                .take(from, folder.path(), piece.clone(), never)
+                .await
+                .expect("an answer")
+                .next_offset
+        };
         assert_eq!(take(1, &pieces[1]).await, 0, "it has the beginning no more");
         assert_eq!(take(1, &pieces[0]).await, pieces[1].offset);
         assert_eq!(take(1, &pieces[0]).await, pieces[1].offset);
@@ -253,8 +308,14 @@ mod tests {
         let piece = SnapshotChunk { data: whole.into(), last: true, ..pieces.remove(0) };
         let rotten = SnapshotChunk { data: piece.data.slice(1..), ..piece.clone() };
         let install = |_file| async { Ok(Bytes::from_static(b"installed")) };
-        assert_eq!(arriving.take(1, folder.path(), rotten, never).await.expect_err("a fault").kind, FaultKind::Corrupt);
-        assert_eq!(arriving.take(1, folder.path(), piece, install).await.expect("an answer").response, "installed");
+        assert_eq!(
+            arriving.take(1, folder.path(), rotten, never).await.expect_err("a fault").kind,
+            FaultKind::Corrupt
+        );
+        assert_eq!(
+            arriving.take(1, folder.path(), piece, install).await.expect("an answer").response,
+            "installed"
+        );
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -1,8 +1,8 @@
 //! Raft's wiring: how a node reaches consensus with the others, and the loops that go with it.
 
-pub mod incoming_snapshots;
 pub mod background;
 mod commits;
+pub mod incoming_snapshots;
 pub mod network;
 pub mod peers;
 mod proposals;
@@ -33,7 +33,10 @@ use peers::{PeerError, Peers, Purpose};
 use proposals::Proposals;
 
 /// Raft as it runs here.
-pub type Raft = openraft::Raft<TypeConfig, bailiwick_storage::StateMachine<bailiwick_storage::engine::RocksEngine>>;
+pub type Raft = openraft::Raft<
+    TypeConfig,
+    bailiwick_storage::StateMachine<bailiwick_storage::engine::RocksEngine>,
+>;
 
 /// How long a read index may take to be had.
 const READ_INDEX_WAIT: Duration = Duration::from_millis(1_000);
@@ -65,7 +68,10 @@ pub enum Proposed {
 }
 
 /// Raft's settings, from the node's.
-pub fn raft_config(cluster: &str, timing: &RaftTiming) -> Result<Arc<openraft::Config>, openraft::ConfigError> {
+pub fn raft_config(
+    cluster: &str,
+    timing: &RaftTiming,
+) -> Result<Arc<openraft::Config>, openraft::ConfigError> {
     let config = openraft::Config {
         cluster_name: cluster.to_owned(),
         heartbeat_interval: timing.heartbeat_ms,
@@ -91,7 +97,10 @@ impl Consensus {
         let writer = raft.clone();
         let proposals = Proposals::start(move |payloads: Vec<Payload>| {
             let raft = writer.clone();
-            async move { raft.client_write_many(payloads).await }.try_flatten_stream().map(proposed).boxed()
+            async move { raft.client_write_many(payloads).await }
+                .try_flatten_stream()
+                .map(proposed)
+                .boxed()
         });
         Self { raft, peers, proposals, us }
     }
@@ -120,14 +129,19 @@ impl Consensus {
         if let Some(found) = self.leader() {
             return Some(found);
         }
-        let waited = self.raft.wait(Some(within)).metrics(|m| m.current_leader.is_some(), "a leader").await;
+        let waited =
+            self.raft.wait(Some(within)).metrics(|m| m.current_leader.is_some(), "a leader").await;
         waited.ok().and_then(|_| self.leader())
     }
 
     /// Waits until this node no longer takes itself for the leader; at most a heartbeat's time.
     pub async fn leadership_moved(&self) {
         let us = self.us;
-        let waited = self.raft.wait(Some(Duration::from_millis(200))).metrics(|m| m.current_leader != Some(us), "leadership moved").await;
+        let waited = self
+            .raft
+            .wait(Some(Duration::from_millis(200)))
+            .metrics(|m| m.current_leader != Some(us), "leadership moved")
+            .await;
         // Still named leader after that time: the caller's next turn finds out what is true.
         drop(waited);
     }
@@ -136,10 +150,18 @@ impl Consensus {
     pub async fn ask_voters(&self, topic: &str, within: Duration) -> Vec<(u64, Bytes)> {
         let metrics = self.metrics();
         let membership = metrics.membership_config.membership();
-        let others = membership.voter_ids().filter(|id| *id != self.us).filter_map(|id| Some((id, membership.get_node(&id)?)));
+        let others = membership
+            .voter_ids()
+            .filter(|id| *id != self.us)
+            .filter_map(|id| Some((id, membership.get_node(&id)?)));
         let asked = others.map(|(id, node)| async move {
-            let ask = |client: PeerClient, ctx| async move { client.ask(ctx, topic.to_owned(), Bytes::new()).await };
-            Some((id, self.peers.call((id, &node.peer), Purpose::Ask, within, ask).await.ok()?.ok()?))
+            let ask = |client: PeerClient, ctx| async move {
+                client.ask(ctx, topic.to_owned(), Bytes::new()).await
+            };
+            Some((
+                id,
+                self.peers.call((id, &node.peer), Purpose::Ask, within, ask).await.ok()?.ok()?,
+            ))
         });
         join_all(asked).await.into_iter().flatten().collect()
     }
@@ -150,15 +172,20 @@ impl Consensus {
             return self.read_index_as_leader().await;
         }
         let (leader, node) = self.leader().ok_or_else(|| no_leader("no leader is known"))?;
-        let call = self
-            .peers
-            .call((leader, &node.peer), Purpose::ReadIndex, READ_INDEX_WAIT, |client, ctx| async move { client.read_index(ctx).await });
+        let call = self.peers.call(
+            (leader, &node.peer),
+            Purpose::ReadIndex,
+            READ_INDEX_WAIT,
+            |client, ctx| async move { client.read_index(ctx).await },
+        );
         call.await?.map(|answer| answer.log_index).map_err(PeerError::Fault)
     }
 
     /// The same, when this node leads: it makes sure that it still does, by a round of heartbeats.
     pub async fn read_index_as_leader(&self) -> Result<u64, PeerError> {
-        let asked = tokio::time::timeout(READ_INDEX_WAIT, self.raft.get_read_log_id(ReadPolicy::ReadIndex)).await;
+        let asked =
+            tokio::time::timeout(READ_INDEX_WAIT, self.raft.get_read_log_id(ReadPolicy::ReadIndex))
+                .await;
         match asked {
             Ok(Ok((read, _applied))) => Ok(read.log_id().index),
             Ok(Err(error)) => Err(no_leader(&error.to_string())),
@@ -170,30 +197,51 @@ impl Consensus {
     /// that time.
     pub async fn propose(&self, payload: Payload, within: Duration, place: Place) -> Proposed {
         match tokio::time::timeout(within, self.proposals.propose(payload, place)).await {
-            Ok(proposed) => proposed.unwrap_or_else(|| Proposed::Unknown("raft has stopped".to_owned())),
-            Err(_) => Proposed::Unknown(format!("no quorum within {} s: ask for its outcome by its id", within.as_secs())),
+            Ok(proposed) => {
+                proposed.unwrap_or_else(|| Proposed::Unknown("raft has stopped".to_owned()))
+            }
+            Err(_) => Proposed::Unknown(format!(
+                "no quorum within {} s: ask for its outcome by its id",
+                within.as_secs()
+            )),
         }
     }
 
     /// Sends a write on to the leader, once, with the credential that the caller proved here.
-    pub async fn forward(&self, to: (u64, PeerNode), credential: &CredentialId, request: &SubmitRequest, within: Duration) -> Result<SubmitReply, ApiError> {
+    pub async fn forward(
+        &self,
+        to: (u64, PeerNode),
+        credential: &CredentialId,
+        request: &SubmitRequest,
+        within: Duration,
+    ) -> Result<SubmitReply, ApiError> {
         let unavailable = |why: String| ApiError::new(ApiError::UNAVAILABLE, why);
         let (leader, node) = to;
-        let bytes = wire::encode(request).map_err(|e| ApiError::new(ApiError::BAD_REQUEST, e.to_string()))?;
+        let bytes = wire::encode(request)
+            .map_err(|e| ApiError::new(ApiError::BAD_REQUEST, e.to_string()))?;
         let forward = ForwardRequest { credential: credential.to_string(), request: bytes };
-        let call = self
-            .peers
-            .call((leader, &node.peer), Purpose::Ask, within, |client, ctx| async move { client.forward(ctx, forward).await });
+        let call =
+            self.peers.call((leader, &node.peer), Purpose::Ask, within, |client, ctx| async move {
+                client.forward(ctx, forward).await
+            });
         let answer = match call.await {
             Ok(Ok(bytes)) => wire::decode::<Result<SubmitReply, ApiError>>(&bytes),
             Ok(Err(fault)) if fault.code.nothing_proposed() => {
-                return Err(unavailable(format!("node {leader} took no write: {fault}: try again with the same id")));
+                return Err(unavailable(format!(
+                    "node {leader} took no write: {fault}: try again with the same id"
+                )));
             }
             Ok(Err(fault)) => return Ok(SubmitReply::Unknown { message: fault.to_string() }),
             Err(error) if error.nothing_proposed() => {
-                return Err(unavailable(format!("leader {leader} can't be reached: {error}: try again with the same id")));
+                return Err(unavailable(format!(
+                    "leader {leader} can't be reached: {error}: try again with the same id"
+                )));
             }
-            Err(error) => return Ok(SubmitReply::Unknown { message: format!("forwarded to node {leader}: {error}") }),
+            Err(error) => {
+                return Ok(SubmitReply::Unknown {
+                    message: format!("forwarded to node {leader}: {error}"),
+                });
+            }
         };
         answer.unwrap_or_else(|garbled| Ok(SubmitReply::Unknown { message: garbled.to_string() }))
     }
@@ -203,7 +251,9 @@ fn proposed(written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> Prop
     match written {
         Ok(Ok(written)) => match written.response {
             Reply::Applied { outcome, cost_bytes, .. } => Proposed::Applied { outcome, cost_bytes },
-            Reply::Blank { .. } | Reply::Membership { .. } => Proposed::Unknown("the entry was applied as something else".to_owned()),
+            Reply::Blank { .. } | Reply::Membership { .. } => {
+                Proposed::Unknown("the entry was applied as something else".to_owned())
+            }
         },
         Ok(Err(ClientWriteError::ForwardToLeader(_))) => Proposed::NotLeader,
         Ok(Err(error)) => Proposed::Unknown(error.to_string()),

@@ -4,15 +4,15 @@
 use std::time::{Duration, Instant};
 
 use bailiwick_rpc::peer::SnapshotChunk;
-use bailiwick_storage::{Snapshot, SnapshotFile, PeerNode, TypeConfig, Vote};
+use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
 use super::commits::piggyback;
@@ -78,7 +78,9 @@ type Rpc<T> = Result<T, RPCError<TypeConfig>>;
 fn rpc_error(error: &PeerError) -> RPCError<TypeConfig> {
     match error {
         PeerError::Timeout | PeerError::Fault(_) => RPCError::Network(NetworkError::new(error)),
-        PeerError::Connect(_) | PeerError::Broken(_) => RPCError::Unreachable(Unreachable::new(error)),
+        PeerError::Connect(_) | PeerError::Broken(_) => {
+            RPCError::Unreachable(Unreachable::new(error))
+        }
     }
 }
 
@@ -87,9 +89,16 @@ fn garbled(error: &wire::Garbled) -> RPCError<TypeConfig> {
 }
 
 impl Link {
-    async fn exchange<F>(&self, purpose: Purpose, within: Duration, call: impl FnOnce(bailiwick_rpc::peer::PeerClient, tarpc::context::Context) -> F) -> Rpc<Bytes>
+    async fn exchange<F>(
+        &self,
+        purpose: Purpose,
+        within: Duration,
+        call: impl FnOnce(bailiwick_rpc::peer::PeerClient, tarpc::context::Context) -> F,
+    ) -> Rpc<Bytes>
     where
-        F: Future<Output = Result<Result<Bytes, bailiwick_rpc::peer::PeerFault>, tarpc::client::RpcError>>,
+        F: Future<
+            Output = Result<Result<Bytes, bailiwick_rpc::peer::PeerFault>, tarpc::client::RpcError>,
+        >,
     {
         match self.peers.call((self.target, &self.addr), purpose, within, call).await {
             Ok(Ok(bytes)) => Ok(bytes),
@@ -100,15 +109,24 @@ impl Link {
 
     /// Sends all of a snapshot's file, piece by piece, as far as the receiver says it has come. While a connection is broken it waits: Raft
     /// would begin anew, with the snapshot that is the latest then.
-    async fn send_snapshot(&self, vote: Vote, snapshot: Snapshot) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+    async fn send_snapshot(
+        &self,
+        vote: Vote,
+        snapshot: Snapshot,
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let fail = |error: PeerError| -> StreamingError<TypeConfig> {
             match error {
-                PeerError::Timeout | PeerError::Fault(_) => StreamingError::Network(NetworkError::new(&error)),
-                PeerError::Connect(_) | PeerError::Broken(_) => StreamingError::Unreachable(Unreachable::new(&error)),
+                PeerError::Timeout | PeerError::Fault(_) => {
+                    StreamingError::Network(NetworkError::new(&error))
+                }
+                PeerError::Connect(_) | PeerError::Broken(_) => {
+                    StreamingError::Unreachable(Unreachable::new(&error))
+                }
             }
         };
         let unreadable = |error: std::io::Error| StreamingError::Network(NetworkError::new(&error));
-        let meta = wire::encode_snapshot_meta(&vote, &snapshot.meta).map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
+        let meta = wire::encode_snapshot_meta(&vote, &snapshot.meta)
+            .map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
         let file: SnapshotFile = snapshot.snapshot;
         let len = file.len();
         let id = super::hex(&file.digest());
@@ -116,13 +134,20 @@ impl Link {
         let (mut offset, mut arrived) = (0u64, Instant::now());
         loop {
             let reading = file.clone();
-            let read = tokio::task::spawn_blocking(move || reading.read_at(offset, CHUNK_BYTES)).await;
-            let data = read.map_err(|e| unreadable(std::io::Error::other(e)))?.map_err(|e| unreadable(std::io::Error::other(e)))?;
+            let read =
+                tokio::task::spawn_blocking(move || reading.read_at(offset, CHUNK_BYTES)).await;
+            let data = read
+                .map_err(|e| unreadable(std::io::Error::other(e)))?
+                .map_err(|e| unreadable(std::io::Error::other(e)))?;
             let last = offset + data.len() as u64 >= len;
-            let chunk = SnapshotChunk { id: id.clone(), offset, data, last, meta: meta.clone(), len };
-            let sent = self
-                .peers
-                .call((self.target, &self.addr), Purpose::Snapshot, CHUNK_WAIT, |client, ctx| async move { client.snapshot_chunk(ctx, chunk).await });
+            let chunk =
+                SnapshotChunk { id: id.clone(), offset, data, last, meta: meta.clone(), len };
+            let sent = self.peers.call(
+                (self.target, &self.addr),
+                Purpose::Snapshot,
+                CHUNK_WAIT,
+                |client, ctx| async move { client.snapshot_chunk(ctx, chunk).await },
+            );
             let answer = match sent.await {
                 Ok(answer) => answer.map_err(|fault| fail(PeerError::Fault(fault)))?,
                 Err(error) if arrived.elapsed() > SNAPSHOT_PATIENCE => return Err(fail(error)),
@@ -133,7 +158,8 @@ impl Link {
             };
             arrived = Instant::now();
             if !answer.response.is_empty() {
-                return wire::decode(&answer.response).map_err(|e| StreamingError::Network(NetworkError::new(&e)));
+                return wire::decode(&answer.response)
+                    .map_err(|e| StreamingError::Network(NetworkError::new(&e)));
             }
             // At the end, the next turn sends nothing and asks whether the whole is installed.
             offset = answer.next_offset.min(len);
@@ -144,7 +170,11 @@ impl Link {
 impl RaftNetworkV2<TypeConfig> for Link {
     type SnapshotData = SnapshotFile;
 
-    async fn append_entries(&mut self, request: AppendEntriesRequest<TypeConfig>, option: RPCOption) -> Rpc<AppendEntriesResponse<TypeConfig>> {
+    async fn append_entries(
+        &mut self,
+        request: AppendEntriesRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
         // A message is bounded by bytes, not by entries: what didn't fit is sent with the next.
         let (bytes, cut_at) = wire::encode_append(&request).map_err(|e| garbled(&e))?;
         let within = if request.entries.is_empty() {
@@ -152,31 +182,62 @@ impl RaftNetworkV2<TypeConfig> for Link {
         } else {
             APPEND_WAIT + BYTE_WAIT * u32::try_from(bytes.len()).unwrap_or(u32::MAX)
         };
-        let answer = self.exchange(self.appends, within, |client, ctx| async move { client.append(ctx, bytes).await }).await?;
-        let response: AppendEntriesResponse<TypeConfig> = wire::decode(&answer).map_err(|e| garbled(&e))?;
+        let answer =
+            self.exchange(self.appends, within, |client, ctx| async move {
+                client.append(ctx, bytes).await
+            })
+            .await?;
+        let response: AppendEntriesResponse<TypeConfig> =
+            wire::decode(&answer).map_err(|e| garbled(&e))?;
         Ok(match (response, cut_at) {
-            (AppendEntriesResponse::Success, Some(last_sent)) => AppendEntriesResponse::PartialSuccess(Some(last_sent)),
+            (AppendEntriesResponse::Success, Some(last_sent)) => {
+                AppendEntriesResponse::PartialSuccess(Some(last_sent))
+            }
             (response, _) => response,
         })
     }
 
-    fn stream_append<'s, S>(&'s mut self, requests: S, option: RPCOption) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>>>
+    fn stream_append<'s, S>(
+        &'s mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
         // An answer stands for all requests before it, so Raft misses none that was left out.
-        stream_append_sequential(self, piggyback(requests, |request| !request.entries.is_empty()).boxed(), option)
+        stream_append_sequential(
+            self,
+            piggyback(requests, |request| !request.entries.is_empty()).boxed(),
+            option,
+        )
     }
 
-    async fn vote(&mut self, request: VoteRequest<TypeConfig>, option: RPCOption) -> Rpc<VoteResponse<TypeConfig>> {
+    async fn vote(
+        &mut self,
+        request: VoteRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Rpc<VoteResponse<TypeConfig>> {
         let bytes = wire::encode(&request).map_err(|e| garbled(&e))?;
-        let answer = self.exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move { client.vote(ctx, bytes).await }).await?;
+        let answer = self
+            .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
+                client.vote(ctx, bytes).await
+            })
+            .await?;
         wire::decode(&answer).map_err(|e| garbled(&e))
     }
 
-    async fn pre_vote(&mut self, request: VoteRequest<TypeConfig>, option: RPCOption) -> Rpc<VoteResponse<TypeConfig>> {
+    async fn pre_vote(
+        &mut self,
+        request: VoteRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Rpc<VoteResponse<TypeConfig>> {
         let bytes = wire::encode(&request).map_err(|e| garbled(&e))?;
-        let answer = self.exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move { client.pre_vote(ctx, bytes).await }).await?;
+        let answer = self
+            .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
+                client.pre_vote(ctx, bytes).await
+            })
+            .await?;
         wire::decode(&answer).map_err(|e| garbled(&e))
     }
 
@@ -193,9 +254,17 @@ impl RaftNetworkV2<TypeConfig> for Link {
         }
     }
 
-    async fn transfer_leader(&mut self, request: TransferLeaderRequest<TypeConfig>, option: RPCOption) -> Rpc<TransferLeaderResponse<TypeConfig>> {
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
         let bytes = wire::encode(&request).map_err(|e| garbled(&e))?;
-        let answer = self.exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move { client.transfer_leader(ctx, bytes).await }).await?;
+        let answer = self
+            .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
+                client.transfer_leader(ctx, bytes).await
+            })
+            .await?;
         wire::decode(&answer).map_err(|e| garbled(&e))
     }
 }

@@ -163,8 +163,24 @@ impl Drop for Sending {
 
 impl Peers {
     /// No connection is opened yet. They will live on the runtime that this is called on.
-    pub fn new(net: Arc<dyn Net>, tls: Arc<NodeTls>, folders: Folders, configured: BTreeMap<u64, String>, views: Views) -> Self {
-        Self(Arc::new(Inner { net, tls, folders, configured, views, outdated: watch::Sender::new(None), runtime: Handle::current(), slots: std::sync::Mutex::default(), sending: std::sync::Mutex::default() }))
+    pub fn new(
+        net: Arc<dyn Net>,
+        tls: Arc<NodeTls>,
+        folders: Folders,
+        configured: BTreeMap<u64, String>,
+        views: Views,
+    ) -> Self {
+        Self(Arc::new(Inner {
+            net,
+            tls,
+            folders,
+            configured,
+            views,
+            outdated: watch::Sender::new(None),
+            runtime: Handle::current(),
+            slots: std::sync::Mutex::default(),
+            sending: std::sync::Mutex::default(),
+        }))
     }
 
     fn sending(&self) -> std::sync::MutexGuard<'_, Vec<u64>> {
@@ -220,13 +236,22 @@ impl Peers {
         let slot = self.slot(node, addr, purpose);
         let connecting = slot.get(|| {
             let (peers, addr) = (self.clone(), addr.to_owned());
-            let dialling = self.0.runtime.spawn(async move { peers.dial(node, &addr).await.map_err(Arc::new) });
-            async move { dialling.await.unwrap_or_else(|ended| Err(Arc::new(unreachable(String::new(), std::io::Error::other(ended))))) }.boxed()
+            let dialling = self
+                .0
+                .runtime
+                .spawn(async move { peers.dial(node, &addr).await.map_err(Arc::new) });
+            async move {
+                dialling.await.unwrap_or_else(|ended| {
+                    Err(Arc::new(unreachable(String::new(), std::io::Error::other(ended))))
+                })
+            }
+            .boxed()
         });
         let link = match tokio::time::timeout_at(deadline, connecting).await {
             Ok(link) => link.map_err(PeerError::Connect)?,
             Err(_) => {
-                let source = std::io::Error::new(std::io::ErrorKind::TimedOut, "no connection in time");
+                let source =
+                    std::io::Error::new(std::io::ErrorKind::TimedOut, "no connection in time");
                 return Err(PeerError::Connect(Arc::new(unreachable(addr.to_owned(), source))));
             }
         };
@@ -259,23 +284,37 @@ impl Peers {
     async fn dial(&self, node: u64, addr: &str) -> Result<Live, ConnectError> {
         match self.0.configured.get(&node).filter(|other| *other != addr) {
             None => self.dial_at(node, addr).await,
-            Some(other) => Ok(select_ok([self.dial_at(node, addr).boxed(), self.dial_at(node, other).boxed()]).await?.0),
+            Some(other) => {
+                Ok(select_ok([self.dial_at(node, addr).boxed(), self.dial_at(node, other).boxed()])
+                    .await?
+                    .0)
+            }
         }
     }
 
     async fn dial_at(&self, node: u64, addr: &str) -> Result<Live, ConnectError> {
         let Inner { net, tls, folders, views, outdated, .. } = &*self.0;
         let tls = tls.peers();
-        let name = tls.server_name(node).map_err(|e| ConnectError::Tls { addr: addr.to_owned(), cause: e.to_string() })?;
-        let hello = ClientHello::new(PEER_SERVICE, concat!("bailiwick-node ", env!("CARGO_PKG_VERSION"))).on_folder(folders.own()).of_incarnation(incarnation(&views.load()));
-        let connected = connect(&**net, addr, tls.client_config(), name, &hello).await.inspect_err(|error| {
-            if let ConnectError::Refused { refusal, .. } = error
-                && refusal.code == RefusalCode::FORGOT
-            {
-                outdated.send_replace(Some(refusal.message.clone()));
-            }
-        })?;
-        let refused = |why| ConnectError::Refused { addr: addr.to_owned(), refusal: Refusal::new(RefusalCode::FORGOT, why) };
+        let name = tls
+            .server_name(node)
+            .map_err(|e| ConnectError::Tls { addr: addr.to_owned(), cause: e.to_string() })?;
+        let hello =
+            ClientHello::new(PEER_SERVICE, concat!("bailiwick-node ", env!("CARGO_PKG_VERSION")))
+                .on_folder(folders.own())
+                .of_incarnation(incarnation(&views.load()));
+        let connected = connect(&**net, addr, tls.client_config(), name, &hello)
+            .await
+            .inspect_err(|error| {
+                if let ConnectError::Refused { refusal, .. } = error
+                    && refusal.code == RefusalCode::FORGOT
+                {
+                    outdated.send_replace(Some(refusal.message.clone()));
+                }
+            })?;
+        let refused = |why| ConnectError::Refused {
+            addr: addr.to_owned(),
+            refusal: Refusal::new(RefusalCode::FORGOT, why),
+        };
         // The other has compared the incarnations, unless this node has no state yet: then it may be another cluster's by the time
         // that it has one.
         let own = incarnation(&views.load());

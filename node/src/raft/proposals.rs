@@ -93,11 +93,15 @@ mod tests {
         let began = Instant::now();
         let proposals = Proposals::start(move |numbers: Vec<u32>| {
             let batch = (numbers.len(), began.elapsed());
-            sleep(takes).map(move |()| futures::stream::iter(numbers).map(move |number| (number, batch))).flatten_stream().boxed()
+            sleep(takes)
+                .map(move |()| futures::stream::iter(numbers).map(move |number| (number, batch)))
+                .flatten_stream()
+                .boxed()
         });
         let proposed = (0..count).map(async |number| {
             sleep(number * MS).await;
-            let (answered, batch) = proposals.propose(number, Place::default()).await.expect("a result");
+            let (answered, batch) =
+                proposals.propose(number, Place::default()).await.expect("a result");
             assert_eq!(answered, number);
             batch
         });
@@ -106,12 +110,18 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_first_wait_for_nothing_and_those_that_come_meanwhile_go_together() {
-        assert_eq!(batches(5, 10 * MS).await, [(1, Duration::ZERO), (1, MS), (3, 10 * MS), (3, 10 * MS), (3, 10 * MS)]);
+        assert_eq!(
+            batches(5, 10 * MS).await,
+            [(1, Duration::ZERO), (1, MS), (3, 10 * MS), (3, 10 * MS), (3, 10 * MS)]
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn slow_batches_keep_the_next_one_waiting_for_a_moment_only() {
-        assert_eq!(batches(3, Duration::from_secs(60)).await, [(1, Duration::ZERO), (1, MS), (1, WAIT_MAX)]);
+        assert_eq!(
+            batches(3, Duration::from_secs(60)).await,
+            [(1, Duration::ZERO), (1, MS), (1, WAIT_MAX)]
+        );
     }
 
     #[tokio::test(start_paused = true)]
@@ -122,9 +132,14 @@ mod tests {
             futures::stream::pending::<()>().boxed()
         });
         for (number, patience) in [(1, MS), (2, MS), (3, MS), (4, 2 * WAIT_MAX)] {
-            tokio::time::timeout(patience, proposals.propose(number, Place::default())).await.expect_err("no result");
+            tokio::time::timeout(patience, proposals.propose(number, Place::default()))
+                .await
+                .expect_err("no result");
         }
-        assert_eq!(std::iter::from_fn(|| written.try_recv().ok()).collect::<Vec<_>>(), [[1], [2], [4]]);
+        assert_eq!(
+            std::iter::from_fn(|| written.try_recv().ok()).collect::<Vec<_>>(),
+            [[1], [2], [4]]
+        );
     }
 
     #[tokio::test]

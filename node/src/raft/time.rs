@@ -45,13 +45,19 @@ const AHEAD_MS: u64 = 60_000;
 /// first that isn't before `last`, the last stamp, which may itself have been a little ahead: time doesn't go back.
 fn reached(voters: &[BTreeSet<u64>], clocks: &[(u64, Tick)], last: Tick) -> Option<Tick> {
     let by_majority = |set: &BTreeSet<u64>| {
-        let mut heard: Vec<Tick> = clocks.iter().filter(|(id, _)| set.contains(id)).map(|(_, clock)| *clock).collect();
+        let mut heard: Vec<Tick> =
+            clocks.iter().filter(|(id, _)| set.contains(id)).map(|(_, clock)| *clock).collect();
         heard.sort_unstable_by(|a, b| b.cmp(a));
         let least = set.len() / 2;
         // As if all that weren't heard were ahead of the others.
         let most = least.saturating_sub(set.len() - heard.len());
         let may_be = heard.get(most..=least)?;
-        may_be.iter().rev().find(|clock| clock.0.saturating_add(2 * APART_MS) >= last.0).or(may_be.last()).copied()
+        may_be
+            .iter()
+            .rev()
+            .find(|clock| clock.0.saturating_add(2 * APART_MS) >= last.0)
+            .or(may_be.last())
+            .copied()
     };
     voters.iter().filter(|set| !set.is_empty()).map(by_majority).min().flatten()
 }
@@ -79,8 +85,17 @@ impl MajorityClock {
         let reading = self.0.load_full();
         let of = |reading: &Reading| -> Vec<String> {
             let off = |(node, clock): &(u64, Tick)| {
-                let (by, word) = if *clock > reading.reached { (clock.0 - reading.reached.0, "ahead of") } else { (reading.reached.0 - clock.0, "behind") };
-                (by > APART_MS).then(|| format!("the clock of node {node} is {} s {word} a majority's: set it", by / 1_000))
+                let (by, word) = if *clock > reading.reached {
+                    (clock.0 - reading.reached.0, "ahead of")
+                } else {
+                    (reading.reached.0 - clock.0, "behind")
+                };
+                (by > APART_MS).then(|| {
+                    format!(
+                        "the clock of node {node} is {} s {word} a majority's: set it",
+                        by / 1_000
+                    )
+                })
             };
             reading.clocks.iter().filter_map(off).collect()
         };
@@ -104,13 +119,19 @@ impl MajorityClock {
     /// What a majority's clocks say by now; none if they were never heard.
     fn now(&self) -> Option<Tick> {
         let reading = self.0.load_full()?;
-        Some(Tick(reading.reached.0.saturating_add(u64::try_from(reading.at.elapsed().as_millis()).unwrap_or(u64::MAX))))
+        Some(Tick(
+            reading.reached.0.saturating_add(
+                u64::try_from(reading.at.elapsed().as_millis()).unwrap_or(u64::MAX),
+            ),
+        ))
     }
 
     /// A machine's clock, as far as a majority bears it out.
     fn bound(&self, own: Tick) -> Option<Tick> {
         let majority = self.now()?.0;
-        Some(Tick(own.0.clamp(majority.saturating_sub(APART_MS), majority.saturating_add(APART_MS))))
+        Some(Tick(
+            own.0.clamp(majority.saturating_sub(APART_MS), majority.saturating_add(APART_MS)),
+        ))
     }
 }
 
@@ -131,12 +152,19 @@ impl App {
     /// Asks each voter what its clock says.
     async fn ask_clocks(&self) {
         let answers = self.consensus.ask_voters(TOPIC, CLOCK_WAIT).await;
-        let mut clocks: Vec<(u64, Tick)> = answers.into_iter().filter_map(|(id, bytes)| Some((id, wire::decode(&bytes).ok()?))).collect();
+        let mut clocks: Vec<(u64, Tick)> = answers
+            .into_iter()
+            .filter_map(|(id, bytes)| Some((id, wire::decode(&bytes).ok()?)))
+            .collect();
         let heard = Moment::now();
         clocks.push((self.config.node, now()));
         // An earlier reading goes on by itself; the last stamp is as old as the last change.
         let last = self.views.load().state.tick.max(self.clock.now().unwrap_or_default());
-        match reached(self.consensus.metrics().membership_config.membership().get_joint_config(), &clocks, last) {
+        match reached(
+            self.consensus.metrics().membership_config.membership().get_joint_config(),
+            &clocks,
+            last,
+        ) {
             Some(reached) => self.clock.note(Reading { at: heard, reached, clocks }),
             None => debug!(?clocks, "too few clocks were heard"),
         }
@@ -207,9 +235,21 @@ mod tests {
         let three = sets(&[&[1, 2, 3]]);
         let at = |all: &[(u64, u64)]| reached(&three, &clocks(all), Tick(48_000));
         assert_eq!(at(&[(1, 50_000), (2, 49_500), (3, 49_000)]), Some(Tick(49_500)), "all agree");
-        assert_eq!(at(&[(1, 90_000), (2, 50_000), (3, 50_100)]), Some(Tick(50_100)), "one is far ahead");
-        assert_eq!(at(&[(1, 50_000), (2, 50_000), (3, 1_000)]), Some(Tick(50_000)), "one is far behind");
-        assert_eq!(at(&[(1, 50_000), (2, 49_000)]), Some(Tick(49_000)), "two of three are a majority");
+        assert_eq!(
+            at(&[(1, 90_000), (2, 50_000), (3, 50_100)]),
+            Some(Tick(50_100)),
+            "one is far ahead"
+        );
+        assert_eq!(
+            at(&[(1, 50_000), (2, 50_000), (3, 1_000)]),
+            Some(Tick(50_000)),
+            "one is far behind"
+        );
+        assert_eq!(
+            at(&[(1, 50_000), (2, 49_000)]),
+            Some(Tick(49_000)),
+            "two of three are a majority"
+        );
         assert_eq!(at(&[(1, 50_000)]), None, "alone it is none");
     }
 
@@ -217,12 +257,32 @@ mod tests {
     fn of_two_clocks_that_disagree_the_one_is_believed_that_goes_on_from_the_last_stamp() {
         let (last, hour) = (Tick(10_000_000), 3_600_000);
         let at = |all: &[(u64, u64)]| reached(&sets(&[&[1, 2, 3]]), &clocks(all), last);
-        assert_eq!(at(&[(1, 10_005_000), (3, 10_005_000 - hour)]), Some(Tick(10_005_000)), "one is behind, one isn't heard");
-        assert_eq!(at(&[(1, 10_005_000), (3, 10_005_000 + hour)]), Some(Tick(10_005_000)), "one is ahead, one isn't heard");
-        assert_eq!(at(&[(1, 5_000), (3, 4_000)]), Some(Tick(4_000)), "the last stamp itself was wrong");
-        assert_eq!(at(&[(1, 5_000), (2, 4_000), (3, 10_005_000)]), Some(Tick(5_000)), "all are heard: a majority says so");
+        assert_eq!(
+            at(&[(1, 10_005_000), (3, 10_005_000 - hour)]),
+            Some(Tick(10_005_000)),
+            "one is behind, one isn't heard"
+        );
+        assert_eq!(
+            at(&[(1, 10_005_000), (3, 10_005_000 + hour)]),
+            Some(Tick(10_005_000)),
+            "one is ahead, one isn't heard"
+        );
+        assert_eq!(
+            at(&[(1, 5_000), (3, 4_000)]),
+            Some(Tick(4_000)),
+            "the last stamp itself was wrong"
+        );
+        assert_eq!(
+            at(&[(1, 5_000), (2, 4_000), (3, 10_005_000)]),
+            Some(Tick(5_000)),
+            "all are heard: a majority says so"
+        );
         let five = [(1, 10_005_000), (2, 10_004_000), (3, 10_005_000 - hour)];
-        assert_eq!(reached(&sets(&[&[1, 2, 3, 4, 5]]), &clocks(&five), last), Some(Tick(10_004_000)), "three of five");
+        assert_eq!(
+            reached(&sets(&[&[1, 2, 3, 4, 5]]), &clocks(&five), last),
+            Some(Tick(10_004_000)),
+            "three of five"
+        );
     }
 
     #[test]
@@ -232,19 +292,32 @@ mod tests {
         let at = |voters: &[BTreeSet<u64>], heard: &[(u64, Tick)]| reached(voters, heard, Tick(0));
         assert_eq!(at(&joint, &heard), Some(Tick(10_000)));
         assert_eq!(at(&joint, &heard[..3]), None);
-        assert_eq!(at(&sets(&[&[1]]), &clocks(&[(1, 50_000)])), Some(Tick(50_000)), "a cluster of one");
+        assert_eq!(
+            at(&sets(&[&[1]]), &clocks(&[(1, 50_000)])),
+            Some(Tick(50_000)),
+            "a cluster of one"
+        );
     }
 
     #[test]
     fn a_stamp_lies_at_most_two_seconds_from_a_majoritys_clocks() {
         let clock = MajorityClock::default();
         assert_eq!(clock.bound(Tick(90_000)), None, "never heard");
-        clock.note(Reading { at: Moment::now(), reached: Tick(50_000), clocks: clocks(&[(1, 50_000), (2, 49_000), (3, 172_850_000)]) });
-        let within = |own: u64, least: u64| clock.bound(Tick(own)).is_some_and(|stamp| (least..least + 1_000).contains(&stamp.0));
+        clock.note(Reading {
+            at: Moment::now(),
+            reached: Tick(50_000),
+            clocks: clocks(&[(1, 50_000), (2, 49_000), (3, 172_850_000)]),
+        });
+        let within = |own: u64, least: u64| {
+            clock.bound(Tick(own)).is_some_and(|stamp| (least..least + 1_000).contains(&stamp.0))
+        };
         assert!(within(200_000_000, 52_000), "its own is days ahead");
         assert!(within(1_000, 48_000), "its own is far behind");
         assert_eq!(clock.bound(Tick(51_000)), Some(Tick(51_000)));
-        assert_eq!(clock.alarms().collect::<Vec<_>>(), ["the clock of node 3 is 172800 s ahead of a majority's: set it"]);
+        assert_eq!(
+            clock.alarms().collect::<Vec<_>>(),
+            ["the clock of node 3 is 172800 s ahead of a majority's: set it"]
+        );
     }
 
     #[test]

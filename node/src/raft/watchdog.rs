@@ -74,10 +74,16 @@ impl DiskWatch {
     pub fn alarm(&self, node: u64) -> Option<String> {
         if let Some(time) = self.hangs() {
             let (time, end) = (time.as_secs(), (LOOK * ENDS).as_secs());
-            return Some(format!("the disk of node {node} has not answered for {time} s: see to the disk; the node ends after {end} s"));
+            return Some(format!(
+                "the disk of node {node} has not answered for {time} s: see to the disk; the node ends after {end} s"
+            ));
         }
         let sync_ms = self.sync_ms.load(Ordering::Relaxed);
-        let told = || format!("the disk of node {node} is slow, a sync takes {sync_ms} ms: see to the disk; if the node leads, `bailiwick cluster transfer` has another lead");
+        let told = || {
+            format!(
+                "the disk of node {node} is slow, a sync takes {sync_ms} ms: see to the disk; if the node leads, `bailiwick cluster transfer` has another lead"
+            )
+        };
         (sync_ms > SLOW_MS).then(told)
     }
 }
@@ -110,7 +116,9 @@ impl Watchdog {
     pub fn start(app: App, stops: [CancellationToken; 2]) -> std::io::Result<Self> {
         let (alive, ended) = channel();
         let runtime = Handle::current();
-        let thread = std::thread::Builder::new().name("watchdog".to_owned()).spawn(move || look_on(&app, &stops, &runtime, &ended))?;
+        let thread = std::thread::Builder::new()
+            .name("watchdog".to_owned())
+            .spawn(move || look_on(&app, &stops, &runtime, &ended))?;
         Ok(Self { alive: Some(alive), thread: Some(thread) })
     }
 }
@@ -140,7 +148,8 @@ fn look_on(app: &App, stops: &[CancellationToken; 2], runtime: &Handle, ended: &
             let app = app.clone();
             runtime.spawn(async move { give_leadership_away(&app).await });
         }
-        let why = match (same >= if stopping > 0 { ENDS_STOPPING } else { ENDS }, stopping >= STOPS) {
+        let why = match (same >= if stopping > 0 { ENDS_STOPPING } else { ENDS }, stopping >= STOPS)
+        {
             (true, _) => "its disk doesn't answer",
             (false, true) => "it did not stop in time",
             (false, false) => continue,
@@ -157,7 +166,11 @@ async fn give_leadership_away(app: &App) {
     let Some((picture, _)) = app.picture() else { return };
     match plan(&picture, &MemberChange::Transfer { to: None }) {
         Ok(planned) => {
-            warn!(node = app.config.node, to = planned.node, "the disk doesn't answer: leadership is given away");
+            warn!(
+                node = app.config.node,
+                to = planned.node,
+                "the disk doesn't answer: leadership is given away"
+            );
             if let Err(why) = app.consensus.raft.trigger().transfer_leader(planned.node).await {
                 warn!(%why, "leadership was not given away");
             }
@@ -173,7 +186,10 @@ mod tests {
     #[test]
     fn only_the_same_write_again_and_again_is_a_disk_that_hangs() {
         let mut looks = Looks::default();
-        let seen: Vec<u32> = [None, None, Some(1), Some(3), Some(3), Some(3), None, Some(3), Some(5)].map(|write| looks.look(write)).into();
+        let seen: Vec<u32> =
+            [None, None, Some(1), Some(3), Some(3), Some(3), None, Some(3), Some(5)]
+                .map(|write| looks.look(write))
+                .into();
         assert_eq!(seen, [0, 0, 0, 0, 1, 2, 0, 0, 0]);
     }
 
@@ -183,7 +199,10 @@ mod tests {
         assert_eq!(watch.alarm(2), None);
         watch.note(HANGS);
         let told = watch.alarm(2).expect("an alarm");
-        assert!(told.contains("the disk of node 2 has not answered for 1 s: see to the disk"), "{told}");
+        assert!(
+            told.contains("the disk of node 2 has not answered for 1 s: see to the disk"),
+            "{told}"
+        );
     }
 
     #[test]

@@ -50,8 +50,11 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Garbled> {
 }
 
 /// An append, with as many entries as fit, at least one; and the last that was taken if some were left out.
-pub fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(Bytes, Option<LogId>), Garbled> {
-    let (mut entries, mut size, mut last, mut cut) = (Vec::with_capacity(request.entries.len()), 0usize, None, None);
+pub fn encode_append(
+    request: &AppendEntriesRequest<TypeConfig>,
+) -> Result<(Bytes, Option<LogId>), Garbled> {
+    let (mut entries, mut size, mut last, mut cut) =
+        (Vec::with_capacity(request.entries.len()), 0usize, None, None);
     for entry in &request.entries {
         let bytes = encode_entry(entry);
         if !entries.is_empty() && size + bytes.len() > APPEND_BYTES_MAX {
@@ -62,15 +65,30 @@ pub fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(Byte
         last = Some(entry.log_id);
         entries.push(bytes);
     }
-    let append = Append { vote: request.vote, prev: request.prev_log_id, commit: request.leader_commit, entries };
+    let append = Append {
+        vote: request.vote,
+        prev: request.prev_log_id,
+        commit: request.leader_commit,
+        entries,
+    };
     Ok((encode(&append)?, cut))
 }
 
 /// Reads what the function above has written.
 pub fn decode_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, Garbled> {
     let append: Append = decode(bytes)?;
-    let entries = append.entries.iter().map(|b| decode_entry(b)).collect::<Result<Vec<_>, _>>().map_err(|e| Garbled(e.to_string()))?;
-    Ok(AppendEntriesRequest { vote: append.vote, prev_log_id: append.prev, entries, leader_commit: append.commit })
+    let entries = append
+        .entries
+        .iter()
+        .map(|b| decode_entry(b))
+        .collect::<Result<Vec<_>, _>>()
+        .map_err(|e| Garbled(e.to_string()))?;
+    Ok(AppendEntriesRequest {
+        vote: append.vote,
+        prev_log_id: append.prev,
+        entries,
+        leader_commit: append.commit,
+    })
 }
 
 /// What goes with each piece of a snapshot.

@@ -29,7 +29,8 @@ const FLOOR: Duration = Duration::from_millis(5);
 
 async fn p99(gateway: &Gateway) -> Duration {
     let mut took = Vec::with_capacity(2 * QUESTIONS);
-    let call = Asked { method: "GET", path: CUSTOMER, subject: Some("till:s1/t1"), authorization: None };
+    let call =
+        Asked { method: "GET", path: CUSTOMER, subject: Some("till:s1/t1"), authorization: None };
     for _ in 0..QUESTIONS {
         for envoy in [false, true] {
             let began = Instant::now();
@@ -54,7 +55,9 @@ async fn said(address: &str, tls: &TlsConnector, bytes: &[u8]) -> String {
     drop(stream.write_all(bytes).await);
     let mut answer = vec![0; 64 * 1_024];
     let mut length = 0;
-    while let Ok(Ok(more)) = tokio::time::timeout(Duration::from_secs(2), stream.read(&mut answer[length..])).await {
+    while let Ok(Ok(more)) =
+        tokio::time::timeout(Duration::from_secs(2), stream.read(&mut answer[length..])).await
+    {
         length += more;
         if more == 0 || length == answer.len() {
             break;
@@ -75,7 +78,8 @@ async fn strangers_cost_a_gateway_nothing() {
     cluster.reached(revision).await;
     let node = cluster.node(1);
     let gateway = Gateway::new(&node.web_addr, &cluster.ca(), Some(&key));
-    let call = Asked { method: "GET", path: CUSTOMER, subject: Some("till:s1/t1"), authorization: None };
+    let call =
+        Asked { method: "GET", path: CUSTOMER, subject: Some("till:s1/t1"), authorization: None };
     let before = p99(&gateway).await;
 
     story.phase("malformed and huge requests are refused, each by itself");
@@ -83,7 +87,9 @@ async fn strangers_cost_a_gateway_nothing() {
     let key = key.reveal();
     // Each is a question that would be answered by 200, with something that is wrong.
     let question = |wrong: &str, rest: &str| {
-        let head = format!("GET /authorize/original/trust=subject HTTP/1.1\r\nHost: n\r\nX-Bailiwick-Key: {key}\r\nX-Bailiwick-Subject: till:s1/t1\r\n");
+        let head = format!(
+            "GET /authorize/original/trust=subject HTTP/1.1\r\nHost: n\r\nX-Bailiwick-Key: {key}\r\nX-Bailiwick-Subject: till:s1/t1\r\n"
+        );
         format!("{head}X-Original-Method: GET\r\nX-Original-URI: {CUSTOMER}\r\n{wrong}\r\n{rest}")
     };
     let right = said(&node.web_addr, &tls, question("", "").as_bytes()).await;
@@ -101,13 +107,20 @@ async fn strangers_cost_a_gateway_nothing() {
     }
 
     // By the one length another request follows, by the other it is a part of the first.
-    let smuggled = question("Content-Length: 5\r\nTransfer-Encoding: chunked\r\n", "0\r\n\r\nGET /livez HTTP/1.1\r\nHost: n\r\n\r\n");
+    let smuggled = question(
+        "Content-Length: 5\r\nTransfer-Encoding: chunked\r\n",
+        "0\r\n\r\nGET /livez HTTP/1.1\r\nHost: n\r\n\r\n",
+    );
     let answer = said(&node.web_addr, &tls, smuggled.as_bytes()).await;
     assert!(answer.matches("HTTP/1.1 ").count() == 1 && !answer.contains("alive"), "{answer}");
 
     story.phase("ten thousand connections that say nothing, and some that say it slowly");
     let tls = Arc::new(tls);
-    let idle: Vec<_> = stream::iter(0..IDLE).map(|_| connected(&node.web_addr, &tls)).buffer_unordered(64).collect().await;
+    let idle: Vec<_> = stream::iter(0..IDLE)
+        .map(|_| connected(&node.web_addr, &tls))
+        .buffer_unordered(64)
+        .collect()
+        .await;
     let stood = idle.iter().filter(|connection| connection.is_ok()).count();
     let mut slow = connected(&node.web_addr, &tls).await.expect("a place, since others give way");
     slow.write_all(b"GET /authorize/original HTTP/1.1\r\nHo").await.expect("written");
@@ -115,7 +128,10 @@ async fn strangers_cost_a_gateway_nothing() {
     let mut best = Duration::MAX;
     for _ in 0..ATTEMPTS {
         best = best.min(p99(&gateway).await);
-        story.note(&format!("p99 of {} questions {before:?}, beside {stood} idle connections {best:?}", 2 * QUESTIONS));
+        story.note(&format!(
+            "p99 of {} questions {before:?}, beside {stood} idle connections {best:?}",
+            2 * QUESTIONS
+        ));
         if best <= (2 * before).max(FLOOR) {
             break;
         }

@@ -9,7 +9,9 @@ use bailiwick_policy::object::CredentialKind;
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::process::signal;
 use bailiwick_tests::harness::web::Web;
-use bailiwick_tests::harness::{BOUND, Cluster, Gateway, Identity, Story, code, ports, seed, until};
+use bailiwick_tests::harness::{
+    BOUND, Cluster, Gateway, Identity, Story, code, ports, seed, until,
+};
 use bailiwick_tests::tidy;
 use bytes::Bytes;
 use http_body_util::Full;
@@ -35,17 +37,27 @@ pub struct Proxy {
 fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
     let folder = tempfile::tempdir().expect("a folder");
     let free = ports::free(3);
-    let nodes = ["127.0.0.1:7421", "127.0.0.1:7422", "127.0.0.1:7423"].into_iter().map(str::to_owned);
+    let nodes =
+        ["127.0.0.1:7421", "127.0.0.1:7422", "127.0.0.1:7423"].into_iter().map(str::to_owned);
     let ports = nodes.clone().map(|node| node.replace("127.0.0.1:", "port_value: "));
-    let mut instead: Vec<(String, String)> = ["8480", "8481", "8482"].into_iter().map(str::to_owned).zip(free.iter().map(u16::to_string)).collect();
+    let mut instead: Vec<(String, String)> = ["8480", "8481", "8482"]
+        .into_iter()
+        .map(str::to_owned)
+        .zip(free.iter().map(u16::to_string))
+        .collect();
     instead.push(("/etc/caddy/".to_owned(), String::new()));
     instead.extend(nodes.zip(cluster.nodes().iter().map(|node| node.web_addr.clone())));
-    instead.extend(ports.zip(cluster.nodes().iter().map(|node| node.web_addr.replace("127.0.0.1:", "port_value: "))));
-    for file in std::fs::read_dir(tidy::root().join("contrib").join(name)).expect("the configuration") {
+    instead.extend(ports.zip(
+        cluster.nodes().iter().map(|node| node.web_addr.replace("127.0.0.1:", "port_value: ")),
+    ));
+    for file in
+        std::fs::read_dir(tidy::root().join("contrib").join(name)).expect("the configuration")
+    {
         let file = file.expect("a file").path();
         let text = std::fs::read_to_string(&file).expect("text");
         let text = instead.iter().fold(text, |text, (old, new)| text.replace(old, new));
-        std::fs::write(folder.path().join(file.file_name().expect("a name")), text).expect("written");
+        std::fs::write(folder.path().join(file.file_name().expect("a name")), text)
+            .expect("written");
     }
     std::fs::copy(cluster.ca(), folder.path().join("bailiwick-ca.pem")).expect("copied");
     (folder, [free[0], free[1]])
@@ -53,24 +65,46 @@ fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
 
 /// What operators set for their own sites, beside Bailiwick's files. None of it may decide whether a call is let through.
 const SITE: [(&str, &str); 2] = [
-    ("include bailiwick.conf;", "include bailiwick.conf; proxy_cache_path cache keys_zone=site:1m; proxy_cache site; proxy_cache_valid 200 1m; proxy_ignore_headers Cache-Control; proxy_intercept_errors on;"),
-    ("include authorize.conf;", "include authorize.conf; satisfy any; allow all; error_page 502 504 = @sorry; location @sorry { return 200; }"),
+    (
+        "include bailiwick.conf;",
+        "include bailiwick.conf; proxy_cache_path cache keys_zone=site:1m; proxy_cache site; proxy_cache_valid 200 1m; proxy_ignore_headers Cache-Control; proxy_intercept_errors on;",
+    ),
+    (
+        "include authorize.conf;",
+        "include authorize.conf; satisfy any; allow all; error_page 502 504 = @sorry; location @sorry { return 200; }",
+    ),
 ];
 
 impl Proxy {
     fn start(mut command: Program, key: &Token, folder: tempfile::TempDir, port: u16) -> Self {
         // Caddy takes commands there, and would take them on a fixed port.
         command.env("CADDY_ADMIN", "unix/caddy.sock");
-        command.current_dir(folder.path()).env("HOME", folder.path()).env("BAILIWICK_KEY", key.reveal());
-        let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("`scripts/test` installs gateways");
+        command
+            .current_dir(folder.path())
+            .env("HOME", folder.path())
+            .env("BAILIWICK_KEY", key.reveal());
+        let child = command
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .expect("`scripts/test` installs gateways");
         Self { child, web: Web::new(&format!("127.0.0.1:{port}"), None), _folder: folder }
     }
 
     /// nginx, which also stands for the API.
     pub fn nginx(cluster: &Cluster, key: &Token, callers: &str) -> Self {
         let (folder, [port, _api]) = configured(cluster, "nginx");
-        let write = |name: &str, text: String| std::fs::write(folder.path().join(name), text).expect("written");
-        write("bailiwick-nodes.conf", cluster.nodes().iter().map(|node| format!("server {} max_fails=0;\n", node.web_addr)).collect());
+        let write = |name: &str, text: String| {
+            std::fs::write(folder.path().join(name), text).expect("written")
+        };
+        write(
+            "bailiwick-nodes.conf",
+            cluster
+                .nodes()
+                .iter()
+                .map(|node| format!("server {} max_fails=0;\n", node.web_addr))
+                .collect(),
+        );
         write("bailiwick-key.conf", format!("proxy_set_header X-Bailiwick-Key {};", key.reveal()));
         write("callers.conf", callers.to_owned());
         let main = std::fs::read_to_string(folder.path().join("nginx.conf")).expect("text");
@@ -81,7 +115,12 @@ impl Proxy {
     }
 
     /// Calls the API. Returns the status and the body.
-    pub async fn call(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> Result<(u16, String), String> {
+    pub async fn call(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+    ) -> Result<(u16, String), String> {
         self.web.send(method, path, headers, "").await.map(|reply| (reply.status, reply.text()))
     }
 
@@ -89,7 +128,10 @@ impl Proxy {
     #[track_caller]
     pub fn seen(seen: Result<(u16, String), String>, status: u16, text: &str) {
         let (got, body) = seen.expect("an answer");
-        assert!(got == status && body.contains(text), "wanted {status} with `{text}`, not {got}: {body}");
+        assert!(
+            got == status && body.contains(text),
+            "wanted {status} with `{text}`, not {got}: {body}"
+        );
     }
 }
 
@@ -105,10 +147,20 @@ async fn api(port: u16) {
     let listener = TcpListener::bind(("127.0.0.1", port)).await.expect("the port is free");
     tokio::spawn(async move {
         while let Ok((stream, _from)) = listener.accept().await {
-            tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(async |call: Request<Incoming>| {
-                let headers = call.headers().iter().map(|(name, value)| format!("\n{name}: {}", String::from_utf8_lossy(value.as_bytes())));
-                Ok::<_, Infallible>(Response::new(Full::new(Bytes::from(format!("{} {}{}", call.method(), call.uri(), headers.collect::<String>())))))
-            })));
+            tokio::spawn(http1::Builder::new().serve_connection(
+                TokioIo::new(stream),
+                service_fn(async |call: Request<Incoming>| {
+                    let headers = call.headers().iter().map(|(name, value)| {
+                        format!("\n{name}: {}", String::from_utf8_lossy(value.as_bytes()))
+                    });
+                    Ok::<_, Infallible>(Response::new(Full::new(Bytes::from(format!(
+                        "{} {}{}",
+                        call.method(),
+                        call.uri(),
+                        headers.collect::<String>()
+                    )))))
+                }),
+            ));
         }
     });
 }
@@ -119,14 +171,25 @@ const ELSEWHERE: &str = "192.0.2.7";
 /// What the API is told about the caller: the headers that it may take for Bailiwick's, those that change what was called, and those
 /// that have the address [`ELSEWHERE`].
 fn told(body: &str) -> Vec<String> {
-    let headers = body.lines().skip(1).filter_map(|line| line.split_once(": ").filter(|(_name, value)| !value.is_empty()));
-    let readings = headers.map(|(name, value)| (name.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-"), value));
+    let headers = body
+        .lines()
+        .skip(1)
+        .filter_map(|line| line.split_once(": ").filter(|(_name, value)| !value.is_empty()));
+    let readings = headers.map(|(name, value)| {
+        (name.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-"), value)
+    });
     let matter = |name: &str, value: &str| {
-        let of_ours = name.starts_with("x-bailiwick") && (value == "made-up" || !["x-bailiwick-reason", "x-bailiwick-revision"].contains(&name));
-        let is_changed = name.contains("override") || ["x-http-method", "x-original-url", "x-rewrite-url", "upgrade"].contains(&name);
+        let of_ours = name.starts_with("x-bailiwick")
+            && (value == "made-up"
+                || !["x-bailiwick-reason", "x-bailiwick-revision"].contains(&name));
+        let is_changed = name.contains("override")
+            || ["x-http-method", "x-original-url", "x-rewrite-url", "upgrade"].contains(&name);
         of_ours || is_changed || value.contains(ELSEWHERE)
     };
-    readings.filter(|(name, value)| matter(name, value)).map(|(name, value)| format!("{name}: {value}")).collect()
+    readings
+        .filter(|(name, value)| matter(name, value))
+        .map(|(name, value)| format!("{name}: {value}"))
+        .collect()
 }
 
 /// The path that the most lenient API would take this for: decoded until nothing is left to decode, without parameters, its dots
@@ -135,10 +198,15 @@ fn leniently(path: &str) -> String {
     let mut path = path.split(['?', '#']).next().unwrap_or_default().to_owned();
     while let Some(at) = path.find('%') {
         let byte = path.get(at + 1..at + 3).and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        path.replace_range(at..(at + 3).min(path.len()), &byte.map_or_else(String::new, |byte| char::from(byte).to_string()));
+        path.replace_range(
+            at..(at + 3).min(path.len()),
+            &byte.map_or_else(String::new, |byte| char::from(byte).to_string()),
+        );
     }
     let mut segments = Vec::new();
-    for segment in path.split(['/', '\\']).map(|segment| segment.split(';').next().unwrap_or_default()) {
+    for segment in
+        path.split(['/', '\\']).map(|segment| segment.split(';').next().unwrap_or_default())
+    {
         match segment {
             "" | "." => (),
             ".." => drop(segments.pop()),
@@ -151,8 +219,15 @@ fn leniently(path: &str) -> String {
 /// Starts the gateway `program`, and holds it to what is promised of all of them.
 async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments: &[&str]) {
     let story = Story::begin(name);
-    if Program::new(program).arg("--help").stdout(Stdio::null()).stderr(Stdio::null()).status().is_err() {
-        return story.skipped_anywhere(&format!("there is no {program}: scripts/test couldn't install it"));
+    if Program::new(program)
+        .arg("--help")
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .status()
+        .is_err()
+    {
+        return story
+            .skipped_anywhere(&format!("there is no {program}: scripts/test couldn't install it"));
     }
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
@@ -161,7 +236,10 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
     changed(&cluster, &issuer(KeySource::Fixed(vec![identity.public()]))).await;
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
-    let (folder, [port, api_port]) = configured(&cluster, Path::new(program).file_name().and_then(|name| name.to_str()).expect("a name"));
+    let (folder, [port, api_port]) = configured(
+        &cluster,
+        Path::new(program).file_name().and_then(|name| name.to_str()).expect("a name"),
+    );
     api(api_port).await;
     let mut command = Program::new(program);
     command.args(arguments);
@@ -169,9 +247,11 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
     let good = identity.bearer(600, till("t1"));
     let token = ("Authorization", good.as_str());
     let answers = async |status: u16| {
-        until(&format!("{program} to answer {status}"), BOUND, async || match gateway.call("GET", CUSTOMER, &[token]).await? {
-            (seen, _body) if seen == status => Ok(()),
-            other => Err(format!("{other:?}")),
+        until(&format!("{program} to answer {status}"), BOUND, async || {
+            match gateway.call("GET", CUSTOMER, &[token]).await? {
+                (seen, _body) if seen == status => Ok(()),
+                other => Err(format!("{other:?}")),
+            }
         })
         .await;
     };
@@ -204,32 +284,71 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         ("Connection", "close, x-bailiwick-obligations"),
     ];
     for header in made_up {
-        let (status, body) = gateway.call("GET", CUSTOMER, &[token, header]).await.expect("an answer");
-        assert!(status == 400 || (status == 200 && told(&body) == truth), "{header:?}: {status} {body}");
-        let (status, body) = gateway.call("DELETE", CUSTOMER, &[token, header]).await.expect("an answer");
-        assert!(status == 400 || (status == 403 && body.contains(r#"{"code":4000,"reason":"#)), "{header:?}: {status} {body}");
+        let (status, body) =
+            gateway.call("GET", CUSTOMER, &[token, header]).await.expect("an answer");
+        assert!(
+            status == 400 || (status == 200 && told(&body) == truth),
+            "{header:?}: {status} {body}"
+        );
+        let (status, body) =
+            gateway.call("DELETE", CUSTOMER, &[token, header]).await.expect("an answer");
+        assert!(
+            status == 400 || (status == 403 && body.contains(r#"{"code":4000,"reason":"#)),
+            "{header:?}: {status} {body}"
+        );
         let (status, body) = gateway.call("GET", CUSTOMER, &[header]).await.expect("an answer");
-        assert!(status == 400 || (status == 401 && body.contains("caller_unknown")), "{header:?}: {status} {body}");
+        assert!(
+            status == 400 || (status == 401 && body.contains("caller_unknown")),
+            "{header:?}: {status} {body}"
+        );
     }
-    let tunnel = gateway.call("GET", CUSTOMER, &[token, ("Connection", "Upgrade"), ("Upgrade", "h2c")]).await.expect("an answer");
+    let tunnel = gateway
+        .call("GET", CUSTOMER, &[token, ("Connection", "Upgrade"), ("Upgrade", "h2c")])
+        .await
+        .expect("an answer");
     assert!(tunnel.0 == 400 || (tunnel.0 == 200 && told(&tunnel.1) == truth), "{tunnel:?}");
     let forged = Identity::new("https://login.example/", "k1").bearer(600, till("t1"));
-    Proxy::seen(gateway.call("GET", CUSTOMER, &[("Authorization", &forged)]).await, 401, "credential_refused");
+    Proxy::seen(
+        gateway.call("GET", CUSTOMER, &[("Authorization", &forged)]).await,
+        401,
+        "credential_refused",
+    );
 
     let trusting = format!("{CUSTOMER}?trust=subject,certificate");
-    Proxy::seen(gateway.call("GET", &trusting, &[("X-Bailiwick-Subject", "till:s1/t1")]).await, 401, "caller_unknown");
+    Proxy::seen(
+        gateway.call("GET", &trusting, &[("X-Bailiwick-Subject", "till:s1/t1")]).await,
+        401,
+        "caller_unknown",
+    );
 
     if program != "traefik" {
         story.phase("a caller's own key goes no further than the gateway");
-        let owner = credential(&cluster, "ada-laptop", CredentialKind::User { org: code(ORG), user: code("ada") }).await;
-        let (status, body) = gateway.call("GET", CUSTOMER, &[("Authorization", &format!("Bearer {}", owner.reveal()))]).await.expect("an answer");
-        assert!(status == 200 && body.contains("x-bailiwick-subject: user:ada") && !body.contains("bw_"), "{status} {body}");
+        let owner = credential(
+            &cluster,
+            "ada-laptop",
+            CredentialKind::User { org: code(ORG), user: code("ada") },
+        )
+        .await;
+        let (status, body) = gateway
+            .call("GET", CUSTOMER, &[("Authorization", &format!("Bearer {}", owner.reveal()))])
+            .await
+            .expect("an answer");
+        assert!(
+            status == 200
+                && body.contains("x-bailiwick-subject: user:ada")
+                && !body.contains("bw_"),
+            "{status} {body}"
+        );
         let (_, body) = gateway.call("GET", CUSTOMER, &[token]).await.expect("an answer");
-        assert!(body.contains(&good), "a token of an identity provider is for the API, too: {body}");
+        assert!(
+            body.contains(&good),
+            "a token of an identity provider is for the API, too: {body}"
+        );
     }
 
     story.phase("paths that an API may take for others than were judged");
-    let plain = ["/v2/customers/4%32", "/v2/customers/42?x=/../../tasks", "/v2/customers/42?x=%2e%2e"];
+    let plain =
+        ["/v2/customers/4%32", "/v2/customers/42?x=/../../tasks", "/v2/customers/42?x=%2e%2e"];
     let crooked = [
         "/v2/customers/../tasks",
         "/v2/customers/42/../../tasks",
@@ -248,9 +367,16 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
     ];
     for path in plain.iter().chain(&crooked) {
         let (status, body) = gateway.call("GET", path, &[token]).await.expect("an answer");
-        let got = body.lines().next().and_then(|line| line.split_once(' ')).map(|(_method, path)| leniently(path));
+        let got = body
+            .lines()
+            .next()
+            .and_then(|line| line.split_once(' '))
+            .map(|(_method, path)| leniently(path));
         let is_judged = status == 200 && got.as_deref() == Some("v2/customers/42");
-        assert!(is_judged || ([400, 403, 404].contains(&status) && !plain.contains(path)), "{path}: {status} {body}");
+        assert!(
+            is_judged || ([400, 403, 404].contains(&status) && !plain.contains(path)),
+            "{path}: {status} {body}"
+        );
     }
 
     story.phase("a node is killed: the others answer");
@@ -270,15 +396,30 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
 
 #[tokio::test(flavor = "multi_thread")]
 async fn caddy_tells_the_truth() {
-    a_gateway_tells_the_truth("gateways::proxies::caddy_tells_the_truth", "caddy", &["run", "--config", "Caddyfile"]).await;
+    a_gateway_tells_the_truth(
+        "gateways::proxies::caddy_tells_the_truth",
+        "caddy",
+        &["run", "--config", "Caddyfile"],
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn envoy_tells_the_truth() {
-    a_gateway_tells_the_truth("gateways::proxies::envoy_tells_the_truth", "envoy", &["-c", "envoy.yaml", "--concurrency", "1", "--use-dynamic-base-id"]).await;
+    a_gateway_tells_the_truth(
+        "gateways::proxies::envoy_tells_the_truth",
+        "envoy",
+        &["-c", "envoy.yaml", "--concurrency", "1", "--use-dynamic-base-id"],
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn traefik_tells_the_truth() {
-    a_gateway_tells_the_truth("gateways::proxies::traefik_tells_the_truth", "traefik", &["--configFile=traefik.yaml"]).await;
+    a_gateway_tells_the_truth(
+        "gateways::proxies::traefik_tells_the_truth",
+        "traefik",
+        &["--configFile=traefik.yaml"],
+    )
+    .await;
 }

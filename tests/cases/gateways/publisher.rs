@@ -54,12 +54,22 @@ impl Publisher {
         let folder = tempfile::tempdir().expect("a folder");
         let authority = Authority::create("identity").expect("an authority");
         let ca = authority.write(folder.path()).expect("written");
-        let (certificate, key) = authority.issue_node(1, &["localhost"]).and_then(|issued| issued.write(folder.path(), "server")).expect("a certificate");
-        let tls = CallerTls::load(&NodeFiles { ca: ca.clone(), own: KeyFiles { certificate, key } }).expect("TLS");
+        let (certificate, key) = authority
+            .issue_node(1, &["localhost"])
+            .and_then(|issued| issued.write(folder.path(), "server"))
+            .expect("a certificate");
+        let tls =
+            CallerTls::load(&NodeFiles { ca: ca.clone(), own: KeyFiles { certificate, key } })
+                .expect("TLS");
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
         let host = format!("localhost:{}", listener.local_addr().expect("an address").port());
-        let inner = Arc::new(Inner { says: Mutex::new((Says::Keys, keys)), asked: AtomicUsize::new(0), followed: AtomicUsize::new(0) });
-        let task = tokio::spawn(serve(listener, TlsAcceptor::from(tls.server_config()), inner.clone()));
+        let inner = Arc::new(Inner {
+            says: Mutex::new((Says::Keys, keys)),
+            asked: AtomicUsize::new(0),
+            followed: AtomicUsize::new(0),
+        });
+        let task =
+            tokio::spawn(serve(listener, TlsAcceptor::from(tls.server_config()), inner.clone()));
         Self { host, ca, inner, task, _folder: folder }
     }
 
@@ -100,7 +110,10 @@ async fn serve(listener: TcpListener, tls: TlsAcceptor, inner: Arc<Inner>) {
     }
 }
 
-async fn answer(inner: Arc<Inner>, request: Request<Incoming>) -> Result<Response<Full<Bytes>>, hyper::http::Error> {
+async fn answer(
+    inner: Arc<Inner>,
+    request: Request<Incoming>,
+) -> Result<Response<Full<Bytes>>, hyper::http::Error> {
     let (says, keys) = inner.says.lock().unwrap_or_else(PoisonError::into_inner).clone();
     if request.uri().path() == "/followed" {
         inner.followed.fetch_add(1, Ordering::SeqCst);

@@ -22,12 +22,22 @@ fn all<T: FromStr<Err: std::fmt::Display>>(texts: &[&str]) -> Vec<T> {
 }
 
 fn user(id: &str, edit: impl FnOnce(UserRow) -> UserRow) -> Command {
-    let row = edit(UserRow { name: Some(code(id)), places: Field::To(vec![Place::Org]), ..UserRow::new(code(id)) });
+    let row = edit(UserRow {
+        name: Some(code(id)),
+        places: Field::To(vec![Place::Org]),
+        ..UserRow::new(code(id))
+    });
     Command::PutUsers { org: code(ORG), mode: PutMode::Create, rows: vec![row] }
 }
 
 fn control(name: &str, scopes: &[&str], audience: Option<Audience>) -> Command {
-    Command::CreateControl { org: code(ORG), name: code(name), description: "".into(), audience, scopes: all(scopes) }
+    Command::CreateControl {
+        org: code(ORG),
+        name: code(name),
+        description: "".into(),
+        audience,
+        scopes: all(scopes),
+    }
 }
 
 fn user_group(name: &str, audience: Audience) -> Command {
@@ -36,21 +46,46 @@ fn user_group(name: &str, audience: Audience) -> Command {
 
 fn controls(group: &str, controls: &[&str], users: &[&str]) -> Command {
     let controls = controls.iter().map(|control| Assign::new(*control)).collect();
-    Command::AssignControls { org: code(ORG), group: group.into(), verb: Verb::Add, controls, users: all(users) }
+    Command::AssignControls {
+        org: code(ORG),
+        group: group.into(),
+        verb: Verb::Add,
+        controls,
+        users: all(users),
+    }
 }
 
 fn members(group: &str, users: &[&str], applications: &[&str]) -> Command {
     let (users, applications) = (all(users), all(applications));
-    Command::AssignMembers { org: code(ORG), group: group.into(), verb: Verb::Add, users, bounds: Bounds::ALWAYS, applications }
+    Command::AssignMembers {
+        org: code(ORG),
+        group: group.into(),
+        verb: Verb::Add,
+        users,
+        bounds: Bounds::ALWAYS,
+        applications,
+    }
 }
 
 fn set(name: &str, module: &str, actions: &str) -> Command {
     let grants = vec![ModuleGrant { module: code(module), actions: code(actions) }];
-    Command::CreateSet { org: code(ORG), name: code(name), description: "".into(), grants, clone_of: None }
+    Command::CreateSet {
+        org: code(ORG),
+        name: code(name),
+        description: "".into(),
+        grants,
+        clone_of: None,
+    }
 }
 
 fn sets(user: &str, sets: Vec<Assign>) -> Command {
-    Command::AssignSets { org: code(ORG), user: code(user), verb: Verb::Add, sets, permissions: Vec::new() }
+    Command::AssignSets {
+        org: code(ORG),
+        user: code(user),
+        verb: Verb::Add,
+        sets,
+        permissions: Vec::new(),
+    }
 }
 
 fn basic() -> Assign {
@@ -58,7 +93,13 @@ fn basic() -> Assign {
 }
 
 fn role(id: &str, rights: &[&str]) -> Command {
-    Command::CreateRole { org: code(ORG), id: code(id), name: code(id), description: "".into(), rights: all(rights) }
+    Command::CreateRole {
+        org: code(ORG),
+        id: code(id),
+        name: code(id),
+        description: "".into(),
+        rights: all(rights),
+    }
 }
 
 fn roles(application: &str, roles: Vec<Assign>) -> Command {
@@ -94,7 +135,13 @@ fn remove(target: ObjectId) -> Command {
 
 /// Commands that create what the cases need.
 pub(super) fn setup(admin: &Token) -> Vec<Command> {
-    let designated = |row: UserRow| UserRow { designation: Field::To(Designation { name: "Store manager".into(), level: PlaceLevel::Store }), ..row };
+    let designated = |row: UserRow| UserRow {
+        designation: Field::To(Designation {
+            name: "Store manager".into(),
+            level: PlaceLevel::Store,
+        }),
+        ..row
+    };
     vec![
         scope("notes.all"),
         control("Notes", &["notes.all"], None),
@@ -152,7 +199,10 @@ pub(super) fn cases() -> Vec<(RejectionCode, Command)> {
         (UserGroupUnknown, members("Nothing", &["ann"], &[])),
         (UserGroupInUse, remove(ObjectId::UserGroup(org(), code("writers")))),
         (UserExists, user("ann", |row| row)),
-        (EmailTaken, user("carl", |row| UserRow { email: Field::To("ANN@example.com".into()), ..row })),
+        (
+            EmailTaken,
+            user("carl", |row| UserRow { email: Field::To("ANN@example.com".into()), ..row }),
+        ),
         (EmailInvalid, user("carl", |row| UserRow { email: Field::To("nonsense".into()), ..row })),
         (DirectPermissionForbidden, direct),
         (PlaceRequired, sets("ann", vec![Assign::new("basic")])),
@@ -168,17 +218,54 @@ pub(super) fn cases() -> Vec<(RejectionCode, Command)> {
         (RightUnknown, role("odd", &["nothing"])),
         (ApplicationUnknown, roles("nothing", vec![Assign::new("sites")])),
         (ApplicationExists, application("erp", &[])),
-        (ApplicationOnlyPrivilege, user_roles(vec![Assign::new("ora.advancedApplicationPlusExtensionsRole")])),
+        (
+            ApplicationOnlyPrivilege,
+            user_roles(vec![Assign::new("ora.advancedApplicationPlusExtensionsRole")]),
+        ),
         (InternalOnlyRole, roles("erp", vec![Assign::new("csAgent")])),
-        (EndpointPrivilegeReadonly, Command::CreateEndpointPrivilege { org: org(), id: code("endpoint.own") }),
-        (KeyLifetime, Command::RotateKey { org: org(), application: code("erp"), key: key(Some(1)), overlap_ms: None }),
-        (LifetimeInvalid, Command::Invite { org: org(), user: code("ann"), id: code("come"), secret: Secret::TokenHash([8; 32]), lasts_ms: 0 }),
+        (
+            EndpointPrivilegeReadonly,
+            Command::CreateEndpointPrivilege { org: org(), id: code("endpoint.own") },
+        ),
+        (
+            KeyLifetime,
+            Command::RotateKey {
+                org: org(),
+                application: code("erp"),
+                key: key(Some(1)),
+                overlap_ms: None,
+            },
+        ),
+        (
+            LifetimeInvalid,
+            Command::Invite {
+                org: org(),
+                user: code("ann"),
+                id: code("come"),
+                secret: Secret::TokenHash([8; 32]),
+                lasts_ms: 0,
+            },
+        ),
         (CatalogueInvalid, Command::SetPlatform { platform: Box::new(Platform::default()) }),
-        (ReasonRequired, Command::BreakGlass { org: org(), stores: vec![code("s1")], group: "Admin".into(), lasts_ms: 1_000 }),
+        (
+            ReasonRequired,
+            Command::BreakGlass {
+                org: org(),
+                stores: vec![code("s1")],
+                group: "Admin".into(),
+                lasts_ms: 1_000,
+            },
+        ),
     ]
 }
 
 /// Commands of the admin, and how each is refused.
 pub(super) fn of_admin() -> Vec<(RejectionCode, Command)> {
-    vec![(RejectionCode::OwnerOnly, set("Mine", "Loyalty+/Basic", "V")), (RejectionCode::DelegationExceedsOwn, sets("ann", vec![Assign::new("extra").at(vec![Place::Org])]))]
+    vec![
+        (RejectionCode::OwnerOnly, set("Mine", "Loyalty+/Basic", "V")),
+        (
+            RejectionCode::DelegationExceedsOwn,
+            sets("ann", vec![Assign::new("extra").at(vec![Place::Org])]),
+        ),
+    ]
 }

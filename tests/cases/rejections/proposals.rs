@@ -17,11 +17,17 @@ const ORG: &str = "checked";
 /// Creates an org that requires approval, with a proposal of the operator. Returns the proposal's id.
 pub(super) async fn setup(operator: &Caller) -> RequestId {
     let two = ["ada", "bob"].map(|user| credential(ORG, user, &Token::generate()));
-    for command in [seed::org(ORG), user(ORG, "bob", UserType::Owner)].iter().chain(&two).chain(&[approval(ORG, true)]) {
+    for command in [seed::org(ORG), user(ORG, "bob", UserType::Owner)]
+        .iter()
+        .chain(&two)
+        .chain(&[approval(ORG, true)])
+    {
         operator.change(command).await;
     }
     let (id, command) = (new_id(), Box::new(seed::default(ORG, Some("POS"))));
-    let proposed = operator.submit(request(id, &Command::Propose { org: code(ORG), command, lasts_ms: None })).await;
+    let proposed = operator
+        .submit(request(id, &Command::Propose { org: code(ORG), command, lasts_ms: None }))
+        .await;
     assert!(matches!(proposed, Ok(SubmitReply::Committed { changed: true, .. })), "{proposed:?}");
     id
 }
@@ -38,11 +44,18 @@ pub(super) fn cases(waiting: RequestId) -> Vec<(RejectionCode, Command)> {
         subject: TokenSubject::User("email".into()),
         leeway_s: 0,
     };
-    let propose = |issuer: Issuer| Command::Propose { org: org(), command: Box::new(Command::PutIssuer { org: org(), issuer }), lasts_ms: None };
+    let propose = |issuer: Issuer| Command::Propose {
+        org: org(),
+        command: Box::new(Command::PutIssuer { org: org(), issuer }),
+        lasts_ms: None,
+    };
     vec![
         (RejectionCode::IssuerUnknown, Command::RemoveIssuer { org: org(), issuer: code("login") }),
         (RejectionCode::IssuerInvalid, propose(issuer(KeySource::Fixed(Vec::new())))),
-        (RejectionCode::HostNotAllowed, propose(issuer(KeySource::Url("https://10.0.0.1/keys".into())))),
+        (
+            RejectionCode::HostNotAllowed,
+            propose(issuer(KeySource::Url("https://10.0.0.1/keys".into()))),
+        ),
         (RejectionCode::ApprovalRequired, seed::default(ORG, Some("POS"))),
         (RejectionCode::SelfApproval, Command::Approve { org: org(), proposal: waiting }),
         (RejectionCode::ProposalUnknown, Command::Approve { org: org(), proposal: RequestId(7) }),

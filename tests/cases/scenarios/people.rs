@@ -33,7 +33,10 @@ impl Line<'_> {
 
     fn list<T: FromStr<Err: Into<Box<dyn Error>>>>(&self, key: &str) -> Read<Vec<T>> {
         let text = self.value(key).unwrap_or_default();
-        text.split(", ").filter(|part| !part.is_empty() && *part != "none").map(|part| part.parse().map_err(Into::into)).collect()
+        text.split(", ")
+            .filter(|part| !part.is_empty() && *part != "none")
+            .map(|part| part.parse().map_err(Into::into))
+            .collect()
     }
 
     fn is_true(&self, key: &str) -> bool {
@@ -69,7 +72,12 @@ impl Line<'_> {
 }
 
 /// Parses the command of a line. Returns `None` if its name isn't one of these.
-pub(super) fn command(org: &str, name: &str, words: &[&str], args: &[Argument]) -> Read<Option<Command>> {
+pub(super) fn command(
+    org: &str,
+    name: &str,
+    words: &[&str],
+    args: &[Argument],
+) -> Read<Option<Command>> {
     let line = Line { org: org.parse()?, args };
     let org = line.org.clone();
     let none = || "".into();
@@ -88,11 +96,20 @@ pub(super) fn command(org: &str, name: &str, words: &[&str], args: &[Argument]) 
             };
             Command::PutUsers { org, mode: PutMode::Import, rows: vec![row] }
         }
-        ("scope", [id]) => Command::CreateScope { org, id: id.parse()?, description: none(), own: line.is_true("own") },
+        ("scope", [id]) => Command::CreateScope {
+            org,
+            id: id.parse()?,
+            description: none(),
+            own: line.is_true("own"),
+        },
         ("entity", [id]) => Command::CreateEntity { org, id: id.parse()?, name: id.parse()? },
-        ("control", [name]) => {
-            Command::CreateControl { org, name: name.parse()?, description: none(), audience: None, scopes: line.list("scopes")? }
-        }
+        ("control", [name]) => Command::CreateControl {
+            org,
+            name: name.parse()?,
+            description: none(),
+            audience: None,
+            scopes: line.list("scopes")?,
+        },
         ("edit-control", [control]) => Command::EditControl {
             org,
             control: (*control).into(),
@@ -102,7 +119,12 @@ pub(super) fn command(org: &str, name: &str, words: &[&str], args: &[Argument]) 
             scopes: line.list("scopes")?,
             audience: None,
         },
-        ("user-group", [name]) => Command::CreateUserGroup { org, name: name.parse()?, description: none(), audience: Default::default() },
+        ("user-group", [name]) => Command::CreateUserGroup {
+            org,
+            name: name.parse()?,
+            description: none(),
+            audience: Default::default(),
+        },
         ("controls", [group, controls @ ..]) => Command::AssignControls {
             org,
             group: (*group).into(),
@@ -118,12 +140,33 @@ pub(super) fn command(org: &str, name: &str, words: &[&str], args: &[Argument]) 
             bounds: Bounds::ALWAYS,
             applications: line.list("applications")?,
         },
-        ("set", [name]) => Command::CreateSet { org, name: name.parse()?, description: none(), grants: line.grants()?, clone_of: None },
-        ("sets", [user, sets @ ..]) => {
-            Command::AssignSets { org, user: user.parse()?, verb: line.verb()?, sets: line.assigned(sets)?, permissions: Vec::new() }
-        }
-        ("user-roles", [user, roles @ ..]) => Command::AssignUserRoles { org, user: user.parse()?, verb: line.verb()?, roles: line.assigned(roles)? },
-        ("role", [id]) => Command::CreateRole { org, id: id.parse()?, name: id.parse()?, description: none(), rights: line.list("rights")? },
+        ("set", [name]) => Command::CreateSet {
+            org,
+            name: name.parse()?,
+            description: none(),
+            grants: line.grants()?,
+            clone_of: None,
+        },
+        ("sets", [user, sets @ ..]) => Command::AssignSets {
+            org,
+            user: user.parse()?,
+            verb: line.verb()?,
+            sets: line.assigned(sets)?,
+            permissions: Vec::new(),
+        },
+        ("user-roles", [user, roles @ ..]) => Command::AssignUserRoles {
+            org,
+            user: user.parse()?,
+            verb: line.verb()?,
+            roles: line.assigned(roles)?,
+        },
+        ("role", [id]) => Command::CreateRole {
+            org,
+            id: id.parse()?,
+            name: id.parse()?,
+            description: none(),
+            rights: line.list("rights")?,
+        },
         ("application", [id]) => {
             let roles: Vec<String> = line.list("roles")?;
             Command::RegisterApplication {
@@ -131,7 +174,9 @@ pub(super) fn command(org: &str, name: &str, words: &[&str], args: &[Argument]) 
                 id: id.parse()?,
                 name: id.parse()?,
                 kind: line.parsed("kind")?.unwrap_or(ApplicationType::Application),
-                roles: line.value("roles").map(|_| roles.iter().map(|role| Assign::new(role.as_str())).collect()),
+                roles: line
+                    .value("roles")
+                    .map(|_| roles.iter().map(|role| Assign::new(role.as_str())).collect()),
                 scopes: line.list("scopes")?,
                 group: line.value("group").map(GroupRef::from),
                 source: None,
@@ -139,9 +184,12 @@ pub(super) fn command(org: &str, name: &str, words: &[&str], args: &[Argument]) 
                 key: None,
             }
         }
-        ("roles", [application, roles @ ..]) => {
-            Command::AssignRoles { org, application: application.parse()?, verb: line.verb()?, roles: line.assigned(roles)? }
-        }
+        ("roles", [application, roles @ ..]) => Command::AssignRoles {
+            org,
+            application: application.parse()?,
+            verb: line.verb()?,
+            roles: line.assigned(roles)?,
+        },
         (_other, _) => return Ok(None),
     }))
 }

@@ -14,12 +14,15 @@ use goldenscript::Argument;
 pub(super) fn parse(args: &[Argument], own: &str, at: At) -> Result<CheckRequest, Box<dyn Error>> {
     let (mut subject, mut about, mut words) = (None, None, Vec::new());
     let mut asked = CheckRequest { org: Some(own.to_owned()), at, ..CheckRequest::default() };
-    let CheckContext { place, instance, created_by, assigned_to, body_type, by_token: _ } = &mut asked.context;
+    let CheckContext { place, instance, created_by, assigned_to, body_type, by_token: _ } =
+        &mut asked.context;
     for arg in args {
         match arg {
             Argument::Positional(value) => words.push(value.as_str()),
             Argument::KeyValue(key, value) => match key.as_str() {
-                "till" | "store" | "user" | "application" => subject = Some(format!("{key}:{value}")),
+                "till" | "store" | "user" | "application" => {
+                    subject = Some(format!("{key}:{value}"))
+                }
                 "module" | "scope" | "entity" => about = Some(format!("{key}:{value}")),
                 "org" => asked.org = Some(value.clone()),
                 "place" => *place = Some(value.clone()),
@@ -32,13 +35,18 @@ pub(super) fn parse(args: &[Argument], own: &str, at: At) -> Result<CheckRequest
             other => return Err(format!("`{other}` is no part of a question").into()),
         }
     }
-    asked.subject = subject.ok_or("name whose access: `till=`, `store=`, `user=` or `application=`")?;
+    asked.subject =
+        subject.ok_or("name whose access: `till=`, `store=`, `user=` or `application=`")?;
     (asked.action, asked.resource) = match (about, words.as_slice()) {
         // Marks the text as a path. Without this, a path without a slash would be no resource at all.
         (None, [method, path]) => ((*method).to_owned(), format!("endpoint:{path}")),
         (Some(about), [action]) => ((*action).to_owned(), about),
         (Some(about), []) if about.starts_with("scope:") => (String::new(), about),
-        (Some(_) | None, _) => return Err("ask for METHOD \"PATH\", `module=M ACTION`, `scope=S` or `entity=E ACTION`".into()),
+        (Some(_) | None, _) => {
+            return Err(
+                "ask for METHOD \"PATH\", `module=M ACTION`, `scope=S` or `entity=E ACTION`".into(),
+            );
+        }
     };
     Ok(asked)
 }
@@ -56,7 +64,11 @@ pub(super) fn request(asked: &CheckRequest) -> Result<Request<'_>, String> {
 /// The text of an answer: its reason, why it would deny if the group were enforced and not only observed, and its
 /// obligations.
 pub(super) fn said(decision: Decision, state: &State, request: &Request<'_>) -> String {
-    let places = if decision.obligations.contains(Obligations::PLACES) { people::places(state, request) } else { Vec::new() };
+    let places = if decision.obligations.contains(Obligations::PLACES) {
+        people::places(state, request)
+    } else {
+        Vec::new()
+    };
     let obligations: Vec<&str> = decision.obligations.names().collect();
     let places: Vec<String> = places.iter().map(ToString::to_string).collect();
     words(decision.reason.as_str(), decision.would_deny.map(Reason::as_str), &obligations, &places)
@@ -68,7 +80,12 @@ pub(super) fn said_by(reply: &CheckReply) -> String {
     words(&reply.reason, reply.would_deny.as_deref(), &obligations, &reply.places)
 }
 
-fn words(reason: &str, would_deny: Option<&str>, obligations: &[&str], places: &[String]) -> String {
+fn words(
+    reason: &str,
+    would_deny: Option<&str>,
+    obligations: &[&str],
+    places: &[String],
+) -> String {
     let mut words = reason.to_owned();
     if let Some(denied) = would_deny {
         words.push_str(&format!(", and would deny: {denied}"));

@@ -66,7 +66,12 @@ pub fn kind_of(question: &Question) -> &'static str {
 }
 
 /// Asks everything about a scene. Returns Cedar's answers beside the questions, and the differences.
-pub fn compare(made: &Made, catalogue: &Platform, plant: Option<Plant>, counts: &mut Counts) -> Result<(Vec<bool>, Vec<Difference>), String> {
+pub fn compare(
+    made: &Made,
+    catalogue: &Platform,
+    plant: Option<Plant>,
+    counts: &mut Counts,
+) -> Result<(Vec<bool>, Vec<Difference>), String> {
     let translation = Translation::of(&made.scene, &made.scene.catalogue(catalogue), plant)?;
     let state = &made.cluster.state;
     let index = Index::build(state);
@@ -79,7 +84,12 @@ pub fn compare(made: &Made, catalogue: &Platform, plant: Option<Plant>, counts: 
         if permit != theirs.permit || by_rules != by_index {
             differences.push(Difference {
                 question: question.clone(),
-                ours: format!("{} ({}); by the index {}", by_rules.verdict(), by_rules.reason, by_index.reason),
+                ours: format!(
+                    "{} ({}); by the index {}",
+                    by_rules.verdict(),
+                    by_rules.reason,
+                    by_index.reason
+                ),
                 theirs: theirs.to_string(),
             });
         }
@@ -102,7 +112,8 @@ impl Counts {
     pub fn idle(&self) -> Vec<String> {
         let mut idle = Vec::new();
         for (subject, kind, permitted) in CLASSES {
-            let (permits, denies) = self.classes.get(&((*subject).to_owned(), *kind)).copied().unwrap_or_default();
+            let (permits, denies) =
+                self.classes.get(&((*subject).to_owned(), *kind)).copied().unwrap_or_default();
             if *permitted && permits == 0 {
                 idle.push(format!("no {kind} of a {subject} was permitted"));
             }
@@ -110,8 +121,13 @@ impl Counts {
                 idle.push(format!("no {kind} of a {subject} was denied"));
             }
         }
-        let reasons = Reason::ALL.iter().filter(|reason| reason.verdict() != Verdict::Indeterminate);
-        idle.extend(reasons.filter(|reason| !self.reasons.contains_key(reason)).map(|reason| format!("no answer was {reason}")));
+        let reasons =
+            Reason::ALL.iter().filter(|reason| reason.verdict() != Verdict::Indeterminate);
+        idle.extend(
+            reasons
+                .filter(|reason| !self.reasons.contains_key(reason))
+                .map(|reason| format!("no answer was {reason}")),
+        );
         idle
     }
 }

@@ -6,10 +6,10 @@ mod corpus;
 mod files;
 mod options;
 mod scene;
-mod translate;
-mod time;
 #[cfg(test)]
 mod tests;
+mod time;
+mod translate;
 
 use std::process::ExitCode;
 
@@ -46,7 +46,11 @@ fn run(options: &Options) -> Result<usize, String> {
     let catalogue = files::catalogue()?;
     if let Some(seed) = options.show {
         let made = scene::make(seed, options.requests, &catalogue)?;
-        let translation = translate::Translation::of(&made.scene, &made.scene.catalogue(&catalogue), options.plant)?;
+        let translation = translate::Translation::of(
+            &made.scene,
+            &made.scene.catalogue(&catalogue),
+            options.plant,
+        )?;
         println!("{}\n// Entities\n{}", translation.text, translation.world);
         return Ok(0);
     }
@@ -55,19 +59,26 @@ fn run(options: &Options) -> Result<usize, String> {
     }
     if let Some(rounds) = options.time {
         let scenes = options.seed..options.seed + options.scenes;
-        let made: Vec<_> = scenes.map(|seed| scene::make(seed, options.requests, &catalogue)).collect::<Result<_, _>>()?;
+        let made: Vec<_> = scenes
+            .map(|seed| scene::make(seed, options.requests, &catalogue))
+            .collect::<Result<_, _>>()?;
         print!("{}", time::measure(&made, &catalogue, rounds)?);
         return Ok(0);
     }
     let (mut counts, mut faults) = (Counts::default(), 0);
     for seed in options.seed..options.seed + options.scenes {
-        let made = scene::make(seed, options.requests, &catalogue).map_err(|why| format!("seed {seed}: {why}"))?;
-        let (answers, differences) = compare(&made, &catalogue, options.plant, &mut counts).map_err(|why| format!("seed {seed}: {why}"))?;
+        let made = scene::make(seed, options.requests, &catalogue)
+            .map_err(|why| format!("seed {seed}: {why}"))?;
+        let (answers, differences) = compare(&made, &catalogue, options.plant, &mut counts)
+            .map_err(|why| format!("seed {seed}: {why}"))?;
         for difference in &differences {
             faults += 1;
             // The first few tell enough.
             if faults <= 20 {
-                println!("seed {seed}: {}\n    Bailiwick: {}\n    Cedar:     {}", difference.question, difference.ours, difference.theirs);
+                println!(
+                    "seed {seed}: {}\n    Bailiwick: {}\n    Cedar:     {}",
+                    difference.question, difference.ours, difference.theirs
+                );
                 println!("    see the policies: --show {seed}");
             }
         }

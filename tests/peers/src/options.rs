@@ -46,7 +46,16 @@ pub struct Options {
 impl Options {
     /// Reads arguments; none if help is wanted.
     pub fn read(mut arguments: impl Iterator<Item = String>) -> Result<Option<Self>, String> {
-        let mut options = Self { scenes: 60, requests: 400, seed: 1, write: None, check: None, show: None, time: None, plant: None };
+        let mut options = Self {
+            scenes: 60,
+            requests: 400,
+            seed: 1,
+            write: None,
+            check: None,
+            show: None,
+            time: None,
+            plant: None,
+        };
         while let Some(argument) = arguments.next() {
             if argument == "--help" || argument == "-h" {
                 return Ok(None);
@@ -55,12 +64,16 @@ impl Options {
             let number = || value.parse::<u64>().map_err(|_none| format!("`{value}` is no number"));
             match argument.as_str() {
                 "--scenes" => options.scenes = number()?,
-                "--requests" => options.requests = usize::try_from(number()?).map_err(|why| why.to_string())?,
+                "--requests" => {
+                    options.requests = usize::try_from(number()?).map_err(|why| why.to_string())?
+                }
                 "--seed" => options.seed = number()?,
                 "--write" => options.write = Some(value.into()),
                 "--check" => options.check = Some(value.into()),
                 "--show" => options.show = Some(number()?),
-                "--time" => options.time = Some(usize::try_from(number()?).map_err(|why| why.to_string())?),
+                "--time" => {
+                    options.time = Some(usize::try_from(number()?).map_err(|why| why.to_string())?)
+                }
                 "--plant" => options.plant = Some(value.parse()?),
                 _other => return Err(format!("`{argument}` is no option")),
             }

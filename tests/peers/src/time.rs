@@ -25,7 +25,11 @@ impl Taken {
     fn within(&mut self, share: f64) -> f64 {
         self.0.sort_by(f64::total_cmp);
         let last = self.0.len().saturating_sub(1);
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of a length is one")]
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a share of a length is one"
+        )]
         let at = (last as f64 * share) as usize;
         self.0.get(at).copied().unwrap_or_default()
     }
@@ -39,7 +43,10 @@ pub fn measure(made: &[Made], catalogue: &Platform, rounds: usize) -> Result<Str
         let translation = Translation::of(&made.scene, &made.scene.catalogue(catalogue), None)?;
         policies.0.push(translation.text.matches("@id(").count() as f64);
         let index = Index::build(&made.cluster.state);
-        let prepared = made.questions.iter().map(|question| Ok((question.request(ORG)?, translation.prepare(question)?)));
+        let prepared = made
+            .questions
+            .iter()
+            .map(|question| Ok((question.request(ORG)?, translation.prepare(question)?)));
         let prepared: Vec<_> = prepared.collect::<Result<_, String>>()?;
         for _ in 0..rounds {
             for (request, cedars) in &prepared {
@@ -58,8 +65,19 @@ pub fn measure(made: &[Made], catalogue: &Platform, rounds: usize) -> Result<Str
     let rows = [("p50", 0.5), ("p99", 0.99)];
     for (name, share) in rows {
         let (ours, theirs) = (ours.within(share), theirs.within(share));
-        writeln!(told, "{name}  Bailiwick {ours:>9.0} ns  Cedar {theirs:>9.0} ns  {:>7.0} times", theirs / ours.max(1.0)).map_err(|why| why.to_string())?;
+        writeln!(
+            told,
+            "{name}  Bailiwick {ours:>9.0} ns  Cedar {theirs:>9.0} ns  {:>7.0} times",
+            theirs / ours.max(1.0)
+        )
+        .map_err(|why| why.to_string())?;
     }
-    writeln!(told, "{} answers of each; {:.0} policies in the median org", ours.0.len(), policies.within(0.5)).map_err(|why| why.to_string())?;
+    writeln!(
+        told,
+        "{} answers of each; {:.0} policies in the median org",
+        ours.0.len(),
+        policies.within(0.5)
+    )
+    .map_err(|why| why.to_string())?;
     Ok(told)
 }

@@ -35,6 +35,8 @@ pub fn measure(folder: &Path) -> std::io::Result<Fsync> {
         took.push(began.elapsed());
     }
     std::fs::remove_file(&path)?;
-    let micros = |per_cent: f64, took: &mut Vec<_>| u64::try_from(percentile(took, per_cent).as_micros()).unwrap_or(u64::MAX);
+    let micros = |per_cent: f64, took: &mut Vec<_>| {
+        u64::try_from(percentile(took, per_cent).as_micros()).unwrap_or(u64::MAX)
+    };
     Ok(Fsync { p50_us: micros(50.0, &mut took), p99_us: micros(99.0, &mut took) })
 }

@@ -53,28 +53,57 @@ pub struct Etcd {
 impl Etcd {
     /// Starts them with their data in `folder`, and waits for a leader. The certificates `n1.pem…` and their keys lie beside `ca`.
     pub async fn start(folder: &Path, ca: &Path) -> Result<Self, String> {
-        let addresses: Vec<String> = ports::free(2 * NODES).iter().map(|port| format!("127.0.0.1:{port}")).collect();
+        let addresses: Vec<String> =
+            ports::free(2 * NODES).iter().map(|port| format!("127.0.0.1:{port}")).collect();
         let (clients, peers) = addresses.split_at(NODES);
-        let members: Vec<String> = (1..).zip(peers).map(|(id, peer)| format!("n{id}=https://{peer}")).collect();
+        let members: Vec<String> =
+            (1..).zip(peers).map(|(id, peer)| format!("n{id}=https://{peer}")).collect();
         let mut etcd = Self { processes: Vec::new(), ca: ca.to_owned(), leader: String::new() };
         for (id, (client, peer)) in (1..).zip(clients.iter().zip(peers)) {
             let name = format!("n{id}");
-            let [certificate, key] = ["pem", "key"].map(|kind| ca.with_file_name(&name).with_extension(kind));
+            let [certificate, key] =
+                ["pem", "key"].map(|kind| ca.with_file_name(&name).with_extension(kind));
             let mut command = Command::new("etcd");
-            command.args(["--name", &name, "--initial-cluster", &members.join(","), "--peer-client-cert-auth"]);
-            command.args(["--listen-client-urls", "--advertise-client-urls"].map(|flag| format!("{flag}=https://{client}")));
-            command.args(["--listen-peer-urls", "--initial-advertise-peer-urls"].map(|flag| format!("{flag}=https://{peer}")));
+            command.args([
+                "--name",
+                &name,
+                "--initial-cluster",
+                &members.join(","),
+                "--peer-client-cert-auth",
+            ]);
+            command.args(
+                ["--listen-client-urls", "--advertise-client-urls"]
+                    .map(|flag| format!("{flag}=https://{client}")),
+            );
+            command.args(
+                ["--listen-peer-urls", "--initial-advertise-peer-urls"]
+                    .map(|flag| format!("{flag}=https://{peer}")),
+            );
             for prefix in ["--", "--peer-"] {
-                command.arg(format!("{prefix}cert-file")).arg(&certificate).arg(format!("{prefix}key-file")).arg(&key);
+                command
+                    .arg(format!("{prefix}cert-file"))
+                    .arg(&certificate)
+                    .arg(format!("{prefix}key-file"))
+                    .arg(&key);
             }
-            command.arg("--peer-trusted-ca-file").arg(ca).arg("--data-dir").arg(folder.join(format!("etcd-{name}")));
-            command.stderr(File::create(folder.join(format!("etcd-{name}.log"))).map_err(|why| why.to_string())?);
+            command
+                .arg("--peer-trusted-ca-file")
+                .arg(ca)
+                .arg("--data-dir")
+                .arg(folder.join(format!("etcd-{name}")));
+            command.stderr(
+                File::create(folder.join(format!("etcd-{name}.log")))
+                    .map_err(|why| why.to_string())?,
+            );
             process::prepare(&mut command);
-            etcd.processes.push(command.spawn().map_err(|why| format!("`etcd`, of Debian's etcd-server, can't be started: {why}"))?);
+            etcd.processes.push(command.spawn().map_err(|why| {
+                format!("`etcd`, of Debian's etcd-server, can't be started: {why}")
+            })?);
         }
         etcd.leader = until("a leader of etcd", BOUND, async || {
             for client in clients {
-                let status: StatusResponse = call(&Web::new(client, Some(ca)), "Maintenance/Status", &()).await?;
+                let status: StatusResponse =
+                    call(&Web::new(client, Some(ca)), "Maintenance/Status", &()).await?;
                 if status.leader == status.header.member_id {
                     return Ok(client.clone());
                 }
@@ -87,8 +116,12 @@ impl Etcd {
 
     /// Loads the leader. An allocation is the name of a group under the name of a store.
     pub async fn run(&self, load: Load) -> Row {
-        let connections: Vec<Web> = (0..load.connections()).map(|_| Web::new(&self.leader, Some(&self.ca))).collect();
-        load.run("etcd", &connections, || self.processes.iter().map(|node| process::processor_time(node.id())).sum()).await
+        let connections: Vec<Web> =
+            (0..load.connections()).map(|_| Web::new(&self.leader, Some(&self.ca))).collect();
+        load.run("etcd", &connections, || {
+            self.processes.iter().map(|node| process::processor_time(node.id())).sum()
+        })
+        .await
     }
 }
 
@@ -100,13 +133,25 @@ impl Drop for Etcd {
 
 impl Writer for Web {
     async fn write(&self, store: &str, group: &str) -> Option<bool> {
-        call(self, "KV/Put", &PutRequest { key: store.into(), value: format!("{group:VALUE_BYTES$}").into() }).await.ok().map(|()| true)
+        call(
+            self,
+            "KV/Put",
+            &PutRequest { key: store.into(), value: format!("{group:VALUE_BYTES$}").into() },
+        )
+        .await
+        .ok()
+        .map(|()| true)
     }
 }
 
-async fn call<M: Message + Default>(node: &Web, method: &str, request: &impl Message) -> Result<M, String> {
+async fn call<M: Message + Default>(
+    node: &Web,
+    method: &str,
+    request: &impl Message,
+) -> Result<M, String> {
     let headers = [("content-type", "application/grpc"), ("te", "trailers")];
-    let reply = node.send("POST", &format!("/etcdserverpb.{method}"), &headers, framed(request)).await?;
+    let reply =
+        node.send("POST", &format!("/etcdserverpb.{method}"), &headers, framed(request)).await?;
     let is_ok = reply.trailers.get("grpc-status").is_some_and(|status| status == "0");
     let message = reply.body.get(HEAD..).filter(|_| is_ok).ok_or_else(|| format!("{reply:?}"))?;
     M::decode(message).map_err(|why| why.to_string())

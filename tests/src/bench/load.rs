@@ -63,9 +63,16 @@ pub async fn run(cluster: &Cluster, leader: u64, org: &str, load: Load) -> Resul
     let mut connections = Vec::new();
     for _ in 0..load.connections() {
         let connected = cluster.node(leader).caller.connect("admin").await?;
-        connections.push(Allocator { connection: AdminClient::new(connected.client_config(), connected.transport()).spawn(), org: org.to_owned() });
+        connections.push(Allocator {
+            connection: AdminClient::new(connected.client_config(), connected.transport()).spawn(),
+            org: org.to_owned(),
+        });
     }
-    Ok(load.run("bailiwick", &connections, || cluster.nodes().iter().map(|node| node.process.processor_time()).sum()).await)
+    Ok(load
+        .run("bailiwick", &connections, || {
+            cluster.nodes().iter().map(|node| node.process.processor_time()).sum()
+        })
+        .await)
 }
 
 impl Load {
@@ -75,20 +82,30 @@ impl Load {
     }
 
     /// Runs it. `processor_time` tells what all nodes of the system have used so far.
-    pub async fn run(self, system: &'static str, connections: &[impl Writer], processor_time: impl Fn() -> Duration) -> Row {
+    pub async fn run(
+        self,
+        system: &'static str,
+        connections: &[impl Writer],
+        processor_time: impl Fn() -> Duration,
+    ) -> Row {
         let Self { clients, stores, time } = self;
         assert!(stores >= clients, "{clients} clients want a store each, and there are {stores}");
         let from = Instant::now() + WARM_UP;
         let until = from + time;
         let tasks: Vec<_> = (0..clients)
             .map(|n| {
-                let own = (n..stores).step_by(clients).map(|store| format!("s{}", store + 1)).collect();
+                let own =
+                    (n..stores).step_by(clients).map(|store| format!("s{}", store + 1)).collect();
                 tokio::spawn(client(connections[n % connections.len()].clone(), own, from, until))
             })
             .collect();
         tokio::time::sleep_until(from.into()).await;
         let before = processor_time();
-        let seen: Vec<Seen> = join_all(tasks).await.into_iter().map(|ended| ended.expect("no client panics")).collect();
+        let seen: Vec<Seen> = join_all(tasks)
+            .await
+            .into_iter()
+            .map(|ended| ended.expect("no client panics"))
+            .collect();
         let used = processor_time().saturating_sub(before);
         let failed = seen.iter().map(|s| s.failed).sum();
         let mut took: Vec<Duration> = seen.into_iter().flat_map(|s| s.took).collect();
@@ -108,7 +125,12 @@ impl Load {
 }
 
 /// Allocates stores in turn to two groups, so that every write changes something.
-async fn client(connection: impl Writer, stores: Vec<String>, from: Instant, until: Instant) -> Seen {
+async fn client(
+    connection: impl Writer,
+    stores: Vec<String>,
+    from: Instant,
+    until: Instant,
+) -> Seen {
     let mut seen = Seen::default();
     for group in ["Instore", "Admin"].into_iter().cycle() {
         for store in &stores {
@@ -117,7 +139,9 @@ async fn client(connection: impl Writer, stores: Vec<String>, from: Instant, unt
                 return seen;
             }
             match connection.write(store, group).await {
-                Some(true) if began >= from && Instant::now() <= until => seen.took.push(began.elapsed()),
+                Some(true) if began >= from && Instant::now() <= until => {
+                    seen.took.push(began.elapsed())
+                }
                 Some(_) => {}
                 None => seen.failed += 1,
             }

@@ -53,16 +53,33 @@ impl Report {
     /// The report as a table for people.
     pub fn lines(&self) -> Vec<String> {
         let mut lines = vec![
-            format!("{} processors, load included · fsync of 4 KiB p50 {} µs, p99 {} µs", self.processors, self.fsync.p50_us, self.fsync.p99_us),
+            format!(
+                "{} processors, load included · fsync of 4 KiB p50 {} µs, p99 {} µs",
+                self.processors, self.fsync.p50_us, self.fsync.p99_us
+            ),
             format!(
                 "{:<10} {:>7} {:>5} {:>10} {:>9} {:>9} {:>12} {:>7}",
-                "system", "clients", "conns", "writes/s", "p50 µs", "p99 µs", "cpu µs/write", "failed"
+                "system",
+                "clients",
+                "conns",
+                "writes/s",
+                "p50 µs",
+                "p99 µs",
+                "cpu µs/write",
+                "failed"
             ),
         ];
         lines.extend(self.rows.iter().map(|row| {
             format!(
                 "{:<10} {:>7} {:>5} {:>10.0} {:>9} {:>9} {:>12.1} {:>7}",
-                row.system, row.clients, row.connections, row.writes_per_s, row.p50_us, row.p99_us, row.processor_us_per_write, row.failed
+                row.system,
+                row.clients,
+                row.connections,
+                row.writes_per_s,
+                row.p50_us,
+                row.p99_us,
+                row.processor_us_per_write,
+                row.failed
             )
         }));
         lines.extend(self.visible.lines());

@@ -23,15 +23,30 @@ impl Recovery {
     /// The result as a line for people.
     pub fn line(&self) -> String {
         let at = |place: usize| self.0.get(place).copied().unwrap_or_default();
-        format!("all nodes killed at once, to the next change: median {} ms, longest {} ms of {}", at(self.0.len() / 2), at(self.0.len() - 1), self.0.len())
+        format!(
+            "all nodes killed at once, to the next change: median {} ms, longest {} ms of {}",
+            at(self.0.len() / 2),
+            at(self.0.len() - 1),
+            self.0.len()
+        )
     }
 }
 
 /// Kills all nodes several times. After each start they replay from the log what they had only in memory.
-pub async fn run(cluster: &Cluster, org: &'static str, stores: usize) -> Result<Recovery, CallFailed> {
+pub async fn run(
+    cluster: &Cluster,
+    org: &'static str,
+    stores: usize,
+) -> Result<Recovery, CallFailed> {
     let mut took = Vec::new();
     for group in [Some("POS"), None].into_iter().cycle().take(ROUNDS) {
-        load::run(cluster, cluster.leader().await, org, Load { clients: CLIENTS, stores, time: LOADED }).await?;
+        load::run(
+            cluster,
+            cluster.leader().await,
+            org,
+            Load { clients: CLIENTS, stores, time: LOADED },
+        )
+        .await?;
         cluster.nodes().iter().for_each(|node| node.process.kill());
         let began = Instant::now();
         for node in cluster.nodes() {

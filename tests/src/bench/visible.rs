@@ -33,35 +33,56 @@ impl Visible {
     pub fn lines(&self) -> Vec<String> {
         vec![format!(
             "acknowledged to visible on every node, {} samples: p50 {} µs, p99 {} µs (followers p50 {} µs, p99 {} µs; a check alone p50 {} µs)",
-            self.samples, self.every_node_p50_us, self.every_node_p99_us, self.followers_p50_us, self.followers_p99_us, self.check_p50_us
+            self.samples,
+            self.every_node_p50_us,
+            self.every_node_p99_us,
+            self.followers_p50_us,
+            self.followers_p99_us,
+            self.check_p50_us
         )]
     }
 }
 
 /// Makes and follows one write after the other, for `time`.
-pub async fn run(cluster: &Cluster, leader: u64, org: &str, time: Duration) -> Result<Visible, CallFailed> {
+pub async fn run(
+    cluster: &Cluster,
+    leader: u64,
+    org: &str,
+    time: Duration,
+) -> Result<Visible, CallFailed> {
     let (mut every, mut followers, mut alone) = (Vec::new(), Vec::new(), Vec::new());
     let until = Instant::now() + time;
     for group in ["Instore", "Admin"].into_iter().cycle() {
         if Instant::now() >= until {
             break;
         }
-        let (receipt, _) = cluster.node(leader).caller.change(&seed::allocate(org, &["s1"], Some(group))).await;
+        let (receipt, _) =
+            cluster.node(leader).caller.change(&seed::allocate(org, &["s1"], Some(group))).await;
         let acknowledged = Instant::now();
         let seen = join_all(cluster.nodes().iter().map(async |node| {
-            let question = check_of(org, "till:s1/t1", "GET", "/v2/tasks", At::AtLeast(receipt.clone()));
+            let question =
+                check_of(org, "till:s1/t1", "GET", "/v2/tasks", At::AtLeast(receipt.clone()));
             let reply = node.caller.check(question).await;
             (node.id, acknowledged.elapsed(), reply)
         }))
         .await;
         for (node, _, reply) in &seen {
             let reply = reply.as_ref().map_err(Clone::clone)?;
-            assert_eq!(reply.reason, "permit_group", "node {node} at the receipt {receipt}: {reply:?}");
+            assert_eq!(
+                reply.reason, "permit_group",
+                "node {node} at the receipt {receipt}: {reply:?}"
+            );
         }
         every.extend(seen.iter().map(|(_, took, _)| *took).max());
-        followers.extend(seen.iter().filter(|(node, ..)| *node != leader).map(|(_, took, _)| *took).max());
+        followers.extend(
+            seen.iter().filter(|(node, ..)| *node != leader).map(|(_, took, _)| *took).max(),
+        );
         let began = Instant::now();
-        cluster.node(leader).caller.check(check_of(org, "till:s1/t1", "GET", "/v2/tasks", At::Local)).await?;
+        cluster
+            .node(leader)
+            .caller
+            .check(check_of(org, "till:s1/t1", "GET", "/v2/tasks", At::Local))
+            .await?;
         alone.push(began.elapsed());
     }
     Ok(Visible {

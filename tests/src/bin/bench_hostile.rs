@@ -9,7 +9,9 @@ use std::time::{Duration, Instant};
 use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::flood::{self, Attack, Flood, HONEST, HOSTILE};
 use bailiwick_tests::harness::stats::percentile;
-use bailiwick_tests::harness::{Caller, Cluster, Credential, Settings, check_of, new_id, seed, writes};
+use bailiwick_tests::harness::{
+    Caller, Cluster, Credential, Settings, check_of, new_id, seed, writes,
+};
 use clap::Parser;
 use futures::StreamExt;
 use futures::future::join_all;
@@ -48,7 +50,8 @@ struct Options {
 }
 
 /// The names of the figures of one measurement, each of which is a time.
-const FIGURES: [&str; 5] = ["check p50", "check p99", "check p99.9", "change p99", "nodes' processor time in a second"];
+const FIGURES: [&str; 5] =
+    ["check p50", "check p99", "check p99.9", "change p99", "nodes' processor time in a second"];
 type Figures = [Duration; FIGURES.len()];
 
 #[tokio::main]
@@ -70,14 +73,29 @@ async fn run(options: Options) -> Result<(), String> {
     }
     let program = std::env::current_exe().map_err(|why| why.to_string())?;
     if options.callers_first {
-        let set = Command::new("chrt").args(["--fifo", "--reset-on-fork", "--all-tasks", "--pid", "1", &std::process::id().to_string()]).status();
-        set.is_ok_and(|status| status.success()).then_some(()).ok_or("--callers-first needs root, and `chrt` of util-linux")?;
+        let set = Command::new("chrt")
+            .args([
+                "--fifo",
+                "--reset-on-fork",
+                "--all-tasks",
+                "--pid",
+                "1",
+                &std::process::id().to_string(),
+            ])
+            .status();
+        set.is_ok_and(|status| status.success())
+            .then_some(())
+            .ok_or("--callers-first needs root, and `chrt` of util-linux")?;
     }
     let attacks = if options.attacks.is_empty() { Attack::all() } else { &options.attacks };
     let cluster = Cluster::start(settings).await;
     flood::establish(&cluster.node(1).caller).await;
-    let (tills, owner) = (Credential::Token(flood::tills(&cluster, HONEST).await), Credential::Token(flood::owner(&cluster, HONEST).await));
-    let tills: Vec<Caller> = cluster.nodes().iter().map(|node| cluster.caller(node.id, &tills)).collect();
+    let (tills, owner) = (
+        Credential::Token(flood::tills(&cluster, HONEST).await),
+        Credential::Token(flood::owner(&cluster, HONEST).await),
+    );
+    let tills: Vec<Caller> =
+        cluster.nodes().iter().map(|node| cluster.caller(node.id, &tills)).collect();
     let owner = cluster.caller(cluster.leader().await, &owner);
     let measure = async |seconds| measure(&cluster, &tills, &owner, &options, seconds).await;
 
@@ -91,35 +109,71 @@ async fn run(options: Options) -> Result<(), String> {
         let beside = measure(options.seconds).await;
         let counts = flood.end().await;
         (calls, refused) = (calls + counts.0, refused + counts.1);
-        eprintln!("pair {pair}: {} {} µs alone, {} µs beside the flood", FIGURES[1], alone[1].as_micros(), beside[1].as_micros());
+        eprintln!(
+            "pair {pair}: {} {} µs alone, {} µs beside the flood",
+            FIGURES[1],
+            alone[1].as_micros(),
+            beside[1].as_micros()
+        );
         pairs.push([alone, beside]);
     }
 
-    let median = |figure: usize, side: usize| percentile(&mut pairs.iter().map(|pair| pair[side][figure]).collect::<Vec<_>>(), 50.0).as_micros();
-    let rows = FIGURES.iter().enumerate().map(|(figure, name)| (name, median(figure, 0), median(figure, 1))).filter(|(_, alone, _)| *alone > 0);
+    let median = |figure: usize, side: usize| {
+        percentile(&mut pairs.iter().map(|pair| pair[side][figure]).collect::<Vec<_>>(), 50.0)
+            .as_micros()
+    };
+    let rows = FIGURES
+        .iter()
+        .enumerate()
+        .map(|(figure, name)| (name, median(figure, 0), median(figure, 1)))
+        .filter(|(_, alone, _)| *alone > 0);
     let text = if options.json {
         let rows: Vec<_> = rows.map(|(name, alone, beside)| serde_json::json!({ "figure": name, "alone_us": alone, "beside_us": beside })).collect();
-        serde_json::json!({ "medians": rows, "flood_calls": calls, "flood_refused": refused }).to_string()
+        serde_json::json!({ "medians": rows, "flood_calls": calls, "flood_refused": refused })
+            .to_string()
     } else {
-        let head = format!("{:<34} {:>9} {:>9} {:>6}\n", format!("medians of {} pairs, µs", options.pairs), "alone", "beside", "×");
-        let rows: String = rows.map(|(name, alone, beside)| format!("{name:<34} {alone:>9} {beside:>9} {:>6.2}\n", beside as f64 / alone as f64)).collect();
-        format!("{head}{rows}{calls} calls of the floods were answered, {refused} of them by `overloaded`")
+        let head = format!(
+            "{:<34} {:>9} {:>9} {:>6}\n",
+            format!("medians of {} pairs, µs", options.pairs),
+            "alone",
+            "beside",
+            "×"
+        );
+        let rows: String = rows
+            .map(|(name, alone, beside)| {
+                format!("{name:<34} {alone:>9} {beside:>9} {:>6.2}\n", beside as f64 / alone as f64)
+            })
+            .collect();
+        format!(
+            "{head}{rows}{calls} calls of the floods were answered, {refused} of them by `overloaded`"
+        )
     };
     writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string())
 }
 
 /// Sends checks to every node, and changes to the leader. Each check has to be permitted, and each change committed.
-async fn measure(cluster: &Cluster, tills: &[Caller], owner: &Caller, options: &Options, seconds: u32) -> Figures {
-    let used = || cluster.nodes().iter().map(|node| node.process.processor_time()).sum::<Duration>();
+async fn measure(
+    cluster: &Cluster,
+    tills: &[Caller],
+    owner: &Caller,
+    options: &Options,
+    seconds: u32,
+) -> Figures {
+    let used =
+        || cluster.nodes().iter().map(|node| node.process.processor_time()).sum::<Duration>();
     let checks = tills.iter().map(|caller| {
         at_a_rate(options.checks, seconds, async |_| {
-            let reply = caller.check(check_of(HONEST, "till:s1/t1", "GET", "/v2/customers/42", At::Local)).await.expect("an answer");
+            let reply = caller
+                .check(check_of(HONEST, "till:s1/t1", "GET", "/v2/customers/42", At::Local))
+                .await
+                .expect("an answer");
             assert_eq!(reply.decision, "permit", "{reply:?}");
         })
     });
     let changes = at_a_rate(options.changes, seconds, async |number| {
         let group = if number % 2 == 0 { "Instore" } else { "Admin" };
-        let tried = writes::by_node(owner, new_id(), &seed::allocate(HONEST, &["s2"], Some(group))).await;
+        let tried =
+            writes::by_node(owner, new_id(), &seed::allocate(HONEST, &["s2"], Some(group))).await;
         assert!(matches!(tried, writes::Tried::Committed { .. }), "{tried:?}");
     });
     let before = used();

@@ -8,7 +8,7 @@ use std::process::{Child, Command, ExitCode, Stdio};
 
 use bailiwick_node::doors::web::envoy::{AttributeContext, CheckRequest, HttpRequest, Request};
 use bailiwick_node::doors::web::grpc::framed;
-use bailiwick_tests::harness::{Asked, Cluster, Gateway, Settings, ports, seed, until, BOUND};
+use bailiwick_tests::harness::{Asked, BOUND, Cluster, Gateway, Settings, ports, seed, until};
 use clap::Parser;
 
 /// Questions of gateways, beside a web server that answers without looking.
@@ -27,7 +27,12 @@ struct Options {
 }
 
 const ORG: &str = "bench";
-const CALL: Asked<'static> = Asked { method: "GET", path: "/v2/customers/42", subject: Some("till:s1/t1"), authorization: None };
+const CALL: Asked<'static> = Asked {
+    method: "GET",
+    path: "/v2/customers/42",
+    subject: Some("till:s1/t1"),
+    authorization: None,
+};
 const CONNECTIONS: [usize; 2] = [1, 64];
 
 #[tokio::main]
@@ -62,21 +67,48 @@ fn nginx(folder: &Path, certificate: &Path, port: u16) -> Result<Nginx, String> 
     );
     std::fs::write(folder.join("nginx.conf"), config).map_err(|why| why.to_string())?;
     let mut command = Command::new("nginx");
-    command.arg("-p").arg(folder).args(["-c", "nginx.conf", "-g", "daemon off;"]).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+        .arg("-p")
+        .arg(folder)
+        .args(["-c", "nginx.conf", "-g", "daemon off;"])
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
     command.spawn().map(Nginx).map_err(|why| format!("nginx: {why}"))
 }
 
 /// Runs `h2load`, and returns the number of answers per second.
 fn load(connections: usize, seconds: u64, more: &[String], address: &str) -> Result<f64, String> {
     let mut command = Command::new("h2load");
-    command.args(["-t", "1", "-c", &connections.to_string(), "-m", "1", "-D", &seconds.to_string(), "--warm-up-time", "1"]).args(more).arg(address);
-    let run = command.output().map_err(|why| format!("h2load, of Debian's nghttp2-client: {why}"))?;
+    command
+        .args([
+            "-t",
+            "1",
+            "-c",
+            &connections.to_string(),
+            "-m",
+            "1",
+            "-D",
+            &seconds.to_string(),
+            "--warm-up-time",
+            "1",
+        ])
+        .args(more)
+        .arg(address);
+    let run =
+        command.output().map_err(|why| format!("h2load, of Debian's nghttp2-client: {why}"))?;
     let text = String::from_utf8_lossy(&run.stdout).into_owned();
-    let line = |begins: &str| text.lines().find(|line| line.starts_with(begins)).ok_or_else(|| format!("h2load says: {text}"));
+    let line = |begins: &str| {
+        text.lines()
+            .find(|line| line.starts_with(begins))
+            .ok_or_else(|| format!("h2load says: {text}"))
+    };
     if !line("status codes:")?.contains(" 0 3xx, 0 4xx, 0 5xx") {
         return Err(format!("not all were answered by 200: {text}"));
     }
-    let rate = line("finished in")?.split(", ").nth(1).and_then(|rate| rate.strip_suffix(" req/s")?.parse().ok());
+    let rate = line("finished in")?
+        .split(", ")
+        .nth(1)
+        .and_then(|rate| rate.strip_suffix(" req/s")?.parse().ok());
     rate.ok_or_else(|| format!("h2load says: {text}"))
 }
 
@@ -94,7 +126,10 @@ async fn run(options: Options) -> Result<(), String> {
     let port = ports::free(1)[0];
     let folder = tempfile::tempdir().map_err(|why| why.to_string())?;
     let _nginx = nginx(folder.path(), &cluster.ca().with_file_name("n1.pem"), port)?;
-    until("nginx to listen", BOUND, async || std::net::TcpStream::connect(("127.0.0.1", port)).map(drop).map_err(|why| why.to_string())).await;
+    until("nginx to listen", BOUND, async || {
+        std::net::TcpStream::connect(("127.0.0.1", port)).map(drop).map_err(|why| why.to_string())
+    })
+    .await;
     // Make sure that the answers are right before they are measured.
     for answer in [gateway.nginx(CALL).await?, gateway.envoy(CALL).await?] {
         assert_eq!(answer.reply.reason, "permit_default_group", "{answer:?}");
@@ -102,23 +137,54 @@ async fn run(options: Options) -> Result<(), String> {
 
     let header = |name: &str, value: &str| ["-H".to_owned(), format!("{name}: {value}")];
     let subject = CALL.subject.unwrap_or_default();
-    let asked = [("x-original-method", CALL.method), ("x-original-uri", CALL.path), ("x-bailiwick-subject", subject), ("x-bailiwick-key", key.reveal())];
-    let http: Vec<String> = asked.iter().flat_map(|(name, value)| header(name, value)).chain(["--h1".to_owned()]).collect();
-    let request = HttpRequest { method: CALL.method.to_owned(), path: CALL.path.to_owned(), ..HttpRequest::default() };
+    let asked = [
+        ("x-original-method", CALL.method),
+        ("x-original-uri", CALL.path),
+        ("x-bailiwick-subject", subject),
+        ("x-bailiwick-key", key.reveal()),
+    ];
+    let http: Vec<String> = asked
+        .iter()
+        .flat_map(|(name, value)| header(name, value))
+        .chain(["--h1".to_owned()])
+        .collect();
+    let request = HttpRequest {
+        method: CALL.method.to_owned(),
+        path: CALL.path.to_owned(),
+        ..HttpRequest::default()
+    };
     let request = Some(Request { http: Some(request) });
     let context_extensions = [("subject".to_owned(), subject.to_owned())].into();
-    let question = CheckRequest { attributes: Some(AttributeContext { request, context_extensions, source: None }) };
+    let question = CheckRequest {
+        attributes: Some(AttributeContext { request, context_extensions, source: None }),
+    };
     let body = folder.path().join("question");
     std::fs::write(&body, framed(&question)).map_err(|why| why.to_string())?;
-    let envoy = [("content-type", "application/grpc"), ("te", "trailers"), ("x-bailiwick-key", key.reveal())];
-    let envoy: Vec<String> = envoy.iter().flat_map(|(name, value)| header(name, value)).chain(["-d".to_owned(), body.display().to_string()]).collect();
+    let envoy = [
+        ("content-type", "application/grpc"),
+        ("te", "trailers"),
+        ("x-bailiwick-key", key.reveal()),
+    ];
+    let envoy: Vec<String> = envoy
+        .iter()
+        .flat_map(|(name, value)| header(name, value))
+        .chain(["-d".to_owned(), body.display().to_string()])
+        .collect();
 
     let plain = format!("https://127.0.0.1:{port}/");
     let addresses = [
         ("nginx, HTTP/1.1", vec!["--h1".to_owned()], plain.clone()),
-        ("forward-auth", http, format!("https://{}/authorize/original/trust=subject", node.web_addr)),
+        (
+            "forward-auth",
+            http,
+            format!("https://{}/authorize/original/trust=subject", node.web_addr),
+        ),
         ("nginx, HTTP/2", Vec::new(), plain),
-        ("ext_authz", envoy, format!("https://{}/envoy.service.auth.v3.Authorization/Check", node.web_addr)),
+        (
+            "ext_authz",
+            envoy,
+            format!("https://{}/envoy.service.auth.v3.Authorization/Check", node.web_addr),
+        ),
     ];
     let mut text = String::new();
     let mut all = Vec::new();
@@ -132,7 +198,12 @@ async fn run(options: Options) -> Result<(), String> {
         let rates: Vec<f64> = rates.into_iter().map(median).collect();
         for (pair, names) in rates.chunks(2).zip(addresses.chunks(2)) {
             let share = pair[1] / pair[0];
-            writeln!(text, "{connections:>2} connections: {} {:.0}/s, {} {:.0}/s: {share:.2} ×", names[0].0, pair[0], names[1].0, pair[1]).map_err(|why| why.to_string())?;
+            writeln!(
+                text,
+                "{connections:>2} connections: {} {:.0}/s, {} {:.0}/s: {share:.2} ×",
+                names[0].0, pair[0], names[1].0, pair[1]
+            )
+            .map_err(|why| why.to_string())?;
             all.push(serde_json::json!({"connections": connections, "of": names[1].0, "per_s": pair[1], "nginx_per_s": pair[0], "share": share}));
         }
     }

@@ -57,7 +57,10 @@ async fn main() -> ExitCode {
 type Figure = (&'static str, f64, &'static str);
 
 async fn run(options: Options) -> Result<(), String> {
-    let settings = Settings { under: options.data.clone(), ..Settings::of_folder(options.programs.as_deref())? };
+    let settings = Settings {
+        under: options.data.clone(),
+        ..Settings::of_folder(options.programs.as_deref())?
+    };
     let cluster = Cluster::start(settings).await;
     let node = &cluster.node(1).caller;
     seed::retailer(node, ORG, 1).await;
@@ -65,23 +68,38 @@ async fn run(options: Options) -> Result<(), String> {
     let before = resident(&cluster).await;
     let (stores, tills) = files(&cluster, options.stores)?;
     let cli = cluster.cli(ORG).within(IMPORT_WITHIN);
-    for (name, kind, file) in [("import of stores", "stores", &stores), ("import of tills", "tills", &tills)] {
+    for (name, kind, file) in
+        [("import of stores", "stores", &stores), ("import of tills", "tills", &tills)]
+    {
         let began = Instant::now();
         cli.expect(0, &["import", kind, &file.display().to_string(), "--json"]);
         figures.push((name, began.elapsed().as_secs_f64(), "s"));
     }
     let (revision, ..) = cluster.equal().await;
     let grown = resident(&cluster).await;
-    let most = grown.iter().zip(&before).map(|(now, was)| now.saturating_sub(*was)).max().unwrap_or(0);
-    figures.push(("resident, the largest node", grown.iter().copied().max().unwrap_or(0) as f64 / 1048576.0, "MiB"));
+    let most =
+        grown.iter().zip(&before).map(|(now, was)| now.saturating_sub(*was)).max().unwrap_or(0);
+    figures.push((
+        "resident, the largest node",
+        grown.iter().copied().max().unwrap_or(0) as f64 / 1048576.0,
+        "MiB",
+    ));
     tokio::time::sleep(SETTLED_AFTER).await;
     let settled = resident(&cluster).await.into_iter().max().unwrap_or(0);
-    figures.push(("resident two minutes later, the largest node", settled as f64 / 1048576.0, "MiB"));
+    figures.push((
+        "resident two minutes later, the largest node",
+        settled as f64 / 1048576.0,
+        "MiB",
+    ));
     figures.push(("resident per store and till", most as f64 / options.stores as f64, "bytes"));
 
     let (mut previews, mut changes) = (Vec::new(), Vec::new());
     for round in 0..options.rounds {
-        let command = Command::SetDefault { org: seed_org(), group: Some(if round % 2 == 0 { "Admin" } else { "POS" }.into()), observe: false };
+        let command = Command::SetDefault {
+            org: seed_org(),
+            group: Some(if round % 2 == 0 { "Admin" } else { "POS" }.into()),
+            observe: false,
+        };
         let bytes = encode_command(&command).map_err(|why| why.to_string())?;
         let asked = PreviewRequest { commands: vec![bytes], without_impact: false, at_least: None };
         let began = Instant::now();
@@ -89,14 +107,25 @@ async fn run(options: Options) -> Result<(), String> {
         previews.push(began.elapsed());
         // All imported stores inherit the default, so the preview must count them.
         if reply.impact.stores + 1 < options.stores as u64 || reply.changes_total != 1 {
-            return Err(format!("the preview names {} stores and {} changes", reply.impact.stores, reply.changes_total));
+            return Err(format!(
+                "the preview names {} stores and {} changes",
+                reply.impact.stores, reply.changes_total
+            ));
         }
         let began = Instant::now();
         node.change(&command).await;
         changes.push(began.elapsed());
     }
-    figures.push(("preview of a new default, median", median(&mut previews).as_secs_f64() * 1e3, "ms"));
-    figures.push(("change of the default, acknowledged, median", median(&mut changes).as_secs_f64() * 1e3, "ms"));
+    figures.push((
+        "preview of a new default, median",
+        median(&mut previews).as_secs_f64() * 1e3,
+        "ms",
+    ));
+    figures.push((
+        "change of the default, acknowledged, median",
+        median(&mut changes).as_secs_f64() * 1e3,
+        "ms",
+    ));
 
     let back = 3;
     cluster.stop(back);
@@ -111,12 +140,21 @@ async fn run(options: Options) -> Result<(), String> {
         ..CheckRequest::default()
     };
     until("the node answers checks again", BACK_WITHIN, async || {
-        let reply = cluster.node(back).caller.check(asked.clone()).await.map_err(|why| why.to_string())?;
-        if reply.revision >= revision && reply.decision != "indeterminate" { Ok(()) } else { Err(format!("{reply:?}")) }
+        let reply =
+            cluster.node(back).caller.check(asked.clone()).await.map_err(|why| why.to_string())?;
+        if reply.revision >= revision && reply.decision != "indeterminate" {
+            Ok(())
+        } else {
+            Err(format!("{reply:?}"))
+        }
     })
     .await;
     figures.push(("a node's restart, until it answers", began.elapsed().as_secs_f64(), "s"));
-    figures.push(("resident after the restart", resident(&cluster).await.last().copied().unwrap_or(0) as f64 / 1048576.0, "MiB"));
+    figures.push((
+        "resident after the restart",
+        resident(&cluster).await.last().copied().unwrap_or(0) as f64 / 1048576.0,
+        "MiB",
+    ));
     cluster.equal().await;
     print(&options, &figures)
 }
@@ -138,7 +176,8 @@ async fn resident(cluster: &Cluster) -> Vec<u64> {
 fn files(cluster: &Cluster, count: usize) -> Result<(PathBuf, PathBuf), String> {
     let (mut stores, mut tills) = ("code,name\n".to_owned(), "store,code\n".to_owned());
     for number in 0..count {
-        let fits = writeln!(stores, "b-{number:07},Store {number}").and_then(|()| writeln!(tills, "b-{number:07},t1"));
+        let fits = writeln!(stores, "b-{number:07},Store {number}")
+            .and_then(|()| writeln!(tills, "b-{number:07},t1"));
         fits.map_err(|why| why.to_string())?;
     }
     let put = |name: &str, text: &str| {

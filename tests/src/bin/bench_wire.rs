@@ -33,7 +33,12 @@ const ORG: &str = "bench";
 /// Checks in one call.
 const MANY: usize = 1_000;
 /// Calls that are permitted to tills under the default group.
-const CALLS: [(&str, &str); 4] = [("GET", "/v2/customers/42"), ("POST", "/v2/customers/42"), ("POST", "/v2/customers/lookup"), ("GET", "/v2/products/7")];
+const CALLS: [(&str, &str); 4] = [
+    ("GET", "/v2/customers/42"),
+    ("POST", "/v2/customers/42"),
+    ("POST", "/v2/customers/lookup"),
+    ("GET", "/v2/products/7"),
+];
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -55,12 +60,16 @@ async fn run(options: Options) -> Result<(), String> {
     let revision = seed::retailer(&cluster.node(1).caller, ORG, options.stores).await;
     cluster.reached(revision).await;
     let time = Duration::from_secs(options.seconds);
-    let (alone, many) = (alone(&cluster, options.stores, time).await, many(&cluster, options.stores, time).await);
-    let ((p50, p99), (per_second, processor)) = (alone.map_err(|why| why.to_string())?, many.map_err(|why| why.to_string())?);
+    let (alone, many) =
+        (alone(&cluster, options.stores, time).await, many(&cluster, options.stores, time).await);
+    let ((p50, p99), (per_second, processor)) =
+        (alone.map_err(|why| why.to_string())?, many.map_err(|why| why.to_string())?);
     let text = if options.json {
         serde_json::json!({ "check_p50_us": p50, "check_p99_us": p99, "decisions_per_s": per_second, "node_ns_per_decision": processor }).to_string()
     } else {
-        format!("a check alone: p50 {p50:.0} µs, p99 {p99:.0} µs\n{MANY} in a call: {per_second:.0} decisions/s, {processor:.0} ns of the node's processor time for each")
+        format!(
+            "a check alone: p50 {p50:.0} µs, p99 {p99:.0} µs\n{MANY} in a call: {per_second:.0} decisions/s, {processor:.0} ns of the node's processor time for each"
+        )
     };
     writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string())
 }
@@ -91,8 +100,20 @@ async fn many(cluster: &Cluster, stores: usize, time: Duration) -> Result<(f64, 
     let node = cluster.node(1);
     let checks: Vec<_> = (0..MANY).map(|n| asked(n, stores)).collect();
     let ask = async || {
-        let reply = node.caller.check_many(CheckManyRequest { org: Some(ORG.to_owned()), checks: checks.clone(), ..CheckManyRequest::default() }).await?;
-        assert!(reply.answers.iter().all(|(verdict, _)| verdict == "permit") && reply.answers.len() == MANY, "{:?}", reply.answers.first());
+        let reply = node
+            .caller
+            .check_many(CheckManyRequest {
+                org: Some(ORG.to_owned()),
+                checks: checks.clone(),
+                ..CheckManyRequest::default()
+            })
+            .await?;
+        assert!(
+            reply.answers.iter().all(|(verdict, _)| verdict == "permit")
+                && reply.answers.len() == MANY,
+            "{:?}",
+            reply.answers.first()
+        );
         Ok::<_, CallFailed>(())
     };
     ask().await?;

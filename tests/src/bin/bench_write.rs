@@ -52,18 +52,28 @@ async fn main() -> ExitCode {
 }
 
 async fn run(options: Options) -> Result<(), String> {
-    let beside = std::env::current_exe().map_err(|why| why.to_string())?.with_file_name("bailiwick-node");
+    let beside =
+        std::env::current_exe().map_err(|why| why.to_string())?.with_file_name("bailiwick-node");
     let node_program = options.node.unwrap_or(beside);
     if !node_program.is_file() {
-        return Err(format!("`{}` is not there: build it with `cargo build --release -p bailiwick-node`, or name it by --node", node_program.display()));
+        return Err(format!(
+            "`{}` is not there: build it with `cargo build --release -p bailiwick-node`, or name it by --node",
+            node_program.display()
+        ));
     }
-    let settings = Settings { under: options.data, ..Settings::shipped(node_program, PathBuf::new()) };
+    let settings =
+        Settings { under: options.data, ..Settings::shipped(node_program, PathBuf::new()) };
     let time = Duration::from_secs(options.seconds);
-    let loads: Vec<Load> = options.clients.iter().map(|clients| Load { clients: (*clients).max(1), stores: options.stores, time }).collect();
+    let loads: Vec<Load> = options
+        .clients
+        .iter()
+        .map(|clients| Load { clients: (*clients).max(1), stores: options.stores, time })
+        .collect();
     let failed = |why: CallFailed| why.to_string();
 
     let cluster = Cluster::start(settings).await;
-    let fsync = disk::measure(cluster.folder()).map_err(|why| format!("the disk can't be measured: {why}"))?;
+    let fsync = disk::measure(cluster.folder())
+        .map_err(|why| format!("the disk can't be measured: {why}"))?;
     let revision = seed::retailer(&cluster.node(1).caller, ORG, options.stores).await;
     cluster.reached(revision).await;
     let leader = cluster.leader().await;
@@ -75,7 +85,9 @@ async fn run(options: Options) -> Result<(), String> {
     // Make sure that all nodes have the same state before their figures are reported.
     cluster.equal().await;
     if cluster.leader().await != leader {
-        eprintln!("bench_write: the leader changed on the way: these figures have an election in them");
+        eprintln!(
+            "bench_write: the leader changed on the way: these figures have an election in them"
+        );
     }
 
     let processors = std::thread::available_parallelism().map_or(1, usize::from);

@@ -9,7 +9,10 @@ use clap::Parser;
 
 /// Breaks a cluster under load for a while; fails at the first answer, change or pause that isn't as docs/RELIABILITY.md promises.
 #[derive(Parser)]
-#[command(name = "chaos", after_help = "Example:\n  scripts/chaos --seconds 600 --seed 7 --nodes 5")]
+#[command(
+    name = "chaos",
+    after_help = "Example:\n  scripts/chaos --seconds 600 --seed 7 --nodes 5"
+)]
 struct Options {
     /// How long faults go on
     #[arg(long, default_value_t = 60)]
@@ -32,7 +35,10 @@ async fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let story = Story::begin_by("chaos", format!("scripts/chaos --seconds {seconds} --seed {seed} --nodes {nodes}"));
+    let story = Story::begin_by(
+        "chaos",
+        format!("scripts/chaos --seconds {seconds} --seed {seed} --nodes {nodes}"),
+    );
     let judged = tokio::select! {
         judged = run(Plan { lasts: Duration::from_secs(seconds), seed, nodes }, settings, &story) => judged,
         // What the run has made goes with it: processes, networks, disks.

@@ -15,7 +15,10 @@ use serde_json::{Value, json};
 /// Builds a retailer, makes random lawful changes, and judges: every step is in the audit; undone in reverse, the content hash
 /// is the first again; exported, wiped and applied, it is the same.
 #[derive(Parser)]
-#[command(name = "year", after_help = "Example:\n  scripts/year --changes 1000 --stores stores.csv --map code=store_id --map name=address")]
+#[command(
+    name = "year",
+    after_help = "Example:\n  scripts/year --changes 1000 --stores stores.csv --map code=store_id --map name=address"
+)]
 struct Options {
     /// Changes, one after the other
     #[arg(long, default_value_t = 10_000)]
@@ -55,7 +58,10 @@ async fn main() -> ExitCode {
 }
 
 async fn run(options: Options) -> Result<(), String> {
-    let settings = Settings { under: options.data.clone(), ..Settings::of_folder(options.programs.as_deref())? };
+    let settings = Settings {
+        under: options.data.clone(),
+        ..Settings::of_folder(options.programs.as_deref())?
+    };
     let listed = match &options.stores {
         Some(file) => options::listed(file, &options.maps)?,
         None => Vec::new(),
@@ -66,16 +72,28 @@ async fn run(options: Options) -> Result<(), String> {
     let began = Instant::now();
     let (mut lived, commands) = Lived::build(&cluster, options.size, &listed, options.seed).await?;
     let first = lived.agreed("as the year begins").await;
-    told("build", began, json!({"size": format!("{:?}", options.size), "commands": commands, "content": first}))?;
+    told(
+        "build",
+        began,
+        json!({"size": format!("{:?}", options.size), "commands": commands, "content": first}),
+    )?;
 
     let began = Instant::now();
     let refused = lived.live(options.changes).await?;
     let last = lived.agreed("as the year ends").await;
-    told("changes", began, json!({"seed": options.seed, "changes": options.changes, "draws_refused": refused, "content": last}))?;
+    told(
+        "changes",
+        began,
+        json!({"seed": options.seed, "changes": options.changes, "draws_refused": refused, "content": last}),
+    )?;
 
     let began = Instant::now();
     let audited = lived.audited().await?;
-    told("audit", began, json!({"entries_of_changes": audited.changes, "entries_of_time": audited.ticks}))?;
+    told(
+        "audit",
+        began,
+        json!({"entries_of_changes": audited.changes, "entries_of_time": audited.ticks}),
+    )?;
 
     let began = Instant::now();
     let file = cluster.folder().join("retailer.yaml").display().to_string();
@@ -100,7 +118,9 @@ async fn run(options: Options) -> Result<(), String> {
     let began = Instant::now();
     let anew = made_anew(&cluster, &file).await?;
     if anew != last {
-        return Err(format!("exported, wiped and applied, the content is {anew}, and it was {last}"));
+        return Err(format!(
+            "exported, wiped and applied, the content is {anew}, and it was {last}"
+        ));
     }
     told("wipe and apply", began, json!({"content": anew}))
 }
@@ -110,7 +130,17 @@ fn tell(as_json: bool, part: &str, began: Instant, of: &Value) -> Result<(), Str
     let line = if as_json {
         json!({"part": part, "seconds": seconds, "of": of}).to_string()
     } else {
-        let fields: Vec<String> = of.as_object().into_iter().flatten().map(|(name, value)| format!("{name} {}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))).collect();
+        let fields: Vec<String> = of
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(name, value)| {
+                format!(
+                    "{name} {}",
+                    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+                )
+            })
+            .collect();
         format!("{part:<14} {seconds:>7.1} s  {}", fields.join(", "))
     };
     writeln!(std::io::stdout(), "{line}").map_err(|why| why.to_string())

@@ -47,9 +47,12 @@ impl Fault {
     fn nodes(&self) -> &[u64] {
         match self {
             Self::Killed(nodes) | Self::PowerLost(nodes) => nodes,
-            Self::Paused(node) | Self::CutOff(node) | Self::Deaf(node, _) | Self::WrongClock(node, _) | Self::DiskHangs(node) | Self::DiskFull(node, _) => {
-                std::slice::from_ref(node)
-            }
+            Self::Paused(node)
+            | Self::CutOff(node)
+            | Self::Deaf(node, _)
+            | Self::WrongClock(node, _)
+            | Self::DiskHangs(node)
+            | Self::DiskFull(node, _) => std::slice::from_ref(node),
         }
     }
 

@@ -28,10 +28,21 @@ impl Groups {
         let (caller, mut all) = (&cluster.node(1).caller, BTreeMap::new());
         for group in [Some("Instore"), Some("POS"), Some("Admin"), None] {
             let (receipt, _) = caller.change(&seed::allocate(org, &[store], group)).await;
-            let reply = caller.check(check_of(org, &format!("till:{store}/t1"), CALL.0, CALL.1, At::AtLeast(receipt))).await;
+            let reply = caller
+                .check(check_of(
+                    org,
+                    &format!("till:{store}/t1"),
+                    CALL.0,
+                    CALL.1,
+                    At::AtLeast(receipt),
+                ))
+                .await;
             all.insert(group, reply.expect("an answer").decision == "permit");
         }
-        assert!(all.values().collect::<BTreeSet<_>>().len() == 2, "a call that all groups are permitted, or none, shows nothing: {all:?}");
+        assert!(
+            all.values().collect::<BTreeSet<_>>().len() == 2,
+            "a call that all groups are permitted, or none, shows nothing: {all:?}"
+        );
         Self(all)
     }
 }
@@ -58,7 +69,10 @@ impl Asker {
     /// Starts the loop. Every fourth question is linearizable.
     pub fn start(cluster: &Cluster, node: u64, org: &'static str, stores: &[String]) -> Self {
         let caller = cluster.caller(node, &Credential::Certificate(cluster.operator().clone()));
-        let checks: Vec<_> = stores.iter().map(|store| (format!("till:{store}/t1"), CALL.0.to_owned(), CALL.1.to_owned())).collect();
+        let checks: Vec<_> = stores
+            .iter()
+            .map(|store| (format!("till:{store}/t1"), CALL.0.to_owned(), CALL.1.to_owned()))
+            .collect();
         let stop = Arc::new(AtomicBool::new(false));
         let stopped = Arc::clone(&stop);
         let task = tokio::spawn(async move {
@@ -71,12 +85,27 @@ impl Asker {
                 let at = if linearizable { At::Linearizable } else { At::Local };
                 let asked = Instant::now();
                 // A node that is down, cut off or too stale has no answer; that is as promised.
-                if let Ok(reply) = caller.check_many(CheckManyRequest { org: Some(org.to_owned()), checks: checks.clone(), at, ..CheckManyRequest::default() }).await
+                if let Ok(reply) = caller
+                    .check_many(CheckManyRequest {
+                        org: Some(org.to_owned()),
+                        checks: checks.clone(),
+                        at,
+                        ..CheckManyRequest::default()
+                    })
+                    .await
                     && reply.answers.iter().all(|(decision, _)| decision != CANT_TELL)
                 {
-                    let permits = reply.answers.iter().map(|(decision, _)| decision == "permit").collect();
+                    let permits =
+                        reply.answers.iter().map(|(decision, _)| decision == "permit").collect();
                     let staleness = Duration::from_millis(reply.staleness_ms);
-                    all.push(Answer { node, linearizable, asked, revision: reply.revision, staleness, permits });
+                    all.push(Answer {
+                        node,
+                        linearizable,
+                        asked,
+                        revision: reply.revision,
+                        staleness,
+                        permits,
+                    });
                 }
                 pause().await;
             }
@@ -107,12 +136,14 @@ pub struct History {
 impl History {
     /// Builds the history from the acknowledged writes, which were compared with the audit before.
     pub fn of(log: &Log, groups: &Groups, stores: &[String]) -> Self {
-        let place: BTreeMap<&str, usize> = stores.iter().enumerate().map(|(at, store)| (store.as_str(), at)).collect();
+        let place: BTreeMap<&str, usize> =
+            stores.iter().enumerate().map(|(at, store)| (store.as_str(), at)).collect();
         let mut permits = vec![BTreeMap::new(); stores.len()];
         for Written { store, group, revision, .. } in log.written() {
             permits[place[store.as_str()]].insert(*revision, groups.0[group]);
         }
-        let mut acknowledged: Vec<(Instant, Revision)> = log.written().iter().map(|written| (written.acknowledged, written.revision)).collect();
+        let mut acknowledged: Vec<(Instant, Revision)> =
+            log.written().iter().map(|written| (written.acknowledged, written.revision)).collect();
         acknowledged.sort();
         let mut highest = Revision(0);
         for (_, revision) in &mut acknowledged {
@@ -124,15 +155,35 @@ impl History {
 
     /// Asserts that an answer agrees with the history.
     pub fn judge(&self, answer: &Answer) {
-        let was = |of: &BTreeMap<Revision, bool>| of.range(..=answer.revision).next_back().map_or(self.inherited, |(_, permits)| *permits);
+        let was = |of: &BTreeMap<Revision, bool>| {
+            of.range(..=answer.revision).next_back().map_or(self.inherited, |(_, permits)| *permits)
+        };
         for (at, (permits, of)) in answer.permits.iter().zip(&self.permits).enumerate() {
-            assert_eq!(*permits, was(of), "store {at} at revision {}, says node {}: {answer:?}", answer.revision, answer.node);
+            assert_eq!(
+                *permits,
+                was(of),
+                "store {at} at revision {}, says node {}: {answer:?}",
+                answer.revision,
+                answer.node
+            );
         }
-        assert!(answer.linearizable || answer.staleness <= STALENESS_MAX, "node {} decided from a state that was too old: {answer:?}", answer.node);
+        assert!(
+            answer.linearizable || answer.staleness <= STALENESS_MAX,
+            "node {} decided from a state that was too old: {answer:?}",
+            answer.node
+        );
         let told = if answer.linearizable { Duration::ZERO } else { answer.staleness };
         let Some(known) = answer.asked.checked_sub(told) else { return };
         let before = self.acknowledged.partition_point(|(moment, _)| *moment < known);
-        let Some((_, least)) = before.checked_sub(1).and_then(|last| self.acknowledged.get(last)) else { return };
-        assert!(answer.revision >= *least, "node {} answered from revision {}, and {least} was acknowledged by then: {answer:?}", answer.node, answer.revision);
+        let Some((_, least)) = before.checked_sub(1).and_then(|last| self.acknowledged.get(last))
+        else {
+            return;
+        };
+        assert!(
+            answer.revision >= *least,
+            "node {} answered from revision {}, and {least} was acknowledged by then: {answer:?}",
+            answer.node,
+            answer.revision
+        );
     }
 }

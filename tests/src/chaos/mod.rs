@@ -71,8 +71,10 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     let groups = Groups::learn(&cluster, ORG, &stores[0]).await;
     let (base, ..) = cluster.equal().await;
 
-    let writers = Stream::start(ORG, stores.chunks(STORES_EACH), &[Route::Client(cluster.client())]);
-    let askers: Vec<Asker> = cluster.nodes().iter().map(|node| Asker::start(&cluster, node.id, ORG, &stores)).collect();
+    let writers =
+        Stream::start(ORG, stores.chunks(STORES_EACH), &[Route::Client(cluster.client())]);
+    let askers: Vec<Asker> =
+        cluster.nodes().iter().map(|node| Asker::start(&cluster, node.id, ORG, &stores)).collect();
     let (mut dice, mut judged, began) = (Dice::new(plan.seed), Judged::default(), Instant::now());
     while began.elapsed() < plan.lasts {
         writers.acknowledged(CHANGES_BETWEEN).await;
@@ -81,7 +83,8 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
             let second = Fault::draw(&mut dice, &cluster).await;
             faults.extend(Some(second).filter(|second| !second.meets(&faults[0])));
         }
-        let lasts = Duration::from_millis((LASTS_MS.0 + dice.below(LASTS_MS.1 - LASTS_MS.0)) as u64);
+        let lasts =
+            Duration::from_millis((LASTS_MS.0 + dice.below(LASTS_MS.1 - LASTS_MS.0)) as u64);
         story.phase(&format!("{faults:?} for {lasts:?}"));
         faults.iter().for_each(|fault| fault.begin(&cluster));
         // Here the test really waits for a time: the fault has to last.
@@ -92,7 +95,10 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
         let healed = Instant::now();
         writers.acknowledged(WRITERS).await;
         let took = healed.elapsed();
-        assert!(took <= PROGRESS_WITHIN, "changes went on {took:?} after {faults:?}, promised are {PROGRESS_WITHIN:?}");
+        assert!(
+            took <= PROGRESS_WITHIN,
+            "changes went on {took:?} after {faults:?}, promised are {PROGRESS_WITHIN:?}"
+        );
         judged.slowest = judged.slowest.max(took);
         judged.faults += faults.len();
     }

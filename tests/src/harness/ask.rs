@@ -18,5 +18,12 @@ pub fn code<T: std::str::FromStr<Err: std::fmt::Display>>(text: &str) -> T {
 
 /// A check of this org, subject, action and resource.
 pub fn check_of(org: &str, subject: &str, action: &str, resource: &str, at: At) -> CheckRequest {
-    CheckRequest { org: Some(org.to_owned()), subject: subject.to_owned(), action: action.to_owned(), resource: resource.to_owned(), at, ..CheckRequest::default() }
+    CheckRequest {
+        org: Some(org.to_owned()),
+        subject: subject.to_owned(),
+        action: action.to_owned(),
+        resource: resource.to_owned(),
+        at,
+        ..CheckRequest::default()
+    }
 }

@@ -142,9 +142,13 @@ impl Caller {
 
     /// A new connection for a service.
     pub async fn connect(&self, service: &str) -> Result<Connected, CallFailed> {
-        let hello = ClientHello { rules: self.rules, ..ClientHello::new(service, "bailiwick-tests") }.with_token(self.token.clone());
+        let hello =
+            ClientHello { rules: self.rules, ..ClientHello::new(service, "bailiwick-tests") }
+                .with_token(self.token.clone());
         let name = server_name_of(&self.addr).map_err(|why| CallFailed::Lost(why.to_string()))?;
-        connect(&Tcp, &self.addr, self.tls.clone(), name, &hello).await.map_err(|why| CallFailed::Lost(why.to_string()))
+        connect(&Tcp, &self.addr, self.tls.clone(), name, &hello)
+            .await
+            .map_err(|why| CallFailed::Lost(why.to_string()))
     }
 
     /// Decides one check.
@@ -153,7 +157,10 @@ impl Caller {
     }
 
     /// Decides several at one revision.
-    pub async fn check_many(&self, request: CheckManyRequest) -> Result<CheckManyReply, CallFailed> {
+    pub async fn check_many(
+        &self,
+        request: CheckManyRequest,
+    ) -> Result<CheckManyReply, CallFailed> {
         call!(self, check, CheckClient, "check", check_many(request))
     }
 
@@ -174,11 +181,15 @@ impl Caller {
         until(&format!("`{}` through `{}`", command.name(), self.addr), BOUND, async || {
             let answer = self.submit(request.clone()).await;
             match &answer {
-                Ok(SubmitReply::Committed { receipt, revision, .. }) => return Ok((receipt.clone(), *revision)),
+                Ok(SubmitReply::Committed { receipt, revision, .. }) => {
+                    return Ok((receipt.clone(), *revision));
+                }
                 Ok(SubmitReply::Unknown { .. }) => {}
                 Err(CallFailed::Lost(_)) => self.forget().await,
                 Err(why) if why.code() == Some(ApiError::UNAVAILABLE) => {}
-                Ok(_) | Err(_) => panic!("`{}` through `{}`: {answer:?}", command.name(), self.addr),
+                Ok(_) | Err(_) => {
+                    panic!("`{}` through `{}`: {answer:?}", command.name(), self.addr)
+                }
             }
             Err(format!("{answer:?}"))
         })
@@ -189,7 +200,9 @@ impl Caller {
     pub async fn refused(&self, command: &Command) -> RejectionBody {
         match self.submit(request(new_id(), command)).await {
             Ok(SubmitReply::Rejected(rejection)) => rejection,
-            other => panic!("`{}` through `{}` should be rejected: {other:?}", command.name(), self.addr),
+            other => {
+                panic!("`{}` through `{}` should be rejected: {other:?}", command.name(), self.addr)
+            }
         }
     }
 
@@ -220,7 +233,17 @@ impl Caller {
 
     /// The first rows of a list of an org.
     pub async fn rows(&self, org: &str, list: List, at: At) -> Result<ListReply, CallFailed> {
-        self.list(ListQuery { org: org.parse().ok(), list, text: String::new(), anchor: Default::default(), limit: 1_000 }, at).await
+        self.list(
+            ListQuery {
+                org: org.parse().ok(),
+                list,
+                text: String::new(),
+                anchor: Default::default(),
+                limit: 1_000,
+            },
+            at,
+        )
+        .await
     }
 
     /// One object.
@@ -239,7 +262,12 @@ impl Caller {
     }
 
     /// What differs between two revisions of an org, and whose access does.
-    pub async fn diff(&self, org: Option<OrgCode>, from: Revision, to: Revision) -> Result<DiffReply, CallFailed> {
+    pub async fn diff(
+        &self,
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> Result<DiffReply, CallFailed> {
         call!(self, browse, BrowseClient, "browse", diff(org, from, to))
     }
 
@@ -259,7 +287,10 @@ impl Caller {
     }
 
     /// A page of the scopes that a subject holds.
-    pub async fn effective_scopes(&self, request: ScopesRequest) -> Result<ScopesReply, CallFailed> {
+    pub async fn effective_scopes(
+        &self,
+        request: ScopesRequest,
+    ) -> Result<ScopesReply, CallFailed> {
         call!(self, browse, BrowseClient, "browse", effective_scopes(request))
     }
 
@@ -279,7 +310,10 @@ impl Caller {
     }
 
     /// Changes the cluster's members.
-    pub async fn change_members(&self, request: MemberChangeRequest) -> Result<MemberChangeReply, CallFailed> {
+    pub async fn change_members(
+        &self,
+        request: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, CallFailed> {
         call!(self, cluster, ClusterClient, "cluster", change_members(request))
     }
 

@@ -53,7 +53,10 @@ impl CheckLoop {
 
     /// Waits until `count` checks have been answered in all.
     pub async fn reached(&self, count: u64) {
-        until(&format!("checks on node {}", self.node), BOUND, async || enough(self.count.load(Ordering::Relaxed), count)).await;
+        until(&format!("checks on node {}", self.node), BOUND, async || {
+            enough(self.count.load(Ordering::Relaxed), count)
+        })
+        .await;
     }
 
     /// The node it asks.
@@ -70,7 +73,12 @@ impl CheckLoop {
         let failures = self.task.await.expect("the loop ended");
         let count = self.count.load(Ordering::Relaxed);
         let told = &failures[..failures.len().min(TOLD)];
-        assert!(failures.is_empty(), "of {count} checks on node {}, {} calls failed: {told:#?}", self.node, failures.len());
+        assert!(
+            failures.is_empty(),
+            "of {count} checks on node {}, {} calls failed: {told:#?}",
+            self.node,
+            failures.len()
+        );
         count
     }
 }
@@ -85,8 +93,20 @@ async fn ask(caller: &Caller, org: &str, each: usize) -> Result<(), String> {
         };
     }
     let checks = vec![(subject.to_owned(), action.to_owned(), resource.to_owned()); each];
-    match caller.check_many(CheckManyRequest { org: Some(org.to_owned()), checks, ..CheckManyRequest::default() }).await {
-        Ok(reply) if reply.answers.len() == each && reply.answers.iter().all(|(decision, _)| decision == "permit") => Ok(()),
+    match caller
+        .check_many(CheckManyRequest {
+            org: Some(org.to_owned()),
+            checks,
+            ..CheckManyRequest::default()
+        })
+        .await
+    {
+        Ok(reply)
+            if reply.answers.len() == each
+                && reply.answers.iter().all(|(decision, _)| decision == "permit") =>
+        {
+            Ok(())
+        }
         Ok(reply) => Err(format!("{:?} at revision {}", reply.answers.first(), reply.revision)),
         Err(why) => Err(why.to_string()),
     }

@@ -40,7 +40,14 @@ pub struct Ran {
 
 impl Cli {
     /// The console's program as an operator with a certificate.
-    pub fn new(program: &Path, home: &Path, nodes: &[String], ca: &Path, own: &KeyFiles, org: &str) -> Self {
+    pub fn new(
+        program: &Path,
+        home: &Path,
+        nodes: &[String],
+        ca: &Path,
+        own: &KeyFiles,
+        org: &str,
+    ) -> Self {
         let mut cli = Self::bare(program, home);
         cli.flag("--nodes", &nodes.join(","));
         cli.flag("--ca", &ca.display().to_string());
@@ -52,7 +59,12 @@ impl Cli {
 
     /// A program without such flags, for the node's own commands.
     pub fn bare(program: &Path, home: &Path) -> Self {
-        Self { program: program.to_owned(), home: home.to_owned(), flags: Vec::new(), run_max: RUN_MAX }
+        Self {
+            program: program.to_owned(),
+            home: home.to_owned(),
+            flags: Vec::new(),
+            run_max: RUN_MAX,
+        }
     }
 
     fn flag(&mut self, name: &str, value: &str) {
@@ -74,7 +86,9 @@ impl Cli {
     /// Runs the program and waits for its end.
     pub fn run(&self, args: &[&str]) -> Ran {
         let mut command = Command::new(&self.program);
-        for (key, _) in std::env::vars_os().filter(|(key, _)| key.to_string_lossy().starts_with("BAILIWICK_")) {
+        for (key, _) in
+            std::env::vars_os().filter(|(key, _)| key.to_string_lossy().starts_with("BAILIWICK_"))
+        {
             command.env_remove(key);
         }
         command.args(&self.flags).args(args).envs(self.env()).env("NO_COLOR", "1");
@@ -99,8 +113,16 @@ impl Cli {
         }
         let status = child.wait().expect("a child that has ended can be waited for");
         assert!(in_time, "`{line}` did not end within {:?}", self.run_max);
-        let text = |thread: Option<std::thread::JoinHandle<String>>| thread.map_or_else(String::new, |t| t.join().unwrap_or_default());
-        Ran { line, code: status.code().unwrap_or(-1), stdout: text(stdout), stderr: text(stderr), took: began.elapsed() }
+        let text = |thread: Option<std::thread::JoinHandle<String>>| {
+            thread.map_or_else(String::new, |t| t.join().unwrap_or_default())
+        };
+        Ran {
+            line,
+            code: status.code().unwrap_or(-1),
+            stdout: text(stdout),
+            stderr: text(stderr),
+            took: began.elapsed(),
+        }
     }
 
     /// Starts the console in a new terminal.
@@ -111,7 +133,10 @@ impl Cli {
     /// Starts a shell in a new terminal. `$CONSOLE` is the console's command there.
     pub fn shell(&self, size: (u16, u16)) -> Terminal {
         let mut env = self.env();
-        env.push(("CONSOLE".to_owned(), format!("{} {}", self.program.display(), self.flags.join(" "))));
+        env.push((
+            "CONSOLE".to_owned(),
+            format!("{} {}", self.program.display(), self.flags.join(" ")),
+        ));
         env.push(("PS1".to_owned(), "shell> ".to_owned()));
         Terminal::start("sh", &["-i".to_owned()], &env, size)
     }
@@ -137,7 +162,8 @@ impl Cli {
 impl Ran {
     /// The standard output, parsed as JSON.
     pub fn json(&self) -> Value {
-        serde_json::from_str(&self.stdout).unwrap_or_else(|why| panic!("not one JSON value: {why}\n{self}"))
+        serde_json::from_str(&self.stdout)
+            .unwrap_or_else(|why| panic!("not one JSON value: {why}\n{self}"))
     }
 
     /// A top-level field of the JSON output.
@@ -148,7 +174,11 @@ impl Ran {
 
 impl std::fmt::Display for Ran {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "$ {}\nexit code {} after {:?}\n{}{}", self.line, self.code, self.took, self.stdout, self.stderr)
+        write!(
+            f,
+            "$ {}\nexit code {} after {:?}\n{}{}",
+            self.line, self.code, self.took, self.stdout, self.stderr
+        )
     }
 }
 

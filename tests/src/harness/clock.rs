@@ -14,10 +14,14 @@ impl Clock {
     /// Creates a clock that shows the right time, with its offset in `file`. Returns an error if libfaketime isn't
     /// installed.
     pub fn create(file: PathBuf) -> Result<Self, String> {
-        let of_machine = |folder: std::fs::DirEntry| folder.path().join("faketime/libfaketimeMT.so.1");
+        let of_machine =
+            |folder: std::fs::DirEntry| folder.path().join("faketime/libfaketimeMT.so.1");
         let folders = std::fs::read_dir("/usr/lib").map_err(|why| why.to_string())?;
         let library = folders.filter_map(Result::ok).map(of_machine).find(|path| path.is_file());
-        let clock = Self { library: library.ok_or("clocks of their own need libfaketime: install `faketime`")?, file };
+        let clock = Self {
+            library: library.ok_or("clocks of their own need libfaketime: install `faketime`")?,
+            file,
+        };
         clock.set("+0");
         Ok(clock)
     }

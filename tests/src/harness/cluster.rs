@@ -63,7 +63,19 @@ pub struct Settings {
 impl Settings {
     /// Three nodes with the default configuration.
     pub fn shipped(node_program: PathBuf, console_program: PathBuf) -> Self {
-        Self { node_program, console_program, nodes: 3, staleness_bound_ms: 5_000, raft: RaftTiming::default(), clocks: false, disks: None, planted: None, under: None, issuer_ca: None, shares: Shares::default() }
+        Self {
+            node_program,
+            console_program,
+            nodes: 3,
+            staleness_bound_ms: 5_000,
+            raft: RaftTiming::default(),
+            clocks: false,
+            disks: None,
+            planted: None,
+            under: None,
+            issuer_ca: None,
+            shares: Shares::default(),
+        }
     }
 
     /// Like [`shipped`](Self::shipped), with the programs from a folder. The default is the folder of the running
@@ -76,7 +88,12 @@ impl Settings {
         let folder = programs.or_else(|| own.parent()).unwrap_or(Path::new("."));
         let program = |name: &str| {
             let path = folder.join(name);
-            let missing = || format!("`{}` is not there: build it with `cargo build --release`, or name its folder by --programs", path.display());
+            let missing = || {
+                format!(
+                    "`{}` is not there: build it with `cargo build --release`, or name its folder by --programs",
+                    path.display()
+                )
+            };
             if path.is_file() { Ok(path) } else { Err(missing()) }
         };
         Ok(Self::shipped(program("bailiwick-node")?, program("bailiwick")?))
@@ -154,13 +171,29 @@ impl Cluster {
         let authority = Authority::create(NAME).expect("an authority");
         authority.write(folder.path()).expect("the authority's files");
         let issued = authority.issue_operator("tests").expect("an operator's certificate");
-        let (certificate, key) = issued.write(folder.path(), "operator").expect("the operator's files");
+        let (certificate, key) =
+            issued.write(folder.path(), "operator").expect("the operator's files");
         let operator = KeyFiles { certificate, key };
         let places = places(&mut namespaces, 1, settings.nodes);
         let web = (1..).zip(places.iter().map(|[_, _, web]| web.clone())).collect();
-        let first = (1..).zip(places).map(|(id, [peer, client, _])| InitialMember { id, peer, client }).collect();
+        let first = (1..)
+            .zip(places)
+            .map(|(id, [peer, client, _])| InitialMember { id, peer, client })
+            .collect();
         let last_id = settings.nodes;
-        let mut cluster = Self { settings, nodes: Vec::new(), operator, authority, first, web, last_id, namespaces, disks: BTreeMap::new(), folder, _turn: turn };
+        let mut cluster = Self {
+            settings,
+            nodes: Vec::new(),
+            operator,
+            authority,
+            first,
+            web,
+            last_id,
+            namespaces,
+            disks: BTreeMap::new(),
+            folder,
+            _turn: turn,
+        };
         for id in 1..=last_id {
             cluster.add_disk(id);
         }
@@ -176,7 +209,11 @@ impl Cluster {
 
     fn prepare_node(&self, own: &InitialMember) -> Node {
         let config = self.write_config(own);
-        let mut process = NodeProcess::new(&self.settings.node_program, config, self.folder.path().join(format!("n{}.log", own.id)));
+        let mut process = NodeProcess::new(
+            &self.settings.node_program,
+            config,
+            self.folder.path().join(format!("n{}.log", own.id)),
+        );
         if self.settings.clocks {
             let clock = Clock::create(self.folder.path().join(format!("n{}.clock", own.id)));
             process = process.by_clock(clock.unwrap_or_else(|why| panic!("{why}")));
@@ -190,7 +227,11 @@ impl Cluster {
                 Some(namespaces) => process.within(namespaces.name(own.id)),
                 None => process,
             },
-            caller: Caller::new(&own.client, &self.ca(), &Credential::Certificate(self.operator.clone())),
+            caller: Caller::new(
+                &own.client,
+                &self.ca(),
+                &Credential::Certificate(self.operator.clone()),
+            ),
             peer_addr: own.peer.clone(),
             client_addr: own.client.clone(),
             web_addr: self.web[&own.id].clone(),
@@ -201,7 +242,8 @@ impl Cluster {
     /// It isn't a member of the cluster yet.
     pub fn add_node(&mut self) -> u64 {
         self.last_id += 1;
-        let [peer, client, web] = places(&mut self.namespaces, self.last_id, self.last_id).remove(0);
+        let [peer, client, web] =
+            places(&mut self.namespaces, self.last_id, self.last_id).remove(0);
         self.web.insert(self.last_id, web);
         self.add_disk(self.last_id);
         let node = self.prepare_node(&InitialMember { id: self.last_id, peer, client });
@@ -213,7 +255,8 @@ impl Cluster {
     /// Removes a node from those that the harness asks and compares. Its process runs until the returned node is
     /// dropped.
     pub fn remove_node(&mut self, id: u64) -> Node {
-        let place = self.nodes.iter().position(|node| node.id == id).expect("a node of this cluster");
+        let place =
+            self.nodes.iter().position(|node| node.id == id).expect("a node of this cluster");
         self.nodes.remove(place)
     }
 
@@ -292,7 +335,14 @@ impl Cluster {
 
     /// The command line as the first operator, for an org.
     pub fn cli(&self, org: &str) -> Cli {
-        Cli::new(&self.settings.console_program, self.folder.path(), &self.addresses(), &self.ca(), &self.operator, org)
+        Cli::new(
+            &self.settings.console_program,
+            self.folder.path(),
+            &self.addresses(),
+            &self.ca(),
+            &self.operator,
+            org,
+        )
     }
 
     /// The node's program without flags, for commands on the data of stopped nodes.
@@ -326,7 +376,11 @@ impl Cluster {
         until("a leader", BOUND, async || {
             let mut votes = BTreeMap::<u64, usize>::new();
             let all = self.running(false).await;
-            let voters = all.iter().map(|status| status.members.iter().filter(|member| member.role == "voter").count()).max().unwrap_or(0);
+            let voters = all
+                .iter()
+                .map(|status| status.members.iter().filter(|member| member.role == "voter").count())
+                .max()
+                .unwrap_or(0);
             for status in all.iter().filter(|status| status.role == "voter") {
                 if let (Some(leader), true) = (status.leader, status.staleness_ms.is_some()) {
                     *votes.entry(leader).or_default() += 1;
@@ -334,8 +388,13 @@ impl Cluster {
             }
             let majority = voters / 2 + 1;
             // Until the next election, the others still name a leader that has ended.
-            let leads = |id: u64| all.iter().any(|status| status.id == id && status.state == "leader");
-            votes.iter().find(|(leader, votes)| **votes >= majority && leads(**leader)).map(|(leader, _)| *leader).ok_or(format!("named as leader: {votes:?}"))
+            let leads =
+                |id: u64| all.iter().any(|status| status.id == id && status.state == "leader");
+            votes
+                .iter()
+                .find(|(leader, votes)| **votes >= majority && leads(**leader))
+                .map(|(leader, _)| *leader)
+                .ok_or(format!("named as leader: {votes:?}"))
         })
         .await
     }
@@ -356,8 +415,16 @@ impl Cluster {
                 panic!("node {id} ended by itself: {status}");
             }
             let status = node.caller.status(false).await.map_err(|why| why.to_string())?;
-            let fresh = status.staleness_ms.is_some_and(|ms| ms <= bound) && status.leader.is_some();
-            if fresh { Ok(()) } else { Err(format!("state {}, leader {:?}, staleness {:?} ms", status.state, status.leader, status.staleness_ms)) }
+            let fresh =
+                status.staleness_ms.is_some_and(|ms| ms <= bound) && status.leader.is_some();
+            if fresh {
+                Ok(())
+            } else {
+                Err(format!(
+                    "state {}, leader {:?}, staleness {:?} ms",
+                    status.state, status.leader, status.staleness_ms
+                ))
+            }
         })
         .await;
     }
@@ -365,7 +432,8 @@ impl Cluster {
     fn write_config(&self, own: &InitialMember) -> PathBuf {
         let (folder, stem) = (self.folder.path(), format!("n{}", own.id));
         let host = own.client.rsplit_once(':').map_or("", |(host, _)| host);
-        let issued = self.authority.issue_node(own.id, &[host, "localhost"]).expect("a node's certificate");
+        let issued =
+            self.authority.issue_node(own.id, &[host, "localhost"]).expect("a node's certificate");
         let (certificate, key) = issued.write(folder, &stem).expect("the node's files");
         let config = Config {
             cluster: NAME.to_owned(),
@@ -385,13 +453,19 @@ impl Cluster {
             decision_log: None,
         };
         let path = folder.join(format!("{stem}.toml"));
-        std::fs::write(&path, toml::to_string(&config).expect("a configuration is TOML")).expect("written");
+        std::fs::write(&path, toml::to_string(&config).expect("a configuration is TOML"))
+            .expect("written");
         path
     }
 
     /// Waits until every node that runs has this revision.
     pub async fn reached(&self, revision: Revision) {
-        let running: Vec<u64> = self.nodes.iter().filter(|node| node.process.pid().is_some()).map(|node| node.id).collect();
+        let running: Vec<u64> = self
+            .nodes
+            .iter()
+            .filter(|node| node.process.pid().is_some())
+            .map(|node| node.id)
+            .collect();
         self.reached_by(&running, revision).await;
     }
 
@@ -400,7 +474,11 @@ impl Cluster {
         for node in nodes.iter().map(|id| self.node(*id)) {
             until(&format!("node {} at revision {revision}", node.id), BOUND, async || {
                 let status = node.caller.status(false).await.map_err(|why| why.to_string())?;
-                if status.revision >= revision { Ok(()) } else { Err(format!("revision {}", status.revision)) }
+                if status.revision >= revision {
+                    Ok(())
+                } else {
+                    Err(format!("revision {}", status.revision))
+                }
             })
             .await;
         }
@@ -433,7 +511,11 @@ impl Cluster {
     pub async fn installed_snapshot(&self, id: u64, newer_than: u64) -> u64 {
         until(&format!("node {id} has installed a snapshot"), BOUND, async || {
             let status = self.node(id).caller.status(false).await.map_err(|why| why.to_string())?;
-            if status.snapshot > newer_than && status.purged > newer_than { Ok(status.snapshot) } else { Err(format!("{status:#?}")) }
+            if status.snapshot > newer_than && status.purged > newer_than {
+                Ok(status.snapshot)
+            } else {
+                Err(format!("{status:#?}"))
+            }
         })
         .await
     }
@@ -442,8 +524,12 @@ impl Cluster {
     /// returns revision, content hash and history hash.
     pub async fn equal(&self) -> (Revision, String, String) {
         let all = until("all nodes at one revision", BOUND, async || {
-            let at = |all: &[NodeStatus]| all.iter().map(|s| (s.revision.0, s.applied)).collect::<Vec<(u64, u64)>>();
-            let same = |at: &[(u64, u64)]| at.len() == self.nodes.len() && at.windows(2).all(|pair| pair[0] == pair[1]);
+            let at = |all: &[NodeStatus]| {
+                all.iter().map(|s| (s.revision.0, s.applied)).collect::<Vec<(u64, u64)>>()
+            };
+            let same = |at: &[(u64, u64)]| {
+                at.len() == self.nodes.len() && at.windows(2).all(|pair| pair[0] == pair[1])
+            };
             let before = at(&self.running(false).await);
             if !same(&before) {
                 return Err(format!("revisions and applied indexes {before:?}"));
@@ -451,14 +537,23 @@ impl Cluster {
             // The nodes are asked for their hashes one after the other. A tick may come between, and then the hashes
             // are of different moments.
             let hashed = self.status(true).await;
-            if same(&at(&hashed)) { Ok(hashed) } else { Err(format!("revisions and applied indexes {:?}, with hashes", at(&hashed))) }
+            if same(&at(&hashed)) {
+                Ok(hashed)
+            } else {
+                Err(format!("revisions and applied indexes {:?}, with hashes", at(&hashed)))
+            }
         })
         .await;
-        let all: Vec<(Revision, String, String)> =
-            all.into_iter().map(|s| (s.revision, s.content_hash.expect("asked for"), s.history_hash)).collect();
+        let all: Vec<(Revision, String, String)> = all
+            .into_iter()
+            .map(|s| (s.revision, s.content_hash.expect("asked for"), s.history_hash))
+            .collect();
         assert!(all.windows(2).all(|pair| pair[0] == pair[1]), "nodes differ: {all:#?}");
         let first = all[0].clone();
-        assert!(first.1.len() == 64 && first.2.len() == 64, "hashes are 32 bytes in hex: {first:?}");
+        assert!(
+            first.1.len() == 64 && first.2.len() == 64,
+            "hashes are 32 bytes in hex: {first:?}"
+        );
         first
     }
 }
@@ -466,10 +561,17 @@ impl Cluster {
 /// Returns the addresses of each of these nodes for peers, callers and gateways.
 fn places(namespaces: &mut Option<Namespaces>, from: u64, to: u64) -> Vec<[String; 3]> {
     if let Some(namespaces) = namespaces {
-        return (from..=to).map(|id| namespaces.add(id).unwrap_or_else(|why| panic!("the namespace of node {id}: {why}"))).collect();
+        return (from..=to)
+            .map(|id| {
+                namespaces.add(id).unwrap_or_else(|why| panic!("the namespace of node {id}: {why}"))
+            })
+            .collect();
     }
     let count = usize::try_from(to + 1 - from).expect("few nodes");
-    ports::free(3 * count).chunks(3).map(|ports| [ports[0], ports[1], ports[2]].map(|port| format!("127.0.0.1:{port}"))).collect()
+    ports::free(3 * count)
+        .chunks(3)
+        .map(|ports| [ports[0], ports[1], ports[2]].map(|port| format!("127.0.0.1:{port}")))
+        .collect()
 }
 
 impl Drop for Cluster {

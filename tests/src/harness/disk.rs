@@ -24,11 +24,14 @@ pub struct Disk {
 impl Disk {
     /// Returns why this machine can't make such disks, or `None` if it can.
     pub fn unsupported() -> Option<String> {
-        let is_root = std::fs::metadata("/proc/self").is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
+        let is_root = std::fs::metadata("/proc/self")
+            .is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
         if !is_root {
             return Some("disks of their own need root".to_owned());
         }
-        ["mkfs.ext4", "mount", "umount", "fsfreeze"].iter().find_map(|program| run(program, &["-V"]).err().filter(|why| why.contains("can't be run")))
+        ["mkfs.ext4", "mount", "umount", "fsfreeze"].iter().find_map(|program| {
+            run(program, &["-V"]).err().filter(|why| why.contains("can't be run"))
+        })
     }
 
     /// Creates a disk of this size for a node, and mounts it in a new folder below `under`. Its file is sparse: it takes no
@@ -38,7 +41,9 @@ impl Disk {
         let mount = under.join(format!("{PREFIX}{}-{node}", std::process::id()));
         let disk = Self { image: mount.with_extension("img"), mount };
         std::fs::create_dir(&disk.mount).expect("a folder to mount on");
-        File::create_new(&disk.image).and_then(|image| image.set_len(mebibytes << 20)).expect("room for a disk");
+        File::create_new(&disk.image)
+            .and_then(|image| image.set_len(mebibytes << 20))
+            .expect("room for a disk");
         done(run("mkfs.ext4", &["-q", "-F", "-m", "0", text(&disk.image)]));
         disk.attach();
         disk
@@ -71,8 +76,16 @@ impl Disk {
         // was measured.
         let fill = |less: u64| {
             let free = run("df", &["--output=avail", "-B1M", text(&self.mount)])?;
-            let free: u64 = free.lines().last().and_then(|line| line.trim().parse().ok()).ok_or("`df` gave no number of MiB")?;
-            run("fallocate", &["-l", &format!("{}M", free.saturating_sub(but + less).max(1)), text(&filler)]).inspect_err(|_| drop(std::fs::remove_file(&filler)))
+            let free: u64 = free
+                .lines()
+                .last()
+                .and_then(|line| line.trim().parse().ok())
+                .ok_or("`df` gave no number of MiB")?;
+            run(
+                "fallocate",
+                &["-l", &format!("{}M", free.saturating_sub(but + less).max(1)), text(&filler)],
+            )
+            .inspect_err(|_| drop(std::fs::remove_file(&filler)))
         };
         done((0..9).map(fill).find(Result::is_ok).unwrap_or_else(|| fill(9)));
     }
@@ -114,7 +127,10 @@ fn sweep() {
     for line in std::fs::read_to_string("/proc/self/mounts").unwrap_or_default().lines() {
         let mount = line.split(' ').nth(1).unwrap_or_default();
         let name = mount.rsplit('/').next().unwrap_or_default();
-        let pid = name.strip_prefix(PREFIX).and_then(|ids| ids.split_once('-')).and_then(|(pid, _)| pid.parse::<u32>().ok());
+        let pid = name
+            .strip_prefix(PREFIX)
+            .and_then(|ids| ids.split_once('-'))
+            .and_then(|(pid, _)| pid.parse::<u32>().ok());
         if pid.is_some_and(|pid| !Path::new(&format!("/proc/{pid}")).exists()) {
             // It may hang, and its node may still be ending.
             drop(run("fsfreeze", &["--unfreeze", mount]));
@@ -134,7 +150,10 @@ fn done(ran: Result<String, String>) {
 }
 
 fn run(program: &str, args: &[&str]) -> Result<String, String> {
-    let ran = Command::new(program).args(args).output().map_err(|why| format!("`{program}` can't be run: {why}"))?;
+    let ran = Command::new(program)
+        .args(args)
+        .output()
+        .map_err(|why| format!("`{program}` can't be run: {why}"))?;
     if ran.status.success() {
         return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
     }

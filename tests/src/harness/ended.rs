@@ -21,7 +21,10 @@ pub fn ended(pid: u32, within: Duration) -> bool {
     }
 }
 
-#[expect(unsafe_code, reason = "the standard library has no stable handle of a process that can be polled")]
+#[expect(
+    unsafe_code,
+    reason = "the standard library has no stable handle of a process that can be polled"
+)]
 fn open(pid: u32) -> OwnedFd {
     // SAFETY: plain system call on numbers; what it returns is a new descriptor, and nobody else's.
     let opened = unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) };
@@ -56,6 +59,9 @@ mod tests {
         assert!(!ended(child.id(), Duration::from_millis(20)), "its input is open");
         drop(child.stdin.take());
         assert!(ended(child.id(), Duration::from_secs(20)));
-        assert!(child.try_wait().expect("ours").is_some_and(|status| status.success()), "it can be reaped still");
+        assert!(
+            child.try_wait().expect("ours").is_some_and(|status| status.success()),
+            "it can be reaped still"
+        );
     }
 }

@@ -11,7 +11,10 @@ use bailiwick_policy::ids::Revision;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::query::{List, ListQuery};
-use bailiwick_rpc::api::{ApiError, At, CHECKS_MAX, CheckContext, CheckManyRequest, CheckRequest, PreviewRequest, Receipt, SubmitRequest, WatchRequest, encode_command};
+use bailiwick_rpc::api::{
+    ApiError, At, CHECKS_MAX, CheckContext, CheckManyRequest, CheckRequest, PreviewRequest,
+    Receipt, SubmitRequest, WatchRequest, encode_command,
+};
 use bailiwick_rpc::codec::encode;
 use bailiwick_rpc::preface::ClientHello;
 use bailiwick_rpc::services::{self, AdminRequest, BrowseRequest, ClusterRequest};
@@ -82,7 +85,11 @@ async fn credential(cluster: &Cluster, kind: CredentialKind) -> Token {
     static MADE: AtomicU64 = AtomicU64::new(0);
     let (token, id) = (Token::generate(), format!("key-{}", MADE.fetch_add(1, Ordering::Relaxed)));
     let secret = Secret::TokenHash(token.hash());
-    let (_, revision) = cluster.node(1).caller.change(&Command::CreateCredential { id: code(&id), label: code(&id), kind, secret }).await;
+    let (_, revision) = cluster
+        .node(1)
+        .caller
+        .change(&Command::CreateCredential { id: code(&id), label: code(&id), kind, secret })
+        .await;
     cluster.reached(revision).await;
     token
 }
@@ -132,7 +139,11 @@ impl Attack {
     fn service(self) -> &'static str {
         match self {
             Self::Checks | Self::ChecksThatWait | Self::ManyChecks | Self::ManyContexts => "check",
-            Self::Changes | Self::LongChanges | Self::LargeChanges | Self::LargeUndos | Self::Previews => "admin",
+            Self::Changes
+            | Self::LongChanges
+            | Self::LargeChanges
+            | Self::LargeUndos
+            | Self::Previews => "admin",
             Self::Watches | Self::Lists => "browse",
             Self::Status | Self::Hashes => "cluster",
         }
@@ -145,10 +156,16 @@ impl Attack {
             Box::new(move |_| bytes.clone())
         }
         fn in_turns(commands: &[Command]) -> Box<dyn Fn(u64) -> Bytes> {
-            let (commands, blank): (Vec<_>, _) = (commands.iter().map(written).collect(), request(new_id(), &seed::default(HOSTILE, None)));
+            let (commands, blank): (Vec<_>, _) = (
+                commands.iter().map(written).collect(),
+                request(new_id(), &seed::default(HOSTILE, None)),
+            );
             Box::new(move |number| {
                 let command = commands[number as usize % commands.len()].clone();
-                encode(&AdminRequest::Submit { request: SubmitRequest { request_id: new_id(), command, ..blank.clone() } }).expect("a message")
+                encode(&AdminRequest::Submit {
+                    request: SubmitRequest { request_id: new_id(), command, ..blank.clone() },
+                })
+                .expect("a message")
             })
         }
         let check = |at| check_of(HOSTILE, "till:s1/t1", "GET", "/v2/customers/42", at);
@@ -158,28 +175,75 @@ impl Attack {
             Self::Checks => same(services::CheckRequest::Check { request: check(At::Local) }),
             Self::ChecksThatWait => {
                 let later = check(At::AtLeast(Receipt::new(NAME, 1, Revision(1 << 40))));
-                same(services::CheckRequest::Check { request: CheckRequest { resource: format!("/{}", "x".repeat(1 << 20)), ..later } })
+                same(services::CheckRequest::Check {
+                    request: CheckRequest {
+                        resource: format!("/{}", "x".repeat(1 << 20)),
+                        ..later
+                    },
+                })
             }
             Self::ManyChecks => {
-                let checks = seed::codes(STORES).iter().map(|store| (format!("till:{store}/t1"), "GET".into(), "/v2/customers/42".into())).collect();
-                same(services::CheckRequest::CheckMany { request: CheckManyRequest { org: Some(HOSTILE.into()), checks, ..CheckManyRequest::default() } })
+                let checks = seed::codes(STORES)
+                    .iter()
+                    .map(|store| {
+                        (format!("till:{store}/t1"), "GET".into(), "/v2/customers/42".into())
+                    })
+                    .collect();
+                same(services::CheckRequest::CheckMany {
+                    request: CheckManyRequest {
+                        org: Some(HOSTILE.into()),
+                        checks,
+                        ..CheckManyRequest::default()
+                    },
+                })
             }
             Self::ManyContexts => {
                 let contexts = vec![CheckContext::default(); 10 * CHECKS_MAX];
-                same(services::CheckRequest::CheckMany { request: CheckManyRequest { org: Some(HOSTILE.into()), contexts, ..CheckManyRequest::default() } })
+                same(services::CheckRequest::CheckMany {
+                    request: CheckManyRequest {
+                        org: Some(HOSTILE.into()),
+                        contexts,
+                        ..CheckManyRequest::default()
+                    },
+                })
             }
             Self::Changes => in_turns(&[default]),
             Self::LongChanges => in_turns(&allocations()),
-            Self::LargeChanges => in_turns(&[Command::Apply { org: code(HOSTILE), changes: empty(PARTS) }]),
-            Self::LargeUndos => in_turns(&[Command::Revert { of: Revision(1), changes: empty(3 * PARTS) }]),
-            Self::Watches => same(BrowseRequest::Watch { request: WatchRequest { from: Some(Revision(1)), max: 1_000, wait_ms: 0, ..WatchRequest::default() } }),
+            Self::LargeChanges => {
+                in_turns(&[Command::Apply { org: code(HOSTILE), changes: empty(PARTS) }])
+            }
+            Self::LargeUndos => {
+                in_turns(&[Command::Revert { of: Revision(1), changes: empty(3 * PARTS) }])
+            }
+            Self::Watches => same(BrowseRequest::Watch {
+                request: WatchRequest {
+                    from: Some(Revision(1)),
+                    max: 1_000,
+                    wait_ms: 0,
+                    ..WatchRequest::default()
+                },
+            }),
             Self::Previews => {
                 let commands = vec![encode_command(&default).expect("a command"); 8];
-                same(AdminRequest::Preview { request: PreviewRequest { commands, without_impact: false, at_least: None } })
+                same(AdminRequest::Preview {
+                    request: PreviewRequest { commands, without_impact: false, at_least: None },
+                })
             }
             Self::Lists => {
-                let list = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
-                let query = ListQuery { org: Some(code(HOSTILE)), list, text: String::new(), anchor: Default::default(), limit: 1_000 };
+                let list = List::Stores {
+                    zone: None,
+                    concept: None,
+                    group: None,
+                    active: None,
+                    below: false,
+                };
+                let query = ListQuery {
+                    org: Some(code(HOSTILE)),
+                    list,
+                    text: String::new(),
+                    anchor: Default::default(),
+                    limit: 1_000,
+                };
                 same(BrowseRequest::List { query, at: At::Linearizable })
             }
             Self::Status => same(ClusterRequest::Status { hashes: false }),
@@ -197,9 +261,20 @@ pub struct Flood {
 
 impl Flood {
     /// Attacks the nodes at these addresses, by a `program` that calls [`attack_if_ordered`]. Returns once the first call is answered.
-    pub async fn start(program: &Path, cluster: &Cluster, nodes: &[String], owner: &Token, attacks: &[Attack]) -> Self {
+    pub async fn start(
+        program: &Path,
+        cluster: &Cluster,
+        nodes: &[String],
+        owner: &Token,
+        attacks: &[Attack],
+    ) -> Self {
         let attacks: Vec<String> = attacks.iter().map(|attack| attack.name()).collect();
-        let order = [cluster.ca().display().to_string(), owner.reveal().to_owned(), attacks.join(","), nodes.join(",")];
+        let order = [
+            cluster.ca().display().to_string(),
+            owner.reveal().to_owned(),
+            attacks.join(","),
+            nodes.join(","),
+        ];
         let mut process = tokio::process::Command::new("chrt")
             .args(["--idle", "0"])
             .arg(program)
@@ -216,7 +291,9 @@ impl Flood {
     }
 
     async fn line(&mut self) -> String {
-        let line = tokio::time::timeout(BOUND, self.told.next_line()).await.expect("the flood tells something in time");
+        let line = tokio::time::timeout(BOUND, self.told.next_line())
+            .await
+            .expect("the flood tells something in time");
         line.expect("text").expect("the flood goes on")
     }
 
@@ -232,17 +309,26 @@ impl Flood {
 /// If [`Flood::start`] has started this process, attacks until standard input ends, and exits.
 pub async fn attack_if_ordered() {
     let Ok(order) = std::env::var(ORDER) else { return };
-    let [ca, token, attacks, nodes] = order.lines().collect::<Vec<_>>()[..] else { panic!("`{ORDER}` has four lines") };
+    let [ca, token, attacks, nodes] = order.lines().collect::<Vec<_>>()[..] else {
+        panic!("`{ORDER}` has four lines")
+    };
     let (tls, owner) = (web::tls(Path::new(ca), false), Token::parse(token).expect("a token"));
-    let attacks: Vec<_> = attacks.split(',').map(|name| Attack::from_str(name, false).expect("an attack")).map(|attack| (attack, attack.messages())).collect();
+    let attacks: Vec<_> = attacks
+        .split(',')
+        .map(|name| Attack::from_str(name, false).expect("an attack"))
+        .map(|attack| (attack, attack.messages()))
+        .collect();
     let counts = Counts::default();
-    let strikes = nodes.split(',').flat_map(|node| attacks.iter().flat_map(move |attack| [(node, attack); CALLERS])).map(async |(node, (attack, messages))| {
-        let hello = ClientHello::new(attack.service(), "flood").with_token(Some(owner.clone()));
-        // A connection that the node ends or refuses is made anew at once.
-        loop {
-            drop(strike(node, &tls, &hello, messages, &counts).await);
-        }
-    });
+    let strikes = nodes
+        .split(',')
+        .flat_map(|node| attacks.iter().flat_map(move |attack| [(node, attack); CALLERS]))
+        .map(async |(node, (attack, messages))| {
+            let hello = ClientHello::new(attack.service(), "flood").with_token(Some(owner.clone()));
+            // A connection that the node ends or refuses is made anew at once.
+            loop {
+                drop(strike(node, &tls, &hello, messages, &counts).await);
+            }
+        });
     let (mut input, mut rest) = (tokio::io::stdin(), Vec::new());
     tokio::select! {
         biased;
@@ -259,7 +345,13 @@ struct Counts {
 }
 
 /// Keeps [`AT_ONCE`] calls under way on one connection, until it breaks.
-async fn strike(node: &str, tls: &TlsConnector, hello: &ClientHello, messages: &dyn Fn(u64) -> Bytes, counts: &Counts) -> io::Result<()> {
+async fn strike(
+    node: &str,
+    tls: &TlsConnector,
+    hello: &ClientHello,
+    messages: &dyn Fn(u64) -> Bytes,
+    counts: &Counts,
+) -> io::Result<()> {
     let tcp = TcpStream::connect(node).await?;
     tcp.set_nodelay(true)?;
     let mut io = tls.connect(server_name_of(node).expect("a name"), tcp).await?;
@@ -267,7 +359,8 @@ async fn strike(node: &str, tls: &TlsConnector, hello: &ClientHello, messages: &
     io.write_all(&[&(hello.len() as u32).to_be_bytes()[..], &hello].concat()).await?;
     let mut accepted = vec![0; io.read_u32().await? as usize];
     io.read_exact(&mut accepted).await?;
-    let ((mut answers, mut calls), places) = (tokio::io::split(BufStream::new(io)), Semaphore::new(AT_ONCE));
+    let ((mut answers, mut calls), places) =
+        (tokio::io::split(BufStream::new(io)), Semaphore::new(AT_ONCE));
     let send = async {
         for id in 0.. {
             places.acquire().await.expect("never closed").forget();
@@ -291,9 +384,12 @@ async fn strike(node: &str, tls: &TlsConnector, hello: &ClientHello, messages: &
             answers.read_exact(&mut answer).await?;
             places.add_permits(1);
             // Errors are short.
-            let text = if answer.len() < 512 { String::from_utf8_lossy(&answer) } else { "".into() };
+            let text =
+                if answer.len() < 512 { String::from_utf8_lossy(&answer) } else { "".into() };
             assert!(!text.contains("could not be understood"), "{text}");
-            counts.overloaded.update(|count| count + u64::from(text.contains(ApiError::OVERLOADED)));
+            counts
+                .overloaded
+                .update(|count| count + u64::from(text.contains(ApiError::OVERLOADED)));
             if counts.answered.replace(counts.answered.get() + 1) == 0 {
                 println!("answered");
             }

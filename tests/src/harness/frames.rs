@@ -43,7 +43,8 @@ mod tests {
 
     #[test]
     fn a_frame_is_held_until_it_is_whole_wherever_it_is_cut() {
-        let stream = b"before\x1b[?2026hone\x1b[?2026l\x1b[?2026htwo\x1b[?2026lafter\x1b[?2026hthree";
+        let stream =
+            b"before\x1b[?2026hone\x1b[?2026l\x1b[?2026htwo\x1b[?2026lafter\x1b[?2026hthree";
         for cut in 0..stream.len() {
             let mut frames = Frames::default();
             let mut out = frames.whole(&stream[..cut]);
@@ -51,7 +52,11 @@ mod tests {
             out.extend(frames.whole(&stream[cut..]));
             assert!(out.ends_with(b"after"), "cut at {cut}: {}", String::from_utf8_lossy(&out));
             let (begun, ended) = (last(&early, BEGIN), last(&early, END));
-            assert!(begun <= ended, "cut at {cut}, half a frame was shown: {}", String::from_utf8_lossy(&early));
+            assert!(
+                begun <= ended,
+                "cut at {cut}, half a frame was shown: {}",
+                String::from_utf8_lossy(&early)
+            );
             assert_eq!(frames.rest(), b"\x1b[?2026hthree", "cut at {cut}");
         }
     }

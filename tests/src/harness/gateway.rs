@@ -47,7 +47,11 @@ pub struct Answered {
 
 impl Answered {
     fn new(status: u16, header: impl Fn(&str) -> Option<String>) -> Self {
-        let list = |name: &str| header(name).map_or_else(Vec::new, |text| text.split(',').filter(|word| !word.is_empty()).map(str::to_owned).collect());
+        let list = |name: &str| {
+            header(name).map_or_else(Vec::new, |text| {
+                text.split(',').filter(|word| !word.is_empty()).map(str::to_owned).collect()
+            })
+        };
         let reply = CheckReply {
             reason: header("x-bailiwick-reason").unwrap_or_default(),
             obligations: list("x-bailiwick-obligations"),
@@ -55,7 +59,11 @@ impl Answered {
             would_deny: header("x-bailiwick-would-deny"),
             ..CheckReply::default()
         };
-        Self { status, subject: header("x-bailiwick-subject").filter(|subject| !subject.is_empty()), reply }
+        Self {
+            status,
+            subject: header("x-bailiwick-subject").filter(|subject| !subject.is_empty()),
+            reply,
+        }
     }
 }
 
@@ -76,7 +84,14 @@ impl Gateway {
     pub async fn credential(operator: &Caller, org: &str) -> (Token, Revision) {
         let (token, id) = (Token::generate(), format!("{org}-gateway"));
         let kind = CredentialKind::EnforcementPoint { org: code(org) };
-        let (_, revision) = operator.change(&Command::CreateCredential { id: code(&id), label: code(&id), kind, secret: Secret::TokenHash(token.hash()) }).await;
+        let (_, revision) = operator
+            .change(&Command::CreateCredential {
+                id: code(&id),
+                label: code(&id),
+                kind,
+                secret: Secret::TokenHash(token.hash()),
+            })
+            .await;
         (token, revision)
     }
 
@@ -89,25 +104,56 @@ impl Gateway {
             ("authorization", asked.authorization),
             ("x-bailiwick-subject", asked.subject),
         ];
-        let headers: Vec<(&str, &str)> = headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+        let headers: Vec<(&str, &str)> =
+            headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let reply = self.web.send("GET", "/authorize/original/trust=subject", &headers, "").await?;
         Ok(Answered::new(reply.status, |name| reply.header(name)))
     }
 
     /// Asks as Envoy does.
     pub async fn envoy(&self, asked: Asked<'_>) -> Result<Answered, String> {
-        let headers = asked.authorization.map(|value| ("authorization".to_owned(), value.to_owned())).into_iter().collect();
-        let http = HttpRequest { method: asked.method.to_owned(), path: asked.path.to_owned(), headers, ..HttpRequest::default() };
-        let context: HashMap<String, String> = asked.subject.map(|subject| ("subject".to_owned(), subject.to_owned())).into_iter().collect();
+        let headers = asked
+            .authorization
+            .map(|value| ("authorization".to_owned(), value.to_owned()))
+            .into_iter()
+            .collect();
+        let http = HttpRequest {
+            method: asked.method.to_owned(),
+            path: asked.path.to_owned(),
+            headers,
+            ..HttpRequest::default()
+        };
+        let context: HashMap<String, String> = asked
+            .subject
+            .map(|subject| ("subject".to_owned(), subject.to_owned()))
+            .into_iter()
+            .collect();
         self.envoy_about(http, context, Peer::default()).await
     }
 
     /// Like [`envoy`](Self::envoy), with every field of the request that a node reads.
-    pub async fn envoy_about(&self, http: HttpRequest, context_extensions: HashMap<String, String>, source: Peer) -> Result<Answered, String> {
-        let attributes = Some(AttributeContext { request: Some(Request { http: Some(http) }), context_extensions, source: Some(source) });
+    pub async fn envoy_about(
+        &self,
+        http: HttpRequest,
+        context_extensions: HashMap<String, String>,
+        source: Peer,
+    ) -> Result<Answered, String> {
+        let attributes = Some(AttributeContext {
+            request: Some(Request { http: Some(http) }),
+            context_extensions,
+            source: Some(source),
+        });
         let mut headers = vec![("content-type", "application/grpc"), ("te", "trailers")];
         headers.extend(self.key.as_deref().map(|key| ("x-bailiwick-key", key)));
-        let reply = self.web.send("POST", "/envoy.service.auth.v3.Authorization/Check", &headers, framed(&CheckRequest { attributes })).await?;
+        let reply = self
+            .web
+            .send(
+                "POST",
+                "/envoy.service.auth.v3.Authorization/Check",
+                &headers,
+                framed(&CheckRequest { attributes }),
+            )
+            .await?;
         if reply.trailers.get("grpc-status").is_none_or(|status| status != "0") {
             return Err(format!("{reply:?}"));
         }
@@ -120,11 +166,23 @@ fn of_envoy(answer: &CheckResponse) -> Answered {
     let code = answer.status.as_ref().map_or(-1, |status| status.code);
     let (status, headers) = match &answer.http_response {
         Some(HttpResponse::Ok(ok)) => (200, &ok.headers),
-        Some(HttpResponse::Denied(denied)) => (denied.status.as_ref().map_or(0, |status| status.code), &denied.headers),
+        Some(HttpResponse::Denied(denied)) => {
+            (denied.status.as_ref().map_or(0, |status| status.code), &denied.headers)
+        }
         None => panic!("an answer without a response: {answer:?}"),
     };
-    assert_eq!(code == 0, status == 200, "Envoy lets through by the code, and callers see the status: {answer:?}");
-    let header = |name: &str| headers.iter().filter_map(|option| option.header.as_ref()).find(|header| header.key == name).map(|header| header.value.clone());
+    assert_eq!(
+        code == 0,
+        status == 200,
+        "Envoy lets through by the code, and callers see the status: {answer:?}"
+    );
+    let header = |name: &str| {
+        headers
+            .iter()
+            .filter_map(|option| option.header.as_ref())
+            .find(|header| header.key == name)
+            .map(|header| header.value.clone())
+    };
     Answered::new(u16::try_from(status).expect("an HTTP status"), header)
 }
 
@@ -142,8 +200,15 @@ fn part(bytes: impl AsRef<[u8]>) -> String {
 impl Identity {
     /// Creates a provider with a new P-256 key.
     pub fn new(issuer: &str, key_id: &str) -> Self {
-        let key = EcdsaKeyPair::generate_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &SystemRandom::new()).expect("a key");
-        let signs = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, key.as_ref(), &SystemRandom::new()).expect("the same");
+        let key =
+            EcdsaKeyPair::generate_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &SystemRandom::new())
+                .expect("a key");
+        let signs = EcdsaKeyPair::from_pkcs8(
+            &ECDSA_P256_SHA256_FIXED_SIGNING,
+            key.as_ref(),
+            &SystemRandom::new(),
+        )
+        .expect("the same");
         Self { issuer: issuer.to_owned(), key_id: key_id.to_owned(), signs }
     }
 
@@ -157,7 +222,12 @@ impl Identity {
     /// The public key.
     pub fn public(&self) -> PublicKey {
         let [x, y] = self.point().map(|number| number.as_str().into());
-        PublicKey { id: Some(self.key_id.as_str().into()), algorithm: Some(Algorithm::ES256), numbers: KeyNumbers::P256 { x, y }, issuer: None }
+        PublicKey {
+            id: Some(self.key_id.as_str().into()),
+            algorithm: Some(Algorithm::ES256),
+            numbers: KeyNumbers::P256 { x, y },
+            issuer: None,
+        }
     }
 
     /// The public key as a JSON Web Key Set, as issuers publish it.
@@ -168,17 +238,26 @@ impl Identity {
 
     /// The claims of a token for the audience `api` that expires in `seconds` seconds. Claims in `more` replace these.
     pub fn claims(&self, seconds: i64, more: &Json) -> Json {
-        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("after 1970").as_secs();
+        let now = std::time::SystemTime::now()
+            .duration_since(std::time::UNIX_EPOCH)
+            .expect("after 1970")
+            .as_secs();
         let now = i64::try_from(now).expect("a time");
         let mut all = json!({"iss": self.issuer, "aud": "api", "iat": now, "exp": now + seconds});
-        all.as_object_mut().expect("an object").extend(more.as_object().expect("an object").clone());
+        all.as_object_mut()
+            .expect("an object")
+            .extend(more.as_object().expect("an object").clone());
         all
     }
 
     /// The value of an `Authorization` header, `Bearer TOKEN`, for a token with these [`claims`](Self::claims).
     pub fn bearer(&self, seconds: i64, more: Json) -> String {
         let header = json!({"typ": "JWT", "alg": "ES256", "kid": self.key_id});
-        let signed = format!("{}.{}", part(header.to_string()), part(self.claims(seconds, &more).to_string()));
+        let signed = format!(
+            "{}.{}",
+            part(header.to_string()),
+            part(self.claims(seconds, &more).to_string())
+        );
         let signature = self.signs.sign(&SystemRandom::new(), signed.as_bytes()).expect("signed");
         format!("Bearer {signed}.{}", part(signature.as_ref()))
     }

@@ -27,7 +27,11 @@ pub fn bytes_of(key: &str) -> Result<Vec<u8>, String> {
         "pgup" => b"\x1b[5~".to_vec(),
         "pgdn" => b"\x1b[6~".to_vec(),
         one if one.chars().count() == 1 => one.as_bytes().to_vec(),
-        other => return Err(format!("`{other}` is no key: write `a`, `A`, `ctrl-a`, `enter`, `pgdn` or the like")),
+        other => {
+            return Err(format!(
+                "`{other}` is no key: write `a`, `A`, `ctrl-a`, `enter`, `pgdn` or the like"
+            ));
+        }
     })
 }
 
@@ -37,7 +41,9 @@ mod tests {
 
     #[test]
     fn keys_have_the_bytes_that_terminals_send() {
-        for (key, bytes) in [("a", &b"a"[..]), ("ctrl-z", b"\x1a"), ("backtab", b"\x1b[Z"), ("é", "é".as_bytes())] {
+        for (key, bytes) in
+            [("a", &b"a"[..]), ("ctrl-z", b"\x1a"), ("backtab", b"\x1b[Z"), ("é", "é".as_bytes())]
+        {
             assert_eq!(bytes_of(key).as_deref(), Ok(bytes), "{key}");
         }
         assert!(bytes_of("entr").is_err() && bytes_of("ctrl-").is_err() && bytes_of("").is_err());

@@ -13,7 +13,9 @@ const FRAME_MAX: usize = 1_514;
 /// Creates two network devices with these names. What is sent to one comes out of the other after `delay`, in the same order. They
 /// last until one of them is deleted.
 pub fn create(names: [&str; 2], delay: Duration) -> io::Result<()> {
-    let device = |name: &str| DeviceBuilder::new().name(name).layer(Layer::L2).enable(false).build_sync().map(Arc::new);
+    let device = |name: &str| {
+        DeviceBuilder::new().name(name).layer(Layer::L2).enable(false).build_sync().map(Arc::new)
+    };
     let (one, other) = (device(names[0])?, device(names[1])?);
     carry(Arc::clone(&one), Arc::clone(&other), delay);
     carry(other, one, delay);

@@ -52,6 +52,6 @@ pub use disk::Disk;
 pub use gateway::{Answered, Asked, Gateway, Identity};
 pub use namespaces::Namespaces;
 pub use story::Story;
-pub use stream::{Stream, Route};
+pub use stream::{Route, Stream};
 pub use terminal::Terminal;
 pub use wait::{BOUND, enough, pause, promised, until};

@@ -31,14 +31,22 @@ pub struct Namespaces {
 impl Namespaces {
     /// Creates the bridge. Returns an error that says why, if this machine can't have one.
     pub fn create() -> Result<Self, String> {
-        if std::os::unix::fs::MetadataExt::uid(&std::fs::metadata("/proc/self").map_err(|e| e.to_string())?) != 0 {
+        if std::os::unix::fs::MetadataExt::uid(
+            &std::fs::metadata("/proc/self").map_err(|e| e.to_string())?,
+        ) != 0
+        {
             return Err("network namespaces need root".to_owned());
         }
         ip(&["-V"]).map_err(|why| format!("network namespaces need iproute2: {why}"))?;
         sweep();
         let (pid, count) = (std::process::id(), MADE.fetch_add(1, Ordering::Relaxed));
         let letter = char::from(b'a' + u8::try_from(count % 26).expect("a letter"));
-        let this = Self { tag: format!("{pid}{letter}"), net: (pid + count) % 250, made: Vec::new(), round_trip: Duration::ZERO };
+        let this = Self {
+            tag: format!("{pid}{letter}"),
+            net: (pid + count) % 250,
+            made: Vec::new(),
+            round_trip: Duration::ZERO,
+        };
         let bridge = this.bridge();
         ip(&["link", "add", &bridge, "type", "bridge"])?;
         ip(&["addr", "add", &format!("{}/24", this.host(254)), "dev", &bridge])?;
@@ -63,7 +71,8 @@ impl Namespaces {
         } else {
             let other = format!("{outside}i");
             // A round trip between two nodes passes through a link four times.
-            link::create([&outside, &other], self.round_trip / 4).map_err(|why| format!("a link that takes time: {why}"))?;
+            link::create([&outside, &other], self.round_trip / 4)
+                .map_err(|why| format!("a link that takes time: {why}"))?;
             ip(&["link", "set", &other, "netns", &name, "name", inside])?;
         }
         ip(&["link", "set", &outside, "master", &self.bridge(), "up"])?;
@@ -77,15 +86,25 @@ impl Namespaces {
     /// Cuts a node off from the network, or joins it again. What is sent to it is lost without an error.
     pub fn cut(&self, node: u64, off: bool) {
         let outside = self.outside(node);
-        ip(&["link", "set", &outside, if off { "nomaster" } else { "master" }].into_iter().chain((!off).then_some(&*self.bridge())).collect::<Vec<_>>())
-            .unwrap_or_else(|why| panic!("node {node} can't be cut off: {why}"));
+        ip(&["link", "set", &outside, if off { "nomaster" } else { "master" }]
+            .into_iter()
+            .chain((!off).then_some(&*self.bridge()))
+            .collect::<Vec<_>>())
+        .unwrap_or_else(|why| panic!("node {node} can't be cut off: {why}"));
     }
 
     /// Drops what node `to` sends to `node`, or lets it through again. The other direction isn't affected.
     pub fn deafen(&self, node: u64, to: u64, off: bool) {
         let (name, from) = (self.name(node), self.host(to));
-        let rules = if off { format!("add table ip {PREFIX}; add chain ip {PREFIX} heard {{ type filter hook input priority 0; }}; add rule ip {PREFIX} heard ip saddr {from} drop") } else { format!("delete table ip {PREFIX}") };
-        ip(&["netns", "exec", &name, "nft", &rules]).unwrap_or_else(|why| panic!("node {node} can't be made deaf: {why}"));
+        let rules = if off {
+            format!(
+                "add table ip {PREFIX}; add chain ip {PREFIX} heard {{ type filter hook input priority 0; }}; add rule ip {PREFIX} heard ip saddr {from} drop"
+            )
+        } else {
+            format!("delete table ip {PREFIX}")
+        };
+        ip(&["netns", "exec", &name, "nft", &rules])
+            .unwrap_or_else(|why| panic!("node {node} can't be made deaf: {why}"));
     }
 
     /// The name of a node's namespace.
@@ -134,7 +153,12 @@ fn sweep() {
     };
     for line in ip(&["netns", "list"]).unwrap_or_default().lines() {
         let name = line.split_whitespace().next().unwrap_or_default();
-        if name.strip_prefix(PREFIX).and_then(|n| n.strip_prefix('-')).and_then(|n| n.split_once("-n")).is_some_and(|(pid, _)| gone(pid)) {
+        if name
+            .strip_prefix(PREFIX)
+            .and_then(|n| n.strip_prefix('-'))
+            .and_then(|n| n.split_once("-n"))
+            .is_some_and(|(pid, _)| gone(pid))
+        {
             tell(ip(&["netns", "del", name]));
         }
     }

@@ -23,7 +23,10 @@ pub fn picture(screen: &vt100::Screen) -> String {
     let mut text = String::new();
     for row in 0..rows.get() {
         let mut now = Style::new();
-        for cell in (0..columns.get()).filter_map(|column| screen.cell(row, column)).filter(|cell| !cell.is_wide_continuation()) {
+        for cell in (0..columns.get())
+            .filter_map(|column| screen.cell(row, column))
+            .filter(|cell| !cell.is_wide_continuation())
+        {
             let next = style(cell);
             if next != now {
                 text += &format!("{now:#}{next}");

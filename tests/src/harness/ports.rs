@@ -7,7 +7,8 @@ use rand::Rng;
 /// Ports outside the range from which the system gives some to outgoing connections: else a client could take a dead node's
 /// port, or even connect to itself there.
 fn range() -> std::ops::Range<u16> {
-    let given = std::fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").unwrap_or_default();
+    let given =
+        std::fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").unwrap_or_default();
     let mut ends = given.split_whitespace().map_while(|port| port.parse::<u16>().ok());
     match (ends.next(), ends.next()) {
         (Some(first), _) if first >= 16_000 => 12_000..first.min(32_000),

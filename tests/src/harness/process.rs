@@ -32,7 +32,15 @@ pub struct NodeProcess {
 impl NodeProcess {
     /// Describes a process without starting it. Its standard error is appended to `log` at every start.
     pub fn new(program: &Path, config: PathBuf, log: PathBuf) -> Self {
-        Self { program: program.to_owned(), config, log, namespace: None, clock: None, bug: None, child: Mutex::new(None) }
+        Self {
+            program: program.to_owned(),
+            config,
+            log,
+            namespace: None,
+            clock: None,
+            bug: None,
+            child: Mutex::new(None),
+        }
     }
 
     /// Runs the process in this network namespace.
@@ -66,7 +74,11 @@ impl NodeProcess {
     pub fn start(&self) {
         let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
         assert!(child.is_none(), "`{}` runs already", self.config.display());
-        let log = OpenOptions::new().create(true).append(true).open(&self.log).expect("a log that can be written");
+        let log = OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(&self.log)
+            .expect("a log that can be written");
         // `nsenter` becomes the node, so its process id is the node's. `ip netns exec` would give the node its own mounts, which
         // keep the other nodes' disks busy.
         let mut command = match &self.namespace {
@@ -84,13 +96,17 @@ impl NodeProcess {
             .stdin(Stdio::null())
             .stdout(Stdio::from(log.try_clone().expect("a second handle of the log")))
             .stderr(Stdio::from(log));
-        for (key, _) in std::env::vars_os().filter(|(key, _)| key.to_string_lossy().starts_with("BAILIWICK_")) {
+        for (key, _) in
+            std::env::vars_os().filter(|(key, _)| key.to_string_lossy().starts_with("BAILIWICK_"))
+        {
             command.env_remove(key);
         }
         command.envs(self.clock.iter().flat_map(Clock::environment));
         command.envs(self.bug.map(|bug| ("BAILIWICK_PLANT", bug.name())));
         prepare(&mut command);
-        let started = command.spawn().unwrap_or_else(|why| panic!("`{}` can't be started: {why}", self.program.display()));
+        let started = command
+            .spawn()
+            .unwrap_or_else(|why| panic!("`{}` can't be started: {why}", self.program.display()));
         *child = Some(started);
     }
 
@@ -112,7 +128,8 @@ impl NodeProcess {
     /// # Panics
     /// If the process still runs after `within`; it is killed then.
     pub fn stop(&self, within: Duration) -> ExitStatus {
-        let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner).take().expect("it runs");
+        let mut child =
+            self.child.lock().unwrap_or_else(PoisonError::into_inner).take().expect("it runs");
         signal(child.id(), libc::SIGTERM);
         let in_time = ended(child.id(), within);
         if !in_time {
@@ -176,8 +193,10 @@ impl Drop for NodeProcess {
 pub fn processor_time(pid: u32) -> Duration {
     let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The command's name may contain spaces. The text after its closing parenthesis starts with the third field.
-    let fields: Vec<&str> = text.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace().collect();
-    let ticks: u64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
+    let fields: Vec<&str> =
+        text.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace().collect();
+    let ticks: u64 =
+        fields.iter().skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
     Duration::from_millis(ticks * 1_000 / ticks_per_second())
 }
 

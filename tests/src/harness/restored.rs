@@ -6,7 +6,8 @@ use std::sync::Arc;
 use bailiwick_policy::command::Envelope;
 use bailiwick_storage::engine::MemoryEngine;
 use bailiwick_storage::{
-    Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Receiving, Storage, TypeConfig, View, content_hash, encode_envelope,
+    Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Receiving, Storage,
+    TypeConfig, View, content_hash, encode_envelope,
 };
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine};
 
@@ -48,24 +49,34 @@ impl Original {
         let log_id = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index: self.next };
         self.next += 1;
         let entry = Entry { log_id, payload: EntryPayload::Normal(encode_envelope(envelope)) };
-        RaftLogStorageExt::<TypeConfig>::blocking_append(&mut self.store.log, [entry.clone()]).await.expect("appended");
+        RaftLogStorageExt::<TypeConfig>::blocking_append(&mut self.store.log, [entry.clone()])
+            .await
+            .expect("appended");
         log(&mut self.store).save_committed(Some(log_id)).await.expect("noted");
         let entries = futures::stream::iter([Ok((entry, None))]);
-        RaftStateMachine::<TypeConfig>::apply(&mut self.store.machine, entries).await.expect("applied");
+        RaftStateMachine::<TypeConfig>::apply(&mut self.store.machine, entries)
+            .await
+            .expect("applied");
     }
 
     /// Restores a new storage from a snapshot of this one, and returns its view.
     pub async fn restored(&mut self) -> Arc<View> {
-        let mut builder = RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut self.store.machine).await;
-        let snapshot = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await.expect("a snapshot");
+        let mut builder =
+            RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut self.store.machine).await;
+        let snapshot = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder)
+            .await
+            .expect("a snapshot");
         let mut to = open();
-        let mut receiving = Receiving::create(to.storage.snapshot_folder()).expect("a file to receive");
+        let mut receiving =
+            Receiving::create(to.storage.snapshot_folder()).expect("a file to receive");
         while receiving.len() < snapshot.snapshot.len() {
             let chunk = snapshot.snapshot.read_at(receiving.len(), CHUNK_BYTES).expect("a chunk");
             receiving.write_chunk(receiving.len(), &chunk).expect("the chunk is written");
         }
         let file = receiving.finish().expect("what was sent is whole");
-        RaftStateMachine::<TypeConfig>::install_snapshot(&mut to.machine, &snapshot.meta, file).await.expect("installed");
+        RaftStateMachine::<TypeConfig>::install_snapshot(&mut to.machine, &snapshot.meta, file)
+            .await
+            .expect("installed");
         let (sent, got) = (self.store.views.load(), to.views.load());
         assert_eq!((sent.revision, sent.applied_index()), (got.revision, got.applied_index()));
         assert_eq!(content_hash(&sent.state), content_hash(&got.state));

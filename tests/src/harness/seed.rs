@@ -9,7 +9,12 @@ use super::caller::Caller;
 
 /// An org with its owner `ada`.
 pub fn org(org: &str) -> Command {
-    Command::CreateOrg { org: code(org), name: code(org), owner: code("ada"), owner_name: code("Ada") }
+    Command::CreateOrg {
+        org: code(org),
+        name: code(org),
+        owner: code("ada"),
+        owner_name: code("Ada"),
+    }
 }
 
 /// Sets the default group, or none.
@@ -19,8 +24,15 @@ pub fn default(org: &str, group: Option<&str>) -> Command {
 
 /// Creates stores with these codes.
 pub fn stores(org: &str, codes: impl IntoIterator<Item = impl AsRef<str>>) -> Command {
-    let row = |text: &str| StoreRow { name: Some(code(&format!("Store {text}"))), ..StoreRow::new(code(text)) };
-    Command::PutStores { org: code(org), mode: PutMode::Import, rows: codes.into_iter().map(|c| row(c.as_ref())).collect() }
+    let row = |text: &str| StoreRow {
+        name: Some(code(&format!("Store {text}"))),
+        ..StoreRow::new(code(text))
+    };
+    Command::PutStores {
+        org: code(org),
+        mode: PutMode::Import,
+        rows: codes.into_iter().map(|c| row(c.as_ref())).collect(),
+    }
 }
 
 /// Creates tills, each given as `STORE/TILL`.
@@ -29,23 +41,43 @@ pub fn tills(org: &str, ids: impl IntoIterator<Item = impl AsRef<str>>) -> Comma
         let (store, till) = text.split_once('/').expect("STORE/TILL");
         TillRow { store: code(store), code: code(till), name: Field::Keep }
     };
-    Command::PutTills { org: code(org), mode: PutMode::Import, rows: ids.into_iter().map(|id| row(id.as_ref())).collect() }
+    Command::PutTills {
+        org: code(org),
+        mode: PutMode::Import,
+        rows: ids.into_iter().map(|id| row(id.as_ref())).collect(),
+    }
 }
 
 /// Creates zones directly under the org.
 pub fn zones(org: &str, codes: &[&str]) -> Command {
-    let row = |text: &&str| ZoneRow { code: code(text), name: Some(code(text)), parent: Field::Keep };
-    Command::PutZones { org: code(org), mode: PutMode::Import, rows: codes.iter().map(row).collect() }
+    let row =
+        |text: &&str| ZoneRow { code: code(text), name: Some(code(text)), parent: Field::Keep };
+    Command::PutZones {
+        org: code(org),
+        mode: PutMode::Import,
+        rows: codes.iter().map(row).collect(),
+    }
 }
 
 /// Creates concepts directly under the org.
 pub fn concepts(org: &str, codes: &[&str]) -> Command {
-    let row = |text: &&str| ConceptRow { code: code(text), name: Some(code(text)), parent: Field::Keep };
-    Command::PutConcepts { org: code(org), mode: PutMode::Import, rows: codes.iter().map(row).collect() }
+    let row =
+        |text: &&str| ConceptRow { code: code(text), name: Some(code(text)), parent: Field::Keep };
+    Command::PutConcepts {
+        org: code(org),
+        mode: PutMode::Import,
+        rows: codes.iter().map(row).collect(),
+    }
 }
 
 /// An endpoint. Without a resource it is unmapped; without a level it has that of its method.
-pub fn endpoint(method: &str, path: &str, resource: Option<&str>, class: Class, level: Option<Level>) -> EndpointRow {
+pub fn endpoint(
+    method: &str,
+    path: &str,
+    resource: Option<&str>,
+    class: Class,
+    level: Option<Level>,
+) -> EndpointRow {
     let resource = resource.map_or(Field::Keep, |r| Field::To(code(r)));
     EndpointRow { resource, class: Some(class), level, ..EndpointRow::new(method, path) }
 }
@@ -70,14 +102,30 @@ pub fn endpoints(org: &str) -> Command {
 
 /// Creates a custom group with grants on the Data API.
 pub fn group(org: &str, name: &str, cells: &[(&str, Levels)]) -> Command {
-    let grants = cells.iter().map(|(resource, levels)| Grant { resource: code(resource), class: Class::Data, levels: *levels, narrow: None });
-    Command::CreateGroup { org: code(org), name: code(name), description: "".into(), grants: grants.collect() }
+    let grants = cells.iter().map(|(resource, levels)| Grant {
+        resource: code(resource),
+        class: Class::Data,
+        levels: *levels,
+        narrow: None,
+    });
+    Command::CreateGroup {
+        org: code(org),
+        name: code(name),
+        description: "".into(),
+        grants: grants.collect(),
+    }
 }
 
 /// Allocates a group to stores. Without a group the stores inherit one.
 pub fn allocate(org: &str, stores: &[&str], group: Option<&str>) -> Command {
     let stores = stores.iter().map(|store| code(store)).collect();
-    Command::Allocate { org: code(org), stores, tills: Vec::new(), group: group.map(GroupRef::from), observe: false }
+    Command::Allocate {
+        org: code(org),
+        stores,
+        tills: Vec::new(),
+        group: group.map(GroupRef::from),
+        observe: false,
+    }
 }
 
 /// The object id of a store.
@@ -110,4 +158,3 @@ pub async fn retailer(through: &Caller, name: &str, count: usize) -> Revision {
     }
     last
 }
-

@@ -34,7 +34,11 @@ impl Story {
     /// # Panics
     /// In continuous integration, whose machines can.
     pub fn skipped(&self, why: &str) {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "this must not be skipped where CI=true: {why}");
+        assert_ne!(
+            std::env::var("CI").as_deref(),
+            Ok("true"),
+            "this must not be skipped where CI=true: {why}"
+        );
         self.skipped_anywhere(why);
     }
 
@@ -43,7 +47,11 @@ impl Story {
     pub fn skipped_anywhere(&self, why: &str) {
         self.note(&format!("skipped: {why}"));
         if let Some(path) = std::env::var_os("SKIPPED") {
-            let mut file = std::fs::OpenOptions::new().append(true).create(true).open(path).expect("a file for what was skipped");
+            let mut file = std::fs::OpenOptions::new()
+                .append(true)
+                .create(true)
+                .open(path)
+                .expect("a file for what was skipped");
             writeln!(file, "skipped {}: {why}", self.name).expect("written");
         }
     }

@@ -53,11 +53,23 @@ pub struct Stream {
 
 impl Stream {
     /// Starts a writer for each of these sets of stores. `ways` are assigned to the writers in turn.
-    pub fn start<'a>(org: &'static str, stores: impl Iterator<Item = &'a [String]>, ways: &[Route]) -> Self {
+    pub fn start<'a>(
+        org: &'static str,
+        stores: impl Iterator<Item = &'a [String]>,
+        ways: &[Route],
+    ) -> Self {
         let (log, stop) = (Arc::default(), Arc::new(AtomicBool::new(false)));
         let writers = stores
             .zip(ways.iter().cycle())
-            .map(|(own, way)| tokio::spawn(allocate(org, way.clone(), own.to_vec(), Arc::clone(&log), Arc::clone(&stop))))
+            .map(|(own, way)| {
+                tokio::spawn(allocate(
+                    org,
+                    way.clone(),
+                    own.to_vec(),
+                    Arc::clone(&log),
+                    Arc::clone(&stop),
+                ))
+            })
             .collect();
         Self { org, log, stop, writers }
     }
@@ -86,7 +98,13 @@ impl Stream {
 }
 
 /// Allocates the stores one after the other, each time another group, until `stop` is set.
-async fn allocate(org: &'static str, way: Route, stores: Vec<String>, log: Arc<Mutex<Vec<Written>>>, stop: Arc<AtomicBool>) {
+async fn allocate(
+    org: &'static str,
+    way: Route,
+    stores: Vec<String>,
+    log: Arc<Mutex<Vec<Written>>>,
+    stop: Arc<AtomicBool>,
+) {
     for group in [Some("Instore"), Some("POS"), Some("Admin"), None].into_iter().cycle() {
         for store in &stores {
             if stop.load(Ordering::Relaxed) {
@@ -117,8 +135,17 @@ pub async fn write(way: &Route, org: &str, store: &str, group: Option<&'static s
         };
         match tried {
             Tried::Committed { revision, changed } => {
-                assert!(changed, "an allocation of {store} to {group:?} changed nothing: it was applied twice");
-                return Written { store: store.to_owned(), group, revision, acknowledged: Instant::now(), was_unknown };
+                assert!(
+                    changed,
+                    "an allocation of {store} to {group:?} changed nothing: it was applied twice"
+                );
+                return Written {
+                    store: store.to_owned(),
+                    group,
+                    revision,
+                    acknowledged: Instant::now(),
+                    was_unknown,
+                };
             }
             Tried::Rejected(rejection) => panic!("{store} to {group:?}: {rejection}"),
             Tried::Unknown(_) => was_unknown = true,
@@ -161,8 +188,13 @@ impl Log {
 
     /// Asserts that no two writes have the same revision.
     pub fn assert_revisions_unique(&self) {
-        let revisions: BTreeSet<Revision> = self.written.iter().map(|written| written.revision).collect();
-        assert_eq!(revisions.len(), self.written.len(), "two acknowledged writes have one revision");
+        let revisions: BTreeSet<Revision> =
+            self.written.iter().map(|written| written.revision).collect();
+        assert_eq!(
+            revisions.len(),
+            self.written.len(),
+            "two acknowledged writes have one revision"
+        );
     }
 
     /// Asserts that every node has every store with the group that was acknowledged last.
@@ -175,19 +207,32 @@ impl Log {
             }
         }
         for node in cluster.nodes() {
-            let list = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
-            let reply = node.caller.rows(self.org, list, At::Linearizable).await.unwrap_or_else(|why| panic!("node {}: {why}", node.id));
+            let list =
+                List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+            let reply = node
+                .caller
+                .rows(self.org, list, At::Linearizable)
+                .await
+                .unwrap_or_else(|why| panic!("node {}: {why}", node.id));
             let groups: BTreeMap<String, Option<String>> = reply
                 .window
                 .items
                 .iter()
                 .filter_map(|item| match item {
-                    Item::Store { store, .. } => Some((store.code.to_string(), store.group.as_ref().map(ToString::to_string))),
+                    Item::Store { store, .. } => Some((
+                        store.code.to_string(),
+                        store.group.as_ref().map(ToString::to_string),
+                    )),
                     _other => None,
                 })
                 .collect();
             for (store, written) in &last {
-                assert_eq!(groups[*store].as_deref(), written.group, "node {}: {written:?} was acknowledged last", node.id);
+                assert_eq!(
+                    groups[*store].as_deref(),
+                    written.group,
+                    "node {}: {written:?} was acknowledged last",
+                    node.id
+                );
             }
         }
     }
@@ -195,13 +240,28 @@ impl Log {
     /// Asserts that the audit has every acknowledged write at its revision, with its store, and no other allocation
     /// after `base`.
     pub async fn every_write_is_in_the_audit(&self, caller: &Caller, base: Revision) {
-        let wanted: BTreeMap<Revision, &Written> = self.written.iter().map(|written| (written.revision, written)).collect();
+        let wanted: BTreeMap<Revision, &Written> =
+            self.written.iter().map(|written| (written.revision, written)).collect();
         let (mut from, mut found) = (base, 0);
         while found < wanted.len() {
-            let reply = caller.watch(WatchRequest { from: Some(from), max: 1_000, wait_ms: 1_000, ..WatchRequest::default() }).await.expect("a watch");
-            assert!(!reply.events.is_empty(), "the audit ends at revision {from}: {found} of {} found; {:?}", wanted.len(), reply.compacted);
+            let reply = caller
+                .watch(WatchRequest {
+                    from: Some(from),
+                    max: 1_000,
+                    wait_ms: 1_000,
+                    ..WatchRequest::default()
+                })
+                .await
+                .expect("a watch");
+            assert!(
+                !reply.events.is_empty(),
+                "the audit ends at revision {from}: {found} of {} found; {:?}",
+                wanted.len(),
+                reply.compacted
+            );
             for event in reply.events.iter().filter(|event| event.command == "allocate") {
-                let written = wanted.get(&event.revision).unwrap_or_else(|| panic!("nobody made {event:?}"));
+                let written =
+                    wanted.get(&event.revision).unwrap_or_else(|| panic!("nobody made {event:?}"));
                 assert_eq!(event.objects, [format!("store:{}", written.store)], "{event:?}");
                 found += 1;
             }

@@ -59,7 +59,12 @@ fn more_than_none(n: u16) -> NonZeroU16 {
 
 impl Terminal {
     /// Starts a program in a terminal of this size. Its environment has only these variables, `PATH` and `TERM`.
-    pub fn start(program: &str, args: &[String], env: &[(String, String)], (columns, rows): (u16, u16)) -> Self {
+    pub fn start(
+        program: &str,
+        args: &[String],
+        env: &[(String, String)],
+        (columns, rows): (u16, u16),
+    ) -> Self {
         let pair = native_pty_system().openpty(size_of(columns, rows)).expect("a terminal");
         let mut command = CommandBuilder::new(program);
         command.args(args);
@@ -67,7 +72,10 @@ impl Terminal {
         command.env("PATH", std::env::var_os("PATH").unwrap_or_default());
         command.env("TERM", "xterm-256color");
         env.iter().for_each(|(name, value)| command.env(name, value));
-        let child = pair.slave.spawn_command(command).unwrap_or_else(|why| panic!("`{program}` can't be started: {why}"));
+        let child = pair
+            .slave
+            .spawn_command(command)
+            .unwrap_or_else(|why| panic!("`{program}` can't be started: {why}"));
         let reader = pair.master.try_clone_reader().expect("a second handle of the terminal");
         let writer = Arc::new(Mutex::new(pair.master.take_writer().expect("its first writer")));
         let parser = vt100::Parser::new(more_than_none(rows), more_than_none(columns), 0);
@@ -92,7 +100,12 @@ impl Terminal {
 
     /// Waits until `probe` finds something on the screen. Its error says what was seen instead, and is printed with the
     /// screen if time runs out.
-    pub fn wait<T>(&self, what: &str, bound: Duration, mut probe: impl FnMut(&vt100::Screen) -> Result<T, String>) -> T {
+    pub fn wait<T>(
+        &self,
+        what: &str,
+        bound: Duration,
+        mut probe: impl FnMut(&vt100::Screen) -> Result<T, String>,
+    ) -> T {
         let until = Instant::now() + bound;
         let mut screen = self.shown.screen();
         loop {
@@ -106,7 +119,8 @@ impl Terminal {
                 drop(screen);
                 panic!("{what}: not within {bound:?}; {seen}\n{}", framed(&shown));
             }
-            (screen, _) = self.shown.drawn.wait_timeout(screen, left).unwrap_or_else(PoisonError::into_inner);
+            (screen, _) =
+                self.shown.drawn.wait_timeout(screen, left).unwrap_or_else(PoisonError::into_inner);
         }
     }
 
@@ -118,13 +132,17 @@ impl Terminal {
     /// Like [`expect`](Self::expect), with a time limit of its own. Returns how long it took.
     pub fn expect_within(&self, bound: Duration, text: &str) -> Duration {
         let began = Instant::now();
-        self.wait(&format!("`{text}`"), bound, |screen| shows(screen, text).then_some(()).ok_or_else(|| "it isn't shown".to_owned()));
+        self.wait(&format!("`{text}`"), bound, |screen| {
+            shows(screen, text).then_some(()).ok_or_else(|| "it isn't shown".to_owned())
+        });
         began.elapsed()
     }
 
     /// Waits until no line of the screen has this text.
     pub fn expect_gone(&self, text: &str) {
-        self.wait(&format!("no `{text}`"), BOUND, |screen| (!shows(screen, text)).then_some(()).ok_or_else(|| "it is shown".to_owned()));
+        self.wait(&format!("no `{text}`"), BOUND, |screen| {
+            (!shows(screen, text)).then_some(()).ok_or_else(|| "it is shown".to_owned())
+        });
     }
 
     /// Presses keys, separated by spaces and named as in the console's key table: `2`, `enter`, `ctrl-l`.
@@ -143,12 +161,19 @@ impl Terminal {
     fn send(&self, bytes: &[u8]) {
         {
             let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
-            writer.write_all(bytes).and_then(|()| writer.flush()).expect("a terminal takes what is typed");
+            writer
+                .write_all(bytes)
+                .and_then(|()| writer.flush())
+                .expect("a terminal takes what is typed");
         }
         let Some(own) = self.master.tty_name() else { return };
         let began = Instant::now();
         while unread(&own) > 0 {
-            assert!(began.elapsed() < BOUND, "nobody reads what is typed\n{}", framed(&self.text()));
+            assert!(
+                began.elapsed() < BOUND,
+                "nobody reads what is typed\n{}",
+                framed(&self.text())
+            );
             std::thread::sleep(LOOK);
         }
     }
@@ -166,14 +191,22 @@ impl Terminal {
 
     /// The id of the process that gets the keys: the program itself, or a job if the program is a shell.
     pub fn foreground(&self) -> u32 {
-        self.master.process_group_leader().and_then(|pid| u32::try_from(pid).ok()).expect("somebody has the terminal")
+        self.master
+            .process_group_leader()
+            .and_then(|pid| u32::try_from(pid).ok())
+            .expect("somebody has the terminal")
     }
 
     /// Waits until the program, a shell, gets the keys again, because its job has ended or is stopped.
     pub fn has_the_keys(&self) {
         let began = Instant::now();
         while self.foreground() != self.pid() {
-            assert!(began.elapsed() < BOUND, "process {} has the keys still\n{}", self.foreground(), framed(&self.text()));
+            assert!(
+                began.elapsed() < BOUND,
+                "process {} has the keys still\n{}",
+                self.foreground(),
+                framed(&self.text())
+            );
             std::thread::sleep(LOOK);
         }
     }
@@ -199,13 +232,19 @@ impl Terminal {
     /// Waits until a full-screen program has undone its changes to the terminal, and the [`modes`](Self::modes) are
     /// these again.
     pub fn is_given_back(&self, how: &str, modes: &str) {
-        self.wait(&format!("the screen after {how}"), BOUND, |screen| match left_on(screen).as_slice() {
-            [] => Ok(()),
-            left => Err(format!("left behind: {}", left.join(", "))),
+        self.wait(&format!("the screen after {how}"), BOUND, |screen| {
+            match left_on(screen).as_slice() {
+                [] => Ok(()),
+                left => Err(format!("left behind: {}", left.join(", "))),
+            }
         });
         let began = Instant::now();
         while self.modes() != modes {
-            assert!(began.elapsed() < BOUND, "after {how} the modes are {}, and were {modes}", self.modes());
+            assert!(
+                began.elapsed() < BOUND,
+                "after {how} the modes are {}, and were {modes}",
+                self.modes()
+            );
             std::thread::sleep(LOOK);
         }
     }
@@ -213,12 +252,12 @@ impl Terminal {
 
 /// The screen settings that are as a full-screen program makes them.
 fn left_on(screen: &vt100::Screen) -> Vec<&'static str> {
-        let left = [
-            (screen.alternate_screen(), "the alternate screen"),
-            (screen.hide_cursor(), "a hidden cursor"),
-            (screen.bracketed_paste(), "bracketed paste"),
-        ];
-        left.into_iter().filter_map(|(is_left, what)| is_left.then_some(what)).collect()
+    let left = [
+        (screen.alternate_screen(), "the alternate screen"),
+        (screen.hide_cursor(), "a hidden cursor"),
+        (screen.bracketed_paste(), "bracketed paste"),
+    ];
+    left.into_iter().filter_map(|(is_left, what)| is_left.then_some(what)).collect()
 }
 
 impl Drop for Terminal {
@@ -251,14 +290,19 @@ fn draw(mut reader: Box<dyn Read + Send>, writer: &Mutex<Box<dyn Write + Send>>,
         // The program asks for the cursor's position. A terminal answers as if the answer were typed.
         for _ in whole.windows(4).filter(|window| window == b"\x1b[6n") {
             let mut writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
-            let _answered = write!(writer, "\x1b[{};{}R", row + 1, column + 1).and_then(|()| writer.flush());
+            let _answered =
+                write!(writer, "\x1b[{};{}R", row + 1, column + 1).and_then(|()| writer.flush());
         }
     }
 }
 
 fn text_of(screen: &vt100::Screen) -> String {
     let (_, columns) = screen.size();
-    screen.rows(0, columns.get()).map(|row| row.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
+    screen
+        .rows(0, columns.get())
+        .map(|row| row.trim_end().to_owned())
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Returns whether a line has the text. Runs of spaces count as one, since the width of a table's columns varies.
@@ -276,7 +320,11 @@ fn framed(text: &str) -> String {
 /// Bytes typed into a terminal that its program hasn't read.
 fn unread(terminal: &std::path::Path) -> i32 {
     // Opened only briefly, since an open file would keep the terminal alive after the end of its program.
-    let Ok(file) = File::options().read(true).custom_flags(libc::O_NOCTTY | libc::O_NONBLOCK).open(terminal) else { return 0 };
+    let Ok(file) =
+        File::options().read(true).custom_flags(libc::O_NOCTTY | libc::O_NONBLOCK).open(terminal)
+    else {
+        return 0;
+    };
     let mut count: libc::c_int = 0;
     #[expect(unsafe_code, reason = "the standard library doesn't tell how much there is to read")]
     // SAFETY: FIONREAD writes one int to where it is told, and the file is open.

@@ -14,7 +14,11 @@ pub const fn promised(limit: Duration) -> Duration {
 const LOOK: Duration = Duration::from_millis(10);
 
 /// Calls `probe` until it returns a value. Its error says what was seen instead, and is printed if time runs out.
-pub async fn until<T>(what: &str, bound: Duration, mut probe: impl AsyncFnMut() -> Result<T, String>) -> T {
+pub async fn until<T>(
+    what: &str,
+    bound: Duration,
+    mut probe: impl AsyncFnMut() -> Result<T, String>,
+) -> T {
     let began = Instant::now();
     let mut seen = "nothing".to_owned();
     loop {

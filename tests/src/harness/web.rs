@@ -57,7 +57,8 @@ pub struct Web {
 
 /// A TLS connector that trusts this authority. It offers HTTP/2 only, or leaves the protocol to the server.
 pub fn tls(ca: &Path, http2: bool) -> TlsConnector {
-    let mut config = ClientConfig::clone(&caller_client_config(ca, None).expect("the authority's certificate"));
+    let mut config =
+        ClientConfig::clone(&caller_client_config(ca, None).expect("the authority's certificate"));
     config.alpn_protocols = if http2 { vec![b"h2".to_vec()] } else { Vec::new() };
     TlsConnector::from(Arc::new(config))
 }
@@ -65,7 +66,11 @@ pub fn tls(ca: &Path, http2: bool) -> TlsConnector {
 impl Web {
     /// A client of `address`, over TLS if an authority is given.
     pub fn new(address: &str, ca: Option<&Path>) -> Self {
-        Self { address: address.to_owned(), tls: ca.map(|ca| tls(ca, true)), stands: Arc::default() }
+        Self {
+            address: address.to_owned(),
+            tls: ca.map(|ca| tls(ca, true)),
+            stands: Arc::default(),
+        }
     }
 
     async fn connected(&self) -> Result<Sender, String> {
@@ -74,7 +79,8 @@ impl Web {
         // The connection's task ends when its last sender is dropped.
         Ok(match &self.tls {
             None => {
-                let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|why| why.to_string())?;
+                let (sender, connection) =
+                    http1::handshake(TokioIo::new(stream)).await.map_err(|why| why.to_string())?;
                 tokio::spawn(connection);
                 Sender::Plain(sender)
             }
@@ -82,7 +88,11 @@ impl Web {
                 let name = server_name_of(&self.address).expect("an address");
                 let stream = tls.connect(name, stream).await.map_err(|why| why.to_string())?;
                 let mut builder = http2::Builder::new(TokioExecutor::new());
-                let (sender, connection) = builder.timer(TokioTimer::new()).handshake(TokioIo::new(stream)).await.map_err(|why| why.to_string())?;
+                let (sender, connection) = builder
+                    .timer(TokioTimer::new())
+                    .handshake(TokioIo::new(stream))
+                    .await
+                    .map_err(|why| why.to_string())?;
                 tokio::spawn(connection);
                 Sender::Tls(sender)
             }
@@ -99,7 +109,9 @@ impl Web {
             *stands = Some(self.connected().await?);
         }
         match stands.as_mut() {
-            Some(Sender::Plain(sender)) => sender.send_request(request).await.map_err(|why| format!("{why:?}")),
+            Some(Sender::Plain(sender)) => {
+                sender.send_request(request).await.map_err(|why| format!("{why:?}"))
+            }
             Some(Sender::Tls(sender)) => {
                 let mut sender = sender.clone();
                 drop(stands);
@@ -110,19 +122,34 @@ impl Web {
     }
 
     /// Sends a request and reads all of its answer.
-    pub async fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: impl Into<Bytes>) -> Result<Reply, String> {
+    pub async fn send(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: impl Into<Bytes>,
+    ) -> Result<Reply, String> {
         let address = &self.address;
-        let uri = if self.tls.is_some() { format!("https://{address}{path}") } else { path.to_owned() };
+        let uri =
+            if self.tls.is_some() { format!("https://{address}{path}") } else { path.to_owned() };
         let request = Request::builder().method(method).uri(uri);
         let request = if self.tls.is_some() { request } else { request.header(HOST, address) };
-        let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        let request =
+            headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let request = request.body(Full::new(body.into())).map_err(|why| why.to_string())?;
         let whole = async {
             let (head, body) = self.sent(request).await?.into_parts();
             let body = body.collect().await.map_err(|why| format!("{why:?}"))?;
             let trailers = body.trailers().cloned().unwrap_or_default();
-            Ok(Reply { status: head.status.as_u16(), headers: head.headers, body: body.to_bytes(), trailers })
+            Ok(Reply {
+                status: head.status.as_u16(),
+                headers: head.headers,
+                body: body.to_bytes(),
+                trailers,
+            })
         };
-        timeout(WAIT, whole).await.map_err(|_late| format!("{method} {path}: no answer within {WAIT:?}"))?
+        timeout(WAIT, whole)
+            .await
+            .map_err(|_late| format!("{method} {path}: no answer within {WAIT:?}"))?
     }
 }

@@ -34,14 +34,17 @@ pub enum Tried {
 
 /// A client of these nodes, with a certificate.
 pub fn client(nodes: &[String], ca: &Path, own: &KeyFiles) -> Client {
-    let config = ClientConfig::new(nodes.to_vec(), ca.to_owned(), Credential::Certificate(own.clone()));
+    let config =
+        ClientConfig::new(nodes.to_vec(), ca.to_owned(), Credential::Certificate(own.clone()));
     Client::connect(config).expect("a client that can be set up")
 }
 
 /// Submits a command by the client, which looks up an unknown outcome by itself.
 pub async fn by_client(client: &Client, id: RequestId, command: &Command) -> Tried {
     match client.submit_request(request(id, command), CLIENT_TIME).await {
-        Ok(WriteOutcome::Committed(done)) => Tried::Committed { revision: done.revision, changed: done.changed },
+        Ok(WriteOutcome::Committed(done)) => {
+            Tried::Committed { revision: done.revision, changed: done.changed }
+        }
         Ok(WriteOutcome::Rejected(rejection)) => Tried::Rejected(rejection),
         Ok(WriteOutcome::Unknown { message, .. }) => Tried::Unknown(message),
         Err(error) => Tried::Nothing(error.to_string()),
@@ -63,14 +66,18 @@ pub async fn outcome(caller: &Caller, id: RequestId) -> Option<Tried> {
     match caller.outcome(id).await {
         Ok(OutcomeReply::Known(reply)) => Some(reply.into()),
         Ok(OutcomeReply::NotApplied) | Err(_) => None,
-        Ok(OutcomeReply::Expired) => panic!("the outcome of {id}, sent a moment ago, is said to be too old"),
+        Ok(OutcomeReply::Expired) => {
+            panic!("the outcome of {id}, sent a moment ago, is said to be too old")
+        }
     }
 }
 
 impl From<SubmitReply> for Tried {
     fn from(reply: SubmitReply) -> Self {
         match reply {
-            SubmitReply::Committed { revision, changed, .. } => Self::Committed { revision, changed },
+            SubmitReply::Committed { revision, changed, .. } => {
+                Self::Committed { revision, changed }
+            }
             SubmitReply::Rejected(rejection) => Self::Rejected(rejection),
             SubmitReply::Unknown { message } => Self::Unknown(message),
         }

@@ -56,7 +56,9 @@ pub struct Audited {
 }
 
 fn now_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
 fn hash_of(mirror: &Mirror) -> String {
@@ -65,7 +67,12 @@ fn hash_of(mirror: &Mirror) -> String {
 
 impl<'a> Lived<'a> {
     /// Builds the org on a new cluster; returns it with the number of commands.
-    pub async fn build(cluster: &'a Cluster, size: Size, listed: &[(String, String)], seed: u64) -> Result<(Self, usize), String> {
+    pub async fn build(
+        cluster: &'a Cluster,
+        size: Size,
+        listed: &[(String, String)],
+        seed: u64,
+    ) -> Result<(Self, usize), String> {
         let mut year = Year::new(NAME, seed, now_ms(), BREAK_GLASS_MS);
         let commands = year.build(size, listed);
         let client = cluster.client();
@@ -81,7 +88,11 @@ impl<'a> Lived<'a> {
         let wanted = hash_of(&self.year.mirror);
         until(&format!("the nodes hold what the mirror does, {when}"), BOUND, async || {
             let (_, content, _) = self.cluster.equal().await;
-            if content == wanted { Ok(content) } else { Err(format!("they have {content}, the mirror {wanted}")) }
+            if content == wanted {
+                Ok(content)
+            } else {
+                Err(format!("they have {content}, the mirror {wanted}"))
+            }
         })
         .await
     }
@@ -91,16 +102,24 @@ impl<'a> Lived<'a> {
         for _change in 0..changes {
             self.year.mirror.at(now_ms());
             let command = match self.year.go_on() {
-                Step::Command(command) => encode_command(&shortened(*command)).map_err(|why| why.to_string())?,
+                Step::Command(command) => {
+                    encode_command(&shortened(*command)).map_err(|why| why.to_string())?
+                }
                 Step::Undo(at) => {
-                    let (_, revision) = *self.made.get(at).ok_or("what is undone was done before")?;
+                    let (_, revision) =
+                        *self.made.get(at).ok_or("what is undone was done before")?;
                     self.client.inverse(revision).await.map_err(|why| why.to_string())?
                 }
             };
             let id = new_id();
             let revision = match self.carry(id, command).await? {
                 WriteOutcome::Committed(done) if done.changed => done.revision,
-                other => return Err(format!("{}, which is lawful in the mirror, came to {other:?}", self.last())),
+                other => {
+                    return Err(format!(
+                        "{}, which is lawful in the mirror, came to {other:?}",
+                        self.last()
+                    ));
+                }
             };
             self.made.push((id, revision));
         }
@@ -111,11 +130,24 @@ impl<'a> Lived<'a> {
     }
 
     fn last(&self) -> String {
-        self.year.done.last().map_or_else(String::new, |done| format!("change {}, {}", self.made.len(), done.row.command))
+        self.year.done.last().map_or_else(String::new, |done| {
+            format!("change {}, {}", self.made.len(), done.row.command)
+        })
     }
 
-    async fn carry(&self, request_id: RequestId, command: serde_bytes::ByteBuf) -> Result<WriteOutcome, String> {
-        let request = SubmitRequest { request_id, command, reads: Vec::new(), expect: None, reason: Some(REASON.to_owned()), job: None };
+    async fn carry(
+        &self,
+        request_id: RequestId,
+        command: serde_bytes::ByteBuf,
+    ) -> Result<WriteOutcome, String> {
+        let request = SubmitRequest {
+            request_id,
+            command,
+            reads: Vec::new(),
+            expect: None,
+            reason: Some(REASON.to_owned()),
+            job: None,
+        };
         self.client.submit_request(request, CHANGE_MAX).await.map_err(|why| why.to_string())
     }
 
@@ -127,20 +159,33 @@ impl<'a> Lived<'a> {
         let mut by_request: HashMap<RequestId, &AuditEntry> = HashMap::new();
         for entry in entries.iter().filter(|entry| entry.command != "tick") {
             if let Some(other) = by_request.insert(entry.request_id, entry) {
-                return Err(format!("request {} has entries {} and {}", entry.request_id, other.revision, entry.revision));
+                return Err(format!(
+                    "request {} has entries {} and {}",
+                    entry.request_id, other.revision, entry.revision
+                ));
             }
         }
         for ((request, revision), done) in self.made.iter().zip(&self.year.done) {
-            let entry = by_request.remove(request).ok_or_else(|| format!("{} at revision {revision} has no entry", done.row.command))?;
-            let named = done.undid.is_some() == entry.command.starts_with("undo ") && (done.undid.is_some() || entry.command == *done.row.command);
-            let whole = entry.changes_total == done.row.changes.len() as u64 && entry.reason.as_deref() == Some(REASON);
+            let entry = by_request.remove(request).ok_or_else(|| {
+                format!("{} at revision {revision} has no entry", done.row.command)
+            })?;
+            let named = done.undid.is_some() == entry.command.starts_with("undo ")
+                && (done.undid.is_some() || entry.command == *done.row.command);
+            let whole = entry.changes_total == done.row.changes.len() as u64
+                && entry.reason.as_deref() == Some(REASON);
             if entry.revision != *revision || !named || !whole {
-                return Err(format!("{} at revision {revision} has another entry: {entry:?}", done.row.command));
+                return Err(format!(
+                    "{} at revision {revision} has another entry: {entry:?}",
+                    done.row.command
+                ));
             }
         }
         match by_request.values().next() {
             None => Ok(Audited { changes: self.made.len(), ticks }),
-            Some(strange) => Err(format!("entry {} is of no change of ours: {}", strange.revision, strange.command)),
+            Some(strange) => Err(format!(
+                "entry {} is of no change of ours: {}",
+                strange.revision, strange.command
+            )),
         }
     }
 
@@ -149,7 +194,12 @@ impl<'a> Lived<'a> {
         let mut all = Vec::new();
         let mut cursor = Some(self.begun);
         while let Some(at) = cursor {
-            let query = AuditQuery { cursor: Some(at), oldest_first: true, at: At::Linearizable, ..AuditQuery::default() };
+            let query = AuditQuery {
+                cursor: Some(at),
+                oldest_first: true,
+                at: At::Linearizable,
+                ..AuditQuery::default()
+            };
             let page = self.client.audit(query).await.map_err(|why| why.to_string())?;
             all.extend(page.entries.into_iter().filter(|entry| entry.revision > self.begun));
             cursor = page.next;
@@ -163,19 +213,39 @@ impl<'a> Lived<'a> {
         let mut undone = Undone::default();
         for at in (0..self.made.len()).rev() {
             let (_, revision) = *self.made.get(at).ok_or("it was made")?;
-            let named = self.year.done.get(at).map_or_else(String::new, |done| done.row.command.to_string());
+            let named = self
+                .year
+                .done
+                .get(at)
+                .map_or_else(String::new, |done| done.row.command.to_string());
             let excuse = self.year.excuse(at);
             let expected = self.year.undo(at);
-            let command = self.client.inverse(revision).await.map_err(|why| format!("{named} at {revision}: {why}"))?;
+            let command = self
+                .client
+                .inverse(revision)
+                .await
+                .map_err(|why| format!("{named} at {revision}: {why}"))?;
             match (self.carry(new_id(), command).await?, expected) {
                 (WriteOutcome::Committed(_), Ok(())) => undone.undone += 1,
-                (WriteOutcome::Rejected(no), Err(expected)) if no.code == expected.code.as_str() => {
+                (WriteOutcome::Rejected(no), Err(expected))
+                    if no.code == expected.code.as_str() =>
+                {
                     let excuse = excuse.filter(|excuse| excuse.codes().contains(&expected.code));
-                    let words = excuse.map(Excuse::words).ok_or_else(|| format!("{named} at {revision} must be undone, and is refused: {no}"))?;
-                    let kind = named.split(' ').filter(|word| word.parse::<u64>().is_err()).collect::<Vec<_>>().join(" ");
+                    let words = excuse.map(Excuse::words).ok_or_else(|| {
+                        format!("{named} at {revision} must be undone, and is refused: {no}")
+                    })?;
+                    let kind = named
+                        .split(' ')
+                        .filter(|word| word.parse::<u64>().is_err())
+                        .collect::<Vec<_>>()
+                        .join(" ");
                     *undone.refused.entry((kind, words)).or_default() += 1;
                 }
-                (outcome, expected) => return Err(format!("undoing {named} at {revision} came to {outcome:?}, and in the mirror to {expected:?}")),
+                (outcome, expected) => {
+                    return Err(format!(
+                        "undoing {named} at {revision} came to {outcome:?}, and in the mirror to {expected:?}"
+                    ));
+                }
             }
         }
         Ok(undone)
@@ -185,15 +255,28 @@ impl<'a> Lived<'a> {
 /// Shortens break-glass for the nodes; see [`BREAK_GLASS_MS`].
 fn shortened(command: Command) -> Command {
     match command {
-        Command::BreakGlass { org, stores, group, lasts_ms } => Command::BreakGlass { org, stores, group, lasts_ms: lasts_ms / BREAK_GLASS_PART },
+        Command::BreakGlass { org, stores, group, lasts_ms } => {
+            Command::BreakGlass { org, stores, group, lasts_ms: lasts_ms / BREAK_GLASS_PART }
+        }
         other => other,
     }
 }
 
 /// A change that must be accepted; returns its revision.
-async fn change(client: &Client, request_id: RequestId, command: &Command) -> Result<Revision, String> {
+async fn change(
+    client: &Client,
+    request_id: RequestId,
+    command: &Command,
+) -> Result<Revision, String> {
     let encoded = encode_command(command).map_err(|why| why.to_string())?;
-    let request = SubmitRequest { request_id, command: encoded, reads: Vec::new(), expect: None, reason: None, job: None };
+    let request = SubmitRequest {
+        request_id,
+        command: encoded,
+        reads: Vec::new(),
+        expect: None,
+        reason: None,
+        job: None,
+    };
     match client.submit_request(request, CHANGE_MAX).await.map_err(|why| why.to_string())? {
         WriteOutcome::Committed(done) => Ok(done.revision),
         other => Err(format!("{}: {other:?}", command.name())),
@@ -206,13 +289,19 @@ pub async fn made_anew(cluster: &Cluster, file: &str) -> Result<String, String> 
     let nodes: Vec<u64> = cluster.nodes().iter().map(|node| node.id).collect();
     nodes.iter().for_each(|node| cluster.stop(*node));
     for node in &nodes {
-        std::fs::remove_dir_all(cluster.folder().join(format!("data-{node}"))).map_err(|why| format!("node {node}: {why}"))?;
+        std::fs::remove_dir_all(cluster.folder().join(format!("data-{node}")))
+            .map_err(|why| format!("node {node}: {why}"))?;
     }
     for node in nodes {
         cluster.start_node(node).await;
     }
     cluster.fresh().await;
-    let org = Command::CreateOrg { org: code(ORG), name: code(ORG), owner: code("owner"), owner_name: code("Owner") };
+    let org = Command::CreateOrg {
+        org: code(ORG),
+        name: code(ORG),
+        owner: code("owner"),
+        owner_name: code("Owner"),
+    };
     change(&cluster.client(), new_id(), &org).await?;
     let ran = cluster.cli(ORG).within(FILE_MAX).run(&["apply", file, "--prune"]);
     if ran.code != 0 {

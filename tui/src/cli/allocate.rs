@@ -19,18 +19,27 @@ pub(crate) fn chooses(args: &Allocate) -> bool {
 }
 
 /// The commands of an allocation.
-pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, args: &Allocate) -> Result<Vec<Command>, CliError> {
+pub(crate) async fn commands<A: Api>(
+    context: &Context<'_, A>,
+    args: &Allocate,
+) -> Result<Vec<Command>, CliError> {
     let (named, tills) = build::named(args)?;
     let chooses = chooses(args);
     if named.is_empty() && tills.is_empty() && !chooses {
-        return Err(CliError::Usage("no store is named: give stores, or choose them by --zone, --concept or --from-group".to_owned()));
+        return Err(CliError::Usage(
+            "no store is named: give stores, or choose them by --zone, --concept or --from-group"
+                .to_owned(),
+        ));
     }
     let org = context.org().await?;
     let mut stores: BTreeSet<StoreCode> = named.into_iter().collect();
     if chooses {
         let chosen = chosen(context, &org, args).await?;
         if chosen.is_empty() && stores.is_empty() && tills.is_empty() {
-            return Err(CliError::Local(format!("no store of org `{org}` is in {}: nothing to allocate", conditions(args))));
+            return Err(CliError::Local(format!(
+                "no store of org `{org}` is in {}: nothing to allocate",
+                conditions(args)
+            )));
         }
         stores.extend(chosen);
     }
@@ -51,10 +60,16 @@ pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, args: &Allocate) 
     Ok(stores.chunks(ALLOCATE_STORES_MAX).map(batch).collect())
 }
 
-async fn chosen<A: Api>(context: &Context<'_, A>, org: &OrgCode, args: &Allocate) -> Result<Vec<StoreCode>, CliError> {
+async fn chosen<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    args: &Allocate,
+) -> Result<Vec<StoreCode>, CliError> {
     let at = context.at_for_change();
     let group = match &args.from_group {
-        Some(text) => Some(GroupFilter::Effective(context.group_id_at(org, text, at.clone()).await?)),
+        Some(text) => {
+            Some(GroupFilter::Effective(context.group_id_at(org, text, at.clone()).await?))
+        }
         None => None,
     };
     let list = List::Stores {
@@ -74,6 +89,9 @@ async fn chosen<A: Api>(context: &Context<'_, A>, org: &OrgCode, args: &Allocate
 
 fn conditions(args: &Allocate) -> String {
     let all = [("zone", &args.zone), ("concept", &args.concept), ("group", &args.from_group)];
-    let said: Vec<String> = all.iter().filter_map(|(word, value)| value.as_ref().map(|v| format!("{word} `{v}`"))).collect();
+    let said: Vec<String> = all
+        .iter()
+        .filter_map(|(word, value)| value.as_ref().map(|v| format!("{word} `{v}`")))
+        .collect();
     said.join(" and ")
 }

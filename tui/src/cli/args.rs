@@ -9,13 +9,13 @@ mod bundles;
 mod catalogue;
 mod changes;
 mod files;
-mod reports;
 mod issuers;
 mod people;
 mod places;
 mod platform;
 mod proposals;
 mod questions;
+mod reports;
 mod scopes;
 mod users;
 
@@ -33,13 +33,13 @@ pub use self::bundles::*;
 pub use self::catalogue::*;
 pub use self::changes::*;
 pub use self::files::*;
-pub use self::reports::*;
 pub use self::issuers::*;
 pub use self::people::*;
 pub use self::places::*;
 pub use self::platform::*;
 pub use self::proposals::*;
 pub use self::questions::*;
+pub use self::reports::*;
 pub use self::scopes::*;
 pub use self::users::*;
 use crate::parse::{parse_at, parse_duration};
@@ -79,7 +79,14 @@ impl Common {
             ("--token-file", file(&self.token_file)),
         ];
         let dev = self.dev.then(|| "--dev".to_owned());
-        dev.into_iter().chain(named.into_iter().flat_map(|(flag, value)| value.map(|value| [flag.to_owned(), value])).flatten()).collect()
+        dev.into_iter()
+            .chain(
+                named
+                    .into_iter()
+                    .flat_map(|(flag, value)| value.map(|value| [flag.to_owned(), value]))
+                    .flatten(),
+            )
+            .collect()
     }
 }
 
@@ -159,7 +166,9 @@ Examples:
     #[command(after_help = "Example:\n  bailiwick --dev tour")]
     Tour,
     /// A completion script for a shell
-    #[command(after_help = "Example:\n  bailiwick completions bash > /etc/bash_completion.d/bailiwick")]
+    #[command(
+        after_help = "Example:\n  bailiwick completions bash > /etc/bash_completion.d/bailiwick"
+    )]
     Completions {
         /// The shell.
         shell: Shell,
@@ -170,13 +179,19 @@ Examples:
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum Subcommand {
     /// May this subject do this? Exit code 0 yes, 3 no, 4 can't tell
-    #[command(after_help = "Example:\n  bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42 --json")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42 --json"
+    )]
     Check(Question),
     /// The same, with the chain that led to the answer, and for a no the nearest miss
-    #[command(after_help = "Example:\n  bailiwick --dev explain --subject till:north-7/t1 --action DELETE --resource /v2/customers/42")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev explain --subject till:north-7/t1 --action DELETE --resource /v2/customers/42"
+    )]
     Explain(Question),
     /// Allocate an access group to stores, or make them inherit the default again
-    #[command(after_help = "Examples:\n  bailiwick --dev allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev allocate --clear north-7")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev allocate --clear north-7"
+    )]
     Allocate(Allocate),
     /// The access group that stores inherit when none is allocated to them
     #[command(subcommand, arg_required_else_help = true)]
@@ -242,7 +257,9 @@ pub enum Subcommand {
     #[command(subcommand, arg_required_else_help = true)]
     EndpointPrivilege(EndpointPrivilegeVerb),
     /// A group allocated to stores for a while; what was there before comes back by itself. Needs --reason
-    #[command(after_help = "Example:\n  bailiwick --dev break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
+    )]
     BreakGlass(BreakGlass),
     /// What ships to every organisation: standard sets, predefined controls and roles, scopes, modules
     #[command(subcommand, arg_required_else_help = true)]
@@ -250,13 +267,19 @@ pub enum Subcommand {
     /// Who may do this: every till, user and application, page by page at one revision
     ///
     /// A user who may do it only in a part of --place isn't listed: ask for that part. Without --place, the same goes for the whole organisation, except for what only reads
-    #[command(after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north"
+    )]
     WhoCan(WhoCan),
     /// What this subject may do: endpoints, sub-modules, scopes, or nodes of the navigation
-    #[command(after_help = "Examples:\n  bailiwick --dev what-can --subject application:erp\n  bailiwick --dev what-can --subject user:bob --navigation")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev what-can --subject application:erp\n  bailiwick --dev what-can --subject user:bob --navigation"
+    )]
     WhatCan(WhatCan),
     /// What one subject may do and another may not, or on other terms, at one revision
-    #[command(after_help = "Examples:\n  bailiwick --dev compare user:bob user:ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev compare user:bob user:ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json"
+    )]
     Compare(Compare),
     /// Rows of a file, as spreadsheets write them, into the organisation: all of them, or none if one is faulty
     #[command(after_help = "\
@@ -281,7 +304,9 @@ Examples:
     #[command(after_help = "Example:\n  bailiwick --dev jobs")]
     Jobs,
     /// Put the organisation's policy as a YAML file has it; `preview apply FILE` shows what it would do
-    #[command(after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev preview apply acme.yaml --prune\n  bailiwick --dev apply acme.yaml\n  bailiwick --dev apply acme.yaml --expect 3f2a9c")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev preview apply acme.yaml --prune\n  bailiwick --dev apply acme.yaml\n  bailiwick --dev apply acme.yaml --expect 3f2a9c"
+    )]
     Apply(Apply),
     /// Ask what a file of tests asks, and fail if an answer isn't the one it expects
     #[command(after_help = "\
@@ -311,7 +336,9 @@ Example:
     #[command(subcommand, arg_required_else_help = true)]
     Audit(AuditVerb),
     /// Undo an entry of the audit, if what it changed is still as it left it
-    #[command(after_help = "Examples:\n  bailiwick --dev preview undo 41\n  bailiwick --dev undo 41 --reason 'wrong zone'")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev preview undo 41\n  bailiwick --dev undo 41 --reason 'wrong zone'"
+    )]
     Undo {
         /// The revision of the entry.
         revision: u64,
@@ -323,10 +350,14 @@ Example:
     #[command(subcommand, arg_required_else_help = true)]
     Proposal(ProposalVerb),
     /// Do what another person proposed
-    #[command(after_help = "Examples:\n  bailiwick --dev preview approve 01JD3ZK5V8ABCDEFGHJKMNPQRS\n  bailiwick --dev approve 01JD3ZK5V8ABCDEFGHJKMNPQRS --expect 3f2a9c")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev preview approve 01JD3ZK5V8ABCDEFGHJKMNPQRS\n  bailiwick --dev approve 01JD3ZK5V8ABCDEFGHJKMNPQRS --expect 3f2a9c"
+    )]
     Approve(Approve),
     /// Take away what another person proposed. Needs --reason
-    #[command(after_help = "Example:\n  bailiwick --dev decline 01JD3ZK5V8ABCDEFGHJKMNPQRS --reason 'not before the sale'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev decline 01JD3ZK5V8ABCDEFGHJKMNPQRS --reason 'not before the sale'"
+    )]
     Decline {
         /// The proposal.
         id: RequestId,
@@ -344,10 +375,14 @@ Example:
     #[command(after_help = "Example:\n  bailiwick --dev denies --text needs_write --follow")]
     Denies(Denies),
     /// When grants were last used, as every node counts it: which of them nobody needs
-    #[command(after_help = "Examples:\n  bailiwick --dev usage --of user:bob\n  bailiwick --dev usage --unused 90 --json")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev usage --of user:bob\n  bailiwick --dev usage --unused 90 --json"
+    )]
     Usage(Usage),
     /// What is lawful and still most likely a mistake: in the organisation, or in a file
-    #[command(after_help = "Examples:\n  bailiwick --dev lint\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev lint\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource"
+    )]
     Lint(Lint),
     /// What is derived from what was called
     #[command(subcommand, arg_required_else_help = true)]
@@ -362,6 +397,8 @@ Example:
     #[command(after_help = "Example:\n  bailiwick --dev whoami")]
     Whoami,
     /// Sign in with a one-time code: it becomes a credential of the user, kept in a profile of this machine
-    #[command(after_help = "Examples:\n  bailiwick --nodes 10.0.0.1:7410,10.0.0.2:7410 --ca ca.pem login bw_0123 --as north\n  bailiwick --dev login - --as bob")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --nodes 10.0.0.1:7410,10.0.0.2:7410 --ca ca.pem login bw_0123 --as north\n  bailiwick --dev login - --as bob"
+    )]
     Login(Login),
 }

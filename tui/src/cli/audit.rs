@@ -6,7 +6,10 @@ use std::time::Duration;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::query::{Anchor, List, ListQuery};
-use bailiwick_rpc::api::{AUDIT_PAGE_MAX, At, AuditEntry, AuditQuery, AuditReply, DiffReply, Proposed, WATCH_WAIT_MS_MAX, WatchRequest};
+use bailiwick_rpc::api::{
+    AUDIT_PAGE_MAX, At, AuditEntry, AuditQuery, AuditReply, DiffReply, Proposed, WATCH_WAIT_MS_MAX,
+    WatchRequest,
+};
 use serde_json::{Value, json};
 
 use super::args::{AuditFilter, AuditVerb, Diff};
@@ -27,18 +30,35 @@ const OBJECTS_SHOWN: usize = 3;
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// Runs an `audit` command.
-pub(crate) async fn audit<A: Api>(context: &Context<'_, A>, verb: &AuditVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn audit<A: Api>(
+    context: &Context<'_, A>,
+    verb: &AuditVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     match verb {
         AuditVerb::List { filter, text, limit, oldest_first, follow } => {
-            let query = AuditQuery { text: text.clone(), ..query(context, filter, *oldest_first || *follow).await? };
-            if *follow { self::follow(context, query, *limit, out).await } else { list(context, query, limit.unwrap_or(LISTED), out).await }
+            let query = AuditQuery {
+                text: text.clone(),
+                ..query(context, filter, *oldest_first || *follow).await?
+            };
+            if *follow {
+                self::follow(context, query, *limit, out).await
+            } else {
+                list(context, query, limit.unwrap_or(LISTED), out).await
+            }
         }
         AuditVerb::Show { revision } => one(context, Revision(*revision), out).await,
-        AuditVerb::Export { file, filter } => export(context, query(context, filter, true).await?, file, out).await,
+        AuditVerb::Export { file, filter } => {
+            export(context, query(context, filter, true).await?, file, out).await
+        }
     }
 }
 
-async fn query<A: Api>(context: &Context<'_, A>, filter: &AuditFilter, oldest_first: bool) -> Result<AuditQuery, CliError> {
+async fn query<A: Api>(
+    context: &Context<'_, A>,
+    filter: &AuditFilter,
+    oldest_first: bool,
+) -> Result<AuditQuery, CliError> {
     let object = match &filter.object {
         Some(text) => Some(object_id(context, text).await?),
         None => None,
@@ -51,7 +71,11 @@ async fn query<A: Api>(context: &Context<'_, A>, filter: &AuditFilter, oldest_fi
     }
     Ok(AuditQuery {
         org,
-        actor: filter.by.as_ref().map(|person| format!("user:{}", person.trim_start_matches("user:"))).or_else(|| filter.actor.clone()),
+        actor: filter
+            .by
+            .as_ref()
+            .map(|person| format!("user:{}", person.trim_start_matches("user:")))
+            .or_else(|| filter.actor.clone()),
         object,
         since,
         until,
@@ -71,11 +95,18 @@ async fn object_id<A: Api>(context: &Context<'_, A>, text: &str) -> Result<Objec
             Ok(ObjectId::Group(org, id))
         }
         Some((kind, id)) => build::object_id(context.org().await?, kind, id),
-        None => Err(CliError::Usage(format!("--object: `{text}` is no object: write KIND:ID, for instance store:north-7"))),
+        None => Err(CliError::Usage(format!(
+            "--object: `{text}` is no object: write KIND:ID, for instance store:north-7"
+        ))),
     }
 }
 
-async fn list<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, limit: usize, out: &mut Out<'_>) -> Result<Exit, CliError> {
+async fn list<A: Api>(
+    context: &Context<'_, A>,
+    mut query: AuditQuery,
+    limit: usize,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let mut entries: Vec<AuditEntry> = Vec::new();
     let (mut reply, mut more) = (AuditReply::default(), true);
     while more && entries.len() < limit {
@@ -103,7 +134,8 @@ async fn list<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, limit: us
         note_floor(reply.floor, out)?;
     }
     if more {
-        let (rest, towards) = if query.oldest_first { ("newer", "--since") } else { ("older", "--until") };
+        let (rest, towards) =
+            if query.oldest_first { ("newer", "--since") } else { ("older", "--until") };
         out.note(&format!("there are {rest} entries: --limit N shows more, {towards} others, `audit export` writes all to a file"))?;
     }
     Ok(Exit::Done)
@@ -111,13 +143,26 @@ async fn list<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, limit: us
 
 /// Says so if the first entries are gone.
 fn note_floor(floor: Revision, out: &mut Out<'_>) -> Result<(), CliError> {
-    if floor > Revision(1) { out.note(&format!("entries before revision {floor} are no longer kept by the node that answered")) } else { Ok(()) }
+    if floor > Revision(1) {
+        out.note(&format!(
+            "entries before revision {floor} are no longer kept by the node that answered"
+        ))
+    } else {
+        Ok(())
+    }
 }
 
-const COLUMNS: [&str; 8] = ["revision", "time", "org", "by", "credential", "command", "changed", "reason"];
+const COLUMNS: [&str; 8] =
+    ["revision", "time", "org", "by", "credential", "command", "changed", "reason"];
 
 fn cells(entry: &AuditEntry) -> Vec<String> {
-    let mut objects: Vec<String> = entry.changes.iter().filter_map(|c| c.id()).take(OBJECTS_SHOWN).map(|id| id.to_string()).collect();
+    let mut objects: Vec<String> = entry
+        .changes
+        .iter()
+        .filter_map(|c| c.id())
+        .take(OBJECTS_SHOWN)
+        .map(|id| id.to_string())
+        .collect();
     let more = entry.changes_total.saturating_sub(objects.len() as u64);
     if more > 0 {
         objects.push(format!("and {more} more"));
@@ -144,7 +189,12 @@ fn command_of(entry: &AuditEntry) -> String {
 }
 
 /// Prints entries as they come. A watch says when there are new ones.
-async fn follow<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, limit: Option<usize>, out: &mut Out<'_>) -> Result<Exit, CliError> {
+async fn follow<A: Api>(
+    context: &Context<'_, A>,
+    mut query: AuditQuery,
+    limit: Option<usize>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let mut left = limit.unwrap_or(usize::MAX);
     let mut patience = watch::Patience::new(context.common.deadline.unwrap_or(SILENCE_MAX));
     // The first watch returns at once: with its receipt, the later ones notice if a backup is restored.
@@ -154,14 +204,20 @@ async fn follow<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, limit: 
     }
     'pages: while left > 0 {
         query.max = left.min(AUDIT_PAGE_MAX);
-        let Some(reply) = patience.hear(context.api.audit(query.clone()).await).await? else { continue };
+        let Some(reply) = patience.hear(context.api.audit(query.clone()).await).await? else {
+            continue;
+        };
         if reply.floor.0 > query.cursor.unwrap_or_default().0.saturating_add(1) {
             note_floor(reply.floor, out)?;
         }
         for entry in reply.entries {
             let revision = entry.revision;
             if out.json {
-                let Some(entry) = patience.hear(whole(context, query.org.as_ref(), entry).await).await? else { continue 'pages };
+                let Some(entry) =
+                    patience.hear(whole(context, query.org.as_ref(), entry).await).await?
+                else {
+                    continue 'pages;
+                };
                 note_missing(&entry, out)?;
                 out.value(&entry_json(&entry))?;
             } else {
@@ -178,8 +234,16 @@ async fn follow<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, limit: 
         let from = reply.revision.max(query.cursor.unwrap_or_default());
         query.cursor = Some(from);
         if left > 0 {
-            let request = WatchRequest { org: query.org.clone(), from: Some(from), receipt: receipt.clone(), max: 1, wait_ms };
-            if let Some(watched) = patience.hear(watch::while_read(context.api.watch(request)).await?).await? {
+            let request = WatchRequest {
+                org: query.org.clone(),
+                from: Some(from),
+                receipt: receipt.clone(),
+                max: 1,
+                wait_ms,
+            };
+            if let Some(watched) =
+                patience.hear(watch::while_read(context.api.watch(request)).await?).await?
+            {
                 if let Some(floor) = watched.compacted {
                     out.note(&format!("changes before revision {floor} are no longer kept, or a backup was restored: going on from there"))?;
                     // A cluster that was restored from a backup may be behind what was seen.
@@ -194,7 +258,11 @@ async fn follow<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, limit: 
     Ok(Exit::Done)
 }
 
-async fn one<A: Api>(context: &Context<'_, A>, revision: Revision, out: &mut Out<'_>) -> Result<Exit, CliError> {
+async fn one<A: Api>(
+    context: &Context<'_, A>,
+    revision: Revision,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let entry = context.api.audit_entry(revision).await?;
     if out.json {
         out.value(&entry_json(&entry))?;
@@ -208,7 +276,10 @@ async fn one<A: Api>(context: &Context<'_, A>, revision: Revision, out: &mut Out
 /// Describes an entry, except for its changes.
 pub(crate) fn entry_lines(entry: &AuditEntry) -> Vec<String> {
     let reason = entry.reason.as_deref().map(|reason| format!("“{reason}”"));
-    let actor = entry.actor.as_deref().map_or(entry.actor_label.clone(), |id| format!("{} ({id})", entry.actor_label));
+    let actor = entry
+        .actor
+        .as_deref()
+        .map_or(entry.actor_label.clone(), |id| format!("{} ({id})", entry.actor_label));
     let fields = [
         ("revision", Some(entry.revision.to_string())),
         ("time", Some(moment(entry.at))),
@@ -227,19 +298,27 @@ pub(crate) fn entry_lines(entry: &AuditEntry) -> Vec<String> {
 
 /// The proposal that an entry approves or declines: `default by ada at 2026-01-01T10:00:00Z “new tills”`.
 fn proposed(proposed: &Proposed) -> String {
-    let reason = proposed.reason.as_deref().map(|reason| format!(" “{reason}”")).unwrap_or_default();
+    let reason =
+        proposed.reason.as_deref().map(|reason| format!(" “{reason}”")).unwrap_or_default();
     format!("{} by {} at {}{reason}", proposed.command, proposed.by, moment(proposed.at))
 }
 
 /// An entry of a page with all its changes, as an org sees it. A page leaves out long lists of changes: these are asked for separately.
-async fn whole<A: Api>(context: &Context<'_, A>, org: Option<&OrgCode>, entry: AuditEntry) -> Result<AuditEntry, CallError> {
+async fn whole<A: Api>(
+    context: &Context<'_, A>,
+    org: Option<&OrgCode>,
+    entry: AuditEntry,
+) -> Result<AuditEntry, CallError> {
     let is_whole = entry.changes.len() as u64 == entry.changes_total;
     let mut entry = if is_whole { entry } else { context.api.audit_entry(entry.revision).await? };
     if let (None, Some(org)) = (&entry.org, org) {
         // The end of time limits, for instance, changes something in several organisations at once.
         let all = entry.changes.len();
-        entry.changes.retain(|change| change.org() == Some(org) || change.id() == Some(ObjectId::Platform));
-        entry.changes_total = entry.changes_total.saturating_sub((all - entry.changes.len()) as u64);
+        entry
+            .changes
+            .retain(|change| change.org() == Some(org) || change.id() == Some(ObjectId::Platform));
+        entry.changes_total =
+            entry.changes_total.saturating_sub((all - entry.changes.len()) as u64);
     }
     Ok(entry)
 }
@@ -255,9 +334,19 @@ fn note_missing(entry: &AuditEntry, out: &mut Out<'_>) -> Result<bool, CliError>
 }
 
 /// Writes all entries with all their changes. No file is replaced: a node that is new may have fewer entries than an earlier export.
-async fn export<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, file: &Path, out: &mut Out<'_>) -> Result<Exit, CliError> {
+async fn export<A: Api>(
+    context: &Context<'_, A>,
+    mut query: AuditQuery,
+    file: &Path,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let mut to = match new_file::named(Some(file)) {
-        Some(file) if file.is_file() => return Err(CliError::Local(format!("there is already a file {}: choose another name", file.display()))),
+        Some(file) if file.is_file() => {
+            return Err(CliError::Local(format!(
+                "there is already a file {}: choose another name",
+                file.display()
+            )));
+        }
         file => file.map(NewFile::create).transpose()?,
     };
     let (mut count, mut exit) = (0u64, Exit::Done);
@@ -266,8 +355,13 @@ async fn export<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, file: &
         match query.cursor {
             None => note_floor(reply.floor, out)?,
             Some(cursor) if reply.floor.0 > cursor.0.saturating_add(1) => {
-                let why = format!("the node that answers now has none before {}: export again", reply.floor);
-                return Err(CliError::Local(format!("entries after revision {cursor} are missing: {why}")));
+                let why = format!(
+                    "the node that answers now has none before {}: export again",
+                    reply.floor
+                );
+                return Err(CliError::Local(format!(
+                    "entries after revision {cursor} are missing: {why}"
+                )));
             }
             Some(_) => {}
         }
@@ -290,7 +384,11 @@ async fn export<A: Api>(context: &Context<'_, A>, mut query: AuditQuery, file: &
     }
     if let Some(to) = to {
         to.finish()?;
-        out.note(&format!("{count} {} → {}", if count == 1 { "entry" } else { "entries" }, file.display()))?;
+        out.note(&format!(
+            "{count} {} → {}",
+            if count == 1 { "entry" } else { "entries" },
+            file.display()
+        ))?;
     }
     if context.sees_a_part().await {
         out.note("only what you may see: an owner's export has all")?;
@@ -312,7 +410,13 @@ fn entry_json(entry: &AuditEntry) -> Value {
 async fn present<A: Api>(context: &Context<'_, A>) -> Result<Revision, CliError> {
     match context.newest().await {
         Revision(0) => {
-            let query = ListQuery { org: None, list: List::Orgs, text: String::new(), anchor: Anchor::Start, limit: 1 };
+            let query = ListQuery {
+                org: None,
+                list: List::Orgs,
+                text: String::new(),
+                anchor: Anchor::Start,
+                limit: 1,
+            };
             Ok(context.api.list(query, At::Local).await?.revision)
         }
         newest => Ok(newest),
@@ -320,7 +424,11 @@ async fn present<A: Api>(context: &Context<'_, A>) -> Result<Revision, CliError>
 }
 
 /// Reports the differences between two revisions of the org.
-pub(crate) async fn diff<A: Api>(context: &Context<'_, A>, args: &Diff, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn diff<A: Api>(
+    context: &Context<'_, A>,
+    args: &Diff,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let to = match args.to {
         Some(to) => Revision(to),
         None => present(context).await?,
@@ -337,7 +445,12 @@ fn report_diff(reply: &DiffReply, out: &mut Out<'_>) -> Result<Exit, CliError> {
         }))?;
         return Ok(Exit::Done);
     }
-    out.line(&format!("revision {} → {}: {} changed", reply.from, reply.to, counted(reply.changes_total, "object")))?;
+    out.line(&format!(
+        "revision {} → {}: {} changed",
+        reply.from,
+        reply.to,
+        counted(reply.changes_total, "object")
+    ))?;
     out.lines(show::changes_lines(&reply.changes, reply.changes_total, usize::MAX))?;
     out.line("impact:")?;
     out.lines(reply.impact.lines().iter().map(|line| format!("  {line}")))?;

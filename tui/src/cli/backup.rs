@@ -20,13 +20,19 @@ const TRIES: usize = 3;
 const WRITTEN_WITHIN: Duration = Duration::from_secs(30 * 60);
 
 /// Takes a backup and writes it to a file.
-pub(crate) async fn backup<A: Api>(context: &Context<'_, A>, file: &Path, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn backup<A: Api>(
+    context: &Context<'_, A>,
+    file: &Path,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let shown = file.display();
     if file.as_os_str() == "-" {
         return Err(CliError::Usage("a backup isn't written to standard output, since it only counts when it is complete: name a file".to_owned()));
     }
     if file.exists() {
-        return Err(CliError::Local(format!("`{shown}` is there already, and backups are never overwritten: name another file")));
+        return Err(CliError::Local(format!(
+            "`{shown}` is there already, and backups are never overwritten: name another file"
+        )));
     }
     let BackupReply { node, id, bytes, revision, .. } = fetch_again(context, file, out).await?;
     if out.json {
@@ -38,19 +44,29 @@ pub(crate) async fn backup<A: Api>(context: &Context<'_, A>, file: &Path, out: &
     Ok(Exit::Done)
 }
 
-async fn fetch_again<A: Api>(context: &Context<'_, A>, path: &Path, out: &mut Out<'_>) -> Result<BackupReply, CliError> {
+async fn fetch_again<A: Api>(
+    context: &Context<'_, A>,
+    path: &Path,
+    out: &mut Out<'_>,
+) -> Result<BackupReply, CliError> {
     for _again in 1..TRIES {
         let mut request = BackupRequest::default();
         match fetch(context, path, &mut request).await {
             // The backup had begun, and its node has gone or has dropped it.
-            Err(CliError::Call(fault)) if !request.id.is_empty() => out.note(&format!("{fault}; it is taken anew, by any node"))?,
+            Err(CliError::Call(fault)) if !request.id.is_empty() => {
+                out.note(&format!("{fault}; it is taken anew, by any node"))?
+            }
             ended => return ended,
         }
     }
     fetch(context, path, &mut BackupRequest::default()).await
 }
 
-async fn fetch<A: Api>(context: &Context<'_, A>, path: &Path, request: &mut BackupRequest) -> Result<BackupReply, CliError> {
+async fn fetch<A: Api>(
+    context: &Context<'_, A>,
+    path: &Path,
+    request: &mut BackupRequest,
+) -> Result<BackupReply, CliError> {
     // The backup contains hashes of secrets, so nobody else may read it.
     let mut file = NewFile::with_mode(path, 0o600)?;
     let (mut hash, began) = (Sha256::new(), Instant::now());
@@ -59,7 +75,11 @@ async fn fetch<A: Api>(context: &Context<'_, A>, path: &Path, request: &mut Back
         (request.node, request.index) = (Some(reply.node), Some(reply.index));
         if reply.id.is_empty() {
             if began.elapsed() > WRITTEN_WITHIN {
-                return Err(CliError::Local(format!("node {} still writes its state after {} minutes: see its log", reply.node, WRITTEN_WITHIN.as_secs() / 60)));
+                return Err(CliError::Local(format!(
+                    "node {} still writes its state after {} minutes: see its log",
+                    reply.node,
+                    WRITTEN_WITHIN.as_secs() / 60
+                )));
             }
             continue;
         }
@@ -72,7 +92,10 @@ async fn fetch<A: Api>(context: &Context<'_, A>, path: &Path, request: &mut Back
         }
         let sha256: String = hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect();
         if sha256 != reply.id {
-            return Err(CliError::Local(format!("what node {} sent is not the backup that it took: take another", reply.node)));
+            return Err(CliError::Local(format!(
+                "what node {} sent is not the backup that it took: take another",
+                reply.node
+            )));
         }
         file.finish()?;
         return Ok(reply);

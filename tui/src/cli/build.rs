@@ -6,7 +6,9 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Grant};
-use bailiwick_policy::command::{Command, ConceptRow, EndpointRow, Field, GroupRef, PutMode, StoreRow, TillRow, ZoneRow};
+use bailiwick_policy::command::{
+    Command, ConceptRow, EndpointRow, Field, GroupRef, PutMode, StoreRow, TillRow, ZoneRow,
+};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::name::{Name, check_text};
 use bailiwick_policy::path;
@@ -44,7 +46,11 @@ pub fn text_field(text: Option<&str>) -> Field<Arc<str>> {
 }
 
 /// The change of a list: a missing flag keeps the list, an empty text clears it.
-fn list_field<T>(flag: &str, text: Option<&str>, parse: fn(&str) -> Result<Vec<T>, String>) -> Result<Field<Vec<T>>, CliError> {
+fn list_field<T>(
+    flag: &str,
+    text: Option<&str>,
+    parse: fn(&str) -> Result<Vec<T>, String>,
+) -> Result<Field<Vec<T>>, CliError> {
     let Some(text) = text else { return Ok(Field::Keep) };
     let all = parse(text).map_err(|why| CliError::Usage(format!("{flag}: {why}")))?;
     Ok(if all.is_empty() { Field::Clear } else { Field::To(all) })
@@ -58,9 +64,9 @@ pub fn description(text: &str) -> Result<Arc<str>, CliError> {
 
 /// Parses `STORE/TILL`.
 pub fn till(text: &str) -> Result<(StoreCode, TillCode), CliError> {
-    let (store, till) = text
-        .rsplit_once('/')
-        .ok_or_else(|| CliError::Usage(format!("`{text}` is no till: write STORE/TILL, for instance north-7/t1")))?;
+    let (store, till) = text.rsplit_once('/').ok_or_else(|| {
+        CliError::Usage(format!("`{text}` is no till: write STORE/TILL, for instance north-7/t1"))
+    })?;
     Ok((value("till", store)?, value("till", till)?))
 }
 
@@ -76,12 +82,35 @@ pub fn object_id(org: OrgCode, kind: &str, id: &str) -> Result<ObjectId, CliErro
 }
 
 /// A new or edited zone or concept. `kind` is `zone` or `concept`.
-pub fn put_place(org: OrgCode, kind: &str, mode: PutMode, code: &str, new_name: Option<&str>, parent: Option<&str>) -> Result<Command, CliError> {
+pub fn put_place(
+    org: OrgCode,
+    kind: &str,
+    mode: PutMode,
+    code: &str,
+    new_name: Option<&str>,
+    parent: Option<&str>,
+) -> Result<Command, CliError> {
     let name = new_name.map(name).transpose()?;
     Ok(if kind == "zone" {
-        Command::PutZones { org, mode, rows: vec![ZoneRow { code: value(kind, code)?, name, parent: field("--parent", parent)? }] }
+        Command::PutZones {
+            org,
+            mode,
+            rows: vec![ZoneRow {
+                code: value(kind, code)?,
+                name,
+                parent: field("--parent", parent)?,
+            }],
+        }
     } else {
-        Command::PutConcepts { org, mode, rows: vec![ConceptRow { code: value(kind, code)?, name, parent: field("--parent", parent)? }] }
+        Command::PutConcepts {
+            org,
+            mode,
+            rows: vec![ConceptRow {
+                code: value(kind, code)?,
+                name,
+                parent: field("--parent", parent)?,
+            }],
+        }
     })
 }
 
@@ -126,7 +155,12 @@ pub fn split_ids(text: &str) -> Vec<Arc<str>> {
 }
 
 /// A new or edited till.
-pub fn put_till(org: OrgCode, mode: PutMode, id: &str, new_name: Option<&str>) -> Result<Command, CliError> {
+pub fn put_till(
+    org: OrgCode,
+    mode: PutMode,
+    id: &str,
+    new_name: Option<&str>,
+) -> Result<Command, CliError> {
     let (store, code) = till(id)?;
     let row = TillRow { store, code, name: field("--name", new_name)? };
     Ok(Command::PutTills { org, mode, rows: vec![row] })
@@ -158,7 +192,12 @@ pub fn put_endpoint(
 }
 
 /// A new org with its first owner.
-pub fn create_org(code: &str, new_name: &str, owner: &str, owner_name: Option<&str>) -> Result<Command, CliError> {
+pub fn create_org(
+    code: &str,
+    new_name: &str,
+    owner: &str,
+    owner_name: Option<&str>,
+) -> Result<Command, CliError> {
     Ok(Command::CreateOrg {
         org: value("org", code)?,
         name: name(new_name)?,
@@ -174,7 +213,12 @@ pub fn create_group(
     about: &str,
     grants: Vec<Grant>,
 ) -> Result<Command, CliError> {
-    Ok(Command::CreateGroup { org, name: name(new_name)?, description: description(about)?, grants })
+    Ok(Command::CreateGroup {
+        org,
+        name: name(new_name)?,
+        description: description(about)?,
+        grants,
+    })
 }
 
 /// An edited access group.
@@ -187,7 +231,10 @@ pub fn edit_group(
     widen: Vec<(ResourceId, Class)>,
 ) -> Result<Command, CliError> {
     if new_name.is_none() && about.is_none() && cells.is_empty() && widen.is_empty() {
-        return Err(CliError::Usage("nothing to change: give --name, --description, --grant, --only, --except or --widen".to_owned()));
+        return Err(CliError::Usage(
+            "nothing to change: give --name, --description, --grant, --only, --except or --widen"
+                .to_owned(),
+        ));
     }
     Ok(Command::EditGroup {
         org,
@@ -201,7 +248,11 @@ pub fn edit_group(
 
 /// A new resource.
 pub fn create_resource(org: OrgCode, id: &str, about: &str) -> Result<Command, CliError> {
-    Ok(Command::CreateResource { org, id: value("resource", id)?, description: description(about)? })
+    Ok(Command::CreateResource {
+        org,
+        id: value("resource", id)?,
+        description: description(about)?,
+    })
 }
 
 /// The group of an allocation; none clears it.
@@ -253,9 +304,15 @@ mod tests {
     #[test]
     fn an_empty_text_clears_and_none_keeps() {
         let org: OrgCode = "acme".parse().expect("a code");
-        let fields = StoreFields { zone: Some(String::new()), latitude: Some("-1.5".to_owned()), ..StoreFields::default() };
+        let fields = StoreFields {
+            zone: Some(String::new()),
+            latitude: Some("-1.5".to_owned()),
+            ..StoreFields::default()
+        };
         let command = put_store(org, PutMode::Edit, "north-7", None, &fields).expect("right words");
-        let Command::PutStores { rows, .. } = command else { return assert_eq!(command.name(), "store edit") };
+        let Command::PutStores { rows, .. } = command else {
+            return assert_eq!(command.name(), "store edit");
+        };
         let row = rows.first().expect("one row");
         assert_eq!((&row.zone, &row.concept), (&Field::Clear, &Field::Keep));
         assert_eq!(row.latitude_e7, Field::To(-15_000_000));
@@ -263,7 +320,10 @@ mod tests {
 
     #[test]
     fn endpoints_are_named_by_method_and_canonical_template() {
-        assert_eq!(endpoint_id("get", "v2/customers/{id}").map(|id| id.to_string()).ok(), Some("GET /v2/customers/{}".to_owned()));
+        assert_eq!(
+            endpoint_id("get", "v2/customers/{id}").map(|id| id.to_string()).ok(),
+            Some("GET /v2/customers/{}".to_owned())
+        );
         assert!(endpoint_id("GET", "").is_err());
     }
 }

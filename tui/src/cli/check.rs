@@ -2,7 +2,9 @@
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decision::{Ask, Subject};
-use bailiwick_rpc::api::{ApiError, CheckContext, CheckReply, CheckRequest, ExplainReply, encode_command};
+use bailiwick_rpc::api::{
+    ApiError, CheckContext, CheckReply, CheckRequest, ExplainReply, encode_command,
+};
 use serde_json::{Value, json};
 
 use super::answer;
@@ -13,7 +15,11 @@ use super::out::Out;
 use crate::api::{Api, CallError};
 
 /// Answers a question.
-pub(crate) async fn check<A: Api>(context: &Context<'_, A>, question: &Question, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn check<A: Api>(
+    context: &Context<'_, A>,
+    question: &Question,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     if !question.given.is_empty() {
         return Err(CliError::Usage("--if: `explain` answers that".to_owned()));
     }
@@ -32,10 +38,15 @@ pub(crate) async fn check<A: Api>(context: &Context<'_, A>, question: &Question,
 }
 
 /// Answers a question and explains the answer.
-pub(crate) async fn explain<A: Api>(context: &Context<'_, A>, question: &Question, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn explain<A: Api>(
+    context: &Context<'_, A>,
+    question: &Question,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let mut asked = request(context, question)?;
     for line in &question.given {
-        let words = shell_words::split(line).map_err(|_| CliError::Usage(format!("--if '{line}': a quote isn't closed")))?;
+        let words = shell_words::split(line)
+            .map_err(|_| CliError::Usage(format!("--if '{line}': a quote isn't closed")))?;
         for command in answer::commands(context, &words).await? {
             asked.given.push(encode_command(&command).map_err(CallError::Api)?);
         }
@@ -61,7 +72,10 @@ pub(crate) async fn explain<A: Api>(context: &Context<'_, A>, question: &Questio
     }
 }
 
-pub(crate) fn request<A: Api>(context: &Context<'_, A>, question: &Question) -> Result<CheckRequest, CliError> {
+pub(crate) fn request<A: Api>(
+    context: &Context<'_, A>,
+    question: &Question,
+) -> Result<CheckRequest, CliError> {
     subject(&question.subject)?;
     let (action, resource) = asked(&question.asked)?;
     Ok(CheckRequest {
@@ -89,7 +103,12 @@ pub fn subject(text: &str) -> Result<(), CliError> {
 
 /// The action and the resource of a check, from the flags.
 pub fn asked(asked: &Asked) -> Result<(String, String), CliError> {
-    let done = |kind: &str, id: &str| (asked.act.clone().or_else(|| asked.action.clone()).unwrap_or_default(), format!("{kind}:{id}"));
+    let done = |kind: &str, id: &str| {
+        (
+            asked.act.clone().or_else(|| asked.action.clone()).unwrap_or_default(),
+            format!("{kind}:{id}"),
+        )
+    };
     let (action, resource) = match (&asked.module, &asked.scope, &asked.entity) {
         (Some(module), _, _) => done("module", module),
         (None, Some(scope), _) => done("scope", scope),
@@ -97,9 +116,20 @@ pub fn asked(asked: &Asked) -> Result<(String, String), CliError> {
         (None, None, None) => {
             let text = asked.resource.as_deref().unwrap_or_default();
             // A path may lack its first slash. The cluster reports other errors in it.
-            let resource = if text.starts_with('/') || !text.contains(':') { format!("endpoint:{text}") } else { text.to_owned() };
+            let resource = if text.starts_with('/') || !text.contains(':') {
+                format!("endpoint:{text}")
+            } else {
+                text.to_owned()
+            };
             let action = asked.action.as_deref().unwrap_or_default().trim();
-            (if resource.starts_with("endpoint:") { action.to_ascii_uppercase() } else { action.to_owned() }, resource)
+            (
+                if resource.starts_with("endpoint:") {
+                    action.to_ascii_uppercase()
+                } else {
+                    action.to_owned()
+                },
+                resource,
+            )
         }
     };
     match Ask::parse(&action, &resource) {
@@ -110,7 +140,12 @@ pub fn asked(asked: &Asked) -> Result<(String, String), CliError> {
 
 fn exit(reply: &CheckReply, question: &Question, out: &mut Out<'_>) -> Result<Exit, CliError> {
     let asked = &question.asked;
-    if let Some(what) = not_there(&reply.reason, &question.subject, asked.place.as_deref(), asked.module.as_deref().or(asked.resource.as_deref())) {
+    if let Some(what) = not_there(
+        &reply.reason,
+        &question.subject,
+        asked.place.as_deref(),
+        asked.module.as_deref().or(asked.resource.as_deref()),
+    ) {
         out.note(&what)?;
         return Ok(Exit::Failed);
     }
@@ -127,7 +162,12 @@ pub(crate) fn verdict(reply: &CheckReply) -> Exit {
 
 /// The error for a place or a sub-module that a question names but that doesn't exist. This is a mistake in the question, and
 /// no answer about the subject.
-pub fn not_there(reason: &str, subject: &str, place: Option<&str>, module: Option<&str>) -> Option<String> {
+pub fn not_there(
+    reason: &str,
+    subject: &str,
+    place: Option<&str>,
+    module: Option<&str>,
+) -> Option<String> {
     let is_place = subject.starts_with("till:") || subject.starts_with("store:");
     match (reason, place) {
         ("module_unknown", _) => {
@@ -135,7 +175,9 @@ pub fn not_there(reason: &str, subject: &str, place: Option<&str>, module: Optio
             let module = module.strip_prefix("module:").unwrap_or(module);
             Some(format!("there is no sub-module `{module}`: see `permission-set modules`"))
         }
-        ("place_unknown" | "store_unknown" | "till_unknown", Some(place)) if !is_place => Some(format!("there is no `{place}`: see `zone list`, `concept list` or `store list`")),
+        ("place_unknown" | "store_unknown" | "till_unknown", Some(place)) if !is_place => {
+            Some(format!("there is no `{place}`: see `zone list`, `concept list` or `store list`"))
+        }
         _known => None,
     }
 }
@@ -194,7 +236,8 @@ fn explanation_json(reply: &ExplainReply) -> Value {
         if let Value::Object(chain) = chain {
             fields.extend(chain);
         }
-        let remedies: Vec<&str> = explanation.remedies.iter().map(|remedy| remedy.text.as_str()).collect();
+        let remedies: Vec<&str> =
+            explanation.remedies.iter().map(|remedy| remedy.text.as_str()).collect();
         fields.insert("subject".to_owned(), json!(explanation.subject));
         fields.insert("method".to_owned(), json!(explanation.method));
         fields.insert("path".to_owned(), json!(explanation.path));
@@ -210,11 +253,24 @@ fn in_words(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             for (name, value) in fields {
-                let bits = value.as_u64().and_then(|bits| u8::try_from(bits).ok()).and_then(Levels::from_bits);
+                let bits = value
+                    .as_u64()
+                    .and_then(|bits| u8::try_from(bits).ok())
+                    .and_then(Levels::from_bits);
                 match (name.as_str(), bits, value.as_str()) {
-                    ("held" | "needed" | "levels", Some(levels), _) => *value = json!(levels.to_string()),
-                    ("class", _, Some(class)) => *value = json!(class.parse::<Class>().map_or(class.to_owned(), |c| c.to_string())),
-                    ("level", _, Some(level)) => *value = json!(level.parse::<Level>().map_or(level.to_owned(), |l| l.to_string())),
+                    ("held" | "needed" | "levels", Some(levels), _) => {
+                        *value = json!(levels.to_string())
+                    }
+                    ("class", _, Some(class)) => {
+                        *value = json!(
+                            class.parse::<Class>().map_or(class.to_owned(), |c| c.to_string())
+                        )
+                    }
+                    ("level", _, Some(level)) => {
+                        *value = json!(
+                            level.parse::<Level>().map_or(level.to_owned(), |l| l.to_string())
+                        )
+                    }
                     _other => in_words(value),
                 }
             }
@@ -228,7 +284,10 @@ fn in_words(value: &mut Value) {
 pub(crate) fn cannot_tell(fault: CallError, out: &mut Out<'_>) -> Result<Exit, CliError> {
     let reason = match &fault {
         CallError::Api(error) => match error.code.as_str() {
-            code @ (ApiError::UNAVAILABLE | ApiError::BEHIND | ApiError::COMPACTED | "state_unavailable") => code.to_owned(),
+            code @ (ApiError::UNAVAILABLE
+            | ApiError::BEHIND
+            | ApiError::COMPACTED
+            | "state_unavailable") => code.to_owned(),
             ApiError::OVERLOADED => ApiError::UNAVAILABLE.to_owned(),
             _other => return Err(fault.into()),
         },

@@ -43,7 +43,12 @@ pub fn faults(status: &ClusterStatus) -> Vec<(bool, String)> {
         }
         faults.extend(node.alarms.iter().map(|alarm| (true, format!("node {}: {alarm}", node.id))));
     }
-    let versions: BTreeSet<&str> = status.nodes.iter().map(|node| node.version.as_str()).filter(|version| !version.is_empty()).collect();
+    let versions: BTreeSet<&str> = status
+        .nodes
+        .iter()
+        .map(|node| node.version.as_str())
+        .filter(|version| !version.is_empty())
+        .collect();
     if versions.len() > 1 {
         faults.push((false, format!("mixed versions: {}", Vec::from_iter(versions).join(", "))));
     }
@@ -51,16 +56,35 @@ pub fn faults(status: &ClusterStatus) -> Vec<(bool, String)> {
 }
 
 /// Prints the status of every node. Fails without a quorum.
-pub(crate) async fn status<A: Api>(context: &Context<'_, A>, hashes: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn status<A: Api>(
+    context: &Context<'_, A>,
+    hashes: bool,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let status = match context.api.cluster_status(hashes).await {
-        Err(fault) if fault.is_temporary() => return Err(CliError::Local(format!("{fault}: see whether the nodes run, and whether they are where --nodes or the profile says"))),
+        Err(fault) if fault.is_temporary() => {
+            return Err(CliError::Local(format!(
+                "{fault}: see whether the nodes run, and whether they are where --nodes or the profile says"
+            )));
+        }
         answer => answer?,
     };
     out.verdict = if quorum(&status).0 { Exit::Failed } else { Exit::Done };
     if out.json {
         out.value(&json!(status))?;
     } else {
-        let header = ["node", "address", "state", "role", "term", "leader", "applied", "revision", "staleness", "version"];
+        let header = [
+            "node",
+            "address",
+            "state",
+            "role",
+            "term",
+            "leader",
+            "applied",
+            "revision",
+            "staleness",
+            "version",
+        ];
         out.table(&header, &status.nodes.iter().map(row).collect::<Vec<_>>())?;
         out.lines(lines(&status, hashes))?;
     }
@@ -75,7 +99,18 @@ fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
     }
     if !status.quorum.is_empty() {
         let silent = status.nodes.iter().filter(|node| node.error.is_some()).count();
-        let now = if silent > 0 { format!("; now {} no answer", if silent == 1 { "1 node gives".to_owned() } else { format!("{silent} nodes give") }) } else { String::new() };
+        let now = if silent > 0 {
+            format!(
+                "; now {} no answer",
+                if silent == 1 {
+                    "1 node gives".to_owned()
+                } else {
+                    format!("{silent} nodes give")
+                }
+            )
+        } else {
+            String::new()
+        };
         lines.push(format!("quorum: {}{now}", status.quorum));
     }
     lines.push(format!("answered by node {}", status.answered_by));

@@ -19,7 +19,11 @@ use crate::show;
 use crate::time::moment;
 
 /// Reports the differences.
-pub(crate) async fn compare<A: Api>(context: &Context<'_, A>, args: &Compare, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn compare<A: Api>(
+    context: &Context<'_, A>,
+    args: &Compare,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     subject(&args.first)?;
     subject(&args.second)?;
     let org = context.org().await?;
@@ -38,16 +42,25 @@ pub(crate) async fn compare<A: Api>(context: &Context<'_, A>, args: &Compare, ou
         revision = rights.revision;
         // Read everything else at the revision of the first answer.
         at = At::AtExactly(revision);
-        let nodes = all_of(context, &mut WhatCanRequest { nodes: true, at: at.clone(), ..request }, None).await?;
+        let nodes =
+            all_of(context, &mut WhatCanRequest { nodes: true, at: at.clone(), ..request }, None)
+                .await?;
         let mut can = rights.can;
         can.nodes = nodes.can.nodes;
         both.push(can);
     }
-    let [first, second] = both.as_slice() else { return Err(CliError::Usage("two subjects are compared".to_owned())) };
+    let [first, second] = both.as_slice() else {
+        return Err(CliError::Usage("two subjects are compared".to_owned()));
+    };
     tell(&compare::compare(first, second), args, revision, out)
 }
 
-fn tell(found: &Comparison, args: &Compare, revision: Revision, out: &mut Out<'_>) -> Result<Exit, CliError> {
+fn tell(
+    found: &Comparison,
+    args: &Compare,
+    revision: Revision,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let subjects = [&args.first, &args.second];
     if out.json {
         let differences = found.differences.iter().map(|one| {
@@ -72,7 +85,9 @@ fn tell(found: &Comparison, args: &Compare, revision: Revision, out: &mut Out<'_
     let cells: Vec<Vec<String>> = found
         .differences
         .iter()
-        .map(|one| vec![one.kind.to_string(), one.name.to_string(), words(&one.first), words(&one.second)])
+        .map(|one| {
+            vec![one.kind.to_string(), one.name.to_string(), words(&one.first), words(&one.second)]
+        })
         .collect();
     out.table(&["kind", "name", &args.first, &args.second], &cells)?;
     out.note(&format!("{} differ, {alike}", found.differences.len()))?;

@@ -42,8 +42,16 @@ pub(crate) async fn before<A: Api>(
     }
     let mut reply = write::ask_preview(context, commands, false, context.newest().await).await?;
     if reply.rejected.is_none() && expect.is_some_and(|digest| digest != reply.digest) {
-        let message = "the change or its impact is no longer what was previewed: preview it again".to_owned();
-        reply.rejected = Some((0, RejectionBody { code: RejectionCode::Conflict.as_str().to_owned(), message, ..RejectionBody::default() }));
+        let message =
+            "the change or its impact is no longer what was previewed: preview it again".to_owned();
+        reply.rejected = Some((
+            0,
+            RejectionBody {
+                code: RejectionCode::Conflict.as_str().to_owned(),
+                message,
+                ..RejectionBody::default()
+            },
+        ));
     }
     shown(context, commands, &reply, tell, out).await?;
     Ok(Some(reply))
@@ -67,7 +75,10 @@ pub(crate) async fn shown<A: Api>(
         lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
         let more = lines.len().saturating_sub(LINES_MAX);
         if more > 0 {
-            out.note(&format!("  and {}: `preview` before the command shows all", counted(more as u64, "more line")))?;
+            out.note(&format!(
+                "  and {}: `preview` before the command shows all",
+                counted(more as u64, "more line")
+            ))?;
         }
     }
     if !asks {
@@ -78,15 +89,29 @@ pub(crate) async fn shown<A: Api>(
     if now.digest == reply.digest {
         return Ok(());
     }
-    Err(CliError::Local("the change or its impact is no longer what was shown: nothing was changed; run it again".to_owned()))
+    Err(CliError::Local(
+        "the change or its impact is no longer what was shown: nothing was changed; run it again"
+            .to_owned(),
+    ))
 }
 
 /// Asks whether to go on with commands, and names their org and the cluster. Without a terminal, as in a script, it goes on.
-pub(crate) async fn ask<A: Api>(context: &Context<'_, A>, commands: &[Command], why: &str, out: &mut Out<'_>) -> Result<(), CliError> {
+pub(crate) async fn ask<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    why: &str,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
     let Some(read_line) = asker(context) else { return Ok(()) };
-    let org = commands.iter().find_map(Command::org).map(|org| format!("org `{org}` of ")).unwrap_or_default();
+    let org = commands
+        .iter()
+        .find_map(Command::org)
+        .map(|org| format!("org `{org}` of "))
+        .unwrap_or_default();
     let cluster = context.api.whoami().await?.cluster;
-    out.note(&format!("{why}: type `yes` to go on in {org}cluster `{cluster}`; anything else ends here"))?;
+    out.note(&format!(
+        "{why}: type `yes` to go on in {org}cluster `{cluster}`; anything else ends here"
+    ))?;
     match read_line()?.trim().to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
         _other => Err(CliError::Local("not confirmed: nothing was changed".to_owned())),
@@ -106,7 +131,8 @@ fn asker<A>(context: &Context<'_, A>) -> Option<ReadLine> {
 /// Whether an impact affects many. Subjects that gain access count too: a group that permits too much is as large a mistake
 /// as one that permits too little.
 fn hits_many(impact: &Impact) -> bool {
-    let stores: u64 = impact.rows.iter().map(|row| if row.stores > 0 { row.stores } else { row.tills }).sum();
+    let stores: u64 =
+        impact.rows.iter().map(|row| if row.stores > 0 { row.stores } else { row.tills }).sum();
     stores.max(people(impact)).max(places(impact)) > HIT_UNASKED
 }
 

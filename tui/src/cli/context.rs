@@ -66,7 +66,10 @@ impl<A: Api> Context<'_, A> {
             return Ok(org.clone());
         }
         self.api.whoami().await?.org.ok_or_else(|| {
-            CliError::Usage("no organisation: this credential is bound to none, so name one by --org".to_owned())
+            CliError::Usage(
+                "no organisation: this credential is bound to none, so name one by --org"
+                    .to_owned(),
+            )
         })
     }
 
@@ -74,9 +77,9 @@ impl<A: Api> Context<'_, A> {
     /// the object by an id that says nothing of its organisation.
     pub fn expect_org(&self, what: &str, org: Option<&OrgCode>) -> Result<(), CliError> {
         match (org, &self.org) {
-            (Some(own), Some(named)) if own != named => {
-                Err(CliError::Usage(format!("{what} belongs to organisation `{own}`, not to `{named}`: if you mean it, give --org {own}")))
-            }
+            (Some(own), Some(named)) if own != named => Err(CliError::Usage(format!(
+                "{what} belongs to organisation `{own}`, not to `{named}`: if you mean it, give --org {own}"
+            ))),
             _ => Ok(()),
         }
     }
@@ -98,18 +101,34 @@ impl<A: Api> Context<'_, A> {
 
     /// The remark for a list without rows.
     pub async fn none(&self) -> &'static str {
-        if self.sees_a_part().await { "none that you may see: `bailiwick whoami` says what you hold" } else { "none" }
+        if self.sees_a_part().await {
+            "none that you may see: `bailiwick whoami` says what you hold"
+        } else {
+            "none"
+        }
     }
 
     /// The time of the cluster's clock. Lengths of time count from there, not from this machine's clock.
     pub async fn now(&self) -> Result<Tick, CliError> {
-        let untold = || CliError::Local("this cluster is too old to tell the time: write a date instead of a length".to_owned());
+        let untold = || {
+            CliError::Local(
+                "this cluster is too old to tell the time: write a date instead of a length"
+                    .to_owned(),
+            )
+        };
         self.api.whoami().await?.now.ok_or_else(untold)
     }
 
     /// Converts moments to times. Asks the cluster for the time only if a moment depends on it.
-    pub async fn moments<const N: usize>(&self, given: [Option<Moment>; N]) -> Result<[Option<Tick>; N], CliError> {
-        let now = if given.iter().flatten().any(|moment| moment.is_length()) { self.now().await? } else { Tick(0) };
+    pub async fn moments<const N: usize>(
+        &self,
+        given: [Option<Moment>; N],
+    ) -> Result<[Option<Tick>; N], CliError> {
+        let now = if given.iter().flatten().any(|moment| moment.is_length()) {
+            self.now().await?
+        } else {
+            Tick(0)
+        };
         Ok(given.map(|moment| moment.map(|moment| moment.from(now))))
     }
 
@@ -148,7 +167,9 @@ impl<A: Api> Context<'_, A> {
     /// Fails if changes aren't allowed.
     pub fn writable(&self) -> Result<(), CliError> {
         if self.read_only {
-            return Err(CliError::Local("read-only: nothing was sent; `preview` shows what it would do".to_owned()));
+            return Err(CliError::Local(
+                "read-only: nothing was sent; `preview` shows what it would do".to_owned(),
+            ));
         }
         Ok(())
     }
@@ -163,13 +184,31 @@ impl<A: Api> Context<'_, A> {
         let shown = id.to_string();
         // Suggest no list command for kinds whose command has another name, or that have no list.
         let kind = shown.split(':').next().unwrap_or_default();
-        const LISTED: [&str; 12] = ["org", "zone", "concept", "store", "till", "resource", "endpoint", "access-group", "user", "role", "application", "credential"];
-        let remedy = if LISTED.contains(&kind) { format!(": `bailiwick {kind} list` shows those that there are") } else { String::new() };
+        const LISTED: [&str; 12] = [
+            "org",
+            "zone",
+            "concept",
+            "store",
+            "till",
+            "resource",
+            "endpoint",
+            "access-group",
+            "user",
+            "role",
+            "application",
+            "credential",
+        ];
+        let remedy = if LISTED.contains(&kind) {
+            format!(": `bailiwick {kind} list` shows those that there are")
+        } else {
+            String::new()
+        };
         match self.api.get(id, at).await {
             Ok(reply) => Ok((reply.item, reply.revision)),
-            Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => {
-                Err(CallError::Api(ApiError::new(ApiError::NOT_FOUND, format!("there is no `{shown}`{remedy}"))).into())
-            }
+            Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => Err(CallError::Api(
+                ApiError::new(ApiError::NOT_FOUND, format!("there is no `{shown}`{remedy}")),
+            )
+            .into()),
             Err(fault) => Err(fault.into()),
         }
     }
@@ -180,7 +219,12 @@ impl<A: Api> Context<'_, A> {
     }
 
     /// Like [`group_id`](Self::group_id), at a given state.
-    pub async fn group_id_at(&self, org: &OrgCode, text: &str, at: At) -> Result<GroupId, CliError> {
+    pub async fn group_id_at(
+        &self,
+        org: &OrgCode,
+        text: &str,
+        at: At,
+    ) -> Result<GroupId, CliError> {
         match bundle::find(self, org, Kind::Group, text, at).await? {
             ObjectId::Group(_, id) => Ok(id),
             other => Err(CliError::Local(format!("`{other}` is no access group"))),
@@ -190,12 +234,24 @@ impl<A: Api> Context<'_, A> {
     /// The newest revision, for answers that must include changes just made through another node. Returns 0 if there is no
     /// leader to say it.
     pub async fn newest(&self) -> Revision {
-        let query = ListQuery { org: None, list: List::Orgs, text: String::new(), anchor: Anchor::Start, limit: 1 };
+        let query = ListQuery {
+            org: None,
+            list: List::Orgs,
+            text: String::new(),
+            anchor: Anchor::Start,
+            limit: 1,
+        };
         self.api.list(query, At::Linearizable).await.map_or(Revision(0), |reply| reply.revision)
     }
 
     /// A list, page by page at one revision, up to `limit` rows.
-    pub async fn list(&self, org: Option<OrgCode>, list: List, text: &str, limit: Option<usize>) -> Result<Listed, CliError> {
+    pub async fn list(
+        &self,
+        org: Option<OrgCode>,
+        list: List,
+        text: &str,
+        limit: Option<usize>,
+    ) -> Result<Listed, CliError> {
         self.list_at(org, list, text, limit, self.at()).await
     }
 
@@ -208,26 +264,46 @@ impl<A: Api> Context<'_, A> {
         limit: Option<usize>,
         at: At,
     ) -> Result<Listed, CliError> {
-        let query = ListQuery { org, list, text: text.to_owned(), anchor: Anchor::Start, limit: PAGE_ROWS_MAX };
+        let query = ListQuery {
+            org,
+            list,
+            text: text.to_owned(),
+            anchor: Anchor::Start,
+            limit: PAGE_ROWS_MAX,
+        };
         Ok(list_all(self.api, &query, limit, &at).await?)
     }
 }
 
 /// A list, page by page at one revision, up to `limit` rows.
-pub(crate) async fn list_all<A: Api>(api: &A, query: &ListQuery, limit: Option<usize>, at: &At) -> Result<Listed, CallError> {
+pub(crate) async fn list_all<A: Api>(
+    api: &A,
+    query: &ListQuery,
+    limit: Option<usize>,
+    at: &At,
+) -> Result<Listed, CallError> {
     let mut attempt = 1;
     loop {
         match pages(api, query.clone(), limit, at.clone()).await {
-            Err(CallError::Api(error)) if moved_on(&error) && attempt < LIST_ATTEMPTS => attempt += 1,
+            Err(CallError::Api(error)) if moved_on(&error) && attempt < LIST_ATTEMPTS => {
+                attempt += 1
+            }
             listed => return listed,
         }
     }
 }
 
-async fn pages<A: Api>(api: &A, mut query: ListQuery, limit: Option<usize>, mut at: At) -> Result<Listed, CallError> {
+async fn pages<A: Api>(
+    api: &A,
+    mut query: ListQuery,
+    limit: Option<usize>,
+    mut at: At,
+) -> Result<Listed, CallError> {
     let mut listed = Listed::default();
     loop {
-        query.limit = limit.map_or(PAGE_ROWS_MAX, |limit| limit.saturating_sub(listed.items.len()).min(PAGE_ROWS_MAX));
+        query.limit = limit.map_or(PAGE_ROWS_MAX, |limit| {
+            limit.saturating_sub(listed.items.len()).min(PAGE_ROWS_MAX)
+        });
         if query.limit == 0 {
             return Ok(listed);
         }
@@ -265,4 +341,3 @@ pub(crate) async fn no_older<T>(
 fn moved_on(error: &ApiError) -> bool {
     matches!(error.code.as_str(), ApiError::COMPACTED | ApiError::BEHIND)
 }
-

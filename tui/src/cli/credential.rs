@@ -23,12 +23,18 @@ use crate::api::Api;
 /// The flags that all new credentials have.
 fn new_of(of: &CredentialOf) -> &NewCredential {
     match of {
-        CredentialOf::Operator(new) | CredentialOf::EnforcementPoint(new) | CredentialOf::Owner { new, .. } => new,
+        CredentialOf::Operator(new)
+        | CredentialOf::EnforcementPoint(new)
+        | CredentialOf::Owner { new, .. } => new,
     }
 }
 
 /// The command that creates the credential. The organisation is looked up only if the kind of credential has one.
-pub(crate) async fn command<A: Api>(context: &Context<'_, A>, of: &CredentialOf, token: &Token) -> Result<Command, CliError> {
+pub(crate) async fn command<A: Api>(
+    context: &Context<'_, A>,
+    of: &CredentialOf,
+    token: &Token,
+) -> Result<Command, CliError> {
     let new = new_of(of);
     let org = || async { context.org().await };
     let kind = match of {
@@ -51,10 +57,15 @@ pub(crate) async fn command<A: Api>(context: &Context<'_, A>, of: &CredentialOf,
 }
 
 /// The command that revokes a credential. Fails if the credential belongs to another organisation than the named one.
-pub(crate) async fn revoke<A: Api>(context: &Context<'_, A>, id: &str) -> Result<Command, CliError> {
+pub(crate) async fn revoke<A: Api>(
+    context: &Context<'_, A>,
+    id: &str,
+) -> Result<Command, CliError> {
     let id: CredentialId = build::value("credential", id)?;
     match context.get_at(ObjectId::Credential(id.clone()), context.at_for_change()).await {
-        Ok((Item::Credential { credential }, _)) => context.expect_org(&format!("credential `{id}`"), credential.kind.org())?,
+        Ok((Item::Credential { credential }, _)) => {
+            context.expect_org(&format!("credential `{id}`"), credential.kind.org())?
+        }
         // A user may revoke an application's key without seeing it. The cluster refuses those of other organisations.
         Err(error) if error.code() != ApiError::NOT_FOUND => return Err(error),
         _not_seen => {}
@@ -65,12 +76,17 @@ pub(crate) async fn revoke<A: Api>(context: &Context<'_, A>, id: &str) -> Result
 /// The fingerprint of the certificate in a file. Fails if it would let nobody in: an owner who can't sign in would still count as one who
 /// can approve changes.
 fn certificate(file: &Path, ca: &Path) -> Result<[u8; 32], CliError> {
-    let certificate = caller_certificate(file, ca).map_err(|error| CliError::Local(error.to_string()))?;
+    let certificate =
+        caller_certificate(file, ca).map_err(|error| CliError::Local(error.to_string()))?;
     Ok(fingerprint(&certificate))
 }
 
 /// Creates a credential and shows its token, once.
-pub(crate) async fn create<A: Api>(context: &Context<'_, A>, of: &CredentialOf, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn create<A: Api>(
+    context: &Context<'_, A>,
+    of: &CredentialOf,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     context.writable()?;
     let token = Token::generate();
     let command = command(context, of, &token).await?;
@@ -79,6 +95,12 @@ pub(crate) async fn create<A: Api>(context: &Context<'_, A>, of: &CredentialOf, 
         return write::send(context, &[command], None, false, None, out).await;
     }
     let what = secret::named(&command, &token).unwrap_or_default();
-    let fresh = Fresh { token, what, field: "token", file: new.token_out.as_deref(), more: json!({"credential": new.id}) };
+    let fresh = Fresh {
+        token,
+        what,
+        field: "token",
+        file: new.token_out.as_deref(),
+        more: json!({"credential": new.id}),
+    };
     secret::send(context, &command, fresh, out).await
 }

@@ -43,14 +43,18 @@ impl Told {
     /// Whether a row of an answer was told before, and hasn't grown since.
     fn has(&self, row: &DenyRow, answered_by: &[u64]) -> bool {
         let key = key(row);
-        let is_older = |node: &u64| self.0.get(node).is_some_and(|heard| row.last <= heard.full_from);
-        self.0.values().any(|heard| heard.rows.get(&key).is_some_and(|last| *last >= row.last)) || answered_by.iter().all(is_older)
+        let is_older =
+            |node: &u64| self.0.get(node).is_some_and(|heard| row.last <= heard.full_from);
+        self.0.values().any(|heard| heard.rows.get(&key).is_some_and(|last| *last >= row.last))
+            || answered_by.iter().all(is_older)
     }
 
     /// Remembers an answer.
     fn add(&mut self, reply: &DeniesReply) {
-        let rows: Arc<BTreeMap<Key, Tick>> = Arc::new(reply.rows.iter().map(|row| (key(row), row.last)).collect());
-        let full_from = reply.rows.get(DENIES_MAX - 1).map(|oldest| oldest.last).unwrap_or_default();
+        let rows: Arc<BTreeMap<Key, Tick>> =
+            Arc::new(reply.rows.iter().map(|row| (key(row), row.last)).collect());
+        let full_from =
+            reply.rows.get(DENIES_MAX - 1).map(|oldest| oldest.last).unwrap_or_default();
         for node in &reply.answered_by {
             let heard = self.0.entry(*node).or_default();
             *heard = Heard { rows: rows.clone(), full_from: heard.full_from.max(full_from) };
@@ -59,9 +63,18 @@ impl Told {
 }
 
 /// Prints the denied calls, and new ones as they come if asked to.
-pub(crate) async fn denies<A: Api>(context: &Context<'_, A>, args: &Denies, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn denies<A: Api>(
+    context: &Context<'_, A>,
+    args: &Denies,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let observed = if args.observed { Some(true) } else { args.denied.then_some(false) };
-    let request = |max: usize| DeniesRequest { org: context.org.clone(), text: args.text.clone(), max, observed };
+    let request = |max: usize| DeniesRequest {
+        org: context.org.clone(),
+        text: args.text.clone(),
+        max,
+        observed,
+    };
     let wanted = |row: &DenyRow| if row.observed { !args.denied } else { !args.observed };
     if !args.follow {
         let mut reply = context.api.denies(request(args.limit)).await?;
@@ -80,9 +93,14 @@ pub(crate) async fn denies<A: Api>(context: &Context<'_, A>, args: &Denies, out:
             // Print the oldest first.
             let rows: Vec<&DenyRow> = reply.rows.iter().filter(|row| wanted(row)).collect();
             for (at, row) in rows.into_iter().enumerate().rev() {
-                let is_new = if is_first { at < args.limit } else { !told.has(row, &reply.answered_by) };
+                let is_new =
+                    if is_first { at < args.limit } else { !told.has(row, &reply.answered_by) };
                 if is_new {
-                    if out.json { out.value(&row_json(row))? } else { out.line(cells(row).join("  ").trim_end())? }
+                    if out.json {
+                        out.value(&row_json(row))?
+                    } else {
+                        out.line(cells(row).join("  ").trim_end())?
+                    }
                 }
             }
             told.add(&reply);
@@ -120,7 +138,8 @@ fn report(reply: &DeniesReply, out: &mut Out<'_>) -> Result<Exit, CliError> {
 /// What is missing from an answer: calls on nodes that didn't answer, and rows beyond the limit.
 pub(crate) fn missing(reply: &DeniesReply) -> Vec<String> {
     let silent = (!reply.silent.is_empty()).then(|| silence(&reply.silent));
-    let dropped = (reply.dropped > 0).then(|| format!("{} more are in no row, for want of room", reply.dropped));
+    let dropped = (reply.dropped > 0)
+        .then(|| format!("{} more are in no row, for want of room", reply.dropped));
     silent.into_iter().chain(dropped).collect()
 }
 
@@ -136,8 +155,20 @@ fn silence(silent: &[u64]) -> String {
 }
 
 fn cells(row: &DenyRow) -> Vec<String> {
-    let reason = if row.observed { format!("{} (observed: permitted)", row.reason) } else { row.reason.clone() };
-    vec![moment(row.last), row.count.to_string(), row.subject.clone(), row.method.clone(), row.path.clone(), reason, moment(row.first)]
+    let reason = if row.observed {
+        format!("{} (observed: permitted)", row.reason)
+    } else {
+        row.reason.clone()
+    };
+    vec![
+        moment(row.last),
+        row.count.to_string(),
+        row.subject.clone(),
+        row.method.clone(),
+        row.path.clone(),
+        reason,
+        moment(row.first),
+    ]
 }
 
 fn row_json(row: &DenyRow) -> Value {
@@ -153,13 +184,23 @@ mod tests {
 
     #[test]
     fn only_rows_that_can_come_again_are_remembered() {
-        let row = |at: u64| DenyRow { path: format!("/{at}"), last: Tick(at), ..DenyRow::default() };
-        let reply = |at: u64, answered_by: &[u64]| DeniesReply { rows: vec![row(at)], answered_by: answered_by.to_vec(), ..DeniesReply::default() };
+        let row =
+            |at: u64| DenyRow { path: format!("/{at}"), last: Tick(at), ..DenyRow::default() };
+        let reply = |at: u64, answered_by: &[u64]| DeniesReply {
+            rows: vec![row(at)],
+            answered_by: answered_by.to_vec(),
+            ..DeniesReply::default()
+        };
         let mut told = Told::default();
         told.add(&reply(1, &[1, 2]));
         (2..100).for_each(|at| told.add(&reply(at, &[1])));
-        assert_eq!(told.0.values().map(|heard| heard.rows.len()).sum::<usize>(), 2, "node 2 may still have the first");
-        let new: Vec<u64> = [1, 99, 100].into_iter().filter(|at| !told.has(&row(*at), &[1, 2])).collect();
+        assert_eq!(
+            told.0.values().map(|heard| heard.rows.len()).sum::<usize>(),
+            2,
+            "node 2 may still have the first"
+        );
+        let new: Vec<u64> =
+            [1, 99, 100].into_iter().filter(|at| !told.has(&row(*at), &[1, 2])).collect();
         assert_eq!(new, [100]);
     }
 }

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use super::args::{Destination, Export};
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::new_file::{self, NewFile};
 use super::import::{EXTERNAL_IDS, GROUPS, PERMISSIONS};
+use super::new_file::{self, NewFile};
 use super::out::Out;
 use super::{files, read};
 use crate::api::Api;
@@ -19,30 +19,80 @@ use crate::parse::SCOPES;
 use crate::show;
 
 const STORES: &[&str] = &[
-    "code", "name", "zone", "concept", "active", "access_group", "via", "observing", "break_glass", "external_ids", "latitude", "longitude",
-    "time_zone", "language", "currency",
+    "code",
+    "name",
+    "zone",
+    "concept",
+    "active",
+    "access_group",
+    "via",
+    "observing",
+    "break_glass",
+    "external_ids",
+    "latitude",
+    "longitude",
+    "time_zone",
+    "language",
+    "currency",
 ];
 const PLACES: &[&str] = &["code", "name", "parent", "active"];
 const TILLS: &[&str] = &["store", "code", "name", "active"];
-const ENDPOINTS: &[&str] =
-    &["method", "path", "resource", "class", "level", "name", "scopes", "all_scopes", "permissions", "open", "instance"];
+const ENDPOINTS: &[&str] = &[
+    "method",
+    "path",
+    "resource",
+    "class",
+    "level",
+    "name",
+    "scopes",
+    "all_scopes",
+    "permissions",
+    "open",
+    "instance",
+];
 /// The columns of `import users`, and whether a user is active.
 const USERS: &[&str] = &[
-    "email", "id", "name", "userRole", "groupName", "title", "firstName", "middleName", "lastName", "mobile", "accessibleEntities", "userType",
-    "audience", "active",
+    "email",
+    "id",
+    "name",
+    "userRole",
+    "groupName",
+    "title",
+    "firstName",
+    "middleName",
+    "lastName",
+    "mobile",
+    "accessibleEntities",
+    "userType",
+    "audience",
+    "active",
 ];
 
 /// Writes an export to a file, or prints it.
-pub(crate) async fn export<A: Api>(context: &Context<'_, A>, what: &Export, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn export<A: Api>(
+    context: &Context<'_, A>,
+    what: &Export,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     match what {
         Export::Org { file } => files::export(context, file.as_deref(), out).await,
         Export::Stores { group, to } => stores(context, group.as_deref(), to, out).await,
         Export::Users { to } => list(context, (List::Users, USERS, "user"), to, out).await,
         Export::Zones { to } => list(context, (List::Zones, PLACES, "zone"), to, out).await,
-        Export::Concepts { to } => list(context, (List::Concepts, PLACES, "concept"), to, out).await,
-        Export::Tills { to } => list(context, (List::Tills { store: None }, TILLS, "till"), to, out).await,
+        Export::Concepts { to } => {
+            list(context, (List::Concepts, PLACES, "concept"), to, out).await
+        }
+        Export::Tills { to } => {
+            list(context, (List::Tills { store: None }, TILLS, "till"), to, out).await
+        }
         Export::Endpoints { to } => {
-            list(context, (List::Endpoints { resource: None, class: None }, ENDPOINTS, "endpoint"), to, out).await
+            list(
+                context,
+                (List::Endpoints { resource: None, class: None }, ENDPOINTS, "endpoint"),
+                to,
+                out,
+            )
+            .await
         }
     }
 }
@@ -55,10 +105,22 @@ pub(crate) async fn stores<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     let group = match group {
-        Some(text) => Some(GroupFilter::Effective(context.group_id(&context.org().await?, text).await?)),
+        Some(text) => {
+            Some(GroupFilter::Effective(context.group_id(&context.org().await?, text).await?))
+        }
         None => None,
     };
-    list(context, (List::Stores { zone: None, concept: None, group, active: None, below: false }, STORES, "store"), to, out).await
+    list(
+        context,
+        (
+            List::Stores { zone: None, concept: None, group, active: None, below: false },
+            STORES,
+            "store",
+        ),
+        to,
+        out,
+    )
+    .await
 }
 
 async fn list<A: Api>(
@@ -87,7 +149,10 @@ async fn list<A: Api>(
     let bounded = listed.items.iter().filter(|item| matches!(item, Item::User { user } if user.more().groups.iter().any(|m| !m.bounds.is_always())));
     match bounded.count() {
         0 => {}
-        some => out.note(&format!("{} in user groups for a time, which the list doesn't say: `export org` does", counted(some as u64, "user")))?,
+        some => out.note(&format!(
+            "{} in user groups for a time, which the list doesn't say: `export org` does",
+            counted(some as u64, "user")
+        ))?,
     }
     Ok(Exit::Done)
 }
@@ -102,21 +167,28 @@ fn columns_of(item: &Item) -> Value {
                 "latitude": details.latitude_e7.map(degrees), "longitude": details.longitude_e7.map(degrees),
             });
             // During break-glass, export the group that the store gets back afterwards; and by its id one that the caller can't see.
-            if let (true, Value::Object(fields)) = (over.is_some() || group.is_none() && store.group.is_some(), &mut fields) {
+            if let (true, Value::Object(fields)) =
+                (over.is_some() || group.is_none() && store.group.is_some(), &mut fields)
+            {
                 let (group, via) = cell::allocation(item);
                 fields.insert("access_group".to_owned(), json!(group));
                 fields.insert("via".to_owned(), json!(via));
             }
             if let (Some(over), Value::Object(fields)) = (over, &mut fields) {
-                fields.insert("observing".to_owned(), json!(over.before.as_ref().is_some_and(|(_, observed)| *observed)));
+                fields.insert(
+                    "observing".to_owned(),
+                    json!(over.before.as_ref().is_some_and(|(_, observed)| *observed)),
+                );
                 fields.insert("break_glass".to_owned(), json!(over.group));
             }
             fields
         }
         Item::Endpoint { endpoint } => {
             let routes = endpoint.routes.as_deref();
-            let permissions = routes.into_iter().flat_map(|routes| &routes.permissions).map(ToString::to_string);
-            let scopes = routes.into_iter().flat_map(|routes| &routes.scopes).map(|scope| scope.as_str());
+            let permissions =
+                routes.into_iter().flat_map(|routes| &routes.permissions).map(ToString::to_string);
+            let scopes =
+                routes.into_iter().flat_map(|routes| &routes.scopes).map(|scope| scope.as_str());
             json!({"scopes": cell::joined(scopes, SCOPES), "permissions": cell::joined(permissions, PERMISSIONS)})
         }
         Item::User { user } => {
@@ -139,8 +211,19 @@ fn degrees(e7: i32) -> String {
     format!("{sign}{}.{:07}", all / 10_000_000, all % 10_000_000)
 }
 
-fn write(rows: &[Value], columns: &[&str], noun: &str, revision: Revision, to: &Destination, out: &mut Out<'_>) -> Result<(), CliError> {
-    let bytes = if out.json { json_bytes(rows, columns) } else { csv_bytes(rows, columns, to.delimiter.unwrap_or(b','))? };
+fn write(
+    rows: &[Value],
+    columns: &[&str],
+    noun: &str,
+    revision: Revision,
+    to: &Destination,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    let bytes = if out.json {
+        json_bytes(rows, columns)
+    } else {
+        csv_bytes(rows, columns, to.delimiter.unwrap_or(b','))?
+    };
     let Some(path) = new_file::named(to.file.as_deref()) else { return out.raw(&bytes) };
     let mut file = NewFile::create(path)?;
     // Some spreadsheets assume an older encoding unless the file has a byte order mark.
@@ -148,12 +231,19 @@ fn write(rows: &[Value], columns: &[&str], noun: &str, revision: Revision, to: &
     file.write(mark)?;
     file.write(&bytes)?;
     file.finish()?;
-    out.note(&format!("{} at revision {revision} → {}", counted(rows.len() as u64, noun), path.display()))
+    out.note(&format!(
+        "{} at revision {revision} → {}",
+        counted(rows.len() as u64, noun),
+        path.display()
+    ))
 }
 
 fn json_bytes(rows: &[Value], columns: &[&str]) -> Vec<u8> {
     let short = |row: &Value| {
-        columns.iter().map(|c| ((*c).to_owned(), row.get(*c).cloned().unwrap_or_default())).collect::<serde_json::Map<_, _>>()
+        columns
+            .iter()
+            .map(|c| ((*c).to_owned(), row.get(*c).cloned().unwrap_or_default()))
+            .collect::<serde_json::Map<_, _>>()
     };
     let mut text = super::out::safe_json(&json!(rows.iter().map(short).collect::<Vec<_>>()));
     text.push('\n');
@@ -161,7 +251,8 @@ fn json_bytes(rows: &[Value], columns: &[&str]) -> Vec<u8> {
 }
 
 fn csv_bytes(rows: &[Value], columns: &[&str], delimiter: u8) -> Result<Vec<u8>, CliError> {
-    let failed = |error: csv::Error| CliError::Local(format!("the list can't be written as CSV: {error}"));
+    let failed =
+        |error: csv::Error| CliError::Local(format!("the list can't be written as CSV: {error}"));
     let mut writer = csv::WriterBuilder::new().delimiter(delimiter).from_writer(Vec::new());
     writer.write_record(columns).map_err(failed)?;
     for row in rows {
@@ -184,14 +275,22 @@ mod tests {
 
     #[test]
     fn ag_31_no_cell_is_a_formula() {
-        let rows = [json!({"code": "a", "name": "=1+1", "zone": null, "active": true, "latitude": "-1.5000000", "currency": "a\nb"})];
-        let text = csv_bytes(&rows, &["code", "name", "zone", "active", "latitude", "currency"], b',').map(String::from_utf8);
-        let expected = "code,name,zone,active,latitude,currency\na,'=1+1,,true,-1.5000000,\"a\nb\"\n";
+        let rows = [
+            json!({"code": "a", "name": "=1+1", "zone": null, "active": true, "latitude": "-1.5000000", "currency": "a\nb"}),
+        ];
+        let text =
+            csv_bytes(&rows, &["code", "name", "zone", "active", "latitude", "currency"], b',')
+                .map(String::from_utf8);
+        let expected =
+            "code,name,zone,active,latitude,currency\na,'=1+1,,true,-1.5000000,\"a\nb\"\n";
         assert_eq!(text.ok().and_then(Result::ok).as_deref(), Some(expected));
     }
 
     #[test]
     fn degrees_never_look_like_thousands() {
-        assert_eq!((degrees(1_230_000), degrees(-379_265_315)), ("0.1230000".to_owned(), "-37.9265315".to_owned()));
+        assert_eq!(
+            (degrees(1_230_000), degrees(-379_265_315)),
+            ("0.1230000".to_owned(), "-37.9265315".to_owned())
+        );
     }
 }

@@ -35,13 +35,19 @@ const HEAD: &str = "# Policy of org ";
 const END: &str = "# End of the policy";
 
 /// Writes the org's policy to a file, or prints it.
-pub(crate) async fn export<A: Api>(context: &Context<'_, A>, file: Option<&Path>, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn export<A: Api>(
+    context: &Context<'_, A>,
+    file: Option<&Path>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let file = new_file::named(file);
     let code = context.org().await?;
     let (state, revision) = read(context, &code).await?;
     let org = of(&state, &code)?;
     let who = context.api.whoami().await?;
-    let is_owner = |user: &String| org.users.get(user.as_str()).is_some_and(|user| user.user_type == UserType::Owner);
+    let is_owner = |user: &String| {
+        org.users.get(user.as_str()).is_some_and(|user| user.user_type == UserType::Owner)
+    };
     if who.kind != "operator" && !who.user.as_ref().is_some_and(is_owner) {
         let why = "only its owners and operators see all that the file would have; applied, it would take the rest away";
         return Err(CliError::Local(format!("org `{code}` can't be exported: {why}")));
@@ -49,7 +55,9 @@ pub(crate) async fn export<A: Api>(context: &Context<'_, A>, file: Option<&Path>
     let document = Document::of(org);
     let text = match out.json {
         true => {
-            let unwritable = |error: serde_json::Error| CliError::Local(format!("the policy can't be written: {error}"));
+            let unwritable = |error: serde_json::Error| {
+                CliError::Local(format!("the policy can't be written: {error}"))
+            };
             let value = serde_json::to_value(&document).map_err(unwritable)?;
             if file.is_none() {
                 out.value(&value)?;
@@ -72,7 +80,12 @@ pub(crate) async fn export<A: Api>(context: &Context<'_, A>, file: Option<&Path>
 }
 
 /// Makes the org's policy equal to the file. The change goes under the id of the words that `asked` for it, if they are given.
-pub(crate) async fn apply<A: Api>(context: &Context<'_, A>, args: &Apply, asked: Option<&str>, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn apply<A: Api>(
+    context: &Context<'_, A>,
+    args: &Apply,
+    asked: Option<&str>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let (commands, revision) = differences(context, args).await?;
     if commands.is_empty() {
         return nothing(args, revision, out);
@@ -95,25 +108,36 @@ fn nothing(args: &Apply, revision: Revision, out: &mut Out<'_>) -> Result<Exit, 
 }
 
 /// The commands that make the org's policy equal to the file; none if it is already.
-pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, args: &Apply) -> Result<Vec<Command>, CliError> {
+pub(crate) async fn commands<A: Api>(
+    context: &Context<'_, A>,
+    args: &Apply,
+) -> Result<Vec<Command>, CliError> {
     differences(context, args).await.map(|(commands, _)| commands)
 }
 
 /// The same, with the revision that the file was compared with.
-async fn differences<A: Api>(context: &Context<'_, A>, args: &Apply) -> Result<(Vec<Command>, Revision), CliError> {
+async fn differences<A: Api>(
+    context: &Context<'_, A>,
+    args: &Apply,
+) -> Result<(Vec<Command>, Revision), CliError> {
     let file = load(&args.file)?;
     let code = context.org().await?;
     let (state, revision) = read(context, &code).await?;
     let org = of(&state, &code)?;
-    let changes = Document::from_file(file, org, args.prune).and_then(|document| document.changes(&state, org, args.prune));
-    let changes = changes.map_err(|bad| CliError::Local(format!("{}: {bad}", args.file.display())))?;
+    let changes = Document::from_file(file, org, args.prune)
+        .and_then(|document| document.changes(&state, org, args.prune));
+    let changes =
+        changes.map_err(|bad| CliError::Local(format!("{}: {bad}", args.file.display())))?;
     let (mut commands, mut rest) = (Vec::new(), changes.as_slice());
     while !rest.is_empty() {
         let (batch, more) = split(rest, BATCH_CHANGES);
         cut(&code, batch, &mut commands)?;
         rest = more;
     }
-    if args.prune && changes.iter().any(|change| change.after.is_none()) && !write::can_be_previewed(&commands) {
+    if args.prune
+        && changes.iter().any(|change| change.after.is_none())
+        && !write::can_be_previewed(&commands)
+    {
         let instead = "apply the file without it first, and then with it; if that is too large as well, a section at a time";
         return Err(CliError::Local(format!("--prune: {}: {instead}", write::TOO_LARGE)));
     }
@@ -152,14 +176,19 @@ fn load(path: &Path) -> Result<PolicyFile, CliError> {
     };
     if is_truncated_export(&text) {
         let why = "the end of this export is missing, and what stood there could be taken away";
-        return Err(CliError::Local(format!("{}: {why}: export it anew, or add the line `{END}` if nothing else is missing", path.display())));
+        return Err(CliError::Local(format!(
+            "{}: {why}: export it anew, or add the line `{END}` if nothing else is missing",
+            path.display()
+        )));
     }
     let options = serde_saphyr::options! { budget: None };
     let mut unknown = None;
     let file = serde_saphyr::with_deserializer_from_str_with_options(&text, options, |yaml| {
         serde_ignored::deserialize(yaml, |field| {
             // The error gets the place of the key that is being read.
-            unknown.get_or_insert_with(|| YamlError::unknown_field(&field.to_string().replace(".?", ""), &[]));
+            unknown.get_or_insert_with(|| {
+                YamlError::unknown_field(&field.to_string().replace(".?", ""), &[])
+            });
         })
     });
     unknown.map_or(file, Err).map_err(|error| unreadable(path, &error))
@@ -182,31 +211,63 @@ fn is_truncated_export(text: &str) -> bool {
 /// The error for a file that isn't as it must be: its place and its cause on one line.
 pub(crate) fn unreadable(path: &Path, error: &YamlError) -> CliError {
     let cause = match error.without_snippet() {
-        YamlError::DuplicateMappingKey { key, .. } => format!("`{}` is there twice", key.as_deref().unwrap_or("a key")),
-        YamlError::MultipleDocuments { .. } => "another document begins here, and a file has one".to_owned(),
+        YamlError::DuplicateMappingKey { key, .. } => {
+            format!("`{}` is there twice", key.as_deref().unwrap_or("a key"))
+        }
+        YamlError::MultipleDocuments { .. } => {
+            "another document begins here, and a file has one".to_owned()
+        }
         YamlError::NullIntoString { .. } => "a value is missing".to_owned(),
-        YamlError::InvalidScalar { ty: "boolean", .. } => "this is neither `true` nor `false`".to_owned(),
+        YamlError::InvalidScalar { ty: "boolean", .. } => {
+            "this is neither `true` nor `false`".to_owned()
+        }
         YamlError::InvalidScalar { .. } => "this is no such number".to_owned(),
-        YamlError::Unexpected { expected: "mapping start", .. } => "fields belong here, each with its value: `name: …`".to_owned(),
-        YamlError::Unexpected { expected: "sequence start", .. } => "a list belongs here: `[…]`, or lines that begin with `-`".to_owned(),
-        YamlError::SerdeUnknownField { field, expected, .. } if expected.is_empty() => format!("there is no field `{field}`"),
-        YamlError::SerdeUnknownField { field, expected, .. } => format!("there is no field `{field}`: it is one of {}", expected.join(", ")),
+        YamlError::Unexpected { expected: "mapping start", .. } => {
+            "fields belong here, each with its value: `name: …`".to_owned()
+        }
+        YamlError::Unexpected { expected: "sequence start", .. } => {
+            "a list belongs here: `[…]`, or lines that begin with `-`".to_owned()
+        }
+        YamlError::SerdeUnknownField { field, expected, .. } if expected.is_empty() => {
+            format!("there is no field `{field}`")
+        }
+        YamlError::SerdeUnknownField { field, expected, .. } => {
+            format!("there is no field `{field}`: it is one of {}", expected.join(", "))
+        }
         YamlError::SerdeMissingField { field, .. } => format!("the field `{field}` is missing"),
-        YamlError::SerdeUnknownVariant { variant, expected, .. } => format!("`{variant}` is none of {}", expected.join(", ")),
+        YamlError::SerdeUnknownVariant { variant, expected, .. } => {
+            format!("`{variant}` is none of {}", expected.join(", "))
+        }
         other => UserMessageFormatter.format_message(other).replace('\n', " "),
     };
-    let place = error.location().map(|at| format!("line {}, column {}: ", at.line(), at.column())).unwrap_or_default();
+    let place = error
+        .location()
+        .map(|at| format!("line {}, column {}: ", at.line(), at.column()))
+        .unwrap_or_default();
     CliError::Local(format!("{}: {place}{cause}", path.display()))
 }
 
 fn of<'a>(state: &'a State, code: &OrgCode) -> Result<&'a OrgState, CliError> {
-    state.orgs.get(code).map(|org| &**org).ok_or_else(|| CliError::Local(format!("there is no org {code}, or it isn't to be seen by this credential")))
+    state.orgs.get(code).map(|org| &**org).ok_or_else(|| {
+        CliError::Local(format!(
+            "there is no org {code}, or it isn't to be seen by this credential"
+        ))
+    })
 }
 
 /// The document as YAML, with comments for what is implied.
-fn yaml(document: &Document, state: &State, org: &OrgState, revision: Revision) -> Result<String, CliError> {
-    let plain = serde_saphyr::to_string(document).map_err(|error| CliError::Local(format!("the policy can't be written: {error}")))?;
-    let mut text = format!("{HEAD}{} at revision {revision}. Built-in groups and the platform's catalogue come with the org.\n", org.org.org);
+fn yaml(
+    document: &Document,
+    state: &State,
+    org: &OrgState,
+    revision: Revision,
+) -> Result<String, CliError> {
+    let plain = serde_saphyr::to_string(document)
+        .map_err(|error| CliError::Local(format!("the policy can't be written: {error}")))?;
+    let mut text = format!(
+        "{HEAD}{} at revision {revision}. Built-in groups and the platform's catalogue come with the org.\n",
+        org.org.org
+    );
     let (mut section, mut control) = ("", None);
     for line in plain.lines() {
         text.push_str(line);
@@ -216,8 +277,14 @@ fn yaml(document: &Document, state: &State, org: &OrgState, revision: Revision) 
             0 => section = key,
             2 if section == "access-controls" => control = org.controls.get(key),
             4 if section == "access-controls" && line.trim() == "scopes:" => {
-                let held = control.map(|control| scopes::closure(&state.platform, org, control.scopes.iter())).unwrap_or_default();
-                let implied: Vec<&str> = held.iter().filter(|(_, by)| by.is_some()).map(|(scope, _)| scope.as_str()).collect();
+                let held = control
+                    .map(|control| scopes::closure(&state.platform, org, control.scopes.iter()))
+                    .unwrap_or_default();
+                let implied: Vec<&str> = held
+                    .iter()
+                    .filter(|(_, by)| by.is_some())
+                    .map(|(scope, _)| scope.as_str())
+                    .collect();
                 if !implied.is_empty() {
                     text.push_str(&format!(" # implied: {}", implied.join(", ")));
                 }
@@ -230,7 +297,10 @@ fn yaml(document: &Document, state: &State, org: &OrgState, revision: Revision) 
 }
 
 /// Reads the org's policy at one revision, as far as a document needs it.
-async fn read<A: Api>(context: &Context<'_, A>, code: &OrgCode) -> Result<(State, Revision), CliError> {
+async fn read<A: Api>(
+    context: &Context<'_, A>,
+    code: &OrgCode,
+) -> Result<(State, Revision), CliError> {
     let mut state = State::default();
     let lists = [
         List::Orgs,
@@ -274,15 +344,17 @@ async fn read<A: Api>(context: &Context<'_, A>, code: &OrgCode) -> Result<(State
 fn put(state: &mut State, code: &OrgCode, item: Item) {
     let object = match item {
         Item::Org { org, .. } if org.org != *code => None,
-        Item::Control { predefined: true, .. } | Item::Set { standard: true, .. } | Item::Role { predefined: true, .. } => None,
+        Item::Control { predefined: true, .. }
+        | Item::Set { standard: true, .. }
+        | Item::Role { predefined: true, .. } => None,
         Item::Store { store, over, .. } => {
             // The store's row also says which group it gets back after break-glass.
             over.into_iter().for_each(|over| state.put(&Object::Override(over)));
             Some(Object::Store(store))
         }
-        Item::Scope { scope, tier: Tier::Tenant, own, description, .. } => {
-            Some(Object::Scope(Scope { org: code.clone(), id: scope, description, own, meta: Meta::default() }.into()))
-        }
+        Item::Scope { scope, tier: Tier::Tenant, own, description, .. } => Some(Object::Scope(
+            Scope { org: code.clone(), id: scope, description, own, meta: Meta::default() }.into(),
+        )),
         other => show::object_of(other),
     };
     object.iter().for_each(|object| state.put(object));

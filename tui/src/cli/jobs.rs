@@ -21,10 +21,23 @@ pub(crate) fn list<A>(context: &Context<'_, A>, out: &mut Out<'_>) -> Result<Exi
         return Ok(Exit::Done);
     }
     let row = |job: &Job| {
-        let done = if job.applied == job.batches { "done".to_owned() } else { format!("{} of {} batches: `{}`", job.applied, job.batches, job.resume()) };
-        vec![moment(job.job.made_at()), job.org.to_string(), job.kind.clone(), done, job.file.display().to_string()]
+        let done = if job.applied == job.batches {
+            "done".to_owned()
+        } else {
+            format!("{} of {} batches: `{}`", job.applied, job.batches, job.resume())
+        };
+        vec![
+            moment(job.job.made_at()),
+            job.org.to_string(),
+            job.kind.clone(),
+            done,
+            job.file.display().to_string(),
+        ]
     };
     // A long path is cut in the console, so that it comes last.
-    out.table(&["begun", "org", "what", "how far", "file"], &jobs.iter().map(row).collect::<Vec<_>>())?;
+    out.table(
+        &["begun", "org", "what", "how far", "file"],
+        &jobs.iter().map(row).collect::<Vec<_>>(),
+    )?;
     Ok(Exit::Done)
 }

@@ -4,9 +4,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::catalogue::authored;
-use bailiwick_policy::lint::{CatalogueRow, Finding, Repeats, gathered, repeats_in, rows, standard_sets as sets_in_file, unknown_modules};
+use bailiwick_policy::impact::{among, counted};
+use bailiwick_policy::lint::{
+    CatalogueRow, Finding, Repeats, gathered, repeats_in, rows, standard_sets as sets_in_file,
+    unknown_modules,
+};
 use serde_json::{Value, json};
 
 use super::args::{ImportKind, Layout, LintVerb};
@@ -20,7 +23,11 @@ use crate::api::Api;
 const OF_A_KIND_MAX: usize = 10;
 
 /// Checks the organisation.
-pub(crate) async fn org<A: Api>(context: &Context<'_, A>, all: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn org<A: Api>(
+    context: &Context<'_, A>,
+    all: bool,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let reply = context.api.lint(Some(context.org().await?)).await?;
     report(&reply.findings, &reply.counts, json!({"revision": reply.revision}), all, out)
 }
@@ -34,7 +41,12 @@ pub fn file(verb: &LintVerb, all: bool, out: &mut Out<'_>) -> Result<Exit, CliEr
 }
 
 /// Checks the permission sets of a file against the catalogue that this version ships with.
-fn permission_sets(file: &Path, layout: &Layout, all: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
+fn permission_sets(
+    file: &Path,
+    layout: &Layout,
+    all: bool,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let known = authored();
     let mut merged = standard_sets::merged(file, layout, &known)?;
     merged.platform.sets.retain(|set| merged.sets.contains(&set.id));
@@ -44,7 +56,11 @@ fn permission_sets(file: &Path, layout: &Layout, all: bool, out: &mut Out<'_>) -
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     findings.iter().for_each(|finding| *counts.entry(finding.code.to_string()).or_default() += 1);
     if !out.json {
-        let told = [counted(merged.rows as u64, "row"), counted(merged.headings as u64, "heading"), counted(merged.sets.len() as u64, "set")];
+        let told = [
+            counted(merged.rows as u64, "row"),
+            counted(merged.headings as u64, "heading"),
+            counted(merged.sets.len() as u64, "set"),
+        ];
         out.line(&told.join(", "))?;
         out.line("")?;
     }
@@ -82,17 +98,32 @@ fn endpoints(file: &Path, layout: &Layout, all: bool, out: &mut Out<'_>) -> Resu
         out.line("")?;
     }
     let repeats = json!({"endpoints": endpoints, "repeated_exactly": exact, "repeated_once_normalised": normalised});
-    report(&findings, &counts, json!({"file": shown(file), "rows": catalogue.len(), "repeats": repeats}), all, out)
+    report(
+        &findings,
+        &counts,
+        json!({"file": shown(file), "rows": catalogue.len(), "repeats": repeats}),
+        all,
+        out,
+    )
 }
 
 fn shown(file: &Path) -> String {
     file.display().to_string()
 }
 
-fn report(findings: &[Finding], counts: &BTreeMap<String, u64>, more: Value, all: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
+fn report(
+    findings: &[Finding],
+    counts: &BTreeMap<String, u64>,
+    more: Value,
+    all: bool,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let total: u64 = counts.values().sum();
     if out.json {
-        let findings: Vec<Value> = findings.iter().map(|f| json!({"code": f.code, "place": f.place, "text": f.text})).collect();
+        let findings: Vec<Value> = findings
+            .iter()
+            .map(|f| json!({"code": f.code, "place": f.place, "text": f.text}))
+            .collect();
         let mut value = json!({"findings": findings, "counts": counts, "total": total});
         if let (Value::Object(fields), Value::Object(more)) = (&mut value, more) {
             fields.extend(more);
@@ -111,9 +142,17 @@ fn report(findings: &[Finding], counts: &BTreeMap<String, u64>, more: Value, all
         let seen = of_a_kind.entry(one.code).or_default();
         *seen += 1;
         if all {
-            cells.extend(one.places.iter().map(|place| vec![one.code.to_owned(), (*place).to_owned(), one.text.to_owned()]));
+            cells.extend(
+                one.places.iter().map(|place| {
+                    vec![one.code.to_owned(), (*place).to_owned(), one.text.to_owned()]
+                }),
+            );
         } else if *seen <= OF_A_KIND_MAX {
-            cells.push(vec![one.code.to_owned(), among(&one.places, one.places.len() as u64), one.text.to_owned()]);
+            cells.push(vec![
+                one.code.to_owned(),
+                among(&one.places, one.places.len() as u64),
+                one.text.to_owned(),
+            ]);
         } else {
             continue;
         }
@@ -125,7 +164,8 @@ fn report(findings: &[Finding], counts: &BTreeMap<String, u64>, more: Value, all
         out.line(&format!("and {left} more of these kinds: --all shows each, and so does --json"))?;
     }
     out.line("")?;
-    let cells: Vec<Vec<String>> = counts.iter().map(|(code, count)| vec![code.clone(), count.to_string()]).collect();
+    let cells: Vec<Vec<String>> =
+        counts.iter().map(|(code, count)| vec![code.clone(), count.to_string()]).collect();
     out.table(&["code", "count"], &cells)?;
     Ok(Exit::Done)
 }

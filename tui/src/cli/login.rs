@@ -46,7 +46,12 @@ pub fn profile(args: &Login, common: &super::args::Common) -> String {
 }
 
 /// Exchanges the code for a credential, and saves it.
-pub(crate) async fn login<A: Api>(context: &Context<'_, A>, args: &Login, place: &Place, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn login<A: Api>(
+    context: &Context<'_, A>,
+    args: &Login,
+    place: &Place,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     context.writable()?;
     free(place)?;
     let who = context.api.whoami().await?;
@@ -64,7 +69,10 @@ pub(crate) async fn login<A: Api>(context: &Context<'_, A>, args: &Login, place:
     folder(&place.config)?;
     let request_id = secret::request_id(context).await?;
     if token_file.exists() {
-        let told = format!("{} is there already, and may let somebody in: name it by --token-file, or choose another name by --as", token_file.display());
+        let told = format!(
+            "{} is there already, and may let somebody in: name it by --token-file, or choose another name by --as",
+            token_file.display()
+        );
         return Err(CliError::Local(told));
     }
     // First the profile: if this ends before the answer is here, the token may be the only way in.
@@ -74,13 +82,28 @@ pub(crate) async fn login<A: Api>(context: &Context<'_, A>, args: &Login, place:
         Ok(written) if secret::in_force(&written) => written,
         not_made => {
             take_out(&place.config, &added)?;
-            return write::report(&not_made?, request_id, out, json!({"credential": id, "profile": null}));
+            return write::report(
+                &not_made?,
+                request_id,
+                out,
+                json!({"credential": id, "profile": null}),
+            );
         }
     };
     let more = json!({"credential": id, "profile": place.profile, "config": place.config, "token_file": token_file});
-    let exit = secret::report(&written, request_id, "`whoami` with the new profile shows whether it came into force", out, more)?;
+    let exit = secret::report(
+        &written,
+        request_id,
+        "`whoami` with the new profile shows whether it came into force",
+        out,
+        more,
+    )?;
     if !out.json {
-        out.note(&format!("credential {id} → profile `{}` in {}", place.profile, place.config.display()))?;
+        out.note(&format!(
+            "credential {id} → profile `{}` in {}",
+            place.profile,
+            place.config.display()
+        ))?;
         out.note(&format!("`bailiwick --profile {} whoami` says who you are", place.profile))?;
     }
     Ok(exit)
@@ -90,11 +113,20 @@ pub(crate) async fn login<A: Api>(context: &Context<'_, A>, args: &Login, place:
 fn free(place: &Place) -> Result<(), CliError> {
     let bare = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if place.profile.is_empty() || !place.profile.chars().all(bare) {
-        return Err(CliError::Usage(format!("--as: `{}` is no name of a profile: letters, digits, `-` and `_`", place.profile)));
+        return Err(CliError::Usage(format!(
+            "--as: `{}` is no name of a profile: letters, digits, `-` and `_`",
+            place.profile
+        )));
     }
-    let profiles = Profiles::read(&place.config, &|_| None).map_err(|error| CliError::Local(error.to_string()))?;
+    let profiles = Profiles::read(&place.config, &|_| None)
+        .map_err(|error| CliError::Local(error.to_string()))?;
     if profiles.profile.contains_key(&place.profile) {
-        let told = format!("there is a profile `{}` in {} already: choose another name by --as, or take that one out, and `{}.token` beside it", place.profile, place.config.display(), place.profile);
+        let told = format!(
+            "there is a profile `{}` in {} already: choose another name by --as, or take that one out, and `{}.token` beside it",
+            place.profile,
+            place.config.display(),
+            place.profile
+        );
         return Err(CliError::Local(told));
     }
     Ok(())
@@ -109,7 +141,8 @@ fn folder(config: &Path) -> Result<(), CliError> {
 /// Keeps other logins from changing the file until the returned one is closed.
 fn lock(config: &Path) -> Result<File, CliError> {
     let path = config.with_extension("lock");
-    let opened = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&path);
+    let opened =
+        OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&path);
     let file = opened.map_err(|error| CliError::Local(format!("{}: {error}", path.display())))?;
     // Some file systems have no locks.
     let _locked = file.lock();
@@ -122,7 +155,8 @@ fn add(place: &Place) -> Result<String, CliError> {
     let _lock = lock(&place.config)?;
     // Another login may have taken the name meanwhile.
     free(place)?;
-    let failed = |error: std::io::Error| CliError::Local(format!("{}: {error}", place.config.display()));
+    let failed =
+        |error: std::io::Error| CliError::Local(format!("{}: {error}", place.config.display()));
     let before = match fs::read_to_string(&place.config) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
@@ -136,7 +170,8 @@ fn add(place: &Place) -> Result<String, CliError> {
 /// Takes out what was added. Others may have changed the file since.
 fn take_out(config: &Path, added: &str) -> Result<(), CliError> {
     let _lock = lock(config)?;
-    let now = fs::read_to_string(config).map_err(|error| CliError::Local(format!("{}: {error}", config.display())))?;
+    let now = fs::read_to_string(config)
+        .map_err(|error| CliError::Local(format!("{}: {error}", config.display())))?;
     replace(config, &now.replacen(added, "", 1))
 }
 
@@ -145,7 +180,13 @@ fn replace(config: &Path, text: &str) -> Result<(), CliError> {
     let config = &fs::canonicalize(config).unwrap_or_else(|_| config.to_owned());
     let failed = |error: std::io::Error| CliError::Local(format!("{}: {error}", config.display()));
     let beside = config.with_extension("toml.new");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside).map_err(failed)?;
+    let mut file = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(0o600)
+        .open(&beside)
+        .map_err(failed)?;
     file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(failed)?;
     fs::rename(&beside, config).map_err(failed)
 }
@@ -160,7 +201,8 @@ fn with_profile(before: &str, place: &Place) -> String {
         ("token_file", text(&format!("{}.token", place.profile))),
     ];
     fields.extend(place.org.as_ref().map(|org| ("org", text(org.as_str()))));
-    let lines: Vec<String> = fields.iter().map(|(name, value)| format!("{name} = {value}\n")).collect();
+    let lines: Vec<String> =
+        fields.iter().map(|(name, value)| format!("{name} = {value}\n")).collect();
     let gap = if before.is_empty() || before.ends_with("\n\n") {
         ""
     } else if before.ends_with('\n') {
@@ -200,9 +242,16 @@ mod tests {
         assert_eq!(mode & 0o777, 0o600);
         let profiles = Profiles::read(&place.config, &|_| None).expect("readable");
         let north = profiles.get("north").expect("there");
-        assert_eq!((north.nodes.len(), north.org.as_deref(), north.ca == place.ca), (2, Some("acme"), true));
+        assert_eq!(
+            (north.nodes.len(), north.org.as_deref(), north.ca == place.ca),
+            (2, Some("acme"), true)
+        );
         assert_eq!(north.token_file, Some(folder.path().join("north.token")));
-        assert!(profiles.get("south").is_ok() && profiles.console.keys.len() == 1 && free(&place).is_err());
+        assert!(
+            profiles.get("south").is_ok()
+                && profiles.console.keys.len() == 1
+                && free(&place).is_err()
+        );
     }
 
     #[test]
@@ -224,14 +273,20 @@ mod tests {
         fs::write(&file, "").expect("written");
         std::os::unix::fs::symlink(&file, &place.config).expect("linked");
         add(&place).expect("added");
-        assert!(place.config.is_symlink() && fs::read_to_string(&file).is_ok_and(|text| text.contains("[profile.north]")));
+        assert!(
+            place.config.is_symlink()
+                && fs::read_to_string(&file).is_ok_and(|text| text.contains("[profile.north]"))
+        );
     }
 
     #[test]
     fn a_profile_has_a_name_that_the_file_can_hold() {
         let folder = tempfile::tempdir().expect("a folder");
         for wrong in ["", "a b", "a.b", "é"] {
-            assert!(free(&Place { profile: wrong.to_owned(), ..place(folder.path()) }).is_err(), "{wrong}");
+            assert!(
+                free(&Place { profile: wrong.to_owned(), ..place(folder.path()) }).is_err(),
+                "{wrong}"
+            );
         }
         assert!(free(&place(folder.path())).is_ok());
     }

@@ -15,7 +15,9 @@ use crate::show;
 pub fn change_of(verb: &ClusterVerb) -> Option<(MemberChange, Sure)> {
     Some(match verb {
         ClusterVerb::Status { .. } | ClusterVerb::Backup { .. } => return None,
-        ClusterVerb::Add { id, peer, client, sure } => (MemberChange::Add { id: *id, peer: peer.clone(), client: client.clone() }, *sure),
+        ClusterVerb::Add { id, peer, client, sure } => {
+            (MemberChange::Add { id: *id, peer: peer.clone(), client: client.clone() }, *sure)
+        }
         ClusterVerb::Promote { id, sure } => (MemberChange::Promote { id: *id }, *sure),
         ClusterVerb::Remove { id, sure } => (MemberChange::Remove { id: *id }, *sure),
         ClusterVerb::Transfer { to, sure } => (MemberChange::Transfer { to: *to }, *sure),
@@ -23,16 +25,28 @@ pub fn change_of(verb: &ClusterVerb) -> Option<(MemberChange, Sure)> {
 }
 
 /// Runs a `cluster` command that changes members.
-pub(crate) async fn run<A: Api>(context: &Context<'_, A>, verb: &ClusterVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn run<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ClusterVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     match change_of(verb) {
         Some((asked, sure)) => change(context, asked, sure, out).await,
-        None => Err(CliError::Usage("these words change no members: `cluster --help` has those that do".to_owned())),
+        None => Err(CliError::Usage(
+            "these words change no members: `cluster --help` has those that do".to_owned(),
+        )),
     }
 }
 
 /// Makes a change, or shows what it would do.
-pub(crate) async fn change<A: Api>(context: &Context<'_, A>, change: MemberChange, sure: Sure, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let mut request = MemberChangeRequest { change, dry_run: true, reason: context.common.reason.clone() };
+pub(crate) async fn change<A: Api>(
+    context: &Context<'_, A>,
+    change: MemberChange,
+    sure: Sure,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let mut request =
+        MemberChangeRequest { change, dry_run: true, reason: context.common.reason.clone() };
     if sure.dry_run {
         return match ask(context, &request, out).await? {
             Ok(reply) => report(&reply, out),
@@ -69,12 +83,18 @@ pub(crate) async fn change<A: Api>(context: &Context<'_, A>, change: MemberChang
 }
 
 /// Sends the request. An unknown outcome is reported here, and has an exit code of its own.
-async fn ask<A: Api>(context: &Context<'_, A>, request: &MemberChangeRequest, out: &mut Out<'_>) -> Result<Result<MemberChangeReply, Exit>, CliError> {
+async fn ask<A: Api>(
+    context: &Context<'_, A>,
+    request: &MemberChangeRequest,
+    out: &mut Out<'_>,
+) -> Result<Result<MemberChangeReply, Exit>, CliError> {
     match context.api.change_members(request.clone()).await {
         Ok(reply) => Ok(Ok(reply)),
         Err(CallError::Api(error)) if error.code == ApiError::OUTCOME_UNKNOWN => {
             if out.json {
-                out.value(&json!({"outcome": "unknown", "code": error.code, "message": error.message}))?;
+                out.value(
+                    &json!({"outcome": "unknown", "code": error.code, "message": error.message}),
+                )?;
             } else {
                 out.note(&format!("outcome unknown: {}", error.message))?;
             }
@@ -99,7 +119,11 @@ fn report(reply: &MemberChangeReply, out: &mut Out<'_>) -> Result<Exit, CliError
         return Ok(Exit::Done);
     }
     out.lines(&reply.lines)?;
-    out.line(&format!("{} {}", if reply.done { "members:" } else { "members would be:" }, show::members(&reply.after)))?;
+    out.line(&format!(
+        "{} {}",
+        if reply.done { "members:" } else { "members would be:" },
+        show::members(&reply.after)
+    ))?;
     if !reply.done {
         out.line("nothing has been changed")?;
     }

@@ -6,9 +6,9 @@
 pub mod args;
 
 mod build;
-mod narrow;
 mod context;
 pub(crate) mod exit;
+mod narrow;
 mod out;
 
 mod allocate;
@@ -17,8 +17,8 @@ pub(crate) mod audit;
 mod backup;
 pub(crate) mod check;
 pub(crate) mod cluster;
-mod compare;
 mod commands;
+mod compare;
 mod confirm;
 mod credential;
 pub(crate) mod denies;
@@ -30,8 +30,8 @@ mod lint;
 mod login;
 mod members;
 pub(crate) mod new_file;
-mod proposals;
 mod policy_tests;
+mod proposals;
 mod read;
 mod secret;
 mod suggest;

@@ -35,13 +35,23 @@ impl NewFile {
         part.push(".part");
         let part = PathBuf::from(part);
         match (old, begin(&part, mode)) {
-            (_, Err(error)) if error.kind() == ErrorKind::ResourceBusy => Err(failed(&path, &error)),
-            (None, made) => Ok(Self { to: BufWriter::new(made.map_err(|error| failed(&path, &error))?), path, part: Some(part) }),
-            (Some(old), Ok(made)) if is_replaceable(&old, &made) => Ok(Self { path, part: Some(part), to: BufWriter::new(made) }),
+            (_, Err(error)) if error.kind() == ErrorKind::ResourceBusy => {
+                Err(failed(&path, &error))
+            }
+            (None, made) => Ok(Self {
+                to: BufWriter::new(made.map_err(|error| failed(&path, &error))?),
+                path,
+                part: Some(part),
+            }),
+            (Some(old), Ok(made)) if is_replaceable(&old, &made) => {
+                Ok(Self { path, part: Some(part), to: BufWriter::new(made) })
+            }
             (Some(old), made) => {
                 drop(made.map(|_| fs::remove_file(&part)));
                 if old.metadata().is_ok_and(|old| old.is_file()) {
-                    lock(&old).and_then(|()| old.set_len(0)).map_err(|error| failed(&path, &error))?;
+                    lock(&old)
+                        .and_then(|()| old.set_len(0))
+                        .map_err(|error| failed(&path, &error))?;
                 }
                 Ok(Self { path, part: None, to: BufWriter::new(old) })
             }
@@ -57,8 +67,17 @@ impl NewFile {
     pub(crate) fn finish(mut self) -> Result<(), CliError> {
         let mut done = self.to.flush();
         if let (Ok(()), Some(part)) = (&done, &self.part) {
-            let folder = self.path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-            done = self.to.get_ref().sync_all().and_then(|()| fs::rename(part, &self.path)).and_then(|()| File::open(folder)?.sync_all());
+            let folder = self
+                .path
+                .parent()
+                .filter(|folder| !folder.as_os_str().is_empty())
+                .unwrap_or(Path::new("."));
+            done = self
+                .to
+                .get_ref()
+                .sync_all()
+                .and_then(|()| fs::rename(part, &self.path))
+                .and_then(|()| File::open(folder)?.sync_all());
         }
         if done.is_ok() {
             // From now on the name may be that of another command's file.
@@ -116,7 +135,9 @@ fn begin(part: &Path, mode: u32) -> io::Result<File> {
 /// Fails if another command is writing the file.
 fn lock(file: &File) -> io::Result<()> {
     match file.try_lock() {
-        Err(TryLockError::WouldBlock) => Err(io::Error::new(ErrorKind::ResourceBusy, "another command is writing this file")),
+        Err(TryLockError::WouldBlock) => {
+            Err(io::Error::new(ErrorKind::ResourceBusy, "another command is writing this file"))
+        }
         // Some file systems have no locks.
         Ok(()) | Err(TryLockError::Error(_)) => Ok(()),
     }
@@ -126,8 +147,12 @@ fn lock(file: &File) -> io::Result<()> {
 /// file, or is mounted by itself: such a file has to be written to.
 fn is_replaceable(old: &File, new: &File) -> bool {
     let (Ok(old), Ok(made)) = (old.metadata(), new.metadata()) else { return false };
-    let is_owned = (old.uid(), old.gid()) == (made.uid(), made.gid()) || fchown(new, Some(old.uid()), Some(old.gid())).is_ok();
-    old.is_file() && old.dev() == made.dev() && is_owned && new.set_permissions(old.permissions()).is_ok()
+    let is_owned = (old.uid(), old.gid()) == (made.uid(), made.gid())
+        || fchown(new, Some(old.uid()), Some(old.gid())).is_ok();
+    old.is_file()
+        && old.dev() == made.dev()
+        && is_owned
+        && new.set_permissions(old.permissions()).is_ok()
 }
 
 fn failed(path: &Path, error: &io::Error) -> CliError {
@@ -155,9 +180,16 @@ mod tests {
         let mut whole = NewFile::create(&link).expect("begun");
         whole.write(b"new").expect("written");
         whole.finish().expect("finished");
-        assert_eq!((read(), fs::metadata(&path).expect("there").permissions().mode() & 0o777), ("new".to_owned(), 0o600));
+        assert_eq!(
+            (read(), fs::metadata(&path).expect("there").permissions().mode() & 0o777),
+            ("new".to_owned(), 0o600)
+        );
         assert!(link.is_symlink());
-        assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 2, "nothing is left over");
+        assert_eq!(
+            fs::read_dir(folder.path()).expect("a folder").count(),
+            2,
+            "nothing is left over"
+        );
         NewFile::create(Path::new("/dev/null")).expect("begun").finish().expect("finished");
     }
 
@@ -180,7 +212,10 @@ mod tests {
         let path = folder.path().join("audit.jsonl");
         let mut first = NewFile::create(&path).expect("begun");
         first.write(b"first").expect("written");
-        assert!(NewFile::create(&path).is_err_and(|error| error.to_string().contains("another command")));
+        assert!(
+            NewFile::create(&path)
+                .is_err_and(|error| error.to_string().contains("another command"))
+        );
         first.finish().expect("finished");
         assert_eq!(fs::read_to_string(&path).expect("there"), "first");
         NewFile::create(&path).expect("begun").finish().expect("finished");

@@ -38,7 +38,10 @@ impl Out<'_> {
     }
 
     /// Several lines of a result.
-    pub fn lines(&mut self, lines: impl IntoIterator<Item = impl AsRef<str>>) -> Result<(), CliError> {
+    pub fn lines(
+        &mut self,
+        lines: impl IntoIterator<Item = impl AsRef<str>>,
+    ) -> Result<(), CliError> {
         lines.into_iter().try_for_each(|line| self.line(line.as_ref()))
     }
 
@@ -62,7 +65,9 @@ impl Out<'_> {
     fn leading_here(&self, text: &str) -> String {
         let mut parts = text.split("`bailiwick ");
         let first = parts.next().unwrap_or_default().to_owned();
-        parts.fold(first, |told, rest| told + "`bailiwick " + if rest.starts_with('-') { "" } else { &self.again } + rest)
+        parts.fold(first, |told, rest| {
+            told + "`bailiwick " + if rest.starts_with('-') { "" } else { &self.again } + rest
+        })
     }
 
     /// Prints the content of a file. A terminal gets it with escapes, so that nothing in it acts there.
@@ -71,7 +76,10 @@ impl Out<'_> {
             return Ok(self.stdout.write_all(bytes)?);
         }
         let text = String::from_utf8_lossy(bytes);
-        let shown: Vec<String> = text.split('\n').map(|line| line.split('\t').map(safe).collect::<Vec<_>>().join("\t")).collect();
+        let shown: Vec<String> = text
+            .split('\n')
+            .map(|line| line.split('\t').map(safe).collect::<Vec<_>>().join("\t"))
+            .collect();
         Ok(write!(self.stdout, "{}", shown.join("\n"))?)
     }
 
@@ -143,10 +151,16 @@ fn isolated(text: &str) -> String {
     const END: &str = "\u{2069}";
     let mut shown = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some((before, from)) = rest.find(is_right_to_left).and_then(|start| rest.split_at_checked(start)) {
-        let other = from.find(|c: char| c.is_alphanumeric() && !is_right_to_left(c)).unwrap_or(from.len());
+    while let Some((before, from)) =
+        rest.find(is_right_to_left).and_then(|start| rest.split_at_checked(start))
+    {
+        let other =
+            from.find(|c: char| c.is_alphanumeric() && !is_right_to_left(c)).unwrap_or(from.len());
         let within = from.get(..from.find("  ").unwrap_or(from.len()).min(other)).unwrap_or(from);
-        let end = within.char_indices().rfind(|(_, c)| is_right_to_left(*c)).map_or(within.len(), |(at, c)| at + c.len_utf8());
+        let end = within
+            .char_indices()
+            .rfind(|(_, c)| is_right_to_left(*c))
+            .map_or(within.len(), |(at, c)| at + c.len_utf8());
         let (stretch, after) = from.split_at_checked(end).unwrap_or((from, ""));
         shown.extend([before, ISOLATE, stretch, END]);
         rest = after;
@@ -164,15 +178,25 @@ fn width(text: &str) -> usize {
 fn table(header: &[&str], rows: &[Vec<String>], room: Option<usize>) -> Vec<String> {
     const GAP: usize = 2;
     let head: Vec<String> = header.iter().map(|h| h.to_uppercase()).collect();
-    let rows: Vec<Vec<String>> = std::iter::once(head).chain(rows.iter().map(|row| row.iter().map(|cell| safe(cell)).collect())).collect();
+    let rows: Vec<Vec<String>> = std::iter::once(head)
+        .chain(rows.iter().map(|row| row.iter().map(|cell| safe(cell)).collect()))
+        .collect();
     let widest = |of: &dyn Fn(&str) -> usize| -> Vec<usize> {
-        (0..header.len()).map(|at| rows.iter().filter_map(|row| row.get(at)).map(|cell| of(cell)).max().unwrap_or(0)).collect()
+        (0..header.len())
+            .map(|at| {
+                rows.iter().filter_map(|row| row.get(at)).map(|cell| of(cell)).max().unwrap_or(0)
+            })
+            .collect()
     };
     let mut widths = widest(&width);
     let least = widest(&|cell| cell.split(' ').map(width).max().unwrap_or(0));
     let room = room.unwrap_or(usize::MAX).saturating_sub(GAP * header.len().saturating_sub(1));
     while widths.iter().sum::<usize>() > room {
-        let Some((widest, _)) = widths.iter_mut().zip(&least).filter(|(width, least)| **width > **least).max() else { break };
+        let Some((widest, _)) =
+            widths.iter_mut().zip(&least).filter(|(width, least)| **width > **least).max()
+        else {
+            break;
+        };
         *widest -= 1;
     }
     rows.iter().flat_map(|row| lines_of(row, &widths, GAP)).collect()
@@ -180,7 +204,8 @@ fn table(header: &[&str], rows: &[Vec<String>], room: Option<usize>) -> Vec<Stri
 
 /// The lines of a row: as many as its tallest cell has.
 fn lines_of(row: &[String], widths: &[usize], gap: usize) -> Vec<String> {
-    let cells: Vec<Vec<String>> = row.iter().zip(widths).map(|(cell, width)| wrap(cell, *width)).collect();
+    let cells: Vec<Vec<String>> =
+        row.iter().zip(widths).map(|(cell, width)| wrap(cell, *width)).collect();
     let height = cells.iter().map(Vec::len).max().unwrap_or(0);
     let line = |at: usize| {
         let mut text = String::new();
@@ -231,26 +256,57 @@ mod tests {
     #[test]
     fn columns_line_up() {
         let rows = [row(&["north-7", "Hexham"]), row(&["a", ""])];
-        assert_eq!(table(&["code", "name"], &rows, None), ["CODE     NAME", "north-7  Hexham", "a"]);
+        assert_eq!(
+            table(&["code", "name"], &rows, None),
+            ["CODE     NAME", "north-7  Hexham", "a"]
+        );
     }
 
     #[test]
     fn columns_hold_whatever_names_are_written_in() {
         // Wide characters; a base with a mark beside it; an emoji of several; letters that join; a control character as its escape.
-        for (name, columns) in [("北京店", 6), ("Zoe\u{308}", 3), ("👩\u{200d}🚀", 2), ("السلام", 6), ("קפה", 3), ("a\u{1b}b", 8), ("हिन्दी", 5), ("", 0)] {
-            let shown = table(&["n", "zone"], &[row(&[name, "north"]), row(&["0123456789", "east"])], None);
+        for (name, columns) in [
+            ("北京店", 6),
+            ("Zoe\u{308}", 3),
+            ("👩\u{200d}🚀", 2),
+            ("السلام", 6),
+            ("קפה", 3),
+            ("a\u{1b}b", 8),
+            ("हिन्दी", 5),
+            ("", 0),
+        ] {
+            let shown =
+                table(&["n", "zone"], &[row(&[name, "north"]), row(&["0123456789", "east"])], None);
             let line = shown.get(1).expect("a row");
-            let blanks = line.strip_suffix("north").expect("the second column").chars().rev().take_while(|c| *c == ' ').count();
+            let blanks = line
+                .strip_suffix("north")
+                .expect("the second column")
+                .chars()
+                .rev()
+                .take_while(|c| *c == ' ')
+                .count();
             assert_eq!(blanks, 12 - columns, "{line}");
         }
     }
 
     #[test]
     fn a_narrow_terminal_breaks_cells_and_no_words() {
-        let rows = [row(&["01JD3ZK5V8ABCDEFGHJKMNPQRS", "the till software is being replaced", "x"])];
+        let rows =
+            [row(&["01JD3ZK5V8ABCDEFGHJKMNPQRS", "the till software is being replaced", "x"])];
         let shown = table(&["id", "reason", "by"], &rows, Some(50));
-        assert_eq!(shown, ["ID                          REASON              BY", "01JD3ZK5V8ABCDEFGHJKMNPQRS  the till software   x", "                            is being replaced"]);
-        assert_eq!(table(&["id", "reason", "by"], &rows, Some(10)).len(), 5, "a terminal that has no room for the words breaks the lines");
+        assert_eq!(
+            shown,
+            [
+                "ID                          REASON              BY",
+                "01JD3ZK5V8ABCDEFGHJKMNPQRS  the till software   x",
+                "                            is being replaced"
+            ]
+        );
+        assert_eq!(
+            table(&["id", "reason", "by"], &rows, Some(10)).len(),
+            5,
+            "a terminal that has no room for the words breaks the lines"
+        );
         assert_eq!(table(&["id", "reason", "by"], &rows, None).len(), 2, "a file has room");
     }
 
@@ -265,7 +321,15 @@ mod tests {
     fn what_reaches_a_terminal_is_shown_and_what_reaches_a_file_is_kept() {
         let printed = |columns: Option<usize>| {
             let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
-            let mut out = Out { stdout: &mut stdout, stderr: &mut stderr, json: false, bars: false, columns, again: String::new(), verdict: Exit::Done };
+            let mut out = Out {
+                stdout: &mut stdout,
+                stderr: &mut stderr,
+                json: false,
+                bars: false,
+                columns,
+                again: String::new(),
+                verdict: Exit::Done,
+            };
             out.raw("a,b\n\u{1b}[2J,\u{202e}c\td\n".as_bytes()).expect("written");
             out.line("שלום").expect("written");
             String::from_utf8(stdout).expect("UTF-8")
@@ -278,9 +342,21 @@ mod tests {
     fn commands_in_remarks_lead_to_the_same_cluster() {
         let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
         let again = "--dev --org acme ".to_owned();
-        let mut out = Out { stdout: &mut stdout, stderr: &mut stderr, json: false, bars: false, columns: None, again, verdict: Exit::Done };
-        out.note("see `bailiwick org list`, `bailiwick --dev jobs` or `bailiwick-node serve`").expect("written");
+        let mut out = Out {
+            stdout: &mut stdout,
+            stderr: &mut stderr,
+            json: false,
+            bars: false,
+            columns: None,
+            again,
+            verdict: Exit::Done,
+        };
+        out.note("see `bailiwick org list`, `bailiwick --dev jobs` or `bailiwick-node serve`")
+            .expect("written");
         let said = String::from_utf8(stderr).expect("UTF-8");
-        assert_eq!(said, "see `bailiwick --dev --org acme org list`, `bailiwick --dev jobs` or `bailiwick-node serve`\n");
+        assert_eq!(
+            said,
+            "see `bailiwick --dev --org acme org list`, `bailiwick --dev jobs` or `bailiwick-node serve`\n"
+        );
     }
 }

@@ -27,7 +27,11 @@ pub(crate) struct Proposing {
 }
 
 /// Proposes the changes of a subcommand, or shows what they would do.
-pub(crate) async fn propose<A: Api>(context: &Context<'_, A>, args: &Propose, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn propose<A: Api>(
+    context: &Context<'_, A>,
+    args: &Propose,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let lasts_ms = args.lasts.map(commands::ms);
     let proposing = Context {
         api: context.api,
@@ -46,7 +50,10 @@ pub(crate) async fn propose<A: Api>(context: &Context<'_, A>, args: &Propose, ou
     }
     context.writable()?;
     let exit = run::subcommand(&proposing, &args.subcommand, out).await?;
-    if matches!(&*args.subcommand, Subcommand::Import(Import { dry_run: false, .. })) && exit == Exit::Done && !out.json {
+    if matches!(&*args.subcommand, Subcommand::Import(Import { dry_run: false, .. }))
+        && exit == Exit::Done
+        && !out.json
+    {
         out.note("each batch waits as a proposal: `bailiwick proposals` lists them")?;
     }
     Ok(exit)
@@ -82,8 +89,12 @@ fn changes(subcommand: &Subcommand) -> bool {
         | Subcommand::Apply(_)
         | Subcommand::Undo { .. }
         | Subcommand::Suggest(_) => true,
-        Subcommand::User(verb) => !matches!(verb, UserVerb::List(_) | UserVerb::Show { .. } | UserVerb::Scopes { .. }),
-        Subcommand::Credential(verb) => !matches!(verb, CredentialVerb::List(_) | CredentialVerb::Show { .. }),
+        Subcommand::User(verb) => {
+            !matches!(verb, UserVerb::List(_) | UserVerb::Show { .. } | UserVerb::Scopes { .. })
+        }
+        Subcommand::Credential(verb) => {
+            !matches!(verb, CredentialVerb::List(_) | CredentialVerb::Show { .. })
+        }
         // These settle proposals, only read, or are about the cluster itself.
         Subcommand::Proposals(_)
         | Subcommand::Proposal(_)
@@ -111,10 +122,16 @@ fn changes(subcommand: &Subcommand) -> bool {
 }
 
 /// The command in the form in which it is sent: itself, or a proposal of it.
-pub(crate) fn wrapped<A: Api>(context: &Context<'_, A>, command: &Command) -> Result<Command, CliError> {
+pub(crate) fn wrapped<A: Api>(
+    context: &Context<'_, A>,
+    command: &Command,
+) -> Result<Command, CliError> {
     let Some(Proposing { lasts_ms }) = context.proposing else { return Ok(command.clone()) };
     let Some(org) = command.org().or(context.org.as_ref()) else {
-        return Err(CliError::Usage(format!("`{}` is about no organisation, so nobody there could approve it", command.name())));
+        return Err(CliError::Usage(format!(
+            "`{}` is about no organisation, so nobody there could approve it",
+            command.name()
+        )));
     };
     Ok(Command::Propose { org: org.clone(), command: Box::new(command.clone()), lasts_ms })
 }
@@ -130,7 +147,9 @@ pub(crate) fn waiting(ids: &[RequestId], out: &mut Out<'_>) -> Result<(), CliErr
         return Ok(());
     }
     for id in ids {
-        out.line(&format!("proposal {id} waits: another person approves it with `bailiwick approve {id}`"))?;
+        out.line(&format!(
+            "proposal {id} waits: another person approves it with `bailiwick approve {id}`"
+        ))?;
     }
     if ids.len() > 1 {
         out.note("these are parts of one change: approve them in this order, since later ones may need the earlier")?;
@@ -139,17 +158,28 @@ pub(crate) fn waiting(ids: &[RequestId], out: &mut Out<'_>) -> Result<(), CliErr
 }
 
 /// The id of the proposal that a write has made, if it has made one.
-pub(crate) fn made<A>(context: &Context<'_, A>, written: &Written, id: RequestId) -> Option<RequestId> {
+pub(crate) fn made<A>(
+    context: &Context<'_, A>,
+    written: &Written,
+    id: RequestId,
+) -> Option<RequestId> {
     let changed = matches!(written, Written::Committed { changed: true, .. });
     (changed && context.proposing.is_some()).then_some(id)
 }
 
 /// The proposals of a change in several parts, of which the last is given, as far as they still wait. Their ids differ only in the bits
 /// that [`batch::id_of`] makes.
-pub(crate) async fn parts<A: Api>(context: &Context<'_, A>, last: RequestId) -> Result<Vec<RequestId>, CliError> {
-    let listed = context.list_at(Some(context.org().await?), List::Proposals, "", None, context.at_for_change()).await?;
+pub(crate) async fn parts<A: Api>(
+    context: &Context<'_, A>,
+    last: RequestId,
+) -> Result<Vec<RequestId>, CliError> {
+    let listed = context
+        .list_at(Some(context.org().await?), List::Proposals, "", None, context.at_for_change())
+        .await?;
     let part = |item: Item| match item {
-        Item::Proposal { proposal } if proposal.id.0 >> 32 == last.0 >> 32 => Some((proposal.meta.revision, proposal.id)),
+        Item::Proposal { proposal } if proposal.id.0 >> 32 == last.0 >> 32 => {
+            Some((proposal.meta.revision, proposal.id))
+        }
         _other => None,
     };
     let mut parts: Vec<(Revision, RequestId)> = listed.items.into_iter().filter_map(part).collect();
@@ -163,33 +193,62 @@ pub(crate) fn approve(org: OrgCode, id: RequestId) -> Command {
 }
 
 /// Approves a proposal, if its impact still is the one that is shown here, or the one of a given digest.
-pub(crate) async fn approving<A: Api>(context: &Context<'_, A>, args: &Approve, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn approving<A: Api>(
+    context: &Context<'_, A>,
+    args: &Approve,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     context.writable()?;
     let command = approve(context.org().await?, args.id);
-    let id = batch::id_of(context.request_id().await?, &encode_command(&command).map_err(CallError::Api)?);
-    let preview = confirm::before(context, std::slice::from_ref(&command), true, args.expect.as_deref(), out).await?.filter(|preview| preview.rejected.is_none());
+    let id = batch::id_of(
+        context.request_id().await?,
+        &encode_command(&command).map_err(CallError::Api)?,
+    );
+    let preview =
+        confirm::before(context, std::slice::from_ref(&command), true, args.expect.as_deref(), out)
+            .await?
+            .filter(|preview| preview.rejected.is_none());
     let warnings = preview.as_ref().map(|preview| preview.warnings.clone()).unwrap_or_default();
     if !warnings.is_empty() && !out.json {
         warnings.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))?;
         confirm::ask(context, std::slice::from_ref(&command), "there are warnings", out).await?;
     }
-    let expect = args.expect.clone().or_else(|| preview.as_ref().map(|preview| preview.digest.clone()));
+    let expect =
+        args.expect.clone().or_else(|| preview.as_ref().map(|preview| preview.digest.clone()));
     let command = encode_command(&command).map_err(CallError::Api)?;
-    let request = SubmitRequest { request_id: id, command, reads: Vec::new(), expect, reason: context.common.reason.clone(), job: None };
+    let request = SubmitRequest {
+        request_id: id,
+        command,
+        reads: Vec::new(),
+        expect,
+        reason: context.common.reason.clone(),
+        job: None,
+    };
     let mut written = context.api.submit(request).await;
     if let Written::Committed { warnings: told, .. } = &mut written
         && !out.json
     {
         told.retain(|warning| !warnings.contains(warning));
     }
-    write::report(&written, id, out, json!({"proposal": args.id, "impact": preview.map(|preview| show::impact(&preview.impact))}))
+    write::report(
+        &written,
+        id,
+        out,
+        json!({"proposal": args.id, "impact": preview.map(|preview| show::impact(&preview.impact))}),
+    )
 }
 
 /// Shows a proposal with what it would do now. Its maker sees what it would do when another person approves it.
-pub(crate) async fn one<A: Api>(context: &Context<'_, A>, id: RequestId, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn one<A: Api>(
+    context: &Context<'_, A>,
+    id: RequestId,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     let (item, revision) = context.get(ObjectId::Proposal(org.clone(), id)).await?;
-    let Item::Proposal { proposal } = item else { return Err(CliError::Local(format!("`proposal:{id}` is no proposal"))) };
+    let Item::Proposal { proposal } = item else {
+        return Err(CliError::Local(format!("`proposal:{id}` is no proposal")));
+    };
     let reply = effect(context, &org, &proposal, revision).await?;
     let digest = reply.rejected.is_none().then(|| reply.digest.clone());
     if out.json {
@@ -207,7 +266,10 @@ pub(crate) async fn one<A: Api>(context: &Context<'_, A>, id: RequestId, out: &m
         ("proposal", Some(id.to_string())),
         ("command", Some(proposal.command.name().to_owned())),
         ("by", Some(format!("{} ({})", show::people::proposer(&proposal), proposal.maker))),
-        ("at", Some(format!("{}, revision {}", moment(proposal.meta.created_at), proposal.planned_at))),
+        (
+            "at",
+            Some(format!("{}, revision {}", moment(proposal.meta.created_at), proposal.planned_at)),
+        ),
         ("until", Some(moment(proposal.until))),
         ("reason", proposal.reason.as_deref().map(|reason| format!("“{reason}”"))),
         ("digest", digest),
@@ -220,16 +282,29 @@ pub(crate) async fn one<A: Api>(context: &Context<'_, A>, id: RequestId, out: &m
     Ok(Exit::Done)
 }
 
-async fn effect<A: Api>(context: &Context<'_, A>, org: &OrgCode, proposal: &Proposal, revision: Revision) -> Result<PreviewReply, CliError> {
+async fn effect<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    proposal: &Proposal,
+    revision: Revision,
+) -> Result<PreviewReply, CliError> {
     let newest = match &context.common.at {
         Some(At::Linearizable) => context.newest().await,
         _other => revision,
     };
-    let approving = write::ask_preview(context, &[approve(org.clone(), proposal.id)], false, newest).await?;
-    let own = approving.rejected.as_ref().is_some_and(|(_, body)| body.code == RejectionCode::SelfApproval.as_str());
+    let approving =
+        write::ask_preview(context, &[approve(org.clone(), proposal.id)], false, newest).await?;
+    let own = approving
+        .rejected
+        .as_ref()
+        .is_some_and(|(_, body)| body.code == RejectionCode::SelfApproval.as_str());
     if !own {
         return Ok(approving);
     }
-    let again = Command::Propose { org: org.clone(), command: Box::new((*proposal.command).clone()), lasts_ms: None };
+    let again = Command::Propose {
+        org: org.clone(),
+        command: Box::new((*proposal.command).clone()),
+        lasts_ms: None,
+    };
     write::ask_preview(context, &[again], false, newest).await
 }

@@ -27,7 +27,9 @@ pub(crate) async fn list<A: Api>(
     if let (Some(org), true) = (&org, listed.items.is_empty())
         && !context.sees_org(org).await?
     {
-        let message = format!("nothing of this in org `{org}` is yours to see: `bailiwick whoami` says what you hold, and an owner gives more");
+        let message = format!(
+            "nothing of this in org `{org}` is yours to see: `bailiwick whoami` says what you hold, and an owner gives more"
+        );
         return Err(CliError::Local(message));
     }
     if listed.items.is_empty() && !out.json {
@@ -39,7 +41,11 @@ pub(crate) async fn list<A: Api>(
 
 /// The rows of a list. A store that inherits the default group observes if the default does, and only the org's record says
 /// so.
-pub(crate) async fn rows<A: Api>(context: &Context<'_, A>, org: Option<&OrgCode>, listed: &Listed) -> Result<Vec<Value>, CliError> {
+pub(crate) async fn rows<A: Api>(
+    context: &Context<'_, A>,
+    org: Option<&OrgCode>,
+    listed: &Listed,
+) -> Result<Vec<Value>, CliError> {
     let inherits = |item: &Item| matches!(item, Item::Store { via: Some(Via::Default), .. });
     let default_observes = match org.filter(|_| listed.items.iter().any(inherits)) {
         Some(org) => match context.get(ObjectId::Org(org.clone())).await?.0 {
@@ -70,8 +76,13 @@ fn print(listed: &Listed, rows: Vec<Value>, out: &mut Out<'_>) -> Result<Exit, C
     }
     if let Some(first) = listed.items.first() {
         // Few stores only observe, so the column is shown only if one does.
-        let observes = rows.iter().any(|row| row.get("observing").and_then(Value::as_bool) == Some(true));
-        let columns: Vec<&str> = show::columns(first).iter().copied().filter(|column| *column != "observing" || observes).collect();
+        let observes =
+            rows.iter().any(|row| row.get("observing").and_then(Value::as_bool) == Some(true));
+        let columns: Vec<&str> = show::columns(first)
+            .iter()
+            .copied()
+            .filter(|column| *column != "observing" || observes)
+            .collect();
         let cells: Vec<Vec<String>> = rows.iter().map(|row| show::cells(row, &columns)).collect();
         out.table(&columns, &cells)?;
     }
@@ -79,12 +90,21 @@ fn print(listed: &Listed, rows: Vec<Value>, out: &mut Out<'_>) -> Result<Exit, C
 }
 
 /// Prints one object.
-pub(crate) async fn show<A: Api>(context: &Context<'_, A>, id: ObjectId, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn show<A: Api>(
+    context: &Context<'_, A>,
+    id: ObjectId,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     show_with(context, id, json!({}), out).await
 }
 
 /// Prints one object with additional fields.
-pub(crate) async fn show_with<A: Api>(context: &Context<'_, A>, id: ObjectId, more: Value, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn show_with<A: Api>(
+    context: &Context<'_, A>,
+    id: ObjectId,
+    more: Value,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = id.org().cloned();
     let (item, revision) = context.get(id).await?;
     let listed = Listed { items: vec![item], revision, ..Listed::default() };
@@ -95,7 +115,11 @@ pub(crate) async fn show_with<A: Api>(context: &Context<'_, A>, id: ObjectId, mo
     print_one(value, revision, out)
 }
 
-fn print_one(mut value: Value, revision: bailiwick_policy::ids::Revision, out: &mut Out<'_>) -> Result<Exit, CliError> {
+fn print_one(
+    mut value: Value,
+    revision: bailiwick_policy::ids::Revision,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     if out.json {
         if let Value::Object(fields) = &mut value {
             fields.insert("at_revision".to_owned(), json!(revision));
@@ -108,14 +132,21 @@ fn print_one(mut value: Value, revision: bailiwick_policy::ids::Revision, out: &
 }
 
 /// Prints a resource with its endpoints (AG-8).
-pub(crate) async fn show_resource<A: Api>(context: &Context<'_, A>, org: OrgCode, name: &str, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn show_resource<A: Api>(
+    context: &Context<'_, A>,
+    org: OrgCode,
+    name: &str,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let id: bailiwick_policy::ids::ResourceId = build::value("resource", name)?;
     let (item, revision) = context.get(ObjectId::Resource(org.clone(), id.clone())).await?;
     let mut value = show::item(&item);
     let mut endpoints = Vec::new();
     for class in Class::ALL {
         let list = List::Endpoints { resource: Some(id.clone()), class: Some(class) };
-        endpoints.extend(context.list(Some(org.clone()), list, "", None).await?.items.iter().map(show::item));
+        endpoints.extend(
+            context.list(Some(org.clone()), list, "", None).await?.items.iter().map(show::item),
+        );
     }
     if out.json {
         if let Value::Object(fields) = &mut value {
@@ -134,16 +165,26 @@ pub(crate) async fn show_resource<A: Api>(context: &Context<'_, A>, org: OrgCode
 }
 
 /// Prints the default group (AG-19).
-pub(crate) async fn show_default<A: Api>(context: &Context<'_, A>, org: OrgCode, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn show_default<A: Api>(
+    context: &Context<'_, A>,
+    org: OrgCode,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let (item, revision) = context.get(ObjectId::Org(org)).await?;
     let (group, observe) = match &item {
         Item::Org { org, .. } => (org.default_group.clone(), org.default_observe),
         _other => (None, false),
     };
     if out.json {
-        out.value(&json!({"default_group": group, "default_observe": observe, "revision": revision}))?;
+        out.value(
+            &json!({"default_group": group, "default_observe": observe, "revision": revision}),
+        )?;
     } else {
-        let observing = if observe { ": it only observes, so that what it would deny is permitted" } else { "" };
+        let observing = if observe {
+            ": it only observes, so that what it would deny is permitted"
+        } else {
+            ""
+        };
         let none = "none: a store without a group of its own is denied everything".to_owned();
         out.line(&group.map_or(none, |g| format!("{g}{observing}")))?;
     }
@@ -151,8 +192,14 @@ pub(crate) async fn show_default<A: Api>(context: &Context<'_, A>, org: OrgCode,
 }
 
 /// Prints the stores that meet all conditions.
-pub(crate) async fn stores<A: Api>(context: &Context<'_, A>, verb: &StoreVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let StoreVerb::List { listing, zone, concept, group, explicit, inheriting, active, suspended } = verb else {
+pub(crate) async fn stores<A: Api>(
+    context: &Context<'_, A>,
+    verb: &StoreVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let StoreVerb::List { listing, zone, concept, group, explicit, inheriting, active, suspended } =
+        verb
+    else {
         return Err(CliError::Usage("nothing to list".to_owned()));
     };
     let org = context.org().await?;

@@ -11,22 +11,32 @@ use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
 use super::{
-    allocate, audit, backup, build, check, cluster, commands, compare, credential, denies, export, files, import, jobs, lint, members, narrow, policy_tests,
-    proposals, read, suggest, suspend, usage, watch, who_can, whoami, write,
+    allocate, audit, backup, build, check, cluster, commands, compare, credential, denies, export,
+    files, import, jobs, lint, members, narrow, policy_tests, proposals, read, suggest, suspend,
+    usage, watch, who_can, whoami, write,
 };
 use crate::api::Api;
 
 /// Runs a subcommand.
-pub(crate) async fn subcommand<A: Api>(context: &Context<'_, A>, subcommand: &Subcommand, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn subcommand<A: Api>(
+    context: &Context<'_, A>,
+    subcommand: &Subcommand,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let asked = asked(context, subcommand);
     // On a retry, the same words may come to another change by now, or to none.
-    if let Some(exit) = write::earlier(context, asked.as_deref(), matches!(subcommand, Subcommand::Apply(_)), out).await? {
+    if let Some(exit) =
+        write::earlier(context, asked.as_deref(), matches!(subcommand, Subcommand::Apply(_)), out)
+            .await?
+    {
         return Ok(exit);
     }
     match subcommand {
         Subcommand::Check(question) => check::check(context, question, out).await,
         Subcommand::Explain(question) => check::explain(context, question, out).await,
-        Subcommand::Import(args) => import::import(context, args, false, out).await.map(|(exit, _)| exit),
+        Subcommand::Import(args) => {
+            import::import(context, args, false, out).await.map(|(exit, _)| exit)
+        }
         Subcommand::Export(what) => export::export(context, what, out).await,
         Subcommand::Jobs => jobs::list(context, out),
         Subcommand::Test(args) => policy_tests::run(context, &args.file, out).await,
@@ -34,8 +44,12 @@ pub(crate) async fn subcommand<A: Api>(context: &Context<'_, A>, subcommand: &Su
         Subcommand::WhatCan(args) => who_can::what_can(context, args, out).await,
         Subcommand::Compare(args) => compare::compare(context, args, out).await,
         Subcommand::Watch(args) => watch::watch(context, args, out).await,
-        Subcommand::Cluster(ClusterVerb::Status { hashes }) => cluster::status(context, *hashes, out).await,
-        Subcommand::Cluster(ClusterVerb::Backup { file }) => backup::backup(context, file, out).await,
+        Subcommand::Cluster(ClusterVerb::Status { hashes }) => {
+            cluster::status(context, *hashes, out).await
+        }
+        Subcommand::Cluster(ClusterVerb::Backup { file }) => {
+            backup::backup(context, file, out).await
+        }
         Subcommand::Cluster(verb) => members::run(context, verb, out).await,
         Subcommand::Whoami => whoami::whoami(context, out).await,
         Subcommand::Audit(verb) => audit::audit(context, verb, out).await,
@@ -45,12 +59,26 @@ pub(crate) async fn subcommand<A: Api>(context: &Context<'_, A>, subcommand: &Su
         Subcommand::Lint(Lint { what: None, all }) => lint::org(context, *all, out).await,
         Subcommand::Lint(Lint { what: Some(verb), all }) => lint::file(verb, *all, out),
         Subcommand::AccessGroup(GroupVerb::Stores { group, out: file }) => {
-            export::stores(context, Some(group), &Destination { file: file.clone(), delimiter: None }, out).await
+            export::stores(
+                context,
+                Some(group),
+                &Destination { file: file.clone(), delimiter: None },
+                out,
+            )
+            .await
         }
-        Subcommand::Credential(CredentialVerb::Create(of)) => credential::create(context, of, out).await,
-        Subcommand::User(verb @ UserVerb::Invite { .. }) => commands::users::invite(context, verb, out).await,
-        Subcommand::Application(verb) if commands::applications::makes_key(verb).is_some() => commands::applications::with_key(context, verb, out).await,
-        Subcommand::Login(_) => Err(CliError::Usage("`login` stands by itself: its code is who calls".to_owned())),
+        Subcommand::Credential(CredentialVerb::Create(of)) => {
+            credential::create(context, of, out).await
+        }
+        Subcommand::User(verb @ UserVerb::Invite { .. }) => {
+            commands::users::invite(context, verb, out).await
+        }
+        Subcommand::Application(verb) if commands::applications::makes_key(verb).is_some() => {
+            commands::applications::with_key(context, verb, out).await
+        }
+        Subcommand::Login(_) => {
+            Err(CliError::Usage("`login` stands by itself: its code is who calls".to_owned()))
+        }
         Subcommand::Proposal(ProposalVerb::Show { id }) => proposals::one(context, *id, out).await,
         Subcommand::Approve(args) => proposals::approving(context, args, out).await,
         Subcommand::Apply(args) => files::apply(context, args, asked.as_deref(), out).await,
@@ -91,7 +119,9 @@ pub(crate) async fn subcommand<A: Api>(context: &Context<'_, A>, subcommand: &Su
                     warn(&warnings, out)?;
                     write::send(context, &commands, asked.as_deref(), false, None, out).await
                 }
-                None if context.proposing.is_some() => Err(CliError::Usage("nothing to propose: this command changes nothing".to_owned())),
+                None if context.proposing.is_some() => Err(CliError::Usage(
+                    "nothing to propose: this command changes nothing".to_owned(),
+                )),
                 None => reading(context, subcommand, out).await,
             }
         }
@@ -112,9 +142,15 @@ fn asked<A>(context: &Context<'_, A>, subcommand: &Subcommand) -> Option<String>
         | Subcommand::Catalogue(CatalogueVerb::AllowHost { .. }) => None,
         Subcommand::Allocate(args) if allocate::chooses(args) => None,
         // A pipe can be read only once: that is left to the command itself.
-        Subcommand::Catalogue(CatalogueVerb::Apply { file } | CatalogueVerb::ImportSets { file, .. })
+        Subcommand::Catalogue(
+            CatalogueVerb::Apply { file } | CatalogueVerb::ImportSets { file, .. },
+        )
         | Subcommand::Suggest(SuggestVerb::AccessGroup { log: file, .. })
-        | Subcommand::Apply(Apply { file, .. }) if file.is_file() => Some(import::digest(&std::fs::read(file).ok()?)),
+        | Subcommand::Apply(Apply { file, .. })
+            if file.is_file() =>
+        {
+            Some(import::digest(&std::fs::read(file).ok()?))
+        }
         _ => return None,
     };
     Some(format!("{:?} {:?} {subcommand:?} {file:?}", context.org, context.proposing))
@@ -125,7 +161,11 @@ fn warn(warnings: &[String], out: &mut Out<'_>) -> Result<(), CliError> {
 }
 
 /// Shows what a subcommand would do.
-pub(crate) async fn preview<A: Api>(context: &Context<'_, A>, subcommand: &Subcommand, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn preview<A: Api>(
+    context: &Context<'_, A>,
+    subcommand: &Subcommand,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     if let Subcommand::Import(args) = subcommand {
         return import::import(context, args, true, out).await.map(|(exit, _)| exit);
     }
@@ -140,7 +180,9 @@ pub(crate) async fn preview<A: Api>(context: &Context<'_, A>, subcommand: &Subco
             warn(&warnings, out)?;
             write::preview(context, &commands, out).await
         }
-        None => Err(CliError::Usage("`preview` takes a command that changes something, such as `allocate`".to_owned())),
+        None => Err(CliError::Usage(
+            "`preview` takes a command that changes something, such as `allocate`".to_owned(),
+        )),
     }
 }
 
@@ -156,7 +198,9 @@ pub(crate) async fn commands<A: Api>(
         Subcommand::Allocate(args) => return allocate::commands(context, args).await.map(Some),
         Subcommand::Default(verb) => {
             let (group, observe) = match verb {
-                DefaultVerb::Set { group, observe } => (Some(GroupRef::from(group.as_str())), *observe),
+                DefaultVerb::Set { group, observe } => {
+                    (Some(GroupRef::from(group.as_str())), *observe)
+                }
                 DefaultVerb::Clear => (None, false),
                 DefaultVerb::Show => return Ok(None),
             };
@@ -172,25 +216,41 @@ pub(crate) async fn commands<A: Api>(
         Subcommand::Suggest(verb) => return suggest::commands(context, verb, warnings).await,
         Subcommand::Scope(verb) => return commands::scopes::scope_commands(context, verb).await,
         Subcommand::Entity(verb) => return commands::scopes::entity_commands(context, verb).await,
-        Subcommand::AccessControl(verb) => return commands::scopes::control_commands(context, verb).await,
+        Subcommand::AccessControl(verb) => {
+            return commands::scopes::control_commands(context, verb).await;
+        }
         Subcommand::UserGroup(verb) => return commands::groups::commands(context, verb).await,
         Subcommand::User(verb) => return commands::users::commands(context, verb, token).await,
         Subcommand::PermissionSet(verb) => return commands::sets::commands(context, verb).await,
         Subcommand::Role(verb) => return commands::roles::commands(context, verb).await,
-        Subcommand::Application(verb) => return commands::applications::commands(context, verb, token).await,
+        Subcommand::Application(verb) => {
+            return commands::applications::commands(context, verb, token).await;
+        }
         Subcommand::Issuer(verb) => return commands::issuers::commands(context, verb).await,
-        Subcommand::EndpointPrivilege(verb) => return commands::roles::endpoint_privilege(context, verb).await,
-        Subcommand::BreakGlass(args) => return commands::platform::break_glass(context, args).await.map(Some),
+        Subcommand::EndpointPrivilege(verb) => {
+            return commands::roles::endpoint_privilege(context, verb).await;
+        }
+        Subcommand::BreakGlass(args) => {
+            return commands::platform::break_glass(context, args).await.map(Some);
+        }
         Subcommand::Catalogue(verb) => return commands::platform::commands(context, verb).await,
         Subcommand::Apply(args) => return files::commands(context, args).await.map(Some),
         Subcommand::Org(verb) => match verb {
-            OrgVerb::Create { code, name, owner, owner_name } => build::create_org(code, name, owner, owner_name.as_deref())?,
-            OrgVerb::Edit { code, name } => {
-                Command::EditOrg { org: build::value("org", code)?, name: build::value("--name", name)? }
+            OrgVerb::Create { code, name, owner, owner_name } => {
+                build::create_org(code, name, owner, owner_name.as_deref())?
             }
+            OrgVerb::Edit { code, name } => Command::EditOrg {
+                org: build::value("org", code)?,
+                name: build::value("--name", name)?,
+            },
             OrgVerb::Settings { contact, least_privilege_registration, approval } => {
                 let org = context.org().await?;
-                match commands::platform::settings(org, contact.as_deref(), *least_privilege_registration, *approval) {
+                match commands::platform::settings(
+                    org,
+                    contact.as_deref(),
+                    *least_privilege_registration,
+                    *approval,
+                ) {
                     Some(command) => command,
                     None => return Ok(None),
                 }
@@ -200,15 +260,26 @@ pub(crate) async fn commands<A: Api>(
         Subcommand::Zone(verb) | Subcommand::Concept(verb) => {
             let kind = if matches!(subcommand, Subcommand::Zone(_)) { "zone" } else { "concept" };
             match verb {
-                PlaceVerb::Create { code, name, parent } => {
-                    build::put_place(context.org().await?, kind, PutMode::Create, code, Some(name), parent.as_deref())?
-                }
-                PlaceVerb::Edit { code, name, parent } => {
-                    build::put_place(context.org().await?, kind, PutMode::Edit, code, name.as_deref(), parent.as_deref())?
-                }
-                PlaceVerb::Remove { code, force } => {
-                    Command::Remove { target: build::object_id(context.org().await?, kind, code)?, force: *force }
-                }
+                PlaceVerb::Create { code, name, parent } => build::put_place(
+                    context.org().await?,
+                    kind,
+                    PutMode::Create,
+                    code,
+                    Some(name),
+                    parent.as_deref(),
+                )?,
+                PlaceVerb::Edit { code, name, parent } => build::put_place(
+                    context.org().await?,
+                    kind,
+                    PutMode::Edit,
+                    code,
+                    name.as_deref(),
+                    parent.as_deref(),
+                )?,
+                PlaceVerb::Remove { code, force } => Command::Remove {
+                    target: build::object_id(context.org().await?, kind, code)?,
+                    force: *force,
+                },
                 PlaceVerb::List(_) | PlaceVerb::Show { .. } => return Ok(None),
             }
         }
@@ -216,32 +287,52 @@ pub(crate) async fn commands<A: Api>(
             StoreVerb::Create { code, name, fields } => {
                 build::put_store(context.org().await?, PutMode::Create, code, Some(name), fields)?
             }
-            StoreVerb::Edit { code, name, fields } => {
-                build::put_store(context.org().await?, PutMode::Edit, code, name.as_deref(), fields)?
-            }
-            StoreVerb::Remove { code, force } => {
-                Command::Remove { target: ObjectId::Store(context.org().await?, build::value("store", code)?), force: *force }
-            }
+            StoreVerb::Edit { code, name, fields } => build::put_store(
+                context.org().await?,
+                PutMode::Edit,
+                code,
+                name.as_deref(),
+                fields,
+            )?,
+            StoreVerb::Remove { code, force } => Command::Remove {
+                target: ObjectId::Store(context.org().await?, build::value("store", code)?),
+                force: *force,
+            },
             StoreVerb::List { .. } | StoreVerb::Show { .. } => return Ok(None),
         },
         Subcommand::Till(verb) => match verb {
-            TillVerb::Create { id, name } => build::put_till(context.org().await?, PutMode::Create, id, name.as_deref())?,
-            TillVerb::Edit { id, name } => build::put_till(context.org().await?, PutMode::Edit, id, Some(name))?,
+            TillVerb::Create { id, name } => {
+                build::put_till(context.org().await?, PutMode::Create, id, name.as_deref())?
+            }
+            TillVerb::Edit { id, name } => {
+                build::put_till(context.org().await?, PutMode::Edit, id, Some(name))?
+            }
             TillVerb::Move { id, to } => {
                 let (store, till) = build::till(id)?;
-                Command::MoveTill { org: context.org().await?, store, till, to: build::value("--to", to)? }
+                Command::MoveTill {
+                    org: context.org().await?,
+                    store,
+                    till,
+                    to: build::value("--to", to)?,
+                }
             }
             TillVerb::Remove { id } => {
                 let (store, till) = build::till(id)?;
-                Command::Remove { target: ObjectId::Till(context.org().await?, store, till), force: false }
+                Command::Remove {
+                    target: ObjectId::Till(context.org().await?, store, till),
+                    force: false,
+                }
             }
             TillVerb::List { .. } | TillVerb::Show { .. } => return Ok(None),
         },
         Subcommand::Resource(verb) => match verb {
-            ResourceVerb::Create { name, description } => build::create_resource(context.org().await?, name, description)?,
-            ResourceVerb::Remove { name } => {
-                Command::Remove { target: ObjectId::Resource(context.org().await?, build::value("resource", name)?), force: false }
+            ResourceVerb::Create { name, description } => {
+                build::create_resource(context.org().await?, name, description)?
             }
+            ResourceVerb::Remove { name } => Command::Remove {
+                target: ObjectId::Resource(context.org().await?, build::value("resource", name)?),
+                force: false,
+            },
             ResourceVerb::List(_) | ResourceVerb::Show { .. } => return Ok(None),
         },
         Subcommand::Endpoint(verb) => match verb {
@@ -251,26 +342,46 @@ pub(crate) async fn commands<A: Api>(
             EndpointVerb::Edit { method, path, fields } => {
                 build::put_endpoint(context.org().await?, PutMode::Edit, method, path, fields)?
             }
-            EndpointVerb::Remove { method, path } => {
-                Command::Remove { target: ObjectId::Endpoint(context.org().await?, build::endpoint_id(method, path)?), force: false }
-            }
+            EndpointVerb::Remove { method, path } => Command::Remove {
+                target: ObjectId::Endpoint(context.org().await?, build::endpoint_id(method, path)?),
+                force: false,
+            },
             EndpointVerb::List { .. } | EndpointVerb::Show { .. } => return Ok(None),
         },
         Subcommand::AccessGroup(verb) => match verb {
-            GroupVerb::Create { name, description, grants, narrowings } => {
-                build::create_group(context.org().await?, name, description, narrow::cells(grants, narrowings, None)?)?
-            }
+            GroupVerb::Create { name, description, grants, narrowings } => build::create_group(
+                context.org().await?,
+                name,
+                description,
+                narrow::cells(grants, narrowings, None)?,
+            )?,
             GroupVerb::Edit { group, name, description, grants, narrowings, widen } => {
                 let org = context.org().await?;
                 let narrows = !narrowings.only.is_empty() || !narrowings.except.is_empty();
                 // A cell that is only narrowed keeps its levels.
-                let present = if narrows { cells_of(context, &org, group).await? } else { Vec::new() };
+                let present =
+                    if narrows { cells_of(context, &org, group).await? } else { Vec::new() };
                 let cells = narrow::cells(grants, narrowings, Some(&present))?;
-                build::edit_group(org, group, name.as_deref(), description.as_deref(), cells, narrow::widened(narrowings, widen)?)?
+                build::edit_group(
+                    org,
+                    group,
+                    name.as_deref(),
+                    description.as_deref(),
+                    cells,
+                    narrow::widened(narrowings, widen)?,
+                )?
             }
-            GroupVerb::Deactivate { group } => Command::DeactivateGroup { org: context.org().await?, group: GroupRef::from(group.as_str()) },
-            GroupVerb::Reactivate { group } => Command::ReactivateGroup { org: context.org().await?, group: GroupRef::from(group.as_str()) },
-            GroupVerb::List { .. } | GroupVerb::Show { .. } | GroupVerb::Stores { .. } => return Ok(None),
+            GroupVerb::Deactivate { group } => Command::DeactivateGroup {
+                org: context.org().await?,
+                group: GroupRef::from(group.as_str()),
+            },
+            GroupVerb::Reactivate { group } => Command::ReactivateGroup {
+                org: context.org().await?,
+                group: GroupRef::from(group.as_str()),
+            },
+            GroupVerb::List { .. } | GroupVerb::Show { .. } | GroupVerb::Stores { .. } => {
+                return Ok(None);
+            }
         },
         Subcommand::Credential(verb) => match verb {
             CredentialVerb::Create(of) => credential::command(context, of, token).await?,
@@ -279,7 +390,9 @@ pub(crate) async fn commands<A: Api>(
         },
         Subcommand::Approve(args) => proposals::approve(context.org().await?, args.id),
         Subcommand::Decline { id } => Command::Decline { org: context.org().await?, proposal: *id },
-        Subcommand::Withdraw { id } => Command::Withdraw { org: context.org().await?, proposal: *id },
+        Subcommand::Withdraw { id } => {
+            Command::Withdraw { org: context.org().await?, proposal: *id }
+        }
         Subcommand::Check(_)
         | Subcommand::Explain(_)
         | Subcommand::Proposals(_)
@@ -304,7 +417,11 @@ pub(crate) async fn commands<A: Api>(
     Ok(Some(vec![command]))
 }
 
-async fn cells_of<A: Api>(context: &Context<'_, A>, org: &OrgCode, group: &str) -> Result<Vec<Grant>, CliError> {
+async fn cells_of<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    group: &str,
+) -> Result<Vec<Grant>, CliError> {
     let id = context.group_id_at(org, group, context.at_for_change()).await?;
     match context.get_at(ObjectId::Group(org.clone(), id), context.at_for_change()).await?.0 {
         Item::Group { group, .. } => Ok(group.grants.to_vec()),
@@ -313,15 +430,27 @@ async fn cells_of<A: Api>(context: &Context<'_, A>, org: &OrgCode, group: &str) 
 }
 
 /// Shows lists and single objects.
-async fn reading<A: Api>(context: &Context<'_, A>, subcommand: &Subcommand, out: &mut Out<'_>) -> Result<Exit, CliError> {
+async fn reading<A: Api>(
+    context: &Context<'_, A>,
+    subcommand: &Subcommand,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     match subcommand {
         Subcommand::Default(_) => read::show_default(context, context.org().await?, out).await,
-        Subcommand::Org(OrgVerb::List(listing)) => read::list(context, None, List::Orgs, listing, out).await,
-        Subcommand::Org(OrgVerb::Show { code }) => read::show(context, ObjectId::Org(build::value("org", code)?), out).await,
-        Subcommand::Org(OrgVerb::Settings { .. }) => commands::platform::show_settings(context, out).await,
+        Subcommand::Org(OrgVerb::List(listing)) => {
+            read::list(context, None, List::Orgs, listing, out).await
+        }
+        Subcommand::Org(OrgVerb::Show { code }) => {
+            read::show(context, ObjectId::Org(build::value("org", code)?), out).await
+        }
+        Subcommand::Org(OrgVerb::Settings { .. }) => {
+            commands::platform::show_settings(context, out).await
+        }
         Subcommand::Scope(verb) => commands::scopes::scope_reading(context, verb, out).await,
         Subcommand::Entity(verb) => commands::scopes::entity_reading(context, verb, out).await,
-        Subcommand::AccessControl(verb) => commands::scopes::control_reading(context, verb, out).await,
+        Subcommand::AccessControl(verb) => {
+            commands::scopes::control_reading(context, verb, out).await
+        }
         Subcommand::UserGroup(verb) => commands::groups::reading(context, verb, out).await,
         Subcommand::User(verb) => commands::users::reading(context, verb, out).await,
         Subcommand::PermissionSet(verb) => commands::sets::reading(context, verb, out).await,
@@ -333,21 +462,37 @@ async fn reading<A: Api>(context: &Context<'_, A>, subcommand: &Subcommand, out:
             read::list(context, Some(context.org().await?), List::Zones, listing, out).await
         }
         Subcommand::Zone(PlaceVerb::Show { code }) => {
-            read::show(context, ObjectId::Zone(context.org().await?, build::value("zone", code)?), out).await
+            read::show(
+                context,
+                ObjectId::Zone(context.org().await?, build::value("zone", code)?),
+                out,
+            )
+            .await
         }
         Subcommand::Concept(PlaceVerb::List(listing)) => {
             read::list(context, Some(context.org().await?), List::Concepts, listing, out).await
         }
         Subcommand::Concept(PlaceVerb::Show { code }) => {
-            read::show(context, ObjectId::Concept(context.org().await?, build::value("concept", code)?), out).await
+            read::show(
+                context,
+                ObjectId::Concept(context.org().await?, build::value("concept", code)?),
+                out,
+            )
+            .await
         }
         Subcommand::Store(StoreVerb::Show { code }) => {
-            read::show(context, ObjectId::Store(context.org().await?, build::value("store", code)?), out).await
+            read::show(
+                context,
+                ObjectId::Store(context.org().await?, build::value("store", code)?),
+                out,
+            )
+            .await
         }
         Subcommand::Store(verb) => read::stores(context, verb, out).await,
         Subcommand::Till(TillVerb::List { listing, store }) => {
             let store = store.as_deref().map(|s| build::value("--store", s)).transpose()?;
-            read::list(context, Some(context.org().await?), List::Tills { store }, listing, out).await
+            read::list(context, Some(context.org().await?), List::Tills { store }, listing, out)
+                .await
         }
         Subcommand::Till(TillVerb::Show { id }) => {
             let (store, till) = build::till(id)?;
@@ -356,17 +501,33 @@ async fn reading<A: Api>(context: &Context<'_, A>, subcommand: &Subcommand, out:
         Subcommand::Resource(ResourceVerb::List(listing)) => {
             read::list(context, Some(context.org().await?), List::Resources, listing, out).await
         }
-        Subcommand::Resource(ResourceVerb::Show { name }) => read::show_resource(context, context.org().await?, name, out).await,
+        Subcommand::Resource(ResourceVerb::Show { name }) => {
+            read::show_resource(context, context.org().await?, name, out).await
+        }
         Subcommand::Endpoint(EndpointVerb::List { listing, resource, class }) => {
-            let resource = resource.as_deref().map(|r| build::value("--resource", r)).transpose()?;
-            read::list(context, Some(context.org().await?), List::Endpoints { resource, class: *class }, listing, out).await
+            let resource =
+                resource.as_deref().map(|r| build::value("--resource", r)).transpose()?;
+            read::list(
+                context,
+                Some(context.org().await?),
+                List::Endpoints { resource, class: *class },
+                listing,
+                out,
+            )
+            .await
         }
         Subcommand::Endpoint(EndpointVerb::Show { method, path }) => {
-            read::show(context, ObjectId::Endpoint(context.org().await?, build::endpoint_id(method, path)?), out).await
+            read::show(
+                context,
+                ObjectId::Endpoint(context.org().await?, build::endpoint_id(method, path)?),
+                out,
+            )
+            .await
         }
         Subcommand::AccessGroup(GroupVerb::List { listing, active, inactive }) => {
             let active = if *active { Some(true) } else { inactive.then_some(false) };
-            read::list(context, Some(context.org().await?), List::Groups { active }, listing, out).await
+            read::list(context, Some(context.org().await?), List::Groups { active }, listing, out)
+                .await
         }
         Subcommand::AccessGroup(GroupVerb::Show { group }) => {
             let org = context.org().await?;
@@ -374,14 +535,25 @@ async fn reading<A: Api>(context: &Context<'_, A>, subcommand: &Subcommand, out:
             read::show(context, ObjectId::Group(org, id), out).await
         }
         Subcommand::Suggest(verb) => suggest::access_group(context, verb, out).await,
-        Subcommand::Proposals(listing) => read::list(context, Some(context.org().await?), List::Proposals, listing, out).await,
+        Subcommand::Proposals(listing) => {
+            read::list(context, Some(context.org().await?), List::Proposals, listing, out).await
+        }
         Subcommand::EndpointPrivilege(_) => {
             let listing = Listing { text: Some("endpoint.".to_owned()), limit: None };
             read::list(context, Some(context.org().await?), List::Privileges, &listing, out).await
         }
-        Subcommand::Credential(CredentialVerb::Show { id }) => read::show(context, ObjectId::Credential(build::value("credential", id)?), out).await,
+        Subcommand::Credential(CredentialVerb::Show { id }) => {
+            read::show(context, ObjectId::Credential(build::value("credential", id)?), out).await
+        }
         Subcommand::Credential(CredentialVerb::List(listing)) => {
-            read::list(context, context.org.clone().filter(|_| context.common.org.is_some()), List::Credentials, listing, out).await
+            read::list(
+                context,
+                context.org.clone().filter(|_| context.common.org.is_some()),
+                List::Credentials,
+                listing,
+                out,
+            )
+            .await
         }
         _writes => Err(CliError::Usage("nothing to read".to_owned())),
     }

@@ -39,17 +39,30 @@ pub fn hash(token: &Token) -> Secret {
 /// The description of `token`, if the command brings it into force; none if it brings another secret or none.
 pub fn named(command: &Command, token: &Token) -> Option<String> {
     let (what, secret) = match command {
-        Command::CreateCredential { id, secret, .. } => (format!("token of credential {id}"), secret),
-        Command::RegisterApplication { id, key: Some(key), .. } => (format!("key {} of application {id}", key.id), &key.secret),
-        Command::RotateKey { application, key, .. } => (format!("key {} of application {application}", key.id), &key.secret),
-        Command::Invite { user, secret, .. } => (format!("one-time code of user {user}, for `bailiwick login`"), secret),
+        Command::CreateCredential { id, secret, .. } => {
+            (format!("token of credential {id}"), secret)
+        }
+        Command::RegisterApplication { id, key: Some(key), .. } => {
+            (format!("key {} of application {id}", key.id), &key.secret)
+        }
+        Command::RotateKey { application, key, .. } => {
+            (format!("key {} of application {application}", key.id), &key.secret)
+        }
+        Command::Invite { user, secret, .. } => {
+            (format!("one-time code of user {user}, for `bailiwick login`"), secret)
+        }
         _without_secret => return None,
     };
     (*secret == hash(token)).then_some(what)
 }
 
 /// The id of a secret: the given one, or else one made of its holder's id and a part of its hash.
-pub fn id(given: Option<&str>, holder: &str, kind: &str, token: &Token) -> Result<CredentialId, CliError> {
+pub fn id(
+    given: Option<&str>,
+    holder: &str,
+    kind: &str,
+    token: &Token,
+) -> Result<CredentialId, CliError> {
     if let Some(given) = given {
         return build::value("credential", given);
     }
@@ -60,7 +73,12 @@ pub fn id(given: Option<&str>, holder: &str, kind: &str, token: &Token) -> Resul
 }
 
 /// Sends the command with the hash, and hands over the secret if it came into force.
-pub(crate) async fn send<A: Api>(context: &Context<'_, A>, command: &Command, fresh: Fresh<'_>, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn send<A: Api>(
+    context: &Context<'_, A>,
+    command: &Command,
+    fresh: Fresh<'_>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     context.writable()?;
     let id = request_id(context).await?;
     let written = submit(context, command, (id, fresh.file, &fresh.token)).await?;
@@ -75,14 +93,23 @@ pub(crate) async fn send<A: Api>(context: &Context<'_, A>, command: &Command, fr
         fields.insert(fresh.field.to_owned(), json!(shown));
         fields.insert(format!("{}_file", fresh.field), json!(fresh.file));
     }
-    let exit = report(&written, id, "`bailiwick credential list` shows whether it came into force", out, more)?;
+    let exit = report(
+        &written,
+        id,
+        "`bailiwick credential list` shows whether it came into force",
+        out,
+        more,
+    )?;
     proposals::waiting(proposed.as_slice(), out)?;
     if !out.json && in_force {
         match (fresh.file, shown) {
             (Some(path), _) => out.note(&format!("{} → {}", fresh.what, path.display()))?,
             (None, Some(token)) => {
                 out.line(token)?;
-                out.note(&format!("this is the {}; it is kept nowhere and shown only now", fresh.what))?;
+                out.note(&format!(
+                    "this is the {}; it is kept nowhere and shown only now",
+                    fresh.what
+                ))?;
             }
             (None, None) => {}
         }
@@ -102,9 +129,14 @@ pub async fn request_id<A: Api>(context: &Context<'_, A>) -> Result<RequestId, C
 /// Sends a command with a new secret. The file for the secret is written first, since one that can't be kept must not be
 /// created, and is removed if the secret certainly didn't come into force. A signal that would end the program only ends the
 /// wait: the command goes on, and the secret has to be handed over.
-pub async fn submit<A: Api>(context: &Context<'_, A>, command: &Command, (id, file, token): (RequestId, Option<&Path>, &Token)) -> Result<Written, CliError> {
+pub async fn submit<A: Api>(
+    context: &Context<'_, A>,
+    command: &Command,
+    (id, file, token): (RequestId, Option<&Path>, &Token),
+) -> Result<Written, CliError> {
     if let Some(path) = file {
-        let failed = |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
+        let failed =
+            |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
         new_file::private(path, &format!("{}\n", token.reveal())).map_err(failed)?;
     }
     let written = tokio::select! {
@@ -120,7 +152,13 @@ pub async fn submit<A: Api>(context: &Context<'_, A>, command: &Command, (id, fi
 }
 
 /// Reports the outcome. `find_out` says how to learn an unknown one.
-pub fn report(written: &Written, id: RequestId, find_out: &str, out: &mut Out<'_>, more: Value) -> Result<Exit, CliError> {
+pub fn report(
+    written: &Written,
+    id: RequestId,
+    find_out: &str,
+    out: &mut Out<'_>,
+    more: Value,
+) -> Result<Exit, CliError> {
     match written {
         Written::Unknown(message) if !out.json => {
             out.note(&format!("outcome unknown: {message}; {find_out}"))?;
@@ -143,7 +181,11 @@ pub fn in_force(written: &Written) -> bool {
 async fn interrupted() -> std::io::Result<()> {
     use tokio::signal::unix::{SignalKind, signal};
 
-    let (mut interrupt, mut terminate, mut hangup) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
+    let (mut interrupt, mut terminate, mut hangup) = (
+        signal(SignalKind::interrupt())?,
+        signal(SignalKind::terminate())?,
+        signal(SignalKind::hangup())?,
+    );
     tokio::select! {
         _ = interrupt.recv() => Ok(()),
         _ = terminate.recv() => Ok(()),

@@ -61,7 +61,9 @@ pub fn resolve(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError
         return Err(CliError::Usage("no cluster is named: give --dev, --profile NAME, or --nodes and --ca with what says who you are (--token-file)".to_owned()));
     }
     if settings.client.ca.as_os_str().is_empty() {
-        return Err(CliError::Usage("the cluster's authority isn't known: give --ca FILE".to_owned()));
+        return Err(CliError::Usage(
+            "the cluster's authority isn't known: give --ca FILE".to_owned(),
+        ));
     }
     settings.client.name = concat!("bailiwick ", env!("CARGO_PKG_VERSION")).to_owned();
     if let Some(deadline) = common.deadline {
@@ -83,9 +85,16 @@ fn limit(client: &mut ClientConfig, deadline: Duration) {
 fn base(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
     let local = |error: &dyn std::fmt::Display| CliError::Local(error.to_string());
     if common.dev {
-        let dev = DevCluster::path(lookup).and_then(|path| DevCluster::read(&path)).map_err(|e| local(&e))?;
+        let dev = DevCluster::path(lookup)
+            .and_then(|path| DevCluster::read(&path))
+            .map_err(|e| local(&e))?;
         let org = Some(build::value("dev.json", &dev.org)?);
-        return Ok(Settings { client: dev.client_config(), org, environment: "dev".to_owned(), read_only: false });
+        return Ok(Settings {
+            client: dev.client_config(),
+            org,
+            environment: "dev".to_owned(),
+            read_only: false,
+        });
     }
     let from_flags = || {
         let client = ClientConfig::new(Vec::new(), Default::default(), Credential::None);
@@ -99,12 +108,16 @@ fn base(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
     let profiles = Profiles::read(&path, lookup).map_err(|e| local(&e))?;
     let name = match &common.profile {
         Some(name) => name.as_str(),
-        None if common.nodes.is_empty() && profiles.profile.contains_key(DEFAULT_PROFILE) => DEFAULT_PROFILE,
+        None if common.nodes.is_empty() && profiles.profile.contains_key(DEFAULT_PROFILE) => {
+            DEFAULT_PROFILE
+        }
         None => return Ok(from_flags()),
     };
-    let profile = profiles.get(name).map_err(|e| CliError::Local(format!("{e} in `{}`", path.display())))?;
+    let profile =
+        profiles.get(name).map_err(|e| CliError::Local(format!("{e} in `{}`", path.display())))?;
     let client = profiles.client_config(name).map_err(|e| local(&e))?;
-    let org = profile.org.as_deref().map(|org| build::value("the profile's org", org)).transpose()?;
+    let org =
+        profile.org.as_deref().map(|org| build::value("the profile's org", org)).transpose()?;
     let environment = profile.environment.clone().unwrap_or_else(|| name.to_owned());
     Ok(Settings { client, org, environment, read_only: profile.read_only })
 }
@@ -112,20 +125,22 @@ fn base(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
 fn credential(common: &Common) -> Result<Option<Credential>, CliError> {
     match (&common.certificate, &common.key, &common.token_file) {
         (None, None, None) => Ok(None),
-        (Some(certificate), Some(key), None) => {
-            Ok(Some(Credential::Certificate(KeyFiles { certificate: certificate.clone(), key: key.clone() })))
-        }
+        (Some(certificate), Some(key), None) => Ok(Some(Credential::Certificate(KeyFiles {
+            certificate: certificate.clone(),
+            key: key.clone(),
+        }))),
         (None, None, Some(file)) => token(file).map(|token| Some(Credential::Token(token))),
-        (Some(_), Some(_), Some(_)) => {
-            Err(CliError::Usage("both a certificate and --token-file are given: one proves who calls".to_owned()))
-        }
+        (Some(_), Some(_), Some(_)) => Err(CliError::Usage(
+            "both a certificate and --token-file are given: one proves who calls".to_owned(),
+        )),
         (Some(_), None, _) => Err(CliError::Usage("--certificate needs its --key".to_owned())),
         (None, Some(_), _) => Err(CliError::Usage("--key needs its --certificate".to_owned())),
     }
 }
 
 fn token(file: &Path) -> Result<Token, CliError> {
-    let text = std::fs::read_to_string(file).map_err(|error| CliError::Local(format!("{}: {error}", file.display())))?;
+    let text = std::fs::read_to_string(file)
+        .map_err(|error| CliError::Local(format!("{}: {error}", file.display())))?;
     Token::parse(&text).map_err(|error| CliError::Local(format!("{}: {error}", file.display())))
 }
 
@@ -149,12 +164,19 @@ mod tests {
         std::fs::write(folder.join("prod.token"), Token::generate().reveal()).expect("written");
         let text = "[profile.prod]\nnodes = [\"p1:7410\"]\nca = \"prod.pem\"\ntoken_file = \"prod.token\"\norg = \"acme\"\n";
         std::fs::write(folder.join("config.toml"), text).expect("written");
-        let lookup = |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.path().display().to_string());
+        let lookup =
+            |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.path().display().to_string());
         let prod = Common { profile: Some("prod".to_owned()), ..Common::default() };
         let settings = resolve(&prod, &lookup).expect("resolved");
-        assert!(matches!(settings.client.credential, Credential::Token(_)) && settings.org.is_some());
+        assert!(
+            matches!(settings.client.credential, Credential::Token(_)) && settings.org.is_some()
+        );
         let someone_else = Common { token_file: Some(folder.join("prod.token")), ..prod.clone() };
-        assert_eq!(resolve(&someone_else, &lookup).expect("resolved").org, None, "whose org isn't that of the profile");
+        assert_eq!(
+            resolve(&someone_else, &lookup).expect("resolved").org,
+            None,
+            "whose org isn't that of the profile"
+        );
         let other = Common { nodes: vec!["t1:7410".to_owned()], ca: Some("t.pem".into()), ..prod };
         let settings = resolve(&other, &lookup).expect("resolved");
         assert!(matches!(settings.client.credential, Credential::None) && settings.org.is_none());
@@ -162,14 +184,26 @@ mod tests {
 
     #[test]
     fn without_a_cluster_the_remedy_is_named() {
-        assert_eq!(told(Common::default()), "no cluster is named: give --dev, --profile NAME, or --nodes and --ca with what says who you are (--token-file)");
+        assert_eq!(
+            told(Common::default()),
+            "no cluster is named: give --dev, --profile NAME, or --nodes and --ca with what says who you are (--token-file)"
+        );
         let nodes = Common { nodes: vec!["n1:7001".to_owned()], ..Common::default() };
         assert_eq!(told(nodes.clone()), "the cluster's authority isn't known: give --ca FILE");
-        let stranger = resolve(&Common { ca: Some("ca.pem".into()), ..nodes.clone() }, &nowhere).and_then(Settings::signed_in);
-        assert!(stranger.err().is_some_and(|trouble| trouble.to_string().contains("`bailiwick login CODE`")));
-        let half = Common { ca: Some("ca.pem".into()), certificate: Some("me.pem".into()), ..nodes };
+        let stranger = resolve(&Common { ca: Some("ca.pem".into()), ..nodes.clone() }, &nowhere)
+            .and_then(Settings::signed_in);
+        assert!(
+            stranger
+                .err()
+                .is_some_and(|trouble| trouble.to_string().contains("`bailiwick login CODE`"))
+        );
+        let half =
+            Common { ca: Some("ca.pem".into()), certificate: Some("me.pem".into()), ..nodes };
         assert_eq!(told(half), "--certificate needs its --key");
-        assert!(told(Common { dev: true, ..Common::default() }).contains("no place to look for a development cluster"));
+        assert!(
+            told(Common { dev: true, ..Common::default() })
+                .contains("no place to look for a development cluster")
+        );
     }
 
     #[test]
@@ -186,7 +220,10 @@ mod tests {
         };
         let settings = resolve(&common, &nowhere).expect("complete");
         assert_eq!(settings.client.nodes, ["n1:7001"]);
-        assert_eq!((settings.client.write_timeout, settings.client.attempt_timeout), (Duration::from_millis(700), Duration::from_millis(700)));
+        assert_eq!(
+            (settings.client.write_timeout, settings.client.attempt_timeout),
+            (Duration::from_millis(700), Duration::from_millis(700))
+        );
         assert!(settings.read_only && settings.org.is_some_and(|org| org.as_str() == "acme"));
     }
 }

@@ -47,7 +47,15 @@ pub fn main() -> ExitCode {
     let (mut stdout, mut stderr) = (std::io::stdout().lock(), std::io::stderr());
     let bars = stderr.is_terminal();
     let columns = stdout.is_terminal().then(|| width(crossterm::terminal::size()));
-    let mut out = Out { stdout: &mut stdout, stderr: &mut stderr, json: cli.common.json, bars, columns, again: String::new(), verdict: Exit::Done };
+    let mut out = Out {
+        stdout: &mut stdout,
+        stderr: &mut stderr,
+        json: cli.common.json,
+        bars,
+        columns,
+        again: String::new(),
+        verdict: Exit::Done,
+    };
     let org = cli.common.org.iter().flat_map(|org| ["--org".to_owned(), org.clone()]);
     out.again = cli.common.flags().into_iter().chain(org).map(|word| format!("{word} ")).collect();
     let ended = match &cli.verb {
@@ -58,7 +66,9 @@ pub fn main() -> ExitCode {
             out.raw(&script).map(|()| Exit::Done)
         }
         // Looks through a file: no cluster is needed.
-        Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all }))) => lint::file(verb, *all, &mut out),
+        Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all }))) => {
+            lint::file(verb, *all, &mut out)
+        }
         Some(Verb::Subcommand(Subcommand::Login(args))) => login_of(&cli, args, &mut out),
         Some(verb) => one(&cli, verb, &mut out),
     };
@@ -83,7 +93,15 @@ pub(crate) fn width(size: std::io::Result<(u16, u16)>) -> usize {
 fn refuse(error: &clap::Error) -> ! {
     if let Some(trouble) = wrong_for_json(error, std::env::args_os()) {
         let (mut stdout, mut stderr) = (std::io::stdout(), std::io::stderr());
-        let mut out = Out { stdout: &mut stdout, stderr: &mut stderr, json: true, bars: false, columns: None, again: String::new(), verdict: Exit::Usage };
+        let mut out = Out {
+            stdout: &mut stdout,
+            stderr: &mut stderr,
+            json: true,
+            bars: false,
+            columns: None,
+            again: String::new(),
+            verdict: Exit::Usage,
+        };
         report_error(&trouble, &mut out);
         std::process::exit(error.exit_code());
     }
@@ -98,10 +116,15 @@ fn refuse(error: &clap::Error) -> ! {
 }
 
 /// The usage error of a command line that asks for JSON; none if it doesn't, or if it asks for help.
-pub(crate) fn wrong_for_json(error: &clap::Error, words: impl IntoIterator<Item = OsString>) -> Option<CliError> {
+pub(crate) fn wrong_for_json(
+    error: &clap::Error,
+    words: impl IntoIterator<Item = OsString>,
+) -> Option<CliError> {
     let json = words.into_iter().take_while(|word| word != "--").any(|word| word == "--json");
     let message = || match error.kind() {
-        ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => "the command isn't complete: `--help` after it shows what can follow".to_owned(),
+        ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+            "the command isn't complete: `--help` after it shows what can follow".to_owned()
+        }
         _other => answer::said(error),
     };
     (json && error.use_stderr()).then(|| CliError::Usage(message()))
@@ -111,11 +134,15 @@ pub(crate) fn wrong_for_json(error: &clap::Error, words: impl IntoIterator<Item 
 pub(crate) fn report_error(trouble: &CliError, out: &mut Out<'_>) -> Exit {
     let said = match trouble {
         CliError::ReaderGone => Ok(()),
-        CliError::Usage(_) | CliError::Local(_) | CliError::Call(_) if out.json => {
-            out.value(&json!({"outcome": "error", "code": trouble.code(), "message": trouble.to_string()}))
+        CliError::Usage(_) | CliError::Local(_) | CliError::Call(_) if out.json => out.value(
+            &json!({"outcome": "error", "code": trouble.code(), "message": trouble.to_string()}),
+        ),
+        CliError::Call(fault) if fault.is_temporary() => out.note(&format!(
+            "bailiwick: {trouble}; `bailiwick cluster status` says how the nodes are"
+        )),
+        CliError::Usage(_) | CliError::Local(_) | CliError::Call(_) => {
+            out.note(&format!("bailiwick: {trouble}"))
         }
-        CliError::Call(fault) if fault.is_temporary() => out.note(&format!("bailiwick: {trouble}; `bailiwick cluster status` says how the nodes are")),
-        CliError::Usage(_) | CliError::Local(_) | CliError::Call(_) => out.note(&format!("bailiwick: {trouble}")),
     };
     match (trouble, said) {
         (CliError::ReaderGone, _) => out.verdict,
@@ -131,7 +158,15 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
     block_on(Builder::new_current_thread(), async {
         let (org, read_only) = (settings.org.clone(), settings.read_only);
         let remote = Remote::new(connect(settings)?);
-        let context = Context { api: &remote, common: &cli.common, org, read_only, jobs: None, terminal: terminal(), proposing: None };
+        let context = Context {
+            api: &remote,
+            common: &cli.common,
+            org,
+            read_only,
+            jobs: None,
+            terminal: terminal(),
+            proposing: None,
+        };
         match verb {
             Verb::Subcommand(subcommand) => run::subcommand(&context, subcommand, out).await,
             Verb::Preview { subcommand } => run::preview(&context, subcommand, out).await,
@@ -151,7 +186,9 @@ pub(crate) fn reminder(credential: &Credential, now: SystemTime) -> Option<Strin
     Some(if expiry.is_over(now) {
         format!("your certificate {told}: have another operator register a new one by {register}")
     } else {
-        format!("your certificate {told}: while it still lets you in, make another by `bailiwick-node certs --dir DIR --operator NAME` and register it by {register}")
+        format!(
+            "your certificate {told}: while it still lets you in, make another by `bailiwick-node certs --dir DIR --operator NAME` and register it by {register}"
+        )
     })
 }
 
@@ -160,22 +197,44 @@ fn login_of(cli: &Cli, args: &Login, out: &mut Out<'_>) -> Result<Exit, CliError
     let mut common = cli.common.clone();
     let profile = login::profile(args, &common);
     common.profile = common.profile.filter(|_| common.nodes.is_empty());
-    let unknown = |error| match error {
+    let unknown = |error| {
+        match error {
         CliError::Usage(text) if text.starts_with("no cluster is named") => {
             CliError::Usage("name the cluster: `bailiwick --nodes HOST:PORT --ca ca.pem login CODE`; whoever invited you has both".to_owned())
         }
         other => other,
+    }
     };
     let mut settings = settings::resolve(&common, &environment).map_err(unknown)?;
-    let code = if args.code == "-" { std::io::read_to_string(std::io::stdin())? } else { args.code.clone() };
-    let code = Token::parse(code.trim()).map_err(|error| CliError::Usage(format!("the code: {error}")))?;
+    let code = if args.code == "-" {
+        std::io::read_to_string(std::io::stdin())?
+    } else {
+        args.code.clone()
+    };
+    let code =
+        Token::parse(code.trim()).map_err(|error| CliError::Usage(format!("the code: {error}")))?;
     settings.client.credential = Credential::Token(code);
-    let config = Profiles::path(&environment).map_err(|error| CliError::Local(error.to_string()))?;
-    let place = Place { config, profile, nodes: settings.client.nodes.clone(), ca: settings.client.ca.clone(), org: None };
+    let config =
+        Profiles::path(&environment).map_err(|error| CliError::Local(error.to_string()))?;
+    let place = Place {
+        config,
+        profile,
+        nodes: settings.client.nodes.clone(),
+        ca: settings.client.ca.clone(),
+        org: None,
+    };
     block_on(Builder::new_current_thread(), async {
         let (org, read_only) = (settings.org.clone(), settings.read_only);
         let remote = Remote::new(connect(settings)?);
-        let context = Context { api: &remote, common: &common, org, read_only, jobs: None, terminal: None, proposing: None };
+        let context = Context {
+            api: &remote,
+            common: &common,
+            org,
+            read_only,
+            jobs: None,
+            terminal: None,
+            proposing: None,
+        };
         login::login(&context, args, &place, out).await
     })
 }
@@ -195,7 +254,9 @@ fn terminal() -> Option<ReadLine> {
 /// and demands `--yes`.
 pub(crate) fn reader(is_seen: bool) -> ReadLine {
     if !is_seen {
-        return || Err(CliError::Usage("standard error is redirected, so nobody sees the question: give --yes, or don't redirect it".to_owned()));
+        return || {
+            Err(CliError::Usage("standard error is redirected, so nobody sees the question: give --yes, or don't redirect it".to_owned()))
+        };
     }
     || {
         let mut line = String::new();
@@ -210,10 +271,19 @@ fn console_of(cli: &Cli, out: &mut Out<'_>) -> Result<Exit, CliError> {
     settings.client.probe_every = Some(PROBE_EVERY);
     settings.client.write_timeout = WRITE_TIME;
     let reminder = reminder(&settings.client.credential, SystemTime::now());
-    let (org, environment, read_only) = (settings.org.clone(), settings.environment.clone(), settings.read_only);
+    let (org, environment, read_only) =
+        (settings.org.clone(), settings.environment.clone(), settings.read_only);
     block_on(Builder::new_multi_thread(), async {
         let remote = Remote::new(connect(settings)?);
-        console::start(remote, org, &environment, cli.common.flags(), read_only, matches!(cli.verb, Some(Verb::Tour))).await
+        console::start(
+            remote,
+            org,
+            &environment,
+            cli.common.flags(),
+            read_only,
+            matches!(cli.verb, Some(Verb::Tour)),
+        )
+        .await
     })?;
     // Nobody would see what is printed before the console opens.
     reminder.iter().try_for_each(|told| out.note(told))?;
@@ -225,7 +295,10 @@ fn connect(settings: Settings) -> Result<Client, CliError> {
 }
 
 /// Runs the work of a command on a runtime of its own.
-fn block_on<T>(builder: Builder, work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
+fn block_on<T>(
+    builder: Builder,
+    work: impl Future<Output = Result<T, CliError>>,
+) -> Result<T, CliError> {
     let runtime = runtime(builder)?;
     let done = runtime.block_on(work);
     // What was broken off tidies up. A name that is being looked up would keep it for as long as the system's resolver likes.
@@ -235,5 +308,9 @@ fn block_on<T>(builder: Builder, work: impl Future<Output = Result<T, CliError>>
 
 fn runtime(mut builder: Builder) -> Result<Runtime, CliError> {
     // The futures of commands are deep, above all in a debug build. As much as a main thread has; it is only reserved.
-    builder.thread_stack_size(8 << 20).enable_all().build().map_err(|error| CliError::Local(format!("no runtime: {error}")))
+    builder
+        .thread_stack_size(8 << 20)
+        .enable_all()
+        .build()
+        .map_err(|error| CliError::Local(format!("no runtime: {error}")))
 }

@@ -10,15 +10,23 @@ use super::exit::CliError;
 use crate::api::Api;
 
 /// The command that suspends, or resumes.
-pub(crate) async fn command<A: Api>(context: &Context<'_, A>, target: &Target, active: bool) -> Result<Command, CliError> {
+pub(crate) async fn command<A: Api>(
+    context: &Context<'_, A>,
+    target: &Target,
+    active: bool,
+) -> Result<Command, CliError> {
     let target = match target {
         // An org is named in full; all other objects belong to the org of the call.
         Target::Org { id } => ObjectId::Org(build::value("org", id)?),
         Target::Zone { id } => ObjectId::Zone(context.org().await?, build::value("zone", id)?),
-        Target::Concept { id } => ObjectId::Concept(context.org().await?, build::value("concept", id)?),
+        Target::Concept { id } => {
+            ObjectId::Concept(context.org().await?, build::value("concept", id)?)
+        }
         Target::Store { id } => ObjectId::Store(context.org().await?, build::value("store", id)?),
         Target::User { id } => ObjectId::User(context.org().await?, build::value("user", id)?),
-        Target::Application { id } => ObjectId::Application(context.org().await?, build::value("application", id)?),
+        Target::Application { id } => {
+            ObjectId::Application(context.org().await?, build::value("application", id)?)
+        }
         Target::Till { id } => {
             let (store, till) = build::till(id)?;
             ObjectId::Till(context.org().await?, store, till)

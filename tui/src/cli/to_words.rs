@@ -52,22 +52,51 @@ pub fn to_words(command: &Command) -> Option<Vec<String>> {
                 say(&["--description", description]);
             }
             line.extend(cells.iter().flat_map(cell_words));
-            line.extend(widen.iter().flat_map(|(resource, class)| ["--widen".to_owned(), cell(resource, *class)]));
+            line.extend(
+                widen
+                    .iter()
+                    .flat_map(|(resource, class)| ["--widen".to_owned(), cell(resource, *class)]),
+            );
         }
         Command::DeactivateGroup { group, .. } => say(&["access-group", "deactivate", &group.0]),
         Command::ReactivateGroup { group, .. } => say(&["access-group", "reactivate", &group.0]),
         Command::Revert { of, .. } => say(&["undo", &of.to_string()]),
         Command::CreateOrg { org, name, owner, owner_name } => {
-            say(&["org", "create", org.as_str(), "--name", name.as_str(), "--owner", owner.as_str(), "--owner-name", owner_name.as_str()]);
+            say(&[
+                "org",
+                "create",
+                org.as_str(),
+                "--name",
+                name.as_str(),
+                "--owner",
+                owner.as_str(),
+                "--owner-name",
+                owner_name.as_str(),
+            ]);
         }
         // The token isn't part of the command line: running it makes a new one.
         Command::CreateCredential { id, label, kind, .. } => {
             let (id, label) = (id.as_str(), label.as_str());
             match kind {
-                CredentialKind::Operator => say(&["credential", "create", "operator", id, "--label", label]),
-                CredentialKind::EnforcementPoint { .. } => say(&["credential", "create", "enforcement-point", id, "--label", label]),
-                CredentialKind::User { user, .. } => say(&["credential", "create", "user", id, "--label", label, "--user", user.as_str()]),
-                CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => return None,
+                CredentialKind::Operator => {
+                    say(&["credential", "create", "operator", id, "--label", label])
+                }
+                CredentialKind::EnforcementPoint { .. } => {
+                    say(&["credential", "create", "enforcement-point", id, "--label", label])
+                }
+                CredentialKind::User { user, .. } => say(&[
+                    "credential",
+                    "create",
+                    "user",
+                    id,
+                    "--label",
+                    label,
+                    "--user",
+                    user.as_str(),
+                ]),
+                CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => {
+                    return None;
+                }
             }
         }
         Command::RevokeCredential { id } => say(&["credential", "revoke", id.as_str()]),
@@ -109,7 +138,8 @@ pub fn cell_words(grant: &Grant) -> Vec<String> {
             Narrow::Only(_) => "--only",
             Narrow::Except(_) => "--except",
         };
-        let endpoints: Vec<&str> = narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
+        let endpoints: Vec<&str> =
+            narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
         words.extend([flag.to_owned(), format!("{cell}={}", endpoints.join(","))]);
     }
     words
@@ -118,7 +148,13 @@ pub fn cell_words(grant: &Grant) -> Vec<String> {
 /// Joins arguments into a line, quoted for a shell.
 pub fn quoted(words: impl IntoIterator<Item: AsRef<str>>) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:=,@%+".contains(c);
-    let quote = |word: &str| if !word.is_empty() && word.chars().all(plain) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) };
+    let quote = |word: &str| {
+        if !word.is_empty() && word.chars().all(plain) {
+            word.to_owned()
+        } else {
+            format!("'{}'", word.replace('\'', r"'\''"))
+        }
+    };
     words.into_iter().map(|word| quote(word.as_ref())).collect::<Vec<_>>().join(" ")
 }
 
@@ -128,6 +164,9 @@ mod tests {
 
     #[test]
     fn words_survive_a_shell() {
-        assert_eq!(quoted(["Points:Data=R", "Ada's kiosk", ""].into_iter()), r"Points:Data=R 'Ada'\''s kiosk' ''");
+        assert_eq!(
+            quoted(["Points:Data=R", "Ada's kiosk", ""].into_iter()),
+            r"Points:Data=R 'Ada'\''s kiosk' ''"
+        );
     }
 }

@@ -43,9 +43,17 @@ impl Found {
 }
 
 /// Reports when grants were last used.
-pub(crate) async fn usage<A: Api>(context: &Context<'_, A>, args: &Usage, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let mut request =
-        UsageRequest { org: Some(context.org().await?), of: args.of.clone(), unused_days: args.unused, ..UsageRequest::default() };
+pub(crate) async fn usage<A: Api>(
+    context: &Context<'_, A>,
+    args: &Usage,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let mut request = UsageRequest {
+        org: Some(context.org().await?),
+        of: args.of.clone(),
+        unused_days: args.unused,
+        ..UsageRequest::default()
+    };
     let mut found = Found::default();
     loop {
         request.max = args.limit.map_or(0, |limit| limit.saturating_sub(found.rows.len()));
@@ -101,26 +109,50 @@ fn as_text(found: &Found, args: &Usage, now: Tick, out: &mut Out<'_>) -> Result<
     } else {
         let never = |row: &UsageRow| if row.is_new { "never (new)" } else { "never" };
         let last = |row: &UsageRow| row.last.map_or_else(|| never(row).to_owned(), moment);
-        let rows: Vec<Vec<String>> = found.rows.iter().map(|row| vec![last(row), row.kind.clone(), row.grant.clone()]).collect();
+        let rows: Vec<Vec<String>> = found
+            .rows
+            .iter()
+            .map(|row| vec![last(row), row.kind.clone(), row.grant.clone()])
+            .collect();
         out.table(&["last", "kind", "grant"], &rows)?;
     }
     if found.more {
         out.note("there are more: raise --limit, or leave it out")?;
     }
-    let nodes = |ids: &mut dyn Iterator<Item = u64>| ids.map(|id| id.to_string()).collect::<Vec<_>>().join(", ");
-    out.note(&format!("counted since {}, by nodes {}", moment(found.since), nodes(&mut found.windows.keys().copied())))?;
+    let nodes = |ids: &mut dyn Iterator<Item = u64>| {
+        ids.map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
+    };
+    out.note(&format!(
+        "counted since {}, by nodes {}",
+        moment(found.since),
+        nodes(&mut found.windows.keys().copied())
+    ))?;
     if !found.silent.is_empty() {
-        out.note(&format!("no answer from nodes {}: what was used there is missing", nodes(&mut found.silent.iter().copied())))?;
+        out.note(&format!(
+            "no answer from nodes {}: what was used there is missing",
+            nodes(&mut found.silent.iter().copied())
+        ))?;
     }
     for window in found.windows.values().filter(|window| window.missed > 0) {
         let UsageWindow { node, since, missed, .. } = window;
-        out.note(&format!("node {node} had no room for {} since {}: it may know of less than was used", counted(*missed, "use"), moment(*since)))?;
+        out.note(&format!(
+            "node {node} had no room for {} since {}: it may know of less than was used",
+            counted(*missed, "use"),
+            moment(*since)
+        ))?;
     }
     for window in found.windows.values().filter(|window| window.pending > 0) {
-        out.note(&format!("node {} has yet to look at {}: ask again", window.node, counted(window.pending, "use")))?;
+        out.note(&format!(
+            "node {} has yet to look at {}: ask again",
+            window.node,
+            counted(window.pending, "use")
+        ))?;
     }
     if let Some(days) = args.unused.filter(|days| is_short(found.since, *days, now)) {
-        out.note(&format!("that is less than the {} asked for: what is used seldom may seem unused", counted(u64::from(days), "day")))?;
+        out.note(&format!(
+            "that is less than the {} asked for: what is used seldom may seem unused",
+            counted(u64::from(days), "day")
+        ))?;
     }
     Ok(Exit::Done)
 }

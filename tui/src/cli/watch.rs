@@ -23,7 +23,11 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 const ASK_AGAIN: Duration = Duration::from_millis(250);
 
 /// Prints changes as they come into force.
-pub(crate) async fn watch<A: Api>(context: &Context<'_, A>, args: &Watch, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn watch<A: Api>(
+    context: &Context<'_, A>,
+    args: &Watch,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let (mut from, receipt) = args.from.clone().unzip();
     let mut receipt = receipt.flatten();
     let mut left = args.count;
@@ -39,10 +43,18 @@ pub(crate) async fn watch<A: Api>(context: &Context<'_, A>, args: &Watch, out: &
         out.note("only changes that you may see are shown: `bailiwick whoami` says what you hold")?;
     }
     while left != Some(0) {
-        let max = left.map_or(EVENTS_MAX, |n| usize::try_from(n).unwrap_or(EVENTS_MAX).min(EVENTS_MAX));
+        let max =
+            left.map_or(EVENTS_MAX, |n| usize::try_from(n).unwrap_or(EVENTS_MAX).min(EVENTS_MAX));
         // Without a start, the first request only asks for the present revision.
         let wait_ms = if from.is_none() { 0 } else { WATCH_WAIT_MS_MAX };
-        let heard = while_read(context.api.watch(WatchRequest { org: context.org.clone(), from, receipt: receipt.clone(), max, wait_ms })).await?;
+        let heard = while_read(context.api.watch(WatchRequest {
+            org: context.org.clone(),
+            from,
+            receipt: receipt.clone(),
+            max,
+            wait_ms,
+        }))
+        .await?;
         let Some(reply) = patience.hear(heard).await? else { continue };
         if from.is_none() {
             out.note(&format!("watching from revision {}", reply.next))?;
@@ -112,7 +124,9 @@ impl Patience {
 /// Prints an event of an answer with this receipt.
 fn print(event: &Event, receipt: Option<&Receipt>, out: &mut Out<'_>) -> Result<(), CliError> {
     if out.json {
-        let receipt = receipt.and_then(Receipt::parts).map(|(cluster, incarnation, _)| Receipt::new(cluster, incarnation, event.revision));
+        let receipt = receipt
+            .and_then(Receipt::parts)
+            .map(|(cluster, incarnation, _)| Receipt::new(cluster, incarnation, event.revision));
         return out.value(&json!({
             "revision": event.revision, "receipt": receipt, "at": event.at.0, "org": event.org, "actor": event.actor,
             "command": event.command, "reason": event.reason, "objects": event.objects,

@@ -4,7 +4,9 @@
 use bailiwick_policy::place::Place;
 use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::whatcan::WhatCan as Can;
-use bailiwick_rpc::api::{AbleRow, CheckContext, ScopesRequest, WhatCanReply, WhatCanRequest, WhoCanReply, WhoCanRequest};
+use bailiwick_rpc::api::{
+    AbleRow, CheckContext, ScopesRequest, WhatCanReply, WhatCanRequest, WhoCanReply, WhoCanRequest,
+};
 use serde_json::{Value, json};
 
 use super::args::{SubjectOf, WhatCan, WhoCan};
@@ -24,7 +26,11 @@ fn room(limit: Option<usize>, have: usize) -> Option<usize> {
 }
 
 /// Reports who may do something.
-pub(crate) async fn who_can<A: Api>(context: &Context<'_, A>, args: &WhoCan, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn who_can<A: Api>(
+    context: &Context<'_, A>,
+    args: &WhoCan,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let (action, resource) = asked(&args.asked)?;
     let mut request = WhoCanRequest {
         org: Some(context.org().await?),
@@ -54,7 +60,8 @@ pub(crate) async fn who_can<A: Api>(context: &Context<'_, A>, args: &WhoCan, out
     let leaves_out = match args.asked.place.as_deref().map(str::parse::<Place>) {
         None => {
             // Whoever may read only at some places is listed with these.
-            let lists_places = found.rows.iter().any(|row| row.obligations.iter().any(|one| one == "places"));
+            let lists_places =
+                found.rows.iter().any(|row| row.obligations.iter().any(|one| one == "places"));
             !lists_places && !matches!(&*request.action, "GET" | "HEAD" | "view" | "read")
         }
         Some(place) => matches!(place, Ok(Place::Org | Place::Zone(_) | Place::Concept(_))),
@@ -69,7 +76,8 @@ pub(crate) async fn who_can<A: Api>(context: &Context<'_, A>, args: &WhoCan, out
 fn tell_who(found: &WhoCanReply, out: &mut Out<'_>) -> Result<Exit, CliError> {
     let rows: Vec<Value> = found.rows.iter().map(able).collect();
     if out.json {
-        let totals: serde_json::Map<String, Value> = found.totals.iter().map(|(kind, count)| (kind.clone(), json!(count))).collect();
+        let totals: serde_json::Map<String, Value> =
+            found.totals.iter().map(|(kind, count)| (kind.clone(), json!(count))).collect();
         out.value(&json!({
             "rows": rows, "totals": totals, "more": found.next.is_some(), "revision": found.revision, "staleness_ms": found.staleness_ms,
         }))?;
@@ -82,7 +90,11 @@ fn tell_who(found: &WhoCanReply, out: &mut Out<'_>) -> Result<Exit, CliError> {
     lines(&["subject", "reason", "obligations", "places", "would_deny"], &rows, out)?;
     if found.next.is_some() {
         let total: u64 = found.totals.iter().map(|(_, count)| count).sum();
-        let of = if total > 0 { format!("{} of {total}", rows.len()) } else { "there are more".to_owned() };
+        let of = if total > 0 {
+            format!("{} of {total}", rows.len())
+        } else {
+            "there are more".to_owned()
+        };
         out.note(&format!("{of}: raise --limit, or leave it out"))?;
     }
     Ok(Exit::Done)
@@ -98,14 +110,20 @@ fn able(row: &AbleRow) -> Value {
 
 /// Prints a table. Columns without any content are left out.
 fn lines(columns: &[&str], rows: &[Value], out: &mut Out<'_>) -> Result<(), CliError> {
-    let told = |column: &&str| rows.iter().any(|row| row.get(*column).map(show::word).is_some_and(|text| !text.is_empty()));
+    let told = |column: &&str| {
+        rows.iter().any(|row| row.get(*column).map(show::word).is_some_and(|text| !text.is_empty()))
+    };
     let columns: Vec<&str> = columns.iter().copied().filter(told).collect();
     let cells: Vec<Vec<String>> = rows.iter().map(|row| show::cells(row, &columns)).collect();
     out.table(&columns, &cells)
 }
 
 /// Reports what a subject may do; without a subject, what the caller may do.
-pub(crate) async fn what_can<A: Api>(context: &Context<'_, A>, args: &WhatCan, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn what_can<A: Api>(
+    context: &Context<'_, A>,
+    args: &WhatCan,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     if let Some(text) = &args.subject {
         subject(text)?;
     }
@@ -120,18 +138,25 @@ pub(crate) async fn what_can<A: Api>(context: &Context<'_, A>, args: &WhatCan, o
     let found = all_of(context, &mut request, args.limit).await?;
     let exit = tell_what(&found, out)?;
     let reason = found.can.closed.map_or("", |reason| reason.as_str());
-    let Some(what) = not_there(reason, &request.subject, args.place.as_deref(), None) else { return Ok(exit) };
+    let Some(what) = not_there(reason, &request.subject, args.place.as_deref(), None) else {
+        return Ok(exit);
+    };
     out.note(&what)?;
     Ok(Exit::Failed)
 }
 
 /// Reads all pages of what a subject may do, or as many rows as asked for.
-pub(crate) async fn all_of<A: Api>(context: &Context<'_, A>, request: &mut WhatCanRequest, limit: Option<usize>) -> Result<WhatCanReply, CliError> {
+pub(crate) async fn all_of<A: Api>(
+    context: &Context<'_, A>,
+    request: &mut WhatCanRequest,
+    limit: Option<usize>,
+) -> Result<WhatCanReply, CliError> {
     let mut found = WhatCanReply::default();
     while let Some(max) = room(limit, rows_of(&found.can)) {
         request.max = max;
         let reply = context.api.what_can(request.clone()).await?;
-        (found.revision, found.staleness_ms, found.total) = (reply.revision, reply.staleness_ms, reply.total);
+        (found.revision, found.staleness_ms, found.total) =
+            (reply.revision, reply.staleness_ms, reply.total);
         let Can { closed, endpoints, permissions, scopes, nodes, privileges } = reply.can;
         found.can.closed = closed.or(found.can.closed);
         found.can.endpoints.extend(endpoints);
@@ -161,7 +186,8 @@ fn tell_what(found: &WhatCanReply, out: &mut Out<'_>) -> Result<Exit, CliError> 
             "revision": found.revision, "staleness_ms": found.staleness_ms,
         });
         if let Value::Object(fields) = &mut value {
-            fields.extend(sections.into_iter().map(|(name, _, rows)| (name.to_owned(), json!(rows))));
+            fields
+                .extend(sections.into_iter().map(|(name, _, rows)| (name.to_owned(), json!(rows))));
         }
         out.value(&value)?;
         return Ok(Exit::Done);
@@ -181,7 +207,11 @@ fn tell_what(found: &WhatCanReply, out: &mut Out<'_>) -> Result<Exit, CliError> 
         lines(columns, &rows, out)?;
     }
     if found.next.is_some() {
-        out.note(&format!("{} of {}: raise --limit, or leave it out", rows_of(&found.can), found.total))?;
+        out.note(&format!(
+            "{} of {}: raise --limit, or leave it out",
+            rows_of(&found.can),
+            found.total
+        ))?;
     }
     Ok(Exit::Done)
 }
@@ -199,16 +229,27 @@ fn sections(can: &Can) -> [Section; 5] {
         })
     });
     let permissions = can.permissions.iter().map(|row| {
-        let value = json!({"module": row.module, "actions": row.actions.to_string(), "set": row.set});
+        let value =
+            json!({"module": row.module, "actions": row.actions.to_string(), "set": row.set});
         show::people::placed(value, &row.places, row.bounds)
     });
     let nodes = can.nodes.iter().map(|row| {
         json!({"node": row.node, "content": if row.full { "full" } else { "empty" }, "only_at_places": row.limited})
     });
-    let privileges = can.privileges.iter().map(|row| show::people::bounded(json!({"privilege": row.privilege, "role": row.role}), row.bounds));
+    let privileges = can.privileges.iter().map(|row| {
+        show::people::bounded(json!({"privilege": row.privilege, "role": row.role}), row.bounds)
+    });
     [
-        ("endpoints", &["method", "path", "reason", "obligations", "would_deny"], endpoints.collect()),
-        ("permissions", &["module", "actions", "set", "places", "from", "until"], permissions.collect()),
+        (
+            "endpoints",
+            &["method", "path", "reason", "obligations", "would_deny"],
+            endpoints.collect(),
+        ),
+        (
+            "permissions",
+            &["module", "actions", "set", "places", "from", "until"],
+            permissions.collect(),
+        ),
         ("scopes", &HELD, can.scopes.iter().map(held).collect()),
         ("nodes", &["node", "content", "only_at_places"], nodes.collect()),
         ("privileges", &["privilege", "role", "from", "until"], privileges.collect()),
@@ -225,9 +266,18 @@ pub fn held(held: &HeldScope) -> Value {
 }
 
 /// Reports the scopes that a subject holds, with all ways in which it holds each (AC-23).
-pub(crate) async fn scopes<A: Api>(context: &Context<'_, A>, subject: &str, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn scopes<A: Api>(
+    context: &Context<'_, A>,
+    subject: &str,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = Some(context.org().await?);
-    let mut request = ScopesRequest { org, subject: subject.to_owned(), at: context.at(), ..ScopesRequest::default() };
+    let mut request = ScopesRequest {
+        org,
+        subject: subject.to_owned(),
+        at: context.at(),
+        ..ScopesRequest::default()
+    };
     let mut all: Vec<HeldScope> = Vec::new();
     let (revision, staleness_ms) = loop {
         let reply = context.api.effective_scopes(request.clone()).await?;

@@ -3,7 +3,10 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_policy::name::check_text;
-use bailiwick_rpc::api::{At, OutcomeReply, PREVIEW_COMMANDS_MAX, PreviewReply, PreviewRequest, RejectionBody, SubmitRequest, encode_command};
+use bailiwick_rpc::api::{
+    At, OutcomeReply, PREVIEW_COMMANDS_MAX, PreviewReply, PreviewRequest, RejectionBody,
+    SubmitRequest, encode_command,
+};
 use serde_json::{Value, json};
 
 use super::context::{Context, no_older};
@@ -44,7 +47,11 @@ pub(crate) const TOO_LARGE: &str = "the change is too large for its impact to be
 
 /// Whether commands fit into one preview.
 pub(crate) fn can_be_previewed(commands: &[Command]) -> bool {
-    let bytes: usize = commands.iter().filter_map(|command| encode_command(command).ok()).map(|bytes| bytes.len()).sum();
+    let bytes: usize = commands
+        .iter()
+        .filter_map(|command| encode_command(command).ok())
+        .map(|bytes| bytes.len())
+        .sum();
     bytes <= PREVIEW_BYTES_MAX && commands.len() <= PREVIEW_COMMANDS_MAX
 }
 
@@ -62,7 +69,11 @@ pub(crate) async fn send<A: Api>(
     let preview = confirm::before(context, commands, tell, expect, out).await?;
     let several = commands.len() > 1;
     // With several commands, the first would be applied before a later one is refused.
-    if let Some((place, body)) = preview.as_ref().and_then(|preview| preview.rejected.as_ref()).filter(|_| several || expect.is_some()) {
+    if let Some((place, body)) = preview
+        .as_ref()
+        .and_then(|preview| preview.rejected.as_ref())
+        .filter(|_| several || expect.is_some())
+    {
         if context.proposing.is_some() && *place > 0 {
             let (part, all) = (place + 1, commands.len());
             out.note(&format!("this takes {all} proposals, and part {part} may need an earlier one to be approved first: propose less at once"))?;
@@ -71,7 +82,8 @@ pub(crate) async fn send<A: Api>(
     }
     let base = context.request_id().await?;
     let is_held = expect.is_some() || confirm::asks(context);
-    let confirmed = preview.as_ref().filter(|preview| !several && preview.rejected.is_none() && is_held);
+    let confirmed =
+        preview.as_ref().filter(|preview| !several && preview.rejected.is_none() && is_held);
     let mut warned = Vec::new();
     let mut any_changed = false;
     let mut waiting = Vec::new();
@@ -88,7 +100,8 @@ pub(crate) async fn send<A: Api>(
                 batch::id_of(base, &encode_command(&known).map_err(CallError::Api)?)
             }
         };
-        let mut written = submit(context, command, id, None, context.common.reason.clone(), confirmed).await?;
+        let mut written =
+            submit(context, command, id, None, context.common.reason.clone(), confirmed).await?;
         waiting.extend(proposals::made(context, &written, id));
         if let Written::Committed { changed, warnings, .. } = &mut written {
             any_changed |= *changed;
@@ -102,15 +115,25 @@ pub(crate) async fn send<A: Api>(
         let mut more = proposals::waiting_json(context, &waiting);
         if several && !matches!(written, Written::Committed { .. }) {
             // A refusal is remembered by its id.
-            let again = if matches!(written, Written::Rejected(_)) { String::new() } else { format!(" with --request-id {id}") };
-            out.note(&format!("{done} of {} batches are applied; the same command{again} goes on", commands.len()))?;
+            let again = if matches!(written, Written::Rejected(_)) {
+                String::new()
+            } else {
+                format!(" with --request-id {id}")
+            };
+            out.note(&format!(
+                "{done} of {} batches are applied; the same command{again} goes on",
+                commands.len()
+            ))?;
             if let Value::Object(more) = &mut more {
                 more.insert("applied".to_owned(), json!(done));
                 more.insert("batches".to_owned(), json!(commands.len()));
             }
         }
         if let (true, Value::Object(more)) = (tell, &mut more) {
-            more.insert("impact".to_owned(), json!(preview.as_ref().map(|preview| show::impact(&preview.impact))));
+            more.insert(
+                "impact".to_owned(),
+                json!(preview.as_ref().map(|preview| show::impact(&preview.impact))),
+            );
         }
         // The id that the audit has. A retry with it finds the same outcome: `id_of` makes the bits anew in which it differs from `base`.
         let exit = report(&written, id, out, more)?;
@@ -122,7 +145,12 @@ pub(crate) async fn send<A: Api>(
 
 /// Reports the outcome that the same words have already had under the given id; none if they have had none. If `tell` is set, `--json`
 /// has the impact as `null`, since it isn't known any more.
-pub(crate) async fn earlier<A: Api>(context: &Context<'_, A>, asked: Option<&str>, tell: bool, out: &mut Out<'_>) -> Result<Option<Exit>, CliError> {
+pub(crate) async fn earlier<A: Api>(
+    context: &Context<'_, A>,
+    asked: Option<&str>,
+    tell: bool,
+    out: &mut Out<'_>,
+) -> Result<Option<Exit>, CliError> {
     let Some((base, asked)) = context.common.request_id.zip(asked) else { return Ok(None) };
     let id = batch::id_of(base, asked.as_bytes());
     let Ok(OutcomeReply::Known(reply)) = context.api.outcome(id).await else { return Ok(None) };
@@ -153,7 +181,12 @@ pub fn refused(body: &RejectionBody, out: &mut Out<'_>) -> Result<Exit, CliError
 }
 
 /// Reports the outcome of a write. `more` holds additional fields for `--json`.
-pub fn report(written: &Written, request_id: RequestId, out: &mut Out<'_>, more: Value) -> Result<Exit, CliError> {
+pub fn report(
+    written: &Written,
+    request_id: RequestId,
+    out: &mut Out<'_>,
+    more: Value,
+) -> Result<Exit, CliError> {
     let exit = match written {
         Written::Committed { .. } => Exit::Done,
         Written::Rejected(_) | Written::Failed(_) => Exit::Failed,
@@ -194,7 +227,9 @@ pub fn written_json(written: &Written) -> Value {
         }
         Written::Rejected(body) => rejection_json(body),
         Written::Unknown(message) => json!({"outcome": "unknown", "message": message}),
-        Written::Failed(fault) => json!({"outcome": "error", "code": fault.code(), "message": fault.to_string()}),
+        Written::Failed(fault) => {
+            json!({"outcome": "error", "code": fault.code(), "message": fault.to_string()})
+        }
     }
 }
 
@@ -223,21 +258,31 @@ fn remedy(code: &str) -> Option<&'static str> {
         "org_unknown" => Some("`bailiwick org list` shows those that there are"),
         "zone_unknown" => Some("`bailiwick zone list` shows those that there are"),
         "concept_unknown" => Some("`bailiwick concept list` shows those that there are"),
-        "store_unknown" => Some("`bailiwick store list TEXT` finds one by a part of its code or name"),
+        "store_unknown" => {
+            Some("`bailiwick store list TEXT` finds one by a part of its code or name")
+        }
         "till_unknown" => Some("`bailiwick till list --store STORE` shows those that there are"),
         "resource_unknown" => Some("`bailiwick resource list` shows those that there are"),
-        "user_unknown" => Some("`bailiwick user list TEXT` finds one by a part of their id or name"),
+        "user_unknown" => {
+            Some("`bailiwick user list TEXT` finds one by a part of their id or name")
+        }
         "application_unknown" => Some("`bailiwick application list` shows those that there are"),
         "credential_unknown" => Some("`bailiwick credential list` shows those that there are"),
         "set_unknown" => Some("`bailiwick permission-set list` shows those that there are"),
         "place_required" => Some("name it by `--place`, as in `--place zone:north`"),
         "issuer_unknown" => Some("`bailiwick issuer list` shows those that there are"),
-        "host_not_allowed" => Some("an operator of the platform runs `bailiwick catalogue allow-host HOST`"),
+        "host_not_allowed" => {
+            Some("an operator of the platform runs `bailiwick catalogue allow-host HOST`")
+        }
         "request_expired" => Some("leave --request-id out"),
-        "approval_required" => Some("put `propose` before the command, as in `bailiwick propose default set POS`, and let another person `bailiwick approve` it"),
+        "approval_required" => Some(
+            "put `propose` before the command, as in `bailiwick propose default set POS`, and let another person `bailiwick approve` it",
+        ),
         "proposal_unknown" => Some("`bailiwick proposals` lists those that wait"),
         "self_approval" => Some("`bailiwick withdraw` takes it away"),
-        "approvers_required" => Some("`bailiwick user edit USER --type owner` makes another owner, who signs in once `bailiwick user invite USER` has been done"),
+        "approvers_required" => Some(
+            "`bailiwick user edit USER --type owner` makes another owner, who signs in once `bailiwick user invite USER` has been done",
+        ),
         _other => None,
     }
 }
@@ -249,18 +294,31 @@ pub(crate) async fn ask_preview<A: Api>(
     without_impact: bool,
     newest: Revision,
 ) -> Result<PreviewReply, CliError> {
-    let encoded = |command: &Command| Ok::<_, CliError>(encode_command(&proposals::wrapped(context, command)?).map_err(CallError::Api)?);
+    let encoded = |command: &Command| {
+        Ok::<_, CliError>(
+            encode_command(&proposals::wrapped(context, command)?).map_err(CallError::Api)?,
+        )
+    };
     let commands = commands.iter().map(encoded).collect::<Result<Vec<_>, _>>()?;
     let at_least = match &context.common.at {
         Some(At::AtLeast(receipt)) => Some(receipt.clone()),
         _other => None,
     };
     let request = PreviewRequest { commands, without_impact, at_least };
-    no_older(newest, async || Ok(context.api.preview(request.clone()).await?), |reply| reply.revision).await
+    no_older(
+        newest,
+        async || Ok(context.api.preview(request.clone()).await?),
+        |reply| reply.revision,
+    )
+    .await
 }
 
 /// Reports what commands would do, without changing anything.
-pub(crate) async fn preview<A: Api>(context: &Context<'_, A>, commands: &[Command], out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn preview<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let newest = match &context.common.at {
         None | Some(At::Linearizable) => context.newest().await,
         Some(_) => Revision(0),
@@ -273,7 +331,11 @@ pub(crate) async fn preview<A: Api>(context: &Context<'_, A>, commands: &[Comman
 }
 
 /// Reports a preview. `more` holds additional fields for `--json`.
-pub fn report_preview(reply: &PreviewReply, out: &mut Out<'_>, more: Value) -> Result<Exit, CliError> {
+pub fn report_preview(
+    reply: &PreviewReply,
+    out: &mut Out<'_>,
+    more: Value,
+) -> Result<Exit, CliError> {
     let exit = if reply.rejected.is_some() { Exit::Failed } else { Exit::Done };
     out.verdict = exit;
     if out.json {
@@ -288,7 +350,11 @@ pub fn report_preview(reply: &PreviewReply, out: &mut Out<'_>, more: Value) -> R
         out.note(&format!("at revision {} this would be {}", reply.revision, rejection(body)))?;
         return Ok(exit);
     }
-    out.line(&format!("preview at revision {}: {}", reply.revision, bailiwick_policy::impact::counted(reply.changes_total, "change")))?;
+    out.line(&format!(
+        "preview at revision {}: {}",
+        reply.revision,
+        bailiwick_policy::impact::counted(reply.changes_total, "change")
+    ))?;
     for change in reply.changes.iter().take(CHANGES_SHOWN_MAX) {
         out.lines(show::change_lines(change))?;
     }

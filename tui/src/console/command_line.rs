@@ -32,8 +32,17 @@ pub struct Asked {
 }
 
 /// Asks what a command line changes or prints. Imports and exports take long: others are asked beside them.
-pub fn ask(model: &mut Model, words: Vec<String>, about: Option<ObjectId>, form: Option<Box<Form>>) {
-    let key = if words.iter().any(|word| matches!(word.as_str(), "export" | "import")) { answers::TRIAL } else { QueryKey::Words };
+pub fn ask(
+    model: &mut Model,
+    words: Vec<String>,
+    about: Option<ObjectId>,
+    form: Option<Box<Form>>,
+) {
+    let key = if words.iter().any(|word| matches!(word.as_str(), "export" | "import")) {
+        answers::TRIAL
+    } else {
+        QueryKey::Words
+    };
     if model.asked.contains_key(&key) {
         let text = "the command before is still being asked about: wait for its answer";
         return match form {
@@ -46,7 +55,13 @@ pub fn ask(model: &mut Model, words: Vec<String>, about: Option<ObjectId>, form:
 }
 
 /// Asks a command line by this query, in place of the one that was asked by it before.
-pub fn ask_as(model: &mut Model, key: QueryKey, words: Vec<String>, about: Option<ObjectId>, form: Option<Box<Form>>) {
+pub fn ask_as(
+    model: &mut Model,
+    key: QueryKey,
+    words: Vec<String>,
+    about: Option<ObjectId>,
+    form: Option<Box<Form>>,
+) {
     model.requests.forget(key);
     // A credential that is listed may be another organisation's.
     let org = about.as_ref().map_or_else(|| model.org.clone(), |id| id.org().cloned());
@@ -57,12 +72,22 @@ pub fn ask_as(model: &mut Model, key: QueryKey, words: Vec<String>, about: Optio
 /// A command line on the present state. Its output can be as wide as the screen.
 pub fn asking(model: &Model, words: Vec<String>) -> CommandLine {
     let columns = usize::from(model.size.0.saturating_sub(2));
-    CommandLine { words, org: model.org.clone(), at: model.at(), columns, sha256: None, expect: None }
+    CommandLine {
+        words,
+        org: model.org.clone(),
+        at: model.at(),
+        columns,
+        sha256: None,
+        expect: None,
+    }
 }
 
 /// The queries for the command lines whose answers are awaited.
 pub fn queries(model: &Model) -> impl Iterator<Item = Query> {
-    model.asked.iter().map(|(key, asked)| Query::read(*key, Read::Answer(asked.line.clone()), Fresh::Once))
+    model
+        .asked
+        .iter()
+        .map(|(key, asked)| Query::read(*key, Read::Answer(asked.line.clone()), Fresh::Once))
 }
 
 /// Handles the answer to a command line.
@@ -88,7 +113,9 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
             }
         }
         Ok(_) => {}
-        Err(error) if key == answers::ANSWER => answers::show(model, asked.line.words, (Tone::Bad, vec![error.to_string()]), is_busy),
+        Err(error) if key == answers::ANSWER => {
+            answers::show(model, asked.line.words, (Tone::Bad, vec![error.to_string()]), is_busy)
+        }
         Err(error) if error == cancelled() => {
             model.notify(Tone::Plain, "no longer waited for: nothing was staged");
             if let Some(form) = asked.form.filter(|_| model.overlay.is_none()) {
@@ -96,27 +123,46 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
             }
         }
         Err(error) => match asked.form {
-            Some(form) if !is_busy => Form { error: Some(error.to_string()), ..*form }.reopen(model),
+            Some(form) if !is_busy => {
+                Form { error: Some(error.to_string()), ..*form }.reopen(model)
+            }
             form => {
                 form.into_iter().for_each(|form| form.keep(model));
                 let refused = if error.is_temporary() { "" } else { " refused" };
-                model.notify(Tone::Bad, format!("{}{refused}: {error}", asked.title.unwrap_or_else(|| quoted(&asked.line.words))));
+                model.notify(
+                    Tone::Bad,
+                    format!(
+                        "{}{refused}: {error}",
+                        asked.title.unwrap_or_else(|| quoted(&asked.line.words))
+                    ),
+                );
             }
         },
     }
 }
 
-fn stage(model: &mut Model, Asked { line: CommandLine { words, .. }, title, about, mut form, .. }: Asked, change: Change) {
+fn stage(
+    model: &mut Model,
+    Asked { line: CommandLine { words, .. }, title, about, mut form, .. }: Asked,
+    change: Change,
+) {
     let Change { commands, warnings, reason, mut secret } = change;
     let title = title.unwrap_or_else(|| quoted(&words));
     if commands.is_empty() {
         model.notify(Tone::Plain, "nothing to change");
     } else if let Some(refused) = form.as_ref().and_then(|form| form.corrects)
-        && model.stage.get_mut(refused).is_some_and(|staged| matches!(staged.phase, Phase::Refused(_)))
+        && model
+            .stage
+            .get_mut(refused)
+            .is_some_and(|staged| matches!(staged.phase, Phase::Refused(_)))
     {
         pipeline::keeping_cursor(model, |stage| stage.remove(refused));
     }
-    let ready = commands.into_iter().map(|command| Staged { target: about.clone(), words: Some(words.clone()), ..Staged::new(title.clone(), command) });
+    let ready = commands.into_iter().map(|command| Staged {
+        target: about.clone(),
+        words: Some(words.clone()),
+        ..Staged::new(title.clone(), command)
+    });
     for id in pipeline::stage(model, ready) {
         if let Some(staged) = model.stage.get_mut(id) {
             staged.reason.clone_from(&reason);
@@ -138,22 +184,42 @@ pub fn of_org(org: Option<&OrgCode>, words: &[&str]) -> Vec<String> {
 /// The arguments that print a list, filtered by a text; none if no subcommand does. `noun` names the rows.
 pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<Vec<String>> {
     let flag = |name: &str, value: Option<&str>| value.map(|value| format!("--{name}={value}"));
-    let status = |active: &Option<bool>, off: &str| active.map(|active| if active { "--active".to_owned() } else { off.to_owned() });
+    let status = |active: &Option<bool>, off: &str| {
+        active.map(|active| if active { "--active".to_owned() } else { off.to_owned() })
+    };
     let (noun, flags) = match list {
         List::Stores { zone, concept, group, active, .. } => {
             let (group, how) = match group {
-                Some(GroupFilter::Explicit(group)) => (Some(group.as_str()), Some("--explicit".to_owned())),
+                Some(GroupFilter::Explicit(group)) => {
+                    (Some(group.as_str()), Some("--explicit".to_owned()))
+                }
                 Some(GroupFilter::Effective(group)) => (Some(group.as_str()), None),
                 Some(GroupFilter::Inheriting) => (None, Some("--inheriting".to_owned())),
                 None => (None, None),
             };
-            let (zone, concept) = (zone.as_ref().map(ZoneCode::as_str), concept.as_ref().map(ConceptCode::as_str));
-            ("store", vec![flag("zone", zone), flag("concept", concept), flag("group", group), how, status(active, "--suspended")])
+            let (zone, concept) =
+                (zone.as_ref().map(ZoneCode::as_str), concept.as_ref().map(ConceptCode::as_str));
+            (
+                "store",
+                vec![
+                    flag("zone", zone),
+                    flag("concept", concept),
+                    flag("group", group),
+                    how,
+                    status(active, "--suspended"),
+                ],
+            )
         }
-        List::Tills { store } => ("till", vec![flag("store", store.as_ref().map(StoreCode::as_str))]),
-        List::Endpoints { resource, .. } => ("endpoint", vec![flag("resource", resource.as_ref().map(ResourceId::as_str))]),
+        List::Tills { store } => {
+            ("till", vec![flag("store", store.as_ref().map(StoreCode::as_str))])
+        }
+        List::Endpoints { resource, .. } => {
+            ("endpoint", vec![flag("resource", resource.as_ref().map(ResourceId::as_str))])
+        }
         List::Groups { active } => ("access-group", vec![status(active, "--inactive")]),
-        List::Only { list, active, kind: None } if matches!(**list, List::Groups { .. }) => ("access-group", vec![status(active, "--inactive")]),
+        List::Only { list, active, kind: None } if matches!(**list, List::Groups { .. }) => {
+            ("access-group", vec![status(active, "--inactive")])
+        }
         List::Only { .. } | List::Members { .. } => return None,
         _ => (noun, Vec::new()),
     };
@@ -176,5 +242,9 @@ pub fn parsed(line: &str, flags: &[String]) -> Result<Vec<String>, String> {
     let words = shell_words::split(line).map_err(|_| "a quote isn't closed".to_owned())?;
     let words = words.strip_prefix(&["bailiwick".to_owned()]).unwrap_or(&words);
     let words = words.strip_prefix(flags).unwrap_or(words);
-    if words.is_empty() { Err("some words are needed, such as `user list`".to_owned()) } else { Ok(words.to_vec()) }
+    if words.is_empty() {
+        Err("some words are needed, such as `user list`".to_owned())
+    } else {
+        Ok(words.to_vec())
+    }
 }

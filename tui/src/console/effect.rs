@@ -4,8 +4,9 @@
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::{Item, ListQuery};
 use bailiwick_rpc::api::{
-    At, AuditEntry, AuditQuery, AuditReply, CheckRequest, ClusterStatus, DeniesReply, DeniesRequest, ExplainReply, GetReply, LintReply,
-    ListReply, OutcomeReply, PreviewReply, PreviewRequest, SubmitRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    At, AuditEntry, AuditQuery, AuditReply, CheckRequest, ClusterStatus, DeniesReply,
+    DeniesRequest, ExplainReply, GetReply, LintReply, ListReply, OutcomeReply, PreviewReply,
+    PreviewRequest, SubmitRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use crossterm::event::Event;
 
@@ -69,7 +70,9 @@ impl Response {
             Self::Explain(reply) => (reply.reply.revision, reply.reply.staleness_ms),
             Self::Preview(_, reply) => (reply.revision, 0),
             Self::Audit(reply) => (reply.revision, 0),
-            Self::Watch(reply) => (reply.events.last().map(|event| event.revision).unwrap_or_default(), 0),
+            Self::Watch(reply) => {
+                (reply.events.last().map(|event| event.revision).unwrap_or_default(), 0)
+            }
             _ => (Revision(0), 0),
         }
     }
@@ -79,12 +82,19 @@ impl Response {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Effect {
     /// Send a read after a delay. It replaces the read that is under way for the same query.
-    Read { ticket: Ticket, read: Read, delay_ms: u64 },
+    Read {
+        ticket: Ticket,
+        read: Read,
+        delay_ms: u64,
+    },
     Cancel(Ticket),
     /// Send an edit exactly as it was previewed.
     Write(SubmitRequest),
     /// Ask for the outcome of a write, after a delay.
-    AskOutcome { id: RequestId, delay_ms: u64 },
+    AskOutcome {
+        id: RequestId,
+        delay_ms: u64,
+    },
     /// Run a command line that was tried and confirmed. It reports its progress.
     Run(CommandLine),
     Copy(String),
@@ -97,15 +107,30 @@ pub enum Effect {
 
 /// Something that has happened.
 #[derive(Clone, PartialEq, Debug)]
-#[expect(clippy::large_enum_variant, reason = "few are on their way at a time, and the large one is an answer that somebody waits for")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "few are on their way at a time, and the large one is an answer that somebody waits for"
+)]
 pub enum Msg {
     /// The time: milliseconds of a monotonic clock, and milliseconds of the wall clock since 1970.
-    Clock { mono_ms: u64, wall_ms: u64 },
+    Clock {
+        mono_ms: u64,
+        wall_ms: u64,
+    },
     Input(Event),
-    Reply { ticket: Ticket, result: Result<Response, CallError> },
-    Written { id: RequestId, written: Written },
+    Reply {
+        ticket: Ticket,
+        result: Result<Response, CallError>,
+    },
+    Written {
+        id: RequestId,
+        written: Written,
+    },
     /// The answer to `Effect::AskOutcome`, or why there is none.
-    Outcome { id: RequestId, result: Result<OutcomeReply, CallError> },
+    Outcome {
+        id: RequestId,
+        result: Result<OutcomeReply, CallError>,
+    },
     Health(Health),
     /// A line of progress from `Effect::Run`.
     Progress(String),

@@ -18,14 +18,26 @@ pub const STORE_COLUMNS: &str = "zone:CODE concept:CODE (each with all below it)
 
 /// Splits a filter into the values of its columns and free text. `columns` names the columns that exist, as in `zone:CODE
 /// status:…`. A column without a value is an error: a blank behind the colon must not widen the filter.
-pub fn split<'a>(text: &'a str, columns: &str) -> Result<(BTreeMap<&'a str, &'a str>, String), String> {
-    let known = |column: &str| columns.split_whitespace().filter_map(|word| word.split_once(':')).any(|(name, _)| name == column);
+pub fn split<'a>(
+    text: &'a str,
+    columns: &str,
+) -> Result<(BTreeMap<&'a str, &'a str>, String), String> {
+    let known = |column: &str| {
+        columns
+            .split_whitespace()
+            .filter_map(|word| word.split_once(':'))
+            .any(|(name, _)| name == column)
+    };
     let (mut found, mut words) = (BTreeMap::new(), Vec::new());
     for word in text.split_whitespace() {
         match word.split_once(':') {
             None => words.push(word),
-            Some((column, _)) if !known(column) => return Err(format!("`{column}:` is no column here: {columns}")),
-            Some((column, "")) => return Err(format!("`{column}:` has no value right behind it: {columns}")),
+            Some((column, _)) if !known(column) => {
+                return Err(format!("`{column}:` is no column here: {columns}"));
+            }
+            Some((column, "")) => {
+                return Err(format!("`{column}:` has no value right behind it: {columns}"));
+            }
             Some((column, value)) => _ = found.insert(column, value),
         }
     }
@@ -53,13 +65,32 @@ fn id<T: FromStr<Err: Display>>(text: &str) -> Result<T, String> {
 
 /// Whether a filter of stores matches the store in a row. Its text is in the form for searches.
 pub fn matches((list, text): &(List, String), row: &Item, model: &Model) -> bool {
-    let (List::Stores { zone, concept, group, active, .. }, Item::Store { store, group: effective, closed_by, .. }) = (list, row) else { return false };
-    let is_group = |named: &GroupId| effective.as_ref().is_some_and(|(id, name)| id == named || fold(name) == fold(named.as_str()));
-    zone.as_ref().is_none_or(|of| store.zone.as_ref().is_some_and(|zone| is_within(model, QueryKey::Zones, zone.as_str(), of.as_str())))
-        && concept.as_ref().is_none_or(|of| store.concept.as_ref().is_some_and(|concept| is_within(model, QueryKey::Concepts, concept.as_str(), of.as_str())))
-        && active.is_none_or(|active| closed_by.is_none() == active)
+    let (
+        List::Stores { zone, concept, group, active, .. },
+        Item::Store { store, group: effective, closed_by, .. },
+    ) = (list, row)
+    else {
+        return false;
+    };
+    let is_group = |named: &GroupId| {
+        effective
+            .as_ref()
+            .is_some_and(|(id, name)| id == named || fold(name) == fold(named.as_str()))
+    };
+    zone.as_ref().is_none_or(|of| {
+        store
+            .zone
+            .as_ref()
+            .is_some_and(|zone| is_within(model, QueryKey::Zones, zone.as_str(), of.as_str()))
+    }) && concept.as_ref().is_none_or(|of| {
+        store.concept.as_ref().is_some_and(|concept| {
+            is_within(model, QueryKey::Concepts, concept.as_str(), of.as_str())
+        })
+    }) && active.is_none_or(|active| closed_by.is_none() == active)
         && group.as_ref().is_none_or(|group| match group {
-            GroupFilter::Explicit(id) => store.group.as_ref().is_some_and(|own| own == id || is_group(id)),
+            GroupFilter::Explicit(id) => {
+                store.group.as_ref().is_some_and(|own| own == id || is_group(id))
+            }
             GroupFilter::Inheriting => store.group.is_none(),
             GroupFilter::Effective(id) => is_group(id),
         })
@@ -70,7 +101,9 @@ pub fn matches((list, text): &(List, String), row: &Item, model: &Model) -> bool
 pub fn status(word: &str, opposite: &str) -> Result<bool, String> {
     let words = [("active", true), ("inactive", false), ("suspended", false)];
     let found = words.into_iter().find(|(name, _)| name.starts_with(word));
-    found.map(|(_, active)| active).ok_or_else(|| format!("`{word}` is no status: it is `active` or `{opposite}`"))
+    found
+        .map(|(_, active)| active)
+        .ok_or_else(|| format!("`{word}` is no status: it is `active` or `{opposite}`"))
 }
 
 /// Replaces the value of a column in the text of a filter, or removes the column.
@@ -88,9 +121,19 @@ mod tests {
 
     #[test]
     fn a_filter_names_columns_and_free_text() {
-        let (list, text) = parse_stores("zone:north group:=pos status:act market street").expect("it reads");
+        let (list, text) =
+            parse_stores("zone:north group:=pos status:act market street").expect("it reads");
         let group = Some(GroupFilter::Explicit("pos".parse().expect("an id")));
-        assert_eq!(list, List::Stores { zone: "north".parse().ok(), concept: None, group, active: Some(true), below: true });
+        assert_eq!(
+            list,
+            List::Stores {
+                zone: "north".parse().ok(),
+                concept: None,
+                group,
+                active: Some(true),
+                below: true
+            }
+        );
         assert_eq!(text, "market street");
     }
 
@@ -100,7 +143,10 @@ mod tests {
         assert!(only(List::Users, "zone:x").is_err());
         assert!(parse_stores("zone: west").expect_err("no value").contains("zone:CODE"));
         assert!(parse_stores("north-7zone:").is_err());
-        assert_eq!(only(List::Users, "status:in till").map(|(_, text)| text), Ok("till".to_owned()));
+        assert_eq!(
+            only(List::Users, "status:in till").map(|(_, text)| text),
+            Ok("till".to_owned())
+        );
     }
 
     #[test]

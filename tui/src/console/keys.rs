@@ -16,7 +16,23 @@ use super::stage::pipeline::preview_again;
 use super::widgets::dialog::{Overlay, ask_to_quit};
 
 /// The names of keys that are no characters.
-const NAMED: [&str; 15] = ["enter", "esc", "space", "tab", "backtab", "backspace", "delete", "up", "down", "left", "right", "pgup", "pgdn", "home", "end"];
+const NAMED: [&str; 15] = [
+    "enter",
+    "esc",
+    "space",
+    "tab",
+    "backtab",
+    "backspace",
+    "delete",
+    "up",
+    "down",
+    "left",
+    "right",
+    "pgup",
+    "pgdn",
+    "home",
+    "end",
+];
 
 /// The name of a key, as bindings and the configuration write it: `ctrl-l`, `pgdn`, `a`, `A`. Shift is in the character.
 pub fn name_of(key: &KeyEvent) -> String {
@@ -33,7 +49,11 @@ pub fn name_of(key: &KeyEvent) -> String {
 fn check_name(name: &str) -> Result<(), String> {
     let key = name.strip_prefix("ctrl-").unwrap_or(name);
     let is_key = key.chars().count() == 1 || NAMED.contains(&key);
-    if is_key { Ok(()) } else { Err(format!("`{name}` is no key: write `a`, `A`, `ctrl-a`, `enter`, `pgdn` or the like")) }
+    if is_key {
+        Ok(())
+    } else {
+        Err(format!("`{name}` is no key: write `a`, `A`, `ctrl-a`, `enter`, `pgdn` or the like"))
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -61,27 +81,67 @@ pub type Run = fn(&mut Model, &mut Effects);
 
 impl Binding {
     /// Creates a binding that acts on the row under the cursor and is always available.
-    pub const fn new(name: &'static str, keys: &'static str, label: &'static str, help: &'static str, run: Run) -> Self {
-        Self { name, keys, label, help, writes: false, moves: false, rowless: false, can: |_| Ok(()), run }
+    pub const fn new(
+        name: &'static str,
+        keys: &'static str,
+        label: &'static str,
+        help: &'static str,
+        run: Run,
+    ) -> Self {
+        Self {
+            name,
+            keys,
+            label,
+            help,
+            writes: false,
+            moves: false,
+            rowless: false,
+            can: |_| Ok(()),
+            run,
+        }
     }
 
     /// Creates a binding that changes something.
-    pub const fn change(name: &'static str, keys: &'static str, label: &'static str, help: &'static str, run: Run) -> Self {
+    pub const fn change(
+        name: &'static str,
+        keys: &'static str,
+        label: &'static str,
+        help: &'static str,
+        run: Run,
+    ) -> Self {
         Self { writes: true, ..Self::new(name, keys, label, help, run) }
     }
 
     /// Creates a binding that changes the record under the cursor.
-    pub const fn change_record(name: &'static str, keys: &'static str, label: &'static str, help: &'static str, run: Run) -> Self {
+    pub const fn change_record(
+        name: &'static str,
+        keys: &'static str,
+        label: &'static str,
+        help: &'static str,
+        run: Run,
+    ) -> Self {
         Self::change(name, keys, label, help, run).when(has_record)
     }
 
     /// Creates a binding that makes something new, which needs no row.
-    pub const fn create(name: &'static str, keys: &'static str, label: &'static str, help: &'static str, run: Run) -> Self {
+    pub const fn create(
+        name: &'static str,
+        keys: &'static str,
+        label: &'static str,
+        help: &'static str,
+        run: Run,
+    ) -> Self {
         Self::change(name, keys, label, help, run).rowless()
     }
 
     /// Creates a binding that leads to another view or pane.
-    const fn lead(name: &'static str, keys: &'static str, label: &'static str, help: &'static str, run: Run) -> Self {
+    const fn lead(
+        name: &'static str,
+        keys: &'static str,
+        label: &'static str,
+        help: &'static str,
+        run: Run,
+    ) -> Self {
         Self::new(name, keys, label, help, run).rowless().moves()
     }
 
@@ -114,16 +174,24 @@ impl Binding {
             Ok(()) => (self.run)(model, fx),
             // Esc on the home screen and the end of the history need no message.
             Err(_) if self.moves => {}
-            Err(reason) => model.notify(Tone::Warn, format!("{}: {reason}", self.name.replace('-', " "))),
+            Err(reason) => {
+                model.notify(Tone::Warn, format!("{}: {reason}", self.name.replace('-', " ")))
+            }
         }
     }
 }
 
 /// The filter key. Each screen that has a filter has it, after its own keys.
-static FILTER: Binding = Binding::new("filter", "/", "filter", "filter; a column is named as in `zone:north`", |model, _| {
-    model.is_filtering = true;
-    model.filters.entry(model.view).or_default().select();
-})
+static FILTER: Binding = Binding::new(
+    "filter",
+    "/",
+    "filter",
+    "filter; a column is named as in `zone:north`",
+    |model, _| {
+        model.is_filtering = true;
+        model.filters.entry(model.view).or_default().select();
+    },
+)
 .rowless();
 
 /// The keys that work everywhere, unless a screen binds the same key.
@@ -223,8 +291,15 @@ impl Keymap {
             keys.split_whitespace().try_for_each(check_name)?;
             let mut named = map.rows.iter_mut().filter(|(_, row, _)| row.name == name).peekable();
             if named.peek().is_none() {
-                let all: BTreeSet<String> = map.rows.iter().map(|(_, row, _)| format!("{} ({})", row.name, row.keys)).collect();
-                return Err(format!("`{name}` is no action: there are {}", Vec::from_iter(all).join(", ")));
+                let all: BTreeSet<String> = map
+                    .rows
+                    .iter()
+                    .map(|(_, row, _)| format!("{} ({})", row.name, row.keys))
+                    .collect();
+                return Err(format!(
+                    "`{name}` is no action: there are {}",
+                    Vec::from_iter(all).join(", ")
+                ));
             }
             named.for_each(|(.., of)| *of = keys.trim().to_owned());
         }
@@ -234,11 +309,16 @@ impl Keymap {
     /// Checks that each key has one action in each view, and that there is a key to quit.
     fn check(&self) -> Result<(), String> {
         let mut taken = BTreeMap::new();
-        let all = self.rows.iter().flat_map(|(view, row, keys)| keys.split_whitespace().map(move |key| (view, key, row.name)));
+        let all = self.rows.iter().flat_map(|(view, row, keys)| {
+            keys.split_whitespace().map(move |key| (view, key, row.name))
+        });
         for (view, key, name) in all {
             if let Some(other) = taken.insert((view, key), name).filter(|other| *other != name) {
-                let place = view.map_or("everywhere".to_owned(), |view| format!("in {}", view.title()));
-                return Err(format!("`{key}` is both `{other}` and `{name}` {place}: give one of them another key"));
+                let place =
+                    view.map_or("everywhere".to_owned(), |view| format!("in {}", view.title()));
+                return Err(format!(
+                    "`{key}` is both `{other}` and `{name}` {place}: give one of them another key"
+                ));
             }
         }
         let quits = self.rows.iter().any(|(_, row, keys)| row.name == "quit" && !keys.is_empty());
@@ -246,13 +326,17 @@ impl Keymap {
     }
 
     pub fn binding(&self, view: View, key: &str) -> Option<&'static Binding> {
-        self.of_view(view).find(|(.., keys)| keys.split_whitespace().any(|other| other == key)).map(|(_, row, _)| row)
+        self.of_view(view)
+            .find(|(.., keys)| keys.split_whitespace().any(|other| other == key))
+            .map(|(_, row, _)| row)
     }
 
     /// The bindings that apply in a view, its own first: whether it is the view's own, the action, and its keys.
     pub fn of_view(&self, view: View) -> impl Iterator<Item = (bool, &'static Binding, &str)> {
         let rows = |of: Option<View>| self.rows.iter().filter(move |(view, ..)| *view == of);
-        rows(Some(view)).chain(rows(None)).map(|(view, row, keys)| (view.is_some(), *row, keys.as_str()))
+        rows(Some(view))
+            .chain(rows(None))
+            .map(|(view, row, keys)| (view.is_some(), *row, keys.as_str()))
     }
 
     /// Like `of_view`, without the actions whose keys do something else in the view.
@@ -260,7 +344,9 @@ impl Keymap {
         // The first action with a key has it. `any` would stop before an action has taken all of its keys.
         let mut taken = BTreeMap::new();
         let mut has = move |row: &Binding, key| *taken.entry(key).or_insert(row.name) == row.name;
-        self.of_view(view).filter(move |(_, row, keys)| keys.is_empty() || keys.split_whitespace().filter(|key| has(row, *key)).count() > 0)
+        self.of_view(view).filter(move |(_, row, keys)| {
+            keys.is_empty() || keys.split_whitespace().filter(|key| has(row, *key)).count() > 0
+        })
     }
 
     /// The first key of an action, for messages that mention it.
@@ -295,23 +381,41 @@ mod tests {
     fn a_key_is_shown_only_beside_what_it_does() {
         let map = Keymap::default();
         for view in View::ALL {
-            let does = |row: &Binding, key: &str| map.binding(*view, key).is_some_and(|binding| binding.name == row.name);
-            let wanted = map.of_view(*view).filter(|(_, row, keys)| keys.split_whitespace().any(|key| does(row, key)));
-            assert!(map.pressed_in(*view).map(|(_, row, _)| row.name).eq(wanted.map(|(_, row, _)| row.name)), "{view:?}");
+            let does = |row: &Binding, key: &str| {
+                map.binding(*view, key).is_some_and(|binding| binding.name == row.name)
+            };
+            let wanted = map
+                .of_view(*view)
+                .filter(|(_, row, keys)| keys.split_whitespace().any(|key| does(row, key)));
+            assert!(
+                map.pressed_in(*view)
+                    .map(|(_, row, _)| row.name)
+                    .eq(wanted.map(|(_, row, _)| row.name)),
+                "{view:?}"
+            );
         }
     }
 
     #[test]
     fn the_configuration_remaps_by_name() {
-        let remapped = |name: &str, keys: &str| Keymap::remapped(&BTreeMap::from([(name.to_owned(), keys.to_owned())]));
+        let remapped = |name: &str, keys: &str| {
+            Keymap::remapped(&BTreeMap::from([(name.to_owned(), keys.to_owned())]))
+        };
         let map = remapped("mark", "M ctrl-m").expect("it reads");
         let name = |key: &str| map.binding(View::Allocate, key).map(|row| row.name);
         assert_eq!((name("M"), name("space")), (Some("mark"), None));
         let unknown = remapped("fly", "m").err().unwrap_or_default();
-        assert!(unknown.starts_with("`fly` is no action: there are ") && unknown.contains(", suspend-or-resume (A), "), "{unknown}");
+        assert!(
+            unknown.starts_with("`fly` is no action: there are ")
+                && unknown.contains(", suspend-or-resume (A), "),
+            "{unknown}"
+        );
         assert!(remapped("mark", "hyper-m").is_err());
         let wrong = remapped("mark", "a").err();
-        assert_eq!(wrong.as_deref(), Some("`a` is both `mark` and `allocate` in Allocate: give one of them another key"));
+        assert_eq!(
+            wrong.as_deref(),
+            Some("`a` is both `mark` and `allocate` in Allocate: give one of them another key")
+        );
         assert!(remapped("quit", "").is_err());
     }
 }

@@ -116,7 +116,9 @@ impl Listing {
             Some(wanted) => wanted,
             None if self.seeking.is_some() => return None,
             None if may && self.outdated => Seek::Start,
-            None if may && self.more_after && self.cursor + margin >= self.rows.len() => Seek::After,
+            None if may && self.more_after && self.cursor + margin >= self.rows.len() => {
+                Seek::After
+            }
             None if may && self.more_before && self.cursor < margin => Seek::Before,
             None if due => Seek::Again,
             None => return None,
@@ -132,7 +134,9 @@ impl Listing {
             Seek::Again if self.more_before => (first().map_or(Anchor::Start, Anchor::From), held),
             Seek::Again => (Anchor::Start, if self.more_after { held } else { whole }),
             Seek::Before => (first().map_or(Anchor::End, Anchor::Before), page),
-            Seek::After => (self.rows.last().map(Item::key).map_or(Anchor::Start, Anchor::After), page),
+            Seek::After => {
+                (self.rows.last().map(Item::key).map_or(Anchor::Start, Anchor::After), page)
+            }
         };
         self.seeking = Some(seek);
         Some(ListQuery { anchor, limit, ..self.query.clone() })
@@ -143,12 +147,19 @@ impl Listing {
         let (Some(seek), Some(window)) = (self.seeking.take(), window) else { return };
         let (shown, was) = (std::mem::take(&mut self.rows), self.cursor);
         (self.rows, self.more_before, self.more_after) = match seek {
-            Seek::Before => ([window.items, shown.clone()].concat(), window.more_before, self.more_after),
-            Seek::After => ([shown.clone(), window.items].concat(), self.more_before, window.more_after),
-            Seek::Start | Seek::End | Seek::Again => (window.items, window.more_before, window.more_after),
+            Seek::Before => {
+                ([window.items, shown.clone()].concat(), window.more_before, self.more_after)
+            }
+            Seek::After => {
+                ([shown.clone(), window.items].concat(), self.more_before, window.more_after)
+            }
+            Seek::Start | Seek::End | Seek::Again => {
+                (window.items, window.more_before, window.more_after)
+            }
         };
         // A list that is too long to be loaded whole loses the rows farthest from the cursor.
-        let held_max = if seek == Seek::Start { self.query.limit } else { ROWS_HELD_MAX.max(shown.len()) };
+        let held_max =
+            if seek == Seek::Start { self.query.limit } else { ROWS_HELD_MAX.max(shown.len()) };
         if self.rows.len() > held_max && (self.more_before || self.more_after) {
             let over = self.rows.len() - held_max;
             if seek == Seek::After {
@@ -163,14 +174,17 @@ impl Listing {
             Seek::Start => (self.cursor, self.top) = (self.first_place(shown.get(was)), 0),
             Seek::End => {
                 self.cursor = self.rows.len();
-                self.offset = window.total.map(|total| total.saturating_sub(self.rows.len() as u64));
+                self.offset =
+                    window.total.map(|total| total.saturating_sub(self.rows.len() as u64));
             }
             Seek::Again => self.cursor = self.place_after(&shown),
             Seek::Before | Seek::After => {
                 // The cursor stays on its row, and that in its place on the screen.
                 self.cursor = self.place_after(&shown);
                 self.top = (self.top + self.cursor).saturating_sub(was);
-                self.offset = self.offset.map(|offset| (offset + was as u64).saturating_sub(self.cursor as u64));
+                self.offset = self
+                    .offset
+                    .map(|offset| (offset + was as u64).saturating_sub(self.cursor as u64));
             }
         }
         if !self.more_before {
@@ -183,7 +197,9 @@ impl Listing {
 
     /// Whether the wanted rows aren't loaded yet, and a read for them is under way.
     pub fn is_expected(&self) -> bool {
-        self.seeking.is_some_and(|seek| self.outdated || self.rows.is_empty() || matches!(seek, Seek::Start | Seek::End))
+        self.seeking.is_some_and(|seek| {
+            self.outdated || self.rows.is_empty() || matches!(seek, Seek::Start | Seek::End)
+        })
     }
 
     /// Moves the cursor within the loaded rows. At their edge it stops until the next page has come.
@@ -199,7 +215,11 @@ impl Listing {
 
     /// Moves the cursor to the first row or the last, of the whole list.
     pub fn go_to_edge(&mut self, first: bool) {
-        let (more, seek, by) = if first { (self.more_before, Seek::Start, isize::MIN) } else { (self.more_after, Seek::End, isize::MAX) };
+        let (more, seek, by) = if first {
+            (self.more_before, Seek::Start, isize::MIN)
+        } else {
+            (self.more_after, Seek::End, isize::MAX)
+        };
         if more {
             self.wanted = Some(seek);
         } else {
@@ -212,7 +232,11 @@ impl Listing {
     fn place_after(&self, shown: &[Item]) -> usize {
         let places: BTreeMap<String, usize> = self.rows.iter().map(Item::key).zip(0..).collect();
         let (before, after) = shown.split_at(self.cursor.min(shown.len()));
-        after.iter().chain(before.iter().rev()).find_map(|row| places.get(&row.key()).copied()).unwrap_or(self.cursor)
+        after
+            .iter()
+            .chain(before.iter().rev())
+            .find_map(|row| places.get(&row.key()).copied())
+            .unwrap_or(self.cursor)
     }
 
     /// The rows from the one with this key to the cursor, whichever comes first; none if that row isn't loaded.
@@ -230,7 +254,10 @@ impl Listing {
     fn first_place(&self, here: Option<&Item>) -> usize {
         let text = fold(&self.query.text);
         if text.is_empty() {
-            return here.filter(|_| self.outdated).and_then(|row| self.place_of(&row.key())).unwrap_or(0);
+            return here
+                .filter(|_| self.outdated)
+                .and_then(|row| self.place_of(&row.key()))
+                .unwrap_or(0);
         }
         let rank = |row: &Item| {
             let key = fold(&row.key());

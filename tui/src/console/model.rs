@@ -10,6 +10,7 @@ use bailiwick_rpc::api::{At, Receipt, WhoAmI};
 use crossterm::event::{Event, KeyCode};
 use ratatui::layout::Rect;
 
+use super::command_line::Asked;
 use super::keys::Keymap;
 use super::listing::Listing;
 use super::query::{Load, QueryKey, Requests};
@@ -20,7 +21,6 @@ use super::text_input::TextInput;
 use super::theme::Theme;
 use super::tour;
 use super::widgets::dialog::{Form, Overlay};
-use super::command_line::Asked;
 use crate::api::Health;
 
 /// Milliseconds of waiting after which the header marks what is shown as stale.
@@ -144,18 +144,57 @@ pub struct Model {
 
 impl Model {
     /// Creates the state of a console that has read nothing yet.
-    pub fn new(org: Option<OrgCode>, environment: &str, read_only: bool, theme: Theme, keymap: Keymap) -> Self {
+    pub fn new(
+        org: Option<OrgCode>,
+        environment: &str,
+        read_only: bool,
+        theme: Theme,
+        keymap: Keymap,
+    ) -> Self {
         let environment = environment.to_owned();
-        Self { size: (80, 24), theme, keymap, environment, read_only, org, history: vec![View::Pulse], ..Self::default() }
+        Self {
+            size: (80, 24),
+            theme,
+            keymap,
+            environment,
+            read_only,
+            org,
+            history: vec![View::Pulse],
+            ..Self::default()
+        }
     }
 
     /// Switches to another org, as if the console had been started for it.
     pub fn enter(&mut self, org: OrgCode) {
         let mut old = std::mem::take(self);
         old.requests.forget_all();
-        let Self { size, now_ms, wall_ms, flags, health, revision, receipt, requests, who, cluster, .. } = old;
+        let Self {
+            size,
+            now_ms,
+            wall_ms,
+            flags,
+            health,
+            revision,
+            receipt,
+            requests,
+            who,
+            cluster,
+            ..
+        } = old;
         let new = Self::new(Some(org), &old.environment, old.read_only, old.theme, old.keymap);
-        *self = Self { size, now_ms, wall_ms, flags, health, revision, receipt, requests, who, cluster, ..new };
+        *self = Self {
+            size,
+            now_ms,
+            wall_ms,
+            flags,
+            health,
+            revision,
+            receipt,
+            requests,
+            who,
+            cluster,
+            ..new
+        };
     }
 
     /// The state that reads ask for: never one older than the last change made from this console.
@@ -170,7 +209,11 @@ impl Model {
 
     /// The message for a list without rows, and a hint: `empty`, unless there may be rows that the caller doesn't see.
     pub fn none<'a>(&self, empty: (&'a str, &'a str)) -> (&'a str, &'a str) {
-        if self.sees_all() { empty } else { ("none that you may see", "! whoami says what you hold") }
+        if self.sees_all() {
+            empty
+        } else {
+            ("none that you may see", "! whoami says what you hold")
+        }
     }
 
     /// Whether side panes are left out.
@@ -201,10 +244,21 @@ impl Model {
 
     /// Whether the answer to a query is there, and if not, why.
     pub fn load(&self, key: QueryKey) -> Load {
-        let refused = if self.view.age_query() == Some(key) { (self.view.screen().queries)(self).err() } else { None };
+        let refused = if self.view.age_query() == Some(key) {
+            (self.view.screen().queries)(self).err()
+        } else {
+            None
+        };
         match (refused, self.requests.error(key)) {
             (Some(why), _) => Load::Refused(why),
-            (None, _) if self.lists.get(&key).is_some_and(|list| list.rows.is_empty() && list.is_expected()) => Load::Loading,
+            (None, _)
+                if self
+                    .lists
+                    .get(&key)
+                    .is_some_and(|list| list.rows.is_empty() && list.is_expected()) =>
+            {
+                Load::Loading
+            }
             (None, Some(error)) => Load::Failed(error.clone()),
             (None, None) => self.requests.answered(key).map_or(Load::Loading, |_| Load::Ready),
         }
@@ -229,7 +283,11 @@ impl Model {
     /// The text of a view's filter. While it is being typed, a column at its end that has no value yet is left out.
     pub fn filter_text(&self, view: View) -> &str {
         let text = self.filters.get(&view).map_or("", |filter| filter.value().trim());
-        if self.is_filtering && text.ends_with(':') { text.rsplit_once(char::is_whitespace).map_or("", |(before, _)| before) } else { text }
+        if self.is_filtering && text.ends_with(':') {
+            text.rsplit_once(char::is_whitespace).map_or("", |(before, _)| before)
+        } else {
+            text
+        }
     }
 
     /// Puts a text into the filter of a view.

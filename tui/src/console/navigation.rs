@@ -38,7 +38,11 @@ pub fn step(model: &mut Model, by: isize) {
         let before = cursor.at;
         cursor.at = cursor.at.saturating_add_signed(by).min(end);
         let scroll = if cursor.at == before { cursor.scroll } else { 0 };
-        let (first, last) = if let Focus::RowsOverText(_) = focus { scroll_lines(model).1 } else { (0, usize::MAX) };
+        let (first, last) = if let Focus::RowsOverText(_) = focus {
+            scroll_lines(model).1
+        } else {
+            (0, usize::MAX)
+        };
         model.cursors.entry(model.view).or_default().scroll = scroll.min(last).max(first);
     }
 }
@@ -81,7 +85,8 @@ pub fn sort_next(model: &mut Model, reverse: bool) {
     let Some(mut list) = model.lists.remove(&key) else { return };
     let (column, backwards) = list.order;
     let columns = listed_in(view, pane).0.len();
-    list.order = if reverse { (column, !backwards) } else { ((column + 1) % columns.max(1), false) };
+    list.order =
+        if reverse { (column, !backwards) } else { ((column + 1) % columns.max(1), false) };
     let here = list.current().map(Item::key).unwrap_or_default();
     query::sort(model, key, list.order, &mut list.rows);
     list.go_to(&here);
@@ -132,14 +137,21 @@ pub fn is_expected(model: &Model) -> bool {
     if let Some(key) = awaited(model) {
         return model.requests.since(key).is_some();
     }
-    list_with_keys(model).and_then(|key| model.lists.get(&key)).is_some_and(super::listing::Listing::is_expected)
+    list_with_keys(model)
+        .and_then(|key| model.lists.get(&key))
+        .is_some_and(super::listing::Listing::is_expected)
 }
 
 /// Whether the keys have waited long enough for what they are for. Other answers don't count.
 pub fn is_late(model: &Model) -> bool {
     // The palette searches several lists.
-    let Some(key) = awaited(model).or_else(|| list_with_keys(model)) else { return is_waiting(model) };
-    model.requests.since(key).is_some_and(|since| model.now_ms.saturating_sub(since) >= WAIT_CANCEL_MS)
+    let Some(key) = awaited(model).or_else(|| list_with_keys(model)) else {
+        return is_waiting(model);
+    };
+    model
+        .requests
+        .since(key)
+        .is_some_and(|since| model.now_ms.saturating_sub(since) >= WAIT_CANCEL_MS)
 }
 
 /// The list that has the keys: a picker's, else the view's.

@@ -16,7 +16,13 @@ const PLACES_MAX: usize = 100_000;
 /// The queries that load the zones and concepts.
 pub fn queries(model: &Model) -> [Query; 2] {
     [(QueryKey::Zones, List::Zones), (QueryKey::Concepts, List::Concepts)].map(|(key, list)| {
-        let query = ListQuery { org: model.org.clone(), list, text: String::new(), anchor: Default::default(), limit: PAGE_ROWS_MAX };
+        let query = ListQuery {
+            org: model.org.clone(),
+            list,
+            text: String::new(),
+            anchor: Default::default(),
+            limit: PAGE_ROWS_MAX,
+        };
         Query::read(key, Read::ListAll(query, model.at(), PLACES_MAX), Fresh::OnChange)
     })
 }
@@ -35,22 +41,28 @@ pub fn place<'a>(model: &'a Model, key: QueryKey, code: &str) -> Option<&'a Item
 /// Zones directly below a zone, or directly under the org. To somebody with few rights, a zone may be shown though the one
 /// above it isn't: it counts as directly under the org.
 pub fn zones_below<'a>(model: &'a Model, zone: Option<&'a str>) -> impl Iterator<Item = &'a Item> {
-    loaded(model, QueryKey::Zones).into_iter().flatten().filter(move |below| match (zone, codes(below).1) {
-        (None, Some(above)) => place(model, QueryKey::Zones, above).is_none(),
-        (zone, above) => above == zone,
+    loaded(model, QueryKey::Zones).into_iter().flatten().filter(move |below| {
+        match (zone, codes(below).1) {
+            (None, Some(above)) => place(model, QueryKey::Zones, above).is_none(),
+            (zone, above) => above == zone,
+        }
     })
 }
 
 /// Whether a zone or a concept is `of` or lies below it.
 pub fn is_within(model: &Model, key: QueryKey, code: &str, of: &str) -> bool {
-    successors(Some(code), |here| codes(place(model, key, here)?).1).take(TREE_LEVELS_MAX + 1).any(|here| here == of)
+    successors(Some(code), |here| codes(place(model, key, here)?).1)
+        .take(TREE_LEVELS_MAX + 1)
+        .any(|here| here == of)
 }
 
 /// The code of a zone or a concept, and that of the place above it.
 fn codes(place: &Item) -> (&str, Option<&str>) {
     match place {
         Item::Zone { zone, .. } => (zone.code.as_str(), zone.parent.as_ref().map(ZoneCode::as_str)),
-        Item::Concept { concept, .. } => (concept.code.as_str(), concept.parent.as_ref().map(ConceptCode::as_str)),
+        Item::Concept { concept, .. } => {
+            (concept.code.as_str(), concept.parent.as_ref().map(ConceptCode::as_str))
+        }
         _ => ("", None),
     }
 }

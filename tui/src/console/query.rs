@@ -9,6 +9,7 @@ use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::WatchRequest;
 
+use super::command_line;
 use super::effect::{Effect, Effects, Read, Response};
 use super::listing::{Listing, PAGE_ROWS};
 use super::model::Model;
@@ -17,7 +18,6 @@ use super::screens::pulse::CHANGES_MAX;
 use super::screens::records;
 use super::widgets::dialog;
 use super::widgets::table::{Cell, first_shown, natural};
-use super::command_line;
 use crate::api::CallError;
 
 /// Milliseconds that a query waits for the next key while something is being typed, and a detail for the cursor to rest.
@@ -94,7 +94,13 @@ impl Query {
 
     /// Creates a query for a list of the present org, filtered by `text`.
     pub fn rows(model: &Model, key: QueryKey, list: List, text: impl Into<String>) -> Self {
-        let query = ListQuery { org: model.org.clone(), list, text: text.into(), anchor: Anchor::Start, limit: PAGE_ROWS };
+        let query = ListQuery {
+            org: model.org.clone(),
+            list,
+            text: text.into(),
+            anchor: Anchor::Start,
+            limit: PAGE_ROWS,
+        };
         Self::read(key, Read::List(query, model.at()), Fresh::OnChange)
     }
 
@@ -187,8 +193,16 @@ impl Requests {
     }
 
     /// Notes an answer and returns its read, or none if a newer read has replaced it.
-    pub fn take(&mut self, ticket: Ticket, result: &Result<Response, CallError>, now_ms: u64) -> Option<Read> {
-        let asked = self.asked.get_mut(&ticket.key).filter(|asked| asked.generation == ticket.generation && asked.waiting)?;
+    pub fn take(
+        &mut self,
+        ticket: Ticket,
+        result: &Result<Response, CallError>,
+        now_ms: u64,
+    ) -> Option<Read> {
+        let asked = self
+            .asked
+            .get_mut(&ticket.key)
+            .filter(|asked| asked.generation == ticket.generation && asked.waiting)?;
         asked.took_ms = now_ms.saturating_sub(asked.at_ms);
         asked.waiting = false;
         match result {
@@ -216,7 +230,8 @@ impl Requests {
         }
         self.generation += 1;
         let generation = self.generation;
-        self.asked.insert(key, Asked { generation, read, revision, at_ms, took_ms: 0, waiting: true });
+        self.asked
+            .insert(key, Asked { generation, read, revision, at_ms, took_ms: 0, waiting: true });
         Ticket { key, generation }
     }
 }
@@ -238,7 +253,9 @@ fn is_due(model: &Model, query: &Query) -> bool {
             (None, Fresh::Every(ms)) => rested_ms >= ms,
             // What takes long on a slow line is asked for less often, so that there is room for others.
             (None, Fresh::OnChange) => {
-                rested_ms >= LISTS_EVERY_MS.max(10 * asked.took_ms) || rested_ms >= REFRESH_EVERY_MS.max(2 * asked.took_ms) && model.revision > asked.revision
+                rested_ms >= LISTS_EVERY_MS.max(10 * asked.took_ms)
+                    || rested_ms >= REFRESH_EVERY_MS.max(2 * asked.took_ms)
+                        && model.revision > asked.revision
             }
         }
 }
@@ -255,36 +272,67 @@ pub fn sync(model: &mut Model, fx: &mut Effects) {
     let mut queries = own.unwrap_or_default();
     queries.extend(dialog::queries(model));
     // The trial of an import, say, is waited for on its own screen.
-    let asked = model.asked.keys().copied().filter(|key| !matches!(key, QueryKey::Data(view, _) if *view != model.view));
-    model.shown = queries.iter().map(|query| query.key).chain(model.view.age_query()).chain([QueryKey::WhoAmI]).chain(asked).collect();
+    let asked = model
+        .asked
+        .keys()
+        .copied()
+        .filter(|key| !matches!(key, QueryKey::Data(view, _) if *view != model.view));
+    model.shown = queries
+        .iter()
+        .map(|query| query.key)
+        .chain(model.view.age_query())
+        .chain([QueryKey::WhoAmI])
+        .chain(asked)
+        .collect();
     for query in queries.into_iter().chain(always(model)) {
         ask(model, query, fx);
     }
     let height = model.list_rows();
     for (key, list) in &mut model.lists {
-        let height = if *key == QueryKey::Picker { height.min(dialog::PICKER_ROWS) } else { height };
+        let height =
+            if *key == QueryKey::Picker { height.min(dialog::PICKER_ROWS) } else { height };
         list.top = first_shown(list.top, list.cursor, list.rows.len(), height);
     }
 }
 
 /// The queries that are sent on every screen.
 fn always(model: &Model) -> Vec<Query> {
-    let every_ms = if model.view.age_query() == Some(QueryKey::Status) { STATUS_EVERY_MS.0 } else { STATUS_EVERY_MS.1 };
+    let every_ms = if model.view.age_query() == Some(QueryKey::Status) {
+        STATUS_EVERY_MS.0
+    } else {
+        STATUS_EVERY_MS.1
+    };
     let status = Query::read(QueryKey::Status, Read::Status, Fresh::Every(every_ms));
     let mut queries = vec![status, Query::read(QueryKey::WhoAmI, Read::WhoAmI, Fresh::OnChange)];
     if model.who.is_some() {
         queries.push(match &model.org {
-            Some(org) => Query::read(QueryKey::Org, Read::Get(ObjectId::Org(org.clone()), model.at()), Fresh::OnChange),
+            Some(org) => Query::read(
+                QueryKey::Org,
+                Read::Get(ObjectId::Org(org.clone()), model.at()),
+                Fresh::OnChange,
+            ),
             None => Query::rows(model, QueryKey::Org, List::Orgs, "").with(|query| query.limit = 1),
         });
         // Without a start, the answer only says how far the cluster is.
-        let pause_ms = model.now_ms.saturating_sub(model.requests.answered(QueryKey::Watch).unwrap_or_default());
+        let pause_ms = model
+            .now_ms
+            .saturating_sub(model.requests.answered(QueryKey::Watch).unwrap_or_default());
         let (from, receipt) = match model.requests.reply(QueryKey::Watch) {
-            Some((_, Response::Watch(reply))) if pause_ms < WATCH_PAUSE_MS => (Some(reply.next), reply.receipt.clone()),
+            Some((_, Response::Watch(reply))) if pause_ms < WATCH_PAUSE_MS => {
+                (Some(reply.next), reply.receipt.clone())
+            }
             _ => (None, None),
         };
-        let request = WatchRequest { org: model.org.clone(), from, receipt, max: CHANGES_MAX, wait_ms: if from.is_some() { WATCH_WAIT_MS } else { 0 } };
-        queries.extend((!model.frozen).then(|| Query::read(QueryKey::Watch, Read::Watch(request), Fresh::Every(WATCH_REST_MS))));
+        let request = WatchRequest {
+            org: model.org.clone(),
+            from,
+            receipt,
+            max: CHANGES_MAX,
+            wait_ms: if from.is_some() { WATCH_WAIT_MS } else { 0 },
+        };
+        queries.extend((!model.frozen).then(|| {
+            Query::read(QueryKey::Watch, Read::Watch(request), Fresh::Every(WATCH_REST_MS))
+        }));
     }
     queries.extend(command_line::queries(model));
     queries
@@ -294,19 +342,28 @@ fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
     let due = is_due(model, &query);
     let Query { key, read, .. } = query;
     let sent = match &read {
-        Read::List(wanted, at) if matches!(key, QueryKey::Picker | QueryKey::Palette(_) | QueryKey::Rows(..) | QueryKey::Branch(_)) => {
+        Read::List(wanted, at)
+            if matches!(
+                key,
+                QueryKey::Picker | QueryKey::Palette(_) | QueryKey::Rows(..) | QueryKey::Branch(_)
+            ) =>
+        {
             let list = model.lists.entry(key).or_insert_with(|| Listing::new(wanted.clone()));
             // While a new filter loads, the old rows stay on the screen. The list of a pane depends on the cursor of the main one.
             list.aim(wanted, !matches!(key, QueryKey::Rows(_, 1..)));
-            list.next_query(due, model.requests.error(key).is_some()).map(|query| Read::List(query, at.clone()))
+            list.next_query(due, model.requests.error(key).is_some())
+                .map(|query| Read::List(query, at.clone()))
         }
         read => due.then(|| read.clone()),
     };
     let Some(sent) = sent else { return };
-    let is_detail = matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..)) && model.view != View::Pulse;
-    let delay_ms = if is_detail || model.overlay.is_some() || model.is_filtering { REST_MS } else { 0 };
+    let is_detail =
+        matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..)) && model.view != View::Pulse;
+    let delay_ms =
+        if is_detail || model.overlay.is_some() || model.is_filtering { REST_MS } else { 0 };
     // The delay doesn't count as waiting: the time starts when the read is sent.
-    let ticket = model.requests.issue(key, read, model.revision, model.now_ms.saturating_add(delay_ms));
+    let ticket =
+        model.requests.issue(key, read, model.revision, model.now_ms.saturating_add(delay_ms));
     fx.push(Effect::Read { ticket, read: sent, delay_ms });
 }
 
@@ -318,7 +375,8 @@ pub fn cancelled() -> CallError {
 /// Handles the answer to the query of a list: a page of rows, or an error.
 pub fn on_list(model: &mut Model, key: QueryKey, result: Result<Response, CallError>) {
     let mut window = if let Ok(Response::List(reply)) = result { Some(reply.window) } else { None };
-    if let Some(whole) = window.as_mut().filter(|window| !window.more_before && !window.more_after) {
+    if let Some(whole) = window.as_mut().filter(|window| !window.more_before && !window.more_after)
+    {
         let order = model.lists.get(&key).map(|list| list.order).unwrap_or_default();
         sort(model, key, order, &mut whole.items);
     }
@@ -330,7 +388,13 @@ pub fn on_list(model: &mut Model, key: QueryKey, result: Result<Response, CallEr
 /// Sorts all rows of a list by one of its columns, with numbers in natural order.
 pub fn sort(model: &Model, key: QueryKey, (column, backwards): (usize, bool), rows: &mut [Item]) {
     let cell = |item: &Item| match key {
-        QueryKey::Rows(view, pane) => records::cells(model, records::listed_in(view, pane).0.get(column..=column).unwrap_or_default(), item).pop().unwrap_or_default(),
+        QueryKey::Rows(view, pane) => records::cells(
+            model,
+            records::listed_in(view, pane).0.get(column..=column).unwrap_or_default(),
+            item,
+        )
+        .pop()
+        .unwrap_or_default(),
         _ => Cell::default(),
     };
     rows.sort_by_cached_key(|item| (cell(item).order(), natural(&item.key())));

@@ -83,7 +83,16 @@ pub async fn run<B: Backend, A: Api, H: Host>(
     let mut signals = signals.fuse();
     let (answers, mut inbox) = mpsc::unbounded_channel();
     let mut health = api.health();
-    let mut runtime = Runtime { terminal, model, api, host, answers, reads: HashMap::new(), writes: JoinSet::new(), started: Instant::now() };
+    let mut runtime = Runtime {
+        terminal,
+        model,
+        api,
+        host,
+        answers,
+        reads: HashMap::new(),
+        writes: JoinSet::new(),
+        started: Instant::now(),
+    };
     let size = runtime.terminal.size()?;
     runtime.model.size = (size.width, size.height);
     // The first frame is painted before anything is asked.
@@ -93,7 +102,11 @@ pub async fn run<B: Backend, A: Api, H: Host>(
     runtime.model.health = health.borrow_and_update().clone();
 
     while !runtime.model.quit {
-        let clock = if runtime.model.waiting_ms().is_some_and(|waiting| waiting < WAIT_CANCEL_MS) { CLOCK_WAITING } else { CLOCK };
+        let clock = if runtime.model.waiting_ms().is_some_and(|waiting| waiting < WAIT_CANCEL_MS) {
+            CLOCK_WAITING
+        } else {
+            CLOCK
+        };
         let wake_at = if is_drawn { Instant::now() + clock } else { drawn + FRAME };
         let first = tokio::select! {
             biased;
@@ -139,7 +152,9 @@ pub async fn run<B: Backend, A: Api, H: Host>(
 
 impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
     fn clock(&mut self) -> Result<(), B::Error> {
-        let wall_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
+        let wall_ms = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .map_or(0, |since| since.as_millis() as u64);
         // Never 0, which the model uses for "never".
         let mono_ms = self.started.elapsed().as_millis() as u64 + 1;
         self.take(Msg::Clock { mono_ms, wall_ms })
@@ -159,8 +174,14 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                         sleep(Duration::from_millis(delay_ms)).await;
                         let result = match read {
                             Read::Answer(asking) => {
-                                let told = spawn_blocking(move || Handle::current().block_on(answer(&*api, &asking))).await;
-                                told.unwrap_or_else(|lost| Err(CallError::Refused(lost.to_string()))).map(Response::Answer)
+                                let told = spawn_blocking(move || {
+                                    Handle::current().block_on(answer(&*api, &asking))
+                                })
+                                .await;
+                                told.unwrap_or_else(|lost| {
+                                    Err(CallError::Refused(lost.to_string()))
+                                })
+                                .map(Response::Answer)
                             }
                             read => request(&*api, read).await,
                         };
@@ -176,7 +197,9 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                     }
                 }
                 Effect::Write(request) => {
-                    self.writes.spawn(tell(answers, async move { Msg::Written { id: request.request_id, written: api.submit(request).await } }));
+                    self.writes.spawn(tell(answers, async move {
+                        Msg::Written { id: request.request_id, written: api.submit(request).await }
+                    }));
                 }
                 Effect::AskOutcome { id, delay_ms } => {
                     tokio::spawn(tell(answers, async move {
@@ -197,7 +220,9 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                         })
                     });
                     self.writes.spawn(tell(answers, async move {
-                        let ended = running.await.unwrap_or_else(|lost| Err(CliError::Local(lost.to_string())));
+                        let ended = running
+                            .await
+                            .unwrap_or_else(|lost| Err(CliError::Local(lost.to_string())));
                         Msg::Ended(ended.map_err(|trouble| trouble.to_string()))
                     }));
                 }
@@ -208,8 +233,12 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                     let screen = self.draw().map(|frame| text_of(frame.buffer))?;
                     self.model.masked = false;
                     match self.host.dump(&screen) {
-                        Ok(path) => self.model.notify(Tone::Good, format!("the screen is in {path}")),
-                        Err(why) => self.model.notify(Tone::Bad, format!("the screen was not written: {why}")),
+                        Ok(path) => {
+                            self.model.notify(Tone::Good, format!("the screen is in {path}"))
+                        }
+                        Err(why) => self
+                            .model
+                            .notify(Tone::Bad, format!("the screen was not written: {why}")),
                     }
                 }
                 Effect::Redraw => self.redraw()?,
@@ -263,7 +292,8 @@ pub fn text_of(buffer: &Buffer) -> String {
     let line = |row: &[Cell]| {
         // A wide character covers the cells after it.
         let next = |at: &usize| Some(at + usize::from(width(row.get(*at)?.symbol())).max(1));
-        let text: String = successors(Some(0), next).filter_map(|at| row.get(at)).map(Cell::symbol).collect();
+        let text: String =
+            successors(Some(0), next).filter_map(|at| row.get(at)).map(Cell::symbol).collect();
         format!("{}\n", text.trim_end())
     };
     buffer.content.chunks(usize::from(buffer.area.width).max(1)).map(line).collect()
@@ -274,15 +304,21 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
     match read {
         Read::WhoAmI => api.whoami().await.map(Response::WhoAmI),
         Read::List(query, at) => api.list(query, at).await.map(Response::List),
-        Read::ListAll(query, at, most) => list_all(api, &query, Some(most), &at).await.map(|listed| Response::ListAll(listed.items, listed.more)),
+        Read::ListAll(query, at, most) => list_all(api, &query, Some(most), &at)
+            .await
+            .map(|listed| Response::ListAll(listed.items, listed.more)),
         Read::Get(id, at) => api.get(id, at).await.map(Response::Get),
         Read::Watch(request) => api.watch(request).await.map(Response::Watch),
         Read::Status => api.cluster_status(false).await.map(Response::Status),
-        Read::Preview(request) => api.preview(request).await.map(|reply| Response::Preview(api.new_request_id(), reply)),
+        Read::Preview(request) => {
+            api.preview(request).await.map(|reply| Response::Preview(api.new_request_id(), reply))
+        }
         Read::Explain(request) => api.explain(request).await.map(Response::Explain),
         Read::WhoCan(request) => api.who_can(request).await.map(Response::WhoCan),
         Read::Audit(query) => api.audit(query).await.map(Response::Audit),
-        Read::AuditEntry(revision) => api.audit_entry(revision).await.map(|entry| Response::AuditEntry(Box::new(entry))),
+        Read::AuditEntry(revision) => {
+            api.audit_entry(revision).await.map(|entry| Response::AuditEntry(Box::new(entry)))
+        }
         Read::Denies(request) => api.denies(request).await.map(Response::Denies),
         Read::Lint(org) => api.lint(org).await.map(Response::Lint),
         // Command lines are answered on a thread of their own.

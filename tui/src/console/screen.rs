@@ -154,7 +154,9 @@ pub const BLANK: Screen = Screen {
     age_query: None,
     awaits: |model| match (model.view.screen().focus)(model) {
         // The rows of a screen that loads no list come with its first answer.
-        Focus::Rows(0) | Focus::RowsOverText(0) => model.view.age_query().filter(|key| model.requests.answered(*key).is_none()),
+        Focus::Rows(0) | Focus::RowsOverText(0) => {
+            model.view.age_query().filter(|key| model.requests.answered(*key).is_none())
+        }
         _ => None,
     },
     queries: |_| Ok(Vec::new()),
@@ -216,8 +218,10 @@ pub fn travel(model: &mut Model, to: usize) {
 
 /// Opens the first screen of a digit, or the next one if the console already shows one of them.
 pub fn open_digit(model: &mut Model, digit: &str) {
-    let views = View::DIGITS.iter().find(|(of, _)| *of == digit).map_or(&[][..], |(_, views)| views);
-    let next = views.iter().position(|view| *view == model.view).map_or(0, |at| (at + 1) % views.len());
+    let views =
+        View::DIGITS.iter().find(|(of, _)| *of == digit).map_or(&[][..], |(_, views)| views);
+    let next =
+        views.iter().position(|view| *view == model.view).map_or(0, |at| (at + 1) % views.len());
     if let Some(view) = views.get(next) {
         (view.screen().open)(model, *view);
     }

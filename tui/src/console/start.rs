@@ -33,12 +33,22 @@ pub fn need_terminal() -> Result<(), CliError> {
     if stdout().is_terminal() && stdin().is_terminal() {
         return Ok(());
     }
-    Err(CliError::Local("the console needs a terminal: run it in one, or use a subcommand (`bailiwick --help`)".to_owned()))
+    Err(CliError::Local(
+        "the console needs a terminal: run it in one, or use a subcommand (`bailiwick --help`)"
+            .to_owned(),
+    ))
 }
 
 /// Runs the console until the operator quits. It shows `org`; without one the caller's own, or the first one. `flags` lead to the same
 /// cluster on the command line.
-pub async fn start<A: Api>(api: A, org: Option<OrgCode>, environment: &str, flags: Vec<String>, read_only: bool, tour: bool) -> Result<(), CliError> {
+pub async fn start<A: Api>(
+    api: A,
+    org: Option<OrgCode>,
+    environment: &str,
+    flags: Vec<String>,
+    read_only: bool,
+    tour: bool,
+) -> Result<(), CliError> {
     let (theme, keymap) = configured(&home::environment)?;
     let mut model = Model::new(org, environment, read_only, Theme::new(theme), keymap);
     (model.flags, model.tour) = (flags, tour.then_some(0));
@@ -54,9 +64,12 @@ async fn run_in_terminal<A: Api>(api: A, model: &mut Model) -> std::io::Result<(
     // crossterm drops reverse video and bold along with colours under NO_COLOR. Our monochrome theme has no colours.
     crossterm::style::force_color_output(true);
     take()?;
-    let mut screen = Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(FRAME_BYTES, stdout())))?;
+    let mut screen =
+        Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(FRAME_BYTES, stdout())))?;
     // The terminal's events, until reading fails.
-    let events = EventStream::new().take_while(|event| ready(event.is_ok())).filter_map(|event| ready(event.ok()));
+    let events = EventStream::new()
+        .take_while(|event| ready(event.is_ok()))
+        .filter_map(|event| ready(event.ok()));
     let mut hangup = signal(SignalKind::hangup())?;
     // After a hangup crossterm's reader never returns (it reads nothing, again and again), so the event loop, which shares its
     // thread, can't react any more.
@@ -74,17 +87,29 @@ async fn run_in_terminal<A: Api>(api: A, model: &mut Model) -> std::io::Result<(
 
 fn signals() -> std::io::Result<impl Stream<Item = SignalKind>> {
     let of = |kind: SignalKind| {
-        signal(kind).map(|signal| stream::unfold(signal, move |mut signal| async move { signal.recv().await.map(|()| (kind, signal)) }).boxed())
+        signal(kind).map(|signal| {
+            stream::unfold(signal, move |mut signal| async move {
+                signal.recv().await.map(|()| (kind, signal))
+            })
+            .boxed()
+        })
     };
-    Ok(stream::select_all([of(SignalKind::terminate())?, of(SignalKind::hangup())?, of(SignalKind::interrupt())?, of(SUSPEND)?]))
+    Ok(stream::select_all([
+        of(SignalKind::terminate())?,
+        of(SignalKind::hangup())?,
+        of(SignalKind::interrupt())?,
+        of(SUSPEND)?,
+    ]))
 }
 
 /// Reads the theme and the keys from the user's configuration, which is the same for every cluster.
 fn configured(lookup: Lookup<'_>) -> Result<(ThemeName, Keymap), CliError> {
     // Without a home folder there is no configuration, and no file has the empty path.
     let path = Profiles::path(lookup).unwrap_or_default();
-    let console = Profiles::read(&path, lookup).map_err(|error| CliError::Local(error.to_string()))?.console;
-    let keymap = Keymap::remapped(&console.keys).map_err(|why| CliError::Local(format!("`{}`: [console.keys]: {why}", path.display())))?;
+    let console =
+        Profiles::read(&path, lookup).map_err(|error| CliError::Local(error.to_string()))?.console;
+    let keymap = Keymap::remapped(&console.keys)
+        .map_err(|why| CliError::Local(format!("`{}`: [console.keys]: {why}", path.display())))?;
     Ok((console.theme.unwrap_or_else(|| theme_of_terminal(lookup)), keymap))
 }
 
@@ -105,11 +130,17 @@ fn theme_of_terminal(lookup: Lookup<'_>) -> ThemeName {
 /// What would be lost with the console: secrets that the operator hasn't closed, the request ids of changes whose outcome is
 /// unknown, and the secrets that these may have brought into force.
 pub fn left_open(model: &Model) -> Vec<String> {
-    let mut told: Vec<String> = model.secrets.iter().map(|(what, token)| format!("the {what}: {}", token.reveal())).collect();
+    let mut told: Vec<String> = model
+        .secrets
+        .iter()
+        .map(|(what, token)| format!("the {what}: {}", token.reveal()))
+        .collect();
     for staged in &model.stage.edits {
         if let Some(id) = staged.phase.request() {
             told.push(format!("outcome unknown of request {id}: {}", staged.title()));
-            told.extend(staged.secret.as_ref().map(|(what, token)| format!("if it came into force, the {what}: {}", token.reveal())));
+            told.extend(staged.secret.as_ref().map(|(what, token)| {
+                format!("if it came into force, the {what}: {}", token.reveal())
+            }));
         }
     }
     told
@@ -122,18 +153,30 @@ mod tests {
     #[test]
     fn theme_and_keys_are_in_the_configuration() {
         let home = tempfile::tempdir().expect("a folder");
-        let lookup = |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.path().display().to_string());
+        let lookup =
+            |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.path().display().to_string());
         let file = home.path().join("bailiwick/config.toml");
         std::fs::create_dir(home.path().join("bailiwick")).expect("made");
         let read = |text: &str| {
             std::fs::write(&file, text).expect("written");
-            configured(&lookup).map(|(theme, keymap)| (theme, keymap.key(None, "dump"))).map_err(|error| error.to_string())
+            configured(&lookup)
+                .map(|(theme, keymap)| (theme, keymap.key(None, "dump")))
+                .map_err(|error| error.to_string())
         };
-        assert_eq!(read("[console]\ntheme = \"ascii\"\nkeys.dump = \"ctrl-d\""), Ok((ThemeName::Ascii, "ctrl-d".to_owned())));
+        assert_eq!(
+            read("[console]\ntheme = \"ascii\"\nkeys.dump = \"ctrl-d\""),
+            Ok((ThemeName::Ascii, "ctrl-d".to_owned()))
+        );
         for (wrong, told) in [
-            ("[console]\ntheme = \"pink\"", "line 2: unknown variant `pink`, expected one of `default`, `16`, `mono`, `ascii`"),
+            (
+                "[console]\ntheme = \"pink\"",
+                "line 2: unknown variant `pink`, expected one of `default`, `16`, `mono`, `ascii`",
+            ),
             ("[console]\ncolour = 1", "line 2: unknown field `colour`, expected `theme` or `keys`"),
-            ("[console.keys]\ndump = \"q\"", "[console.keys]: `q` is both `dump` and `quit` everywhere: give one of them another key"),
+            (
+                "[console.keys]\ndump = \"q\"",
+                "[console.keys]: `q` is both `dump` and `quit` everywhere: give one of them another key",
+            ),
         ] {
             assert_eq!(read(wrong), Err(format!("`{}`: {told}", file.display())));
         }
@@ -141,9 +184,16 @@ mod tests {
 
     #[test]
     fn a_terminal_without_utf_8_gets_ascii() {
-        let theme = |set: &[(&str, &str)]| theme_of_terminal(&|name| set.iter().find(|(of, _)| *of == name).map(|(_, value)| (*value).to_owned()));
+        let theme = |set: &[(&str, &str)]| {
+            theme_of_terminal(&|name| {
+                set.iter().find(|(of, _)| *of == name).map(|(_, value)| (*value).to_owned())
+            })
+        };
         assert_eq!(theme(&[("LANG", "en_GB.UTF-8"), ("LC_ALL", "C")]), ThemeName::Ascii);
-        assert_eq!(theme(&[("LANG", "C"), ("LC_CTYPE", "C.utf8"), ("LC_ALL", "")]), ThemeName::Sixteen);
+        assert_eq!(
+            theme(&[("LANG", "C"), ("LC_CTYPE", "C.utf8"), ("LC_ALL", "")]),
+            ThemeName::Sixteen
+        );
         assert_eq!(theme(&[]), ThemeName::Sixteen, "containers often have no locale");
     }
 }

@@ -8,7 +8,8 @@ use std::thread;
 use base64::Engine;
 use crossterm::event::{DisableBracketedPaste, EnableBracketedPaste};
 use crossterm::terminal::{
-    BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode,
+    BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen,
+    disable_raw_mode, enable_raw_mode,
 };
 use crossterm::{cursor, execute};
 use rustix::process::{Signal, getpgrp, getsid, kill_current_process_group};
@@ -35,7 +36,13 @@ pub fn take() -> std::io::Result<()> {
 /// Restores the terminal, and prints the panics that were kept until then.
 pub fn give_back() {
     // If a step fails, the others are tried all the same. There is nowhere to report the error.
-    let _left = execute!(stdout(), EndSynchronizedUpdate, DisableBracketedPaste, LeaveAlternateScreen, cursor::Show);
+    let _left = execute!(
+        stdout(),
+        EndSynchronizedUpdate,
+        DisableBracketedPaste,
+        LeaveAlternateScreen,
+        cursor::Show
+    );
     let _cooked = disable_raw_mode();
     if let Ok(mut panics) = PANICS.lock() {
         panics.drain(..).for_each(|panic| eprintln!("bailiwick: {panic}"));

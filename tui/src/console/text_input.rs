@@ -62,7 +62,12 @@ impl TextInput {
         if let InputRequest::InsertChar(character) = request {
             return self.insert(character.encode_utf8(&mut [0; 4]));
         }
-        let removes = matches!(request, InputRequest::DeletePrevChar | InputRequest::DeleteNextChar | InputRequest::DeletePrevWord);
+        let removes = matches!(
+            request,
+            InputRequest::DeletePrevChar
+                | InputRequest::DeleteNextChar
+                | InputRequest::DeletePrevWord
+        );
         if std::mem::take(&mut self.selected) && removes {
             self.input.reset();
             return true;

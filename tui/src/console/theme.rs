@@ -45,12 +45,19 @@ impl Theme {
             ThemeName::Sixteen => of_sixteen,
             ThemeName::Monochrome | ThemeName::Ascii => Color::Reset,
         };
-        let [dim, accent, bad] = [colour(0x8a8f98, Color::Reset), colour(0x56b4e9, Color::Cyan), colour(0xeb6e32, Color::LightRed)];
+        let [dim, accent, bad] = [
+            colour(0x8a8f98, Color::Reset),
+            colour(0x56b4e9, Color::Cyan),
+            colour(0xeb6e32, Color::LightRed),
+        ];
         let [on_bad, on_cursor] = [colour(0x141414, Color::Black), colour(0xf0f2f5, Color::White)];
         // Each role has a colour, and shapes: beside the colour, or in place of it.
         let is_plain = matches!(name, ThemeName::Monochrome | ThemeName::Ascii);
-        let role = |colour: Color, beside: Modifier, alone: Modifier| Style::new().fg(colour).add_modifier(if is_plain { alone } else { beside });
-        let (none, bold, underlined, reversed) = (Modifier::empty(), Modifier::BOLD, Modifier::UNDERLINED, Modifier::REVERSED);
+        let role = |colour: Color, beside: Modifier, alone: Modifier| {
+            Style::new().fg(colour).add_modifier(if is_plain { alone } else { beside })
+        };
+        let (none, bold, underlined, reversed) =
+            (Modifier::empty(), Modifier::BOLD, Modifier::UNDERLINED, Modifier::REVERSED);
         // The dark grey of the sixteen is the background in some palettes, such as Solarized Dark.
         let faint = if name == ThemeName::Default { none } else { Modifier::DIM };
         Self {
@@ -59,8 +66,11 @@ impl Theme {
             dim: role(dim, faint, faint),
             heading: role(dim, bold, underlined),
             accent: role(accent, bold, bold),
-            header: role(colour(0xf0f2f5, Color::Reset), none, reversed).bg(colour(0x242933, Color::Reset)),
-            cursor: role(on_cursor, bold, reversed).bg(colour(0x2d425c, Color::Blue)).remove_modifier(Modifier::DIM | Modifier::CROSSED_OUT),
+            header: role(colour(0xf0f2f5, Color::Reset), none, reversed)
+                .bg(colour(0x242933, Color::Reset)),
+            cursor: role(on_cursor, bold, reversed)
+                .bg(colour(0x2d425c, Color::Blue))
+                .remove_modifier(Modifier::DIM | Modifier::CROSSED_OUT),
             cursor_off: Style::new().add_modifier(underlined),
             marked: role(accent, none, bold),
             changed: role(colour(0xcc79a7, Color::Yellow), bold, bold | underlined),
@@ -79,12 +89,14 @@ impl Theme {
 /// The console's own signs, and below each what stands for it in ASCII. A sign stands beside a word, never instead of one: `✓` good,
 /// `▲` warning, `✗` bad, `◌` waiting, `±` staged, `●` marked, `★` the default, `◑` in part. Names keep their letters: there is no
 /// other way to write them.
-const SIGNS: (&str, &str) = (
-    "▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓",
-    ">>>*~~=%+++++!x?--|||..::##u^v",
-);
+const SIGNS: (&str, &str) = ("▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓", ">>>*~~=%+++++!x?--|||..::##u^v");
 
 /// What stands for a sign in ASCII.
 pub fn ascii(sign: &str) -> Option<char> {
-    SIGNS.0.chars().zip(SIGNS.1.chars()).find(|(own, _)| sign.starts_with(*own)).map(|(_, plain)| plain)
+    SIGNS
+        .0
+        .chars()
+        .zip(SIGNS.1.chars())
+        .find(|(own, _)| sign.starts_with(*own))
+        .map(|(_, plain)| plain)
 }

@@ -35,15 +35,22 @@ pub fn update(model: &mut Model, msg: Msg) -> Effects {
     match msg {
         Msg::Clock { mono_ms, wall_ms } => {
             model.now_ms = mono_ms;
-            let told = model.who.as_ref().and_then(|who| who.now).zip(model.requests.answered(QueryKey::WhoAmI));
-            model.wall_ms = told.map_or(wall_ms, |(now, then_ms)| now.0.saturating_add(mono_ms.saturating_sub(then_ms)));
+            let told = model
+                .who
+                .as_ref()
+                .and_then(|who| who.now)
+                .zip(model.requests.answered(QueryKey::WhoAmI));
+            model.wall_ms = told.map_or(wall_ms, |(now, then_ms)| {
+                now.0.saturating_add(mono_ms.saturating_sub(then_ms))
+            });
         }
         Msg::Input(event) => on_event(model, &event, &mut fx),
         Msg::Reply { ticket, result } => {
             let now_ms = model.now_ms;
             if let Some(read) = model.requests.take(ticket, &result, now_ms) {
                 // A node refuses the receipt itself if a backup was restored since.
-                if matches!(&result, Err(CallError::Api(no)) if no.message.starts_with("receipt ")) {
+                if matches!(&result, Err(CallError::Api(no)) if no.message.starts_with("receipt "))
+                {
                     model.receipt = None;
                 }
                 if result.is_err() && awaited(model) == Some(ticket.key) {
@@ -92,7 +99,10 @@ fn on_health(model: &mut Model, health: Health) {
         model.requests.restart();
     }
     // The client also moves to a node that is nearer. That needs no message.
-    let is_lost = model.health.node.is_some_and(|node| health.node != Some(node) && health.down.contains(&node));
+    let is_lost = model
+        .health
+        .node
+        .is_some_and(|node| health.node != Some(node) && health.down.contains(&node));
     if let Some(node) = health.node.filter(|_| health.connected && is_lost) {
         model.notify(Tone::Plain, format!("node {node} answers now; nothing was lost"));
     }
@@ -100,8 +110,14 @@ fn on_health(model: &mut Model, health: Health) {
 }
 
 /// Handles the answer to a read, or its error.
-pub fn on_response(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    model.revision = result.as_ref().map(|response| response.state().0).unwrap_or_default().max(model.revision);
+pub fn on_response(
+    model: &mut Model,
+    key: QueryKey,
+    read: &Read,
+    result: Result<Response, CallError>,
+) {
+    model.revision =
+        result.as_ref().map(|response| response.state().0).unwrap_or_default().max(model.revision);
     model.tree.outdated |= matches!(key, QueryKey::Org | QueryKey::Zones | QueryKey::Branch(_));
     if matches!(&result, Ok(Response::Watch(reply)) if reply.compacted.is_some()) {
         model.requests.restart();
@@ -114,18 +130,31 @@ pub fn on_response(model: &mut Model, key: QueryKey, read: &Read, result: Result
             model.who = Some(who);
         }
         (QueryKey::Org, Ok(Response::Get(reply))) => on_org(model, Some(reply.item)),
-        (QueryKey::Org, Ok(Response::List(reply))) => on_org(model, reply.window.items.into_iter().next()),
+        (QueryKey::Org, Ok(Response::List(reply))) => {
+            on_org(model, reply.window.items.into_iter().next())
+        }
         // The whole screen then says what to do.
-        (QueryKey::Org, Err(error)) if error.code() == ApiError::NOT_FOUND || error.code() == ApiError::FORBIDDEN && is_operator(model).is_err() => {
+        (QueryKey::Org, Err(error))
+            if error.code() == ApiError::NOT_FOUND
+                || error.code() == ApiError::FORBIDDEN && is_operator(model).is_err() =>
+        {
             // A user who sees no org is shown their own rights instead.
-            if !std::mem::replace(&mut model.no_org, true) && model.who.as_ref().is_some_and(|who| who.kind == "user") && model.view == View::Pulse {
+            if !std::mem::replace(&mut model.no_org, true)
+                && model.who.as_ref().is_some_and(|who| who.kind == "user")
+                && model.view == View::Pulse
+            {
                 answers::ask(model, vec!["whoami".to_owned()]);
             }
         }
         (QueryKey::Status, Ok(Response::Status(status))) => cluster::on_status(model, status),
         (QueryKey::Watch, Ok(Response::Watch(reply))) => on_watch(model, read, reply),
-        (key, result) if model.asked.contains_key(&key) => command_line::on_answer(model, key, result),
-        (QueryKey::Picker | QueryKey::Palette(_) | QueryKey::Rows(..) | QueryKey::Branch(_), result) => on_list(model, key, result),
+        (key, result) if model.asked.contains_key(&key) => {
+            command_line::on_answer(model, key, result)
+        }
+        (
+            QueryKey::Picker | QueryKey::Palette(_) | QueryKey::Rows(..) | QueryKey::Branch(_),
+            result,
+        ) => on_list(model, key, result),
         (QueryKey::Data(view, _), result) => (view.screen().respond)(model, key, read, result),
         (_, result) => (BLANK.respond)(model, key, read, result),
     }
@@ -145,7 +174,9 @@ fn on_event(model: &mut Model, event: &Event, fx: &mut Effects) {
         Event::Resize(columns, rows) => model.size = (*columns, *rows),
         Event::Key(key) if key.kind != KeyEventKind::Release => on_key(model, key, fx),
         // A paste mustn't overtake the keys typed before it: they may open the line that it is meant for.
-        Event::Paste(_) if !model.typeahead.is_empty() && is_expected(model) => model.typeahead.push(event.clone()),
+        Event::Paste(_) if !model.typeahead.is_empty() && is_expected(model) => {
+            model.typeahead.push(event.clone())
+        }
         Event::Paste(text) => on_paste(model, text),
         Event::Key(_) | Event::FocusGained | Event::FocusLost | Event::Mouse(_) => {}
     }
@@ -157,9 +188,13 @@ fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
         return;
     }
     // Alt and an arrow, or Esc and then F1, may come as Esc, `[` or `O`, digits and a letter: only the Esc counts. `Null` is the middle.
-    let last = model.last_key.replace((model.now_ms, key.code)).filter(|(then_ms, _)| model.now_ms.saturating_sub(*then_ms) <= SEQUENCE_MS);
+    let last = model
+        .last_key
+        .replace((model.now_ms, key.code))
+        .filter(|(then_ms, _)| model.now_ms.saturating_sub(*then_ms) <= SEQUENCE_MS);
     match (last.map(|(_, code)| code), key.code) {
-        (Some(KeyCode::Esc), KeyCode::Char('[' | 'O')) | (Some(KeyCode::Null), KeyCode::Char('[' | '0'..=';')) => {
+        (Some(KeyCode::Esc), KeyCode::Char('[' | 'O'))
+        | (Some(KeyCode::Null), KeyCode::Char('[' | '0'..=';')) => {
             return model.last_key = Some((model.now_ms, KeyCode::Null));
         }
         (Some(KeyCode::Null), KeyCode::Char(_)) => return,
@@ -168,7 +203,10 @@ fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
     let binding = model.keymap.binding(model.view, &name_of(key));
     model.confirming = None;
     // These keys work in every overlay, and on a screen too small for anything else.
-    let always = binding.filter(|row| matches!(row.name, "quit" | "suspend-console" | "redraw") && key.modifiers.contains(KeyModifiers::CONTROL));
+    let always = binding.filter(|row| {
+        matches!(row.name, "quit" | "suspend-console" | "redraw")
+            && key.modifiers.contains(KeyModifiers::CONTROL)
+    });
     if let Some(binding) = always {
         binding.perform(model, fx);
     } else if model.size.0 < SMALLEST.0 || model.size.1 < SMALLEST.1 {
@@ -177,7 +215,9 @@ fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
         // The key is handled when the list has loaded.
     } else if model.overlay.is_some() {
         dialog::on_key(model, key, fx);
-    } else if model.is_filtering && !matches!(key.code, KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown) {
+    } else if model.is_filtering
+        && !matches!(key.code, KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown)
+    {
         on_filter_key(model, key);
     } else if let Some(binding) = binding {
         binding.perform(model, fx);
@@ -195,11 +235,16 @@ fn waits(model: &mut Model, key: &KeyEvent, binding: Option<&Binding>) -> bool {
         return false;
     }
     let needs_row = match &model.overlay {
-        Some(Overlay::Picker(_) | Overlay::Palette { .. }) => matches!(key.code, KeyCode::Enter | KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown),
+        Some(Overlay::Picker(_) | Overlay::Palette { .. }) => matches!(
+            key.code,
+            KeyCode::Enter | KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown
+        ),
         Some(_) => return false,
         None => !model.is_filtering && binding.is_some_and(|binding| !binding.rowless),
     };
-    let waits = (needs_row || !model.typeahead.is_empty()) && is_expected(model) && (awaited(model).is_none() || !is_late(model));
+    let waits = (needs_row || !model.typeahead.is_empty())
+        && is_expected(model)
+        && (awaited(model).is_none() || !is_late(model));
     if waits {
         model.typeahead.push(Event::Key(*key));
     }
@@ -221,7 +266,8 @@ fn release(model: &mut Model, fx: &mut Effects) {
     }
     // An answer may have led to another question.
     settle(model, fx);
-    let failed = awaited(model).is_some() || list_with_keys(model).is_some_and(|key| model.load(key) != Load::Ready);
+    let failed = awaited(model).is_some()
+        || list_with_keys(model).is_some_and(|key| model.load(key) != Load::Ready);
     match is_expected(model) {
         true if !is_late(model) => return,
         true => return drop_typeahead(model, "is too long in coming"),
@@ -249,13 +295,20 @@ fn on_filter_key(model: &mut Model, key: &KeyEvent) {
 }
 
 fn on_paste(model: &mut Model, text: &str) {
-    let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(2 * LINE_CHARS_MAX).collect();
+    let text: String = text
+        .chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .take(2 * LINE_CHARS_MAX)
+        .collect();
     let fits = if model.overlay.is_some() {
         dialog::on_paste(model, text.trim())
     } else {
         !model.is_filtering || model.filters.entry(model.view).or_default().insert(text.trim())
     };
     if !fits {
-        model.notify(Tone::Warn, format!("nothing was pasted: a line takes {LINE_CHARS_MAX} characters"));
+        model.notify(
+            Tone::Warn,
+            format!("nothing was pasted: a line takes {LINE_CHARS_MAX} characters"),
+        );
     }
 }

@@ -36,7 +36,9 @@ pub fn parse_object(text: &str, org: Option<&OrgCode>) -> Result<ObjectId, Strin
     fn id<T: FromStr<Err: Display>>(kind: &str, text: &str) -> Result<T, String> {
         text.parse().map_err(|error| format!("{kind}: {error}"))
     }
-    let (kind, text) = text.split_once(':').ok_or_else(|| format!("`{text}` is no object: write KIND:ID, for instance store:north-7"))?;
+    let (kind, text) = text.split_once(':').ok_or_else(|| {
+        format!("`{text}` is no object: write KIND:ID, for instance store:north-7")
+    })?;
     match kind {
         "org" => return Ok(ObjectId::Org(id(kind, text)?)),
         "credential" => return Ok(ObjectId::Credential(id(kind, text)?)),
@@ -48,7 +50,9 @@ pub fn parse_object(text: &str, org: Option<&OrgCode>) -> Result<ObjectId, Strin
         "concept" => ObjectId::Concept(org, id(kind, text)?),
         "store" => ObjectId::Store(org, id(kind, text)?),
         "till" => {
-            let (store, till) = text.rsplit_once('/').ok_or_else(|| format!("`{text}` is no till: write STORE/TILL, for instance north-7/t1"))?;
+            let (store, till) = text.rsplit_once('/').ok_or_else(|| {
+                format!("`{text}` is no till: write STORE/TILL, for instance north-7/t1")
+            })?;
             ObjectId::Till(org, id("till", store)?, id("till", till)?)
         }
         "resource" => ObjectId::Resource(org, id(kind, text)?),
@@ -91,16 +95,20 @@ pub fn parse_lasting(text: &str) -> Result<Duration, String> {
 
 /// `MODULE/SUB-MODULE=ACTIONS`: letters of `VCEDA`, words, or `-` for none (UM-13).
 pub fn parse_module_grant(text: &str) -> Result<ModuleGrant, String> {
-    let (module, actions) = text
-        .rsplit_once('=')
-        .ok_or_else(|| format!("`{text}` is no grant: write `MODULE/SUB-MODULE=VC`, or `=-` for nothing"))?;
+    let (module, actions) = text.rsplit_once('=').ok_or_else(|| {
+        format!("`{text}` is no grant: write `MODULE/SUB-MODULE=VC`, or `=-` for nothing")
+    })?;
     let module: ModuleId = module.trim().parse().map_err(|error| format!("{error}"))?;
     Ok(ModuleGrant { module, actions: actions.parse()? })
 }
 
 /// `NAME:LEVEL`, or a level alone, which then is the name too (UM-16, UM-17).
 pub fn parse_designation(text: &str) -> Result<Designation, String> {
-    let wrong = || format!("`{text}` is no designation: write NAME:LEVEL, where the level is org, zone, concept or store");
+    let wrong = || {
+        format!(
+            "`{text}` is no designation: write NAME:LEVEL, where the level is org, zone, concept or store"
+        )
+    };
     let (name, level) = text.rsplit_once(':').unwrap_or((text, text));
     let level: PlaceLevel = level.parse().map_err(|_unknown| wrong())?;
     let name = name.trim();
@@ -115,7 +123,10 @@ pub const SCOPES: &[char] = &[' ', '\t', ',', '|'];
 
 /// Scopes separated by blanks, commas or `|`. One with a blank in it is quoted.
 pub fn parse_scopes(text: &str) -> Result<Vec<ScopeId>, String> {
-    split(text, SCOPES).iter().map(|word| word.parse().map_err(|error| format!("{error}"))).collect()
+    split(text, SCOPES)
+        .iter()
+        .map(|word| word.parse().map_err(|error| format!("{error}")))
+        .collect()
 }
 
 /// Permissions separated by commas or `|`: sub-modules have blanks in them.
@@ -135,9 +146,15 @@ mod tests {
     #[test]
     fn um_13_a_grant_is_a_sub_module_and_its_actions() {
         let grant = parse_module_grant("Member Care/Customer PII=view,approve").expect("a grant");
-        assert_eq!((grant.module.as_str(), grant.actions.to_string().as_str()), ("Member Care/Customer PII", "VA"));
+        assert_eq!(
+            (grant.module.as_str(), grant.actions.to_string().as_str()),
+            ("Member Care/Customer PII", "VA")
+        );
         assert_eq!(parse_module_grant("Loyalty+/Basic=-").map(|g| g.actions.is_empty()), Ok(true));
-        assert!(parse_module_grant("Loyalty+/Basic").is_err() && parse_module_grant("Loyalty+/Basic=read").is_err());
+        assert!(
+            parse_module_grant("Loyalty+/Basic").is_err()
+                && parse_module_grant("Loyalty+/Basic=read").is_err()
+        );
     }
 
     #[test]
@@ -150,10 +167,19 @@ mod tests {
 
     #[test]
     fn lists_of_scopes_permissions_and_places() {
-        let scopes = |text: &str| parse_scopes(text).map(|all| all.iter().map(ToString::to_string).collect::<Vec<_>>());
-        assert_eq!(scopes("a.a_read b.b_read,c.c_read|d"), Ok(["a.a_read", "b.b_read", "c.c_read", "d"].map(str::to_owned).to_vec()));
+        let scopes = |text: &str| {
+            parse_scopes(text).map(|all| all.iter().map(ToString::to_string).collect::<Vec<_>>())
+        };
+        assert_eq!(
+            scopes("a.a_read b.b_read,c.c_read|d"),
+            Ok(["a.a_read", "b.b_read", "c.c_read", "d"].map(str::to_owned).to_vec())
+        );
         assert_eq!(scopes(" "), Ok(Vec::new()));
-        assert_eq!(parse_permissions("Member Care/Customer PII:view | Loyalty+/Basic:view").map(|all| all.len()), Ok(2));
+        assert_eq!(
+            parse_permissions("Member Care/Customer PII:view | Loyalty+/Basic:view")
+                .map(|all| all.len()),
+            Ok(2)
+        );
         assert_eq!(parse_places("zone:north; store:a").map(|all| all.len()), Ok(2));
         assert!(parse_places("north").is_err());
     }

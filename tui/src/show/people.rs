@@ -4,7 +4,8 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::issuer::{Issuer, KeySource};
 use bailiwick_policy::object::{
-    Application, Control, Endpoint, Entity, Override, PermissionSet, Platform, Proposal, Role, RoleGrant, Scope, Settings, User, UserGroup,
+    Application, Control, Endpoint, Entity, Override, PermissionSet, Platform, Proposal, Role,
+    RoleGrant, Scope, Settings, User, UserGroup,
 };
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
@@ -33,7 +34,11 @@ pub fn control(o: &Control) -> Value {
 
 /// A user group with its access controls.
 pub fn user_group(o: &UserGroup) -> Value {
-    let controls: Vec<Value> = o.controls.iter().map(|grant| placed(json!({"control": grant.control}), &grant.places, grant.bounds)).collect();
+    let controls: Vec<Value> = o
+        .controls
+        .iter()
+        .map(|grant| placed(json!({"control": grant.control}), &grant.places, grant.bounds))
+        .collect();
     json!({
         "id": o.id, "name": o.name, "description": o.description, "audience": o.audience.to_string(), "controls": controls,
     })
@@ -42,8 +47,13 @@ pub fn user_group(o: &UserGroup) -> Value {
 /// A user with all that is assigned to it.
 pub fn user(o: &User) -> Value {
     let more = o.more();
-    let groups: Vec<Value> = more.groups.iter().map(|m| bounded(json!({"group": m.group}), m.bounds)).collect();
-    let sets: Vec<Value> = more.sets.iter().map(|grant| placed(json!({"set": grant.set}), &grant.places, grant.bounds)).collect();
+    let groups: Vec<Value> =
+        more.groups.iter().map(|m| bounded(json!({"group": m.group}), m.bounds)).collect();
+    let sets: Vec<Value> = more
+        .sets
+        .iter()
+        .map(|grant| placed(json!({"set": grant.set}), &grant.places, grant.bounds))
+        .collect();
     json!({
         "id": o.id, "name": o.name, "type": o.user_type.to_string(), "audience": o.audience().to_string(),
         "active": o.active, "email": more.email, "places": more.places,
@@ -143,7 +153,10 @@ pub fn routes(o: &Endpoint) -> Map<String, Value> {
 
 /// What a set grants, by sub-module.
 pub fn module_grants(grants: &[ModuleGrant]) -> Vec<Value> {
-    grants.iter().map(|grant| json!({"module": grant.module, "actions": grant.actions.to_string()})).collect()
+    grants
+        .iter()
+        .map(|grant| json!({"module": grant.module, "actions": grant.actions.to_string()}))
+        .collect()
 }
 
 fn roles(roles: &[RoleGrant]) -> Vec<Value> {

@@ -36,7 +36,8 @@ impl<'a> Round<'a> {
             if Instant::now() >= until {
                 return None;
             }
-            let decision = self.inner.lock().failover.pick(self.inner.now_ms(), purpose, &self.tried);
+            let decision =
+                self.inner.lock().failover.pick(self.inner.now_ms(), purpose, &self.tried);
             match decision {
                 Decision::Use(place) => {
                     self.tried.push(place);
@@ -47,7 +48,12 @@ impl<'a> Round<'a> {
                 Decision::Wait { ms } => {
                     let left = until.saturating_duration_since(Instant::now());
                     self.rounds = self.rounds.saturating_add(1);
-                    let pause = self.inner.config.failover.wait_ms(self.rounds, rand::random_range(0..1_000)).min(PAUSE_MS_MAX);
+                    let pause = self
+                        .inner
+                        .config
+                        .failover
+                        .wait_ms(self.rounds, rand::random_range(0..1_000))
+                        .min(PAUSE_MS_MAX);
                     sleep(Duration::from_millis(ms.max(pause)).min(left)).await;
                     self.tried.clear();
                 }
@@ -61,14 +67,22 @@ impl<'a> Round<'a> {
     pub async fn refused(&mut self, no: &ApiError, until: Instant) {
         if no.code == ApiError::OVERLOADED {
             self.overloaded = self.overloaded.saturating_add(1);
-            let pause = self.inner.config.failover.wait_ms(self.overloaded, rand::random_range(0..1_000));
-            sleep(Duration::from_millis(pause).min(until.saturating_duration_since(Instant::now()))).await;
+            let pause =
+                self.inner.config.failover.wait_ms(self.overloaded, rand::random_range(0..1_000));
+            sleep(
+                Duration::from_millis(pause).min(until.saturating_duration_since(Instant::now())),
+            )
+            .await;
         }
     }
 
     /// The next node that may be asked now. One that has failed may be well again, and nobody would ever know.
     pub fn next_at_once(&mut self) -> Option<Place> {
-        let Decision::Use(place) = self.inner.lock().failover.pick(self.inner.now_ms(), Purpose::Read, &self.tried) else { return None };
+        let Decision::Use(place) =
+            self.inner.lock().failover.pick(self.inner.now_ms(), Purpose::Read, &self.tried)
+        else {
+            return None;
+        };
         self.tried.push(place);
         Some(place)
     }

@@ -110,7 +110,12 @@ async fn a_node_that_answers_others_is_not_left_when_a_caller_gives_up() {
 async fn a_short_time_limit_leaves_time_for_another_node() {
     let fakes = Fakes::start(2).await;
     let time = Duration::from_secs(2);
-    let client = Client::connect(ClientConfig { read_timeout: time, attempt_timeout: time, ..fakes.config() }).unwrap();
+    let client = Client::connect(ClientConfig {
+        read_timeout: time,
+        attempt_timeout: time,
+        ..fakes.config()
+    })
+    .unwrap();
     let first = client.whoami().await.unwrap().node;
     fakes.nodes[first as usize - 1].set(Mood::Hangs);
     assert_ne!(client.whoami().await.unwrap().node, first);
@@ -120,7 +125,9 @@ async fn a_short_time_limit_leaves_time_for_another_node() {
 #[tokio::test]
 async fn a_check_of_the_freshest_state_leaves_time_for_another_node() {
     let fakes = Fakes::start(2).await;
-    let client = Client::connect(ClientConfig { read_timeout: Duration::from_secs(2), ..fakes.config() }).unwrap();
+    let client =
+        Client::connect(ClientConfig { read_timeout: Duration::from_secs(2), ..fakes.config() })
+            .unwrap();
     let check = |at| client.check(CheckRequest { at, ..CheckRequest::default() });
     let first = check(At::Local).await.unwrap().revision;
     fakes.nodes[first.0 as usize - 1].set(Mood::Hangs);
@@ -134,7 +141,8 @@ async fn a_service_leaves_a_node_that_answers_slowly() {
     let ClientConfig { nodes, ca, credential, .. } = fakes.config();
     let client = Client::connect(ClientConfig::for_service(nodes, ca, credential)).unwrap();
     let mut health = client.health();
-    let is_left = health.wait_for(|h| h.reading_from == Some(1) && h.nodes[0].round_trip_us.is_some());
+    let is_left =
+        health.wait_for(|h| h.reading_from == Some(1) && h.nodes[0].round_trip_us.is_some());
     within("the faster node is found", is_left).await.unwrap();
 }
 
@@ -197,8 +205,13 @@ async fn a_node_that_had_failed_is_asked_again_beside_one_that_cannot_tell() {
 async fn when_nobody_can_say_their_words_come_back() {
     let fakes = Fakes::start(2).await;
     fakes.nodes.iter().for_each(|node| node.set(Mood::Unavailable));
-    let client = Client::connect(ClientConfig { read_timeout: Duration::from_secs(2), ..fakes.config() }).unwrap();
-    assert_eq!(client.whoami().await.unwrap_err(), ClientError::Api(ApiError::new(ApiError::UNAVAILABLE, "no leader")));
+    let client =
+        Client::connect(ClientConfig { read_timeout: Duration::from_secs(2), ..fakes.config() })
+            .unwrap();
+    assert_eq!(
+        client.whoami().await.unwrap_err(),
+        ClientError::Api(ApiError::new(ApiError::UNAVAILABLE, "no leader"))
+    );
 }
 
 #[tokio::test]
@@ -207,9 +220,16 @@ async fn when_nobody_can_be_reached_each_is_named_with_its_cause() {
     for node in &mut fakes.nodes {
         node.kill().await;
     }
-    let client = Client::connect(ClientConfig { read_timeout: Duration::from_millis(300), ..fakes.config() }).unwrap();
+    let client = Client::connect(ClientConfig {
+        read_timeout: Duration::from_millis(300),
+        ..fakes.config()
+    })
+    .unwrap();
     let told = client.whoami().await.unwrap_err().to_string();
-    assert!(fakes.nodes.iter().all(|node| told.contains(&node.addr)) && told.contains("refused"), "{told}");
+    assert!(
+        fakes.nodes.iter().all(|node| told.contains(&node.addr)) && told.contains("refused"),
+        "{told}"
+    );
 }
 
 #[tokio::test]
@@ -219,7 +239,9 @@ async fn a_refused_credential_is_told_at_once_and_not_tried_for_long() {
     let client = Client::connect(ClientConfig { credential: bad, ..fakes.config() }).unwrap();
     let asked = Instant::now();
     match client.whoami().await.unwrap_err() {
-        ClientError::Refused { tried } => assert!(tried.len() == 3 && tried[0].contains("unknown or revoked"), "{tried:?}"),
+        ClientError::Refused { tried } => {
+            assert!(tried.len() == 3 && tried[0].contains("unknown or revoked"), "{tried:?}")
+        }
         other => panic!("{other:?}"),
     }
     assert!(asked.elapsed() < Duration::from_secs(5));
@@ -260,9 +282,16 @@ async fn an_authority_that_is_taken_out_of_the_file_is_trusted_no_more() {
     let fakes = Fakes::start(1).await;
     let client = fakes.client();
     client.whoami().await.unwrap();
-    std::fs::write(fakes.folder.join("ca.pem"), Authority::create("other").unwrap().certificate_pem()).unwrap();
+    std::fs::write(
+        fakes.folder.join("ca.pem"),
+        Authority::create("other").unwrap().certificate_pem(),
+    )
+    .unwrap();
     // Checks have a connection of their own, which isn't made yet.
-    assert!(matches!(client.check(CheckRequest::default()).await, Err(ClientError::Refused { .. })));
+    assert!(matches!(
+        client.check(CheckRequest::default()).await,
+        Err(ClientError::Refused { .. })
+    ));
 }
 
 #[tokio::test]
@@ -293,7 +322,12 @@ impl Net for Silent {
 #[tokio::test]
 async fn a_client_that_is_closed_gives_up_connecting() {
     let fakes = Fakes::start(1).await;
-    let client = Client::connect(ClientConfig { net: Arc::new(Silent), read_timeout: Duration::from_millis(100), ..fakes.config() }).unwrap();
+    let client = Client::connect(ClientConfig {
+        net: Arc::new(Silent),
+        read_timeout: Duration::from_millis(100),
+        ..fakes.config()
+    })
+    .unwrap();
     client.whoami().await.unwrap_err();
     timeout(Duration::from_secs(2), client.close()).await.unwrap();
 }
@@ -330,10 +364,16 @@ impl Net for Slow {
 async fn a_node_at_the_end_of_a_slow_line_is_not_silent() {
     let fakes = Fakes::start(1).await;
     let attempt_timeout = Duration::from_millis(100);
-    let client = Client::connect(ClientConfig { net: Arc::new(Slow), attempt_timeout, ..fakes.config() }).unwrap();
+    let client =
+        Client::connect(ClientConfig { net: Arc::new(Slow), attempt_timeout, ..fakes.config() })
+            .unwrap();
     let asked = Instant::now();
     assert_eq!(client.whoami().await.unwrap().node, 1);
-    assert!(asked.elapsed() > attempt_timeout, "the line is too fast to show anything: {:?}", asked.elapsed());
+    assert!(
+        asked.elapsed() > attempt_timeout,
+        "the line is too fast to show anything: {:?}",
+        asked.elapsed()
+    );
     assert_eq!(client.health().borrow().nodes[0].trouble, None);
 }
 
@@ -343,7 +383,11 @@ async fn a_long_poll_outlives_the_usual_patience() {
     let client = fakes.client();
     let request = WatchRequest { wait_ms: 900, max: 10, ..WatchRequest::default() };
     client.watch(request).await.unwrap();
-    assert_eq!(client.health().borrow().nodes[0].round_trip_us, None, "waiting says nothing about nearness");
+    assert_eq!(
+        client.health().borrow().nodes[0].round_trip_us,
+        None,
+        "waiting says nothing about nearness"
+    );
 }
 
 /// A call that failed at one node and waits for an answer from another isn't looking for a node any more.
@@ -355,10 +399,19 @@ async fn a_long_poll_that_has_found_another_node_is_not_failing_over() {
     fakes.nodes[first as usize - 1].kill().await;
     let poll = tokio::spawn({
         let client = client.clone();
-        async move { client.watch(WatchRequest { wait_ms: 600_000, max: 10, ..WatchRequest::default() }).await }
+        async move {
+            client
+                .watch(WatchRequest { wait_ms: 600_000, max: 10, ..WatchRequest::default() })
+                .await
+        }
     });
     let mut health = client.health();
-    within("the other node", health.wait_for(|h| h.reading_from.is_some_and(|place| place != first as usize - 1))).await.unwrap();
+    within(
+        "the other node",
+        health.wait_for(|h| h.reading_from.is_some_and(|place| place != first as usize - 1)),
+    )
+    .await
+    .unwrap();
     assert!(!health.borrow().failing_over && !poll.is_finished());
     poll.abort();
 }
@@ -366,9 +419,16 @@ async fn a_long_poll_that_has_found_another_node_is_not_failing_over() {
 #[tokio::test]
 async fn probes_find_out_who_is_there_and_who_leads_and_who_is_not() {
     let mut fakes = Fakes::start(3).await;
-    let client = Client::connect(ClientConfig { probe_every: Some(Duration::from_millis(50)), ..fakes.config() }).unwrap();
+    let client = Client::connect(ClientConfig {
+        probe_every: Some(Duration::from_millis(50)),
+        ..fakes.config()
+    })
+    .unwrap();
     let mut health = client.health();
-    let all_up = health.wait_for(|h| h.leader == Some(2) && h.nodes.iter().all(|n| n.up == Some(true) && n.round_trip_us.is_some()));
+    let all_up = health.wait_for(|h| {
+        h.leader == Some(2)
+            && h.nodes.iter().all(|n| n.up == Some(true) && n.round_trip_us.is_some())
+    });
     within("all are found", all_up).await.unwrap();
     fakes.nodes[1].kill().await;
     within("its loss is seen", health.wait_for(|h| h.nodes[1].up == Some(false))).await.unwrap();
@@ -381,7 +441,11 @@ async fn probes_find_out_who_is_there_and_who_leads_and_who_is_not() {
 async fn a_probe_without_an_answer_says_nothing_while_checks_are_answered() {
     let fakes = Fakes::start(1).await;
     fakes.nodes[0].set(Mood::HidesStatus);
-    let client = Client::connect(ClientConfig { probe_every: Some(Duration::from_millis(50)), ..fakes.config() }).unwrap();
+    let client = Client::connect(ClientConfig {
+        probe_every: Some(Duration::from_millis(50)),
+        ..fakes.config()
+    })
+    .unwrap();
     let is_left = |health: &ClusterHealth| health.nodes[0].up == Some(false);
     let mut health = client.health();
     let checks = async {
@@ -402,7 +466,11 @@ async fn a_probe_without_an_answer_says_nothing_while_checks_are_answered() {
 async fn a_hundred_calls_at_once_share_one_connection() {
     let fakes = Fakes::start(1).await;
     let client = fakes.client();
-    let calls = (0..100).map(|_| client.read::<Browsing, _, _, _>(client.limits(), |stub, context| async move { stub.whoami(context).await }));
+    let calls = (0..100).map(|_| {
+        client.read::<Browsing, _, _, _>(client.limits(), |stub, context| async move {
+            stub.whoami(context).await
+        })
+    });
     let answers = within("all are answered", futures::future::join_all(calls)).await;
     assert!(answers.iter().all(Result::is_ok));
 }

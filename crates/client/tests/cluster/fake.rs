@@ -72,7 +72,12 @@ impl Truth {
         }
         self.revision += 1;
         let revision = Revision(self.revision);
-        let reply = SubmitReply::Committed { receipt: Receipt::new("demo", 1, revision), revision, changed: true, warnings: vec![] };
+        let reply = SubmitReply::Committed {
+            receipt: Receipt::new("demo", 1, revision),
+            revision,
+            changed: true,
+            warnings: vec![],
+        };
         self.applied.insert(id, reply.clone());
         reply
     }
@@ -112,11 +117,13 @@ impl Fakes {
     pub async fn start(count: u64) -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let folder = std::env::temp_dir().join(format!("bailiwick-client-{}-{number}", std::process::id()));
+        let folder =
+            std::env::temp_dir().join(format!("bailiwick-client-{}-{number}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let authority = Authority::create("demo").unwrap();
         authority.write(&folder).unwrap();
-        let mut fakes = Self { folder, nodes: Vec::new(), truth: watch::Sender::default(), authority };
+        let mut fakes =
+            Self { folder, nodes: Vec::new(), truth: watch::Sender::default(), authority };
         for id in 1..=count {
             let node = fakes.node(id, "127.0.0.1:0").await;
             fakes.nodes.push(node);
@@ -126,16 +133,35 @@ impl Fakes {
 
     async fn node(&self, id: u64, addr: &str) -> FakeNode {
         let stem = format!("n{id}");
-        let (certificate, key) = self.authority.issue_node(id, &["127.0.0.1"]).unwrap().write(&self.folder, &stem).unwrap();
-        let files = NodeFiles { ca: self.folder.join("ca.pem"), own: KeyFiles { certificate, key } };
+        let (certificate, key) = self
+            .authority
+            .issue_node(id, &["127.0.0.1"])
+            .unwrap()
+            .write(&self.folder, &stem)
+            .unwrap();
+        let files =
+            NodeFiles { ca: self.folder.join("ca.pem"), own: KeyFiles { certificate, key } };
         let listener = Tcp.bind(addr).await.unwrap();
         let addr = listener.local_addr().unwrap();
         let (mood, stop) = (Arc::new(Mutex::new(Mood::Well)), CancellationToken::new());
         let mind = Mind { id, mood: mood.clone(), truth: self.truth.clone() };
-        let us = NodeName { node: id, cluster: "demo".into(), version: "0".into(), folder: String::new() };
+        let us = NodeName {
+            node: id,
+            cluster: "demo".into(),
+            version: "0".into(),
+            folder: String::new(),
+        };
         let limits = Limits { grace: Duration::ZERO, ..Limits::default() };
         let tls = Arc::new(CallerTls::load(&files).unwrap());
-        let task = tokio::spawn(serve_connections(listener, tls, limits, us, Arc::new(mind), Arc::new(Stats::default()), stop.clone()));
+        let task = tokio::spawn(serve_connections(
+            listener,
+            tls,
+            limits,
+            us,
+            Arc::new(mind),
+            Arc::new(Stats::default()),
+            stop.clone(),
+        ));
         FakeNode { id, addr, mood, stop, task: Some(task) }
     }
 
@@ -192,7 +218,9 @@ impl Handler<CallerIdentity> for Mind {
         let good = Token::parse("bw_good").map(|token| token.hash()).ok();
         match who.token_hash == good {
             true => Ok(()),
-            false => Err(Refusal::new(RefusalCode::CREDENTIAL, "the access token is unknown or revoked")),
+            false => {
+                Err(Refusal::new(RefusalCode::CREDENTIAL, "the access token is unknown or revoked"))
+            }
         }
     }
 
@@ -225,7 +253,13 @@ impl Mind {
             }
             Mood::Unavailable => Err(ApiError::new(ApiError::UNAVAILABLE, "no leader")),
             Mood::Overloaded => Err(ApiError::new(ApiError::OVERLOADED, "too many changes")),
-            Mood::Well | Mood::CutOff | Mood::Behind | Mood::HidesStatus | Mood::AppliesMutely | Mood::SwallowsWrites | Mood::AppliesUnsurely => Ok(mood),
+            Mood::Well
+            | Mood::CutOff
+            | Mood::Behind
+            | Mood::HidesStatus
+            | Mood::AppliesMutely
+            | Mood::SwallowsWrites
+            | Mood::AppliesUnsurely => Ok(mood),
         }
     }
 }
@@ -240,8 +274,13 @@ impl Check for Mind {
         if mood == Mood::Behind {
             tokio::time::sleep_until((context.deadline - Duration::from_millis(100)).into()).await;
         }
-        let decision = if matches!(mood, Mood::CutOff | Mood::Behind) { "indeterminate" } else { "permit" };
-        Ok(CheckReply { decision: decision.into(), revision: Revision(self.id), ..CheckReply::default() })
+        let decision =
+            if matches!(mood, Mood::CutOff | Mood::Behind) { "indeterminate" } else { "permit" };
+        Ok(CheckReply {
+            decision: decision.into(),
+            revision: Revision(self.id),
+            ..CheckReply::default()
+        })
     }
 
     async fn check_many(self, _: Context, _: CheckManyRequest) -> Result<CheckManyReply, ApiError> {
@@ -266,13 +305,26 @@ impl Admin for Mind {
                 Ok(SubmitReply::Unknown { message: "the leader is gone".into() })
             }
             Mood::SwallowsWrites => std::future::pending().await,
-            Mood::Well | Mood::CutOff | Mood::Behind | Mood::HidesStatus | Mood::Slow | Mood::Hangs | Mood::Unavailable | Mood::Overloaded => Ok(self.apply(request.request_id)),
+            Mood::Well
+            | Mood::CutOff
+            | Mood::Behind
+            | Mood::HidesStatus
+            | Mood::Slow
+            | Mood::Hangs
+            | Mood::Unavailable
+            | Mood::Overloaded => Ok(self.apply(request.request_id)),
         }
     }
 
     async fn outcome(self, _: Context, id: RequestId) -> Result<OutcomeReply, ApiError> {
         self.mood().await?;
-        Ok(self.truth.borrow().applied.get(&id).cloned().map_or(OutcomeReply::NotApplied, OutcomeReply::Known))
+        Ok(self
+            .truth
+            .borrow()
+            .applied
+            .get(&id)
+            .cloned()
+            .map_or(OutcomeReply::NotApplied, OutcomeReply::Known))
     }
 
     async fn preview(self, _: Context, _: PreviewRequest) -> Result<PreviewReply, ApiError> {
@@ -316,7 +368,13 @@ impl Browse for Mind {
         unasked()
     }
 
-    async fn diff(self, _: Context, _: Option<OrgCode>, _: Revision, _: Revision) -> Result<DiffReply, ApiError> {
+    async fn diff(
+        self,
+        _: Context,
+        _: Option<OrgCode>,
+        _: Revision,
+        _: Revision,
+    ) -> Result<DiffReply, ApiError> {
         unasked()
     }
 
@@ -365,7 +423,11 @@ impl Cluster for Mind {
         Ok(NodeStatus { id: self.id, leader: Some(2), ..NodeStatus::default() })
     }
 
-    async fn change_members(self, _: Context, _: MemberChangeRequest) -> Result<MemberChangeReply, ApiError> {
+    async fn change_members(
+        self,
+        _: Context,
+        _: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, ApiError> {
         unasked()
     }
 

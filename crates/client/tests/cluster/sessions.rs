@@ -13,7 +13,10 @@ async fn a_session_asks_for_nothing_older_than_what_it_knows() {
     let session = Session::new(fakes.client());
     assert_eq!(session.at(), At::Local);
     let command = Command::EditOrg { org: "demo".parse().unwrap(), name: "Demo".parse().unwrap() };
-    session.submit(Change { request_id: Some(new_request_id()), ..Change::new(command) }).await.unwrap();
+    session
+        .submit(Change { request_id: Some(new_request_id()), ..Change::new(command) })
+        .await
+        .unwrap();
     let receipt = |revision| Receipt::new("demo", 1, Revision(revision));
     assert_eq!(session.at(), At::AtLeast(receipt(1)));
     // A later revision that was seen counts too, and an older one doesn't.

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use bailiwick_client::failover::Settings;
 use bailiwick_client::pool::Browsing;
-use bailiwick_client::{Change, Client, ClientConfig, ClientError, TimeLimits, WriteOutcome, new_request_id};
+use bailiwick_client::{
+    Change, Client, ClientConfig, ClientError, TimeLimits, WriteOutcome, new_request_id,
+};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::ApiError;
@@ -14,12 +16,18 @@ use crate::fake::*;
 
 fn change(request_id: RequestId) -> Change {
     let command = Command::EditOrg { org: "demo".parse().unwrap(), name: "Demo".parse().unwrap() };
-    Change { request_id: Some(request_id), timeout: Some(Duration::from_secs(10)), ..Change::new(command) }
+    Change {
+        request_id: Some(request_id),
+        timeout: Some(Duration::from_secs(10)),
+        ..Change::new(command)
+    }
 }
 
 fn assert_committed(outcome: WriteOutcome, id: RequestId, fakes: &Fakes) {
     match outcome {
-        WriteOutcome::Committed(committed) => assert_eq!((committed.request_id, committed.revision.0), (id, 1)),
+        WriteOutcome::Committed(committed) => {
+            assert_eq!((committed.request_id, committed.revision.0), (id, 1))
+        }
         other => panic!("{other:?}"),
     }
     assert_eq!(fakes.truth().revision, 1, "applied once");
@@ -37,13 +45,29 @@ async fn a_write_returns_its_receipt() {
 async fn a_time_limit_may_be_as_long_as_a_duration_can() {
     let fakes = Fakes::start(1).await;
     let most = Duration::MAX;
-    let client = Client::connect(ClientConfig { read_timeout: most, attempt_timeout: most, write_timeout: most, ..fakes.config() }).unwrap();
+    let client = Client::connect(ClientConfig {
+        read_timeout: most,
+        attempt_timeout: most,
+        write_timeout: most,
+        ..fakes.config()
+    })
+    .unwrap();
     client.whoami().await.unwrap();
     let limits = TimeLimits { whole: most, attempt: most, measures: true };
-    client.read::<Browsing, _, _, _>(limits, |stub, context| async move { stub.whoami(context).await }).await.unwrap();
+    client
+        .read::<Browsing, _, _, _>(
+            limits,
+            |stub, context| async move { stub.whoami(context).await },
+        )
+        .await
+        .unwrap();
     let id = new_request_id();
     client.outcome(id).await.unwrap();
-    assert_committed(client.submit(Change { timeout: Some(most), ..change(id) }).await.unwrap(), id, &fakes);
+    assert_committed(
+        client.submit(Change { timeout: Some(most), ..change(id) }).await.unwrap(),
+        id,
+        &fakes,
+    );
 }
 
 #[tokio::test]
@@ -73,7 +97,10 @@ async fn a_write_that_is_refused_as_too_many_waits_longer_each_time() {
     let client = fakes.client();
     fakes.nodes.iter().for_each(|node| node.set(Mood::Overloaded));
     let id = new_request_id();
-    let refused = client.submit(Change { timeout: Some(Duration::from_millis(1_500)), ..change(id) }).await.unwrap_err();
+    let refused = client
+        .submit(Change { timeout: Some(Duration::from_millis(1_500)), ..change(id) })
+        .await
+        .unwrap_err();
     assert_eq!(refused, ClientError::Api(ApiError::new(ApiError::OVERLOADED, "too many changes")));
     let sent = fakes.truth().sent[&id];
     assert!((2..=7).contains(&sent), "sent {sent} times");
@@ -104,7 +131,11 @@ async fn while_no_leader_is_there_it_is_tried_until_there_is_one() {
         async move { client.submit(change(id)).await }
     });
     // Each node has refused the write at least once.
-    within("it is tried", fakes.comes_to(|truth| truth.sent.get(&id).is_some_and(|times| *times >= 3))).await;
+    within(
+        "it is tried",
+        fakes.comes_to(|truth| truth.sent.get(&id).is_some_and(|times| *times >= 3)),
+    )
+    .await;
     fakes.nodes[1].set(Mood::Well);
     assert_committed(submitted.await.unwrap().unwrap(), id, &fakes);
 }
@@ -133,7 +164,9 @@ async fn what_cannot_be_known_is_unknown_with_its_id() {
     let id = new_request_id();
     let change = Change { timeout: Some(Duration::from_secs(1)), ..change(id) };
     match within("time is kept", client.submit(change)).await.unwrap() {
-        WriteOutcome::Unknown { request_id, message } => assert!(request_id == id && message.contains("no outcome"), "{message}"),
+        WriteOutcome::Unknown { request_id, message } => {
+            assert!(request_id == id && message.contains("no outcome"), "{message}")
+        }
         other => panic!("{other:?}"),
     }
 }

@@ -17,14 +17,17 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels};
+use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::{decide, decide_batch};
 use bailiwick_policy::decision::{Request, Subject, Verdict};
-use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::{GroupId, OrgCode, RequestId, Tick};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::{Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Object, Org, Resource, Secret, Store, Till};
+use bailiwick_policy::object::{
+    Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Object, Org, Resource,
+    Secret, Store, Till,
+};
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::path::template;
 use bailiwick_policy::place::Bounds;
@@ -62,7 +65,9 @@ fn main() -> Fallible<()> {
     let report = |stores: usize, figures: Figures| {
         for (name, unit, value) in figures {
             if json {
-                println!("{{\"stores\":{stores},\"figure\":\"{name}\",\"unit\":\"{unit}\",\"value\":{value:.1}}}");
+                println!(
+                    "{{\"stores\":{stores},\"figure\":\"{name}\",\"unit\":\"{unit}\",\"value\":{value:.1}}}"
+                );
             } else {
                 println!("{stores:>9} stores  {name:<33} {value:>14.1} {unit}");
             }
@@ -88,7 +93,11 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
     let (index, took) = timed(|| Index::build(&state));
     let grown = resident_bytes().saturating_sub(resident);
     figures.push(("build", "ms", took.as_secs_f64() * 1e3));
-    figures.push(("endpoints", "", state.orgs.get(ORG).map_or(0, |org| org.endpoints.len()) as f64));
+    figures.push((
+        "endpoints",
+        "",
+        state.orgs.get(ORG).map_or(0, |org| org.endpoints.len()) as f64,
+    ));
     let floor = Floor::new(&state, &index)?;
     let calls = calls(&state);
     let mut chance = Chance(0x9e37_79b9_7f4a_7c15);
@@ -123,10 +132,22 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
     figures.push(("floor p50", "ns", floor_p50));
     figures.push(("floor p99", "ns", floor_p99));
     figures.push(("decide / floor p50 x100", "%", 100.0 * index_p50 / floor_p50));
-    figures.push(("match alone p50", "ns", match_alone(&floor, &calls, samples / 4, clock, &mut chance)));
-    figures.push(("batch of 1000", "decisions/s", batches(&index, &calls, stores, samples, &mut chance)));
-    let asked: Vec<_> = (0..4 * noted::REQUESTS).filter_map(|_| Some((subject(chance.below(stores)), chance.of(&calls)?))).collect();
-    let requests = asked.iter().map(|(till, (method, path))| Request::call(ORG, Subject::Till(till), method, path));
+    figures.push((
+        "match alone p50",
+        "ns",
+        match_alone(&floor, &calls, samples / 4, clock, &mut chance),
+    ));
+    figures.push((
+        "batch of 1000",
+        "decisions/s",
+        batches(&index, &calls, stores, samples, &mut chance),
+    ));
+    let asked: Vec<_> = (0..4 * noted::REQUESTS)
+        .filter_map(|_| Some((subject(chance.below(stores)), chance.of(&calls)?)))
+        .collect();
+    let requests = asked
+        .iter()
+        .map(|(till, (method, path))| Request::call(ORG, Subject::Till(till), method, path));
     noted::measure(&mut figures, "till,", &index, requests)?;
     figures.push(("subjects per pair", "bytes", index.subject_bytes() as f64 / stores as f64));
     figures.push(("resident per pair", "bytes", grown as f64 / stores as f64));
@@ -148,11 +169,16 @@ const INHERIT: u32 = u32::MAX;
 impl<'a> Floor<'a> {
     fn new(state: &State, index: &'a Index) -> Fallible<Self> {
         let org = state.orgs.get(ORG).ok_or("no org")?;
-        let number = |id: &GroupId| org.groups.keys().position(|known| known == id).map_or(INHERIT, |at| at as u32);
+        let number = |id: &GroupId| {
+            org.groups.keys().position(|known| known == id).map_or(INHERIT, |at| at as u32)
+        };
         let mut groups = HashMap::default();
         for till in org.tills.values() {
             let group = org.stores.get(&till.store).and_then(|store| store.group.as_ref());
-            groups.insert(format!("{ORG}/{}/{}", till.store, till.code), group.map_or(INHERIT, number));
+            groups.insert(
+                format!("{ORG}/{}/{}", till.store, till.code),
+                group.map_or(INHERIT, number),
+            );
         }
         let endpoints = index.endpoints_of(ORG).ok_or("no org in the index")?;
         let mut rows = vec![vec![0u64; 1 + RESOURCES / 8]; org.groups.len()];
@@ -160,13 +186,21 @@ impl<'a> Floor<'a> {
             let path = concrete(&endpoint.template, 7);
             let Some((cell, _needed)) = endpoints.find(&endpoint.method, &path) else { continue };
             for (row, group) in rows.iter_mut().zip(org.groups.values()) {
-                let held = endpoint.resource.as_ref().map_or(Levels::empty(), |r| group.levels(r, endpoint.class));
+                let held = endpoint
+                    .resource
+                    .as_ref()
+                    .map_or(Levels::empty(), |r| group.levels(r, endpoint.class));
                 if let Some(word) = row.get_mut((cell / 32) as usize) {
                     *word |= u64::from(held.bits()) << (2 * (cell % 32));
                 }
             }
         }
-        Ok(Self { groups, rows, default: org.org.default_group.as_ref().map_or(INHERIT, number), endpoints })
+        Ok(Self {
+            groups,
+            rows,
+            default: org.org.default_group.as_ref().map_or(INHERIT, number),
+            endpoints,
+        })
     }
 
     #[inline(never)]
@@ -205,7 +239,13 @@ fn check_against_reference(
     Ok(())
 }
 
-fn match_alone(floor: &Floor<'_>, calls: &[(String, String)], samples: usize, clock: Duration, chance: &mut Chance) -> f64 {
+fn match_alone(
+    floor: &Floor<'_>,
+    calls: &[(String, String)],
+    samples: usize,
+    clock: Duration,
+    chance: &mut Chance,
+) -> f64 {
     let mut took = Vec::new();
     for _ in 0..samples {
         let Some((method, path)) = chance.of(calls) else { break };
@@ -215,7 +255,13 @@ fn match_alone(floor: &Floor<'_>, calls: &[(String, String)], samples: usize, cl
 }
 
 /// Decisions a second of the median batch, so that being preempted doesn't count.
-fn batches(index: &Index, calls: &[(String, String)], stores: usize, samples: usize, chance: &mut Chance) -> f64 {
+fn batches(
+    index: &Index,
+    calls: &[(String, String)],
+    stores: usize,
+    samples: usize,
+    chance: &mut Chance,
+) -> f64 {
     let mut took = Vec::new();
     let mut decisions = Vec::with_capacity(BATCH);
     for _ in 0..samples.div_ceil(BATCH) {
@@ -235,7 +281,13 @@ fn batches(index: &Index, calls: &[(String, String)], stores: usize, samples: us
 }
 
 /// What it takes to advance a private copy of a published index by one change and let the old one go.
-fn publishes(figures: &mut Figures, state: &State, index: Index, stores: usize, chance: &mut Chance) -> Fallible<()> {
+fn publishes(
+    figures: &mut Figures,
+    state: &State,
+    index: Index,
+    stores: usize,
+    chance: &mut Chance,
+) -> Fallible<()> {
     let org = state.orgs.get(ORG).ok_or("no org")?;
     let mut published = index;
     let publish = |changes: &[Change], published: &mut Index| {
@@ -252,7 +304,10 @@ fn publishes(figures: &mut Figures, state: &State, index: Index, stores: usize, 
         let before = org.stores.get(code.as_str()).ok_or("no such store")?.clone();
         let mut after = (*before).clone();
         after.group = Some(group_id(chance.below(GROUPS))?);
-        let change = Change { before: Some(Object::Store(before)), after: Some(Object::Store(Arc::new(after))) };
+        let change = Change {
+            before: Some(Object::Store(before)),
+            after: Some(Object::Store(Arc::new(after))),
+        };
         took.push(publish(std::slice::from_ref(&change), &mut published));
     }
     let (p50, p99) = percentiles(&mut took);
@@ -260,7 +315,8 @@ fn publishes(figures: &mut Figures, state: &State, index: Index, stores: usize, 
     figures.push(("publish an allocation p99", "us", p99 / 1e3));
     let mut several = |name: &'static str, object: Object, published: &mut Index| {
         let change = Change { before: None, after: Some(object) };
-        let mut took: Vec<_> = (0..50).map(|_| publish(std::slice::from_ref(&change), published)).collect();
+        let mut took: Vec<_> =
+            (0..50).map(|_| publish(std::slice::from_ref(&change), published)).collect();
         figures.push((name, "us", percentiles(&mut took).0 / 1e3));
     };
     several("publish a default p50", Object::Org(org.org.clone()), &mut published);
@@ -275,7 +331,13 @@ fn publishes(figures: &mut Figures, state: &State, index: Index, stores: usize, 
 fn new_defaults(figures: &mut Figures, state: &State, mut index: Index) -> Fallible<()> {
     let mut state = state.clone();
     let begin = Tick(1_750_000_000_000);
-    state.put(&Object::Cluster(Arc::new(Cluster { id: "probe".into(), incarnation: 1, catalogue: 1, meta: Meta::default(), retired_nodes: Vec::new() })));
+    state.put(&Object::Cluster(Arc::new(Cluster {
+        id: "probe".into(),
+        incarnation: 1,
+        catalogue: 1,
+        meta: Meta::default(),
+        retired_nodes: Vec::new(),
+    })));
     let operator = Credential {
         id: "operator-1".parse()?,
         label: "probe".parse()?,
@@ -289,15 +351,28 @@ fn new_defaults(figures: &mut Figures, state: &State, mut index: Index) -> Falli
     state.put(&Object::Credential(Arc::new(operator)));
     let (mut applied, mut previewed) = (Vec::new(), Vec::new());
     for round in 0..40u64 {
-        let command = Command::SetDefault { org: ORG.parse()?, group: Some(group_id(1 + round as usize % 2)?.into()), observe: false };
-        let (preview, took) = timed(|| preview(&state, &actor, std::slice::from_ref(&command), begin, true));
+        let command = Command::SetDefault {
+            org: ORG.parse()?,
+            group: Some(group_id(1 + round as usize % 2)?.into()),
+            observe: false,
+        };
+        let (preview, took) =
+            timed(|| preview(&state, &actor, std::slice::from_ref(&command), begin, true));
         if preview.changes.len() != 1 {
             return Err(format!("a new default is {} changes", preview.changes.len()).into());
         }
         previewed.push(took);
         let now = Tick(begin.0 + round);
         let request_id = RequestId(u128::from(now.0) << 80 | u128::from(round));
-        let envelope = Envelope { request_id, actor: actor.clone(), proposed_at: now, reads: preview.reads, reason: None, job: None, command };
+        let envelope = Envelope {
+            request_id,
+            actor: actor.clone(),
+            proposed_at: now,
+            reads: preview.reads,
+            reason: None,
+            job: None,
+            command,
+        };
         let (executed, took) = timed(|| {
             let executed = execute(&mut state, &envelope);
             index.apply(&state, &executed.changes);
@@ -323,13 +398,26 @@ fn world(stores: usize) -> Fallible<State> {
     let meta = Meta { created_by: "probe".into(), updated_by: "probe".into(), ..Meta::default() };
     let mut chance = Chance(7);
     let default_group = Some(group_id(0)?);
-    state.put(&Object::Org(Arc::new(Org { org: org.clone(), name: name.clone(), active: true, default_group, meta: meta.clone(), default_observe: false })));
+    state.put(&Object::Org(Arc::new(Org {
+        org: org.clone(),
+        name: name.clone(),
+        active: true,
+        default_group,
+        meta: meta.clone(),
+        default_observe: false,
+    })));
     let resource = |at: usize| format!("Resource {at}").parse();
     for at in 0..RESOURCES {
         let description = "".into();
-        state.put(&Object::Resource(Arc::new(Resource { org: org.clone(), id: resource(at)?, description, meta: meta.clone() })));
+        state.put(&Object::Resource(Arc::new(Resource {
+            org: org.clone(),
+            id: resource(at)?,
+            description,
+            meta: meta.clone(),
+        })));
         for (method, path) in SHAPES {
-            let shape = template(&path.replace("{resource}", WORDS.get(at).ok_or("too few words")?))?;
+            let shape =
+                template(&path.replace("{resource}", WORDS.get(at).ok_or("too few words")?))?;
             state.put(&Object::Endpoint(Arc::new(Endpoint {
                 org: org.clone(),
                 id: format!("{method} {}", shape.canonical).parse()?,
@@ -355,7 +443,9 @@ fn world(stores: usize) -> Fallible<State> {
                 }
             }
         }
-        grants.sort_by(|left, right| (&left.resource, left.class).cmp(&(&right.resource, right.class)));
+        grants.sort_by(|left, right| {
+            (&left.resource, left.class).cmp(&(&right.resource, right.class))
+        });
         state.put(&Object::Group(Arc::new(Group {
             org: org.clone(),
             id: group_id(at)?,
@@ -372,14 +462,30 @@ fn world(stores: usize) -> Fallible<State> {
         let group = if at % 2 == 0 { None } else { Some(group_id(chance.below(GROUPS))?) };
         let (code, name, meta) = (code(at).parse()?, name.clone(), meta.clone());
         state.put(&Object::Store(Arc::new(Store {
-            org: org.clone(), code, name, zone: None, concept: None, active: true, group, details: None, meta, observe: false,
+            org: org.clone(),
+            code,
+            name,
+            zone: None,
+            concept: None,
+            active: true,
+            group,
+            details: None,
+            meta,
+            observe: false,
         })));
     }
     let till_code: bailiwick_policy::ids::TillCode = "till-1".parse()?;
     let codes: Vec<_> = state.orgs.get(ORG).ok_or("no org")?.stores.keys().cloned().collect();
     for store in codes {
         let (code, meta) = (till_code.clone(), meta.clone());
-        state.put(&Object::Till(Arc::new(Till { org: org.clone(), store, code, name: None, active: true, meta })));
+        state.put(&Object::Till(Arc::new(Till {
+            org: org.clone(),
+            store,
+            code,
+            name: None,
+            active: true,
+            meta,
+        })));
     }
     Ok(state)
 }
@@ -403,9 +509,30 @@ const SHAPES: [(&str, &str); 14] = [
 ];
 
 const WORDS: [&str; RESOURCES] = [
-    "customers", "images", "leads", "otp", "organization", "dataFields", "partnerProgram", "partners", "points",
-    "products", "requests", "staff", "stores", "surveys", "tasks", "transactions", "userGroups", "activitySessions",
-    "userTargets", "targetLoyalty", "webhooks", "eventSimulation", "cards", "coupons",
+    "customers",
+    "images",
+    "leads",
+    "otp",
+    "organization",
+    "dataFields",
+    "partnerProgram",
+    "partners",
+    "points",
+    "products",
+    "requests",
+    "staff",
+    "stores",
+    "surveys",
+    "tasks",
+    "transactions",
+    "userGroups",
+    "activitySessions",
+    "userTargets",
+    "targetLoyalty",
+    "webhooks",
+    "eventSimulation",
+    "cards",
+    "coupons",
 ];
 
 /// Every endpoint's method with paths that it matches.
@@ -413,7 +540,8 @@ fn calls(state: &State) -> Vec<(String, String)> {
     let endpoints = state.orgs.values().flat_map(|org| org.endpoints.values());
     endpoints
         .flat_map(|endpoint| {
-            [42, 1_234_567_890].map(|id| (endpoint.method.to_string(), concrete(&endpoint.template, id)))
+            [42, 1_234_567_890]
+                .map(|id| (endpoint.method.to_string(), concrete(&endpoint.template, id)))
         })
         .collect()
 }
@@ -466,7 +594,8 @@ fn clock_cost() -> Duration {
 /// Median and 99th percentile, in nanoseconds.
 fn percentiles(took: &mut [Duration]) -> (f64, f64) {
     took.sort_unstable();
-    let at = |percent: usize| took.get((took.len() * percent / 100).min(took.len().saturating_sub(1)));
+    let at =
+        |percent: usize| took.get((took.len() * percent / 100).min(took.len().saturating_sub(1)));
     let nanos = |percent: usize| at(percent).map_or(0.0, |took| took.as_nanos() as f64);
     (nanos(50), nanos(99))
 }
@@ -474,7 +603,9 @@ fn percentiles(took: &mut [Duration]) -> (f64, f64) {
 /// Resident memory of this process; 0 where it can't be read.
 fn resident_bytes() -> usize {
     let pages = std::fs::read_to_string("/proc/self/statm").ok();
-    let pages = pages.and_then(|text| text.split_whitespace().nth(1).and_then(|pages| pages.parse::<usize>().ok()));
+    let pages = pages.and_then(|text| {
+        text.split_whitespace().nth(1).and_then(|pages| pages.parse::<usize>().ok())
+    });
     pages.unwrap_or(0) * 4_096
 }
 

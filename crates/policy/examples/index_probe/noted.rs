@@ -16,7 +16,12 @@ pub const REQUESTS: usize = 16_384;
 const ROUNDS: usize = 99;
 
 /// Mean times of a round, the median of all rounds; and of the pairs, the median difference. Only permits count.
-pub fn measure<'a>(figures: &mut Figures, what: &str, index: &Index, requests: impl Iterator<Item = Request<'a>>) -> Fallible<()> {
+pub fn measure<'a>(
+    figures: &mut Figures,
+    what: &str,
+    index: &Index,
+    requests: impl Iterator<Item = Request<'a>>,
+) -> Fallible<()> {
     let permitted = |request: &Request<'_>| decide(index, request).verdict() == Verdict::Permit;
     let requests: Vec<Request<'_>> = requests.filter(permitted).take(REQUESTS).collect();
     if requests.is_empty() {
@@ -30,7 +35,8 @@ pub fn measure<'a>(figures: &mut Figures, what: &str, index: &Index, requests: i
         decision.verdict()
     };
     let all = |ask: &dyn Fn(&Request<'_>) -> Verdict| {
-        let (permits, took) = timed(|| requests.iter().filter(|request| ask(request) == Verdict::Permit).count());
+        let (permits, took) =
+            timed(|| requests.iter().filter(|request| ask(request) == Verdict::Permit).count());
         black_box(permits);
         took.as_secs_f64() * 1e9 / requests.len() as f64
     };
@@ -52,7 +58,11 @@ pub fn measure<'a>(figures: &mut Figures, what: &str, index: &Index, requests: i
     figures.push((named(what, "permit, mean"), "ns", median(plain.iter().copied())));
     figures.push((named(what, "permit, noting"), "ns", more(&noted)));
     figures.push((named(what, "permit, noise"), "ns", more(&again)));
-    figures.push((named(what, "permit, new again"), "%", 100.0 * new.get() as f64 / (requests.len() * ROUNDS) as f64));
+    figures.push((
+        named(what, "permit, new again"),
+        "%",
+        100.0 * new.get() as f64 / (requests.len() * ROUNDS) as f64,
+    ));
     Ok(())
 }
 

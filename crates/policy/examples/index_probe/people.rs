@@ -10,18 +10,21 @@ use bailiwick_policy::decision::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
+use bailiwick_policy::path::template;
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::{
-    Domain, Module, Platform, PlatformEndpoint, PlatformRole, PlatformScope, Privilege, PrivilegeKind, ScopeLevel,
+    Domain, Module, Platform, PlatformEndpoint, PlatformRole, PlatformScope, Privilege,
+    PrivilegeKind, ScopeLevel,
 };
-use bailiwick_policy::path::template;
 use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use bailiwick_policy::whatcan::what_can;
-use bailiwick_policy::whocan::{SubjectlessRequest, PageOf, who_can};
+use bailiwick_policy::whocan::{PageOf, SubjectlessRequest, who_can};
 
-use crate::{Chance, Fallible, Figures, ORG, clock_cost, code, named, noted, percentiles, timed, world};
+use crate::{
+    Chance, Fallible, Figures, ORG, clock_cost, code, named, noted, percentiles, timed, world,
+};
 
 pub const STORES: usize = 5_000;
 const TILLS_PER_STORE: usize = 4;
@@ -67,7 +70,11 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
         let (p50, p99) = percentiles(&mut took);
         figures.push((named(name, "p50"), "ns", p50));
         figures.push((named(name, "p99"), "ns", p99));
-        figures.push((named(name, "permitted"), "%", 100.0 * permitted as f64 / took.len().max(1) as f64));
+        figures.push((
+            named(name, "permitted"),
+            "%",
+            100.0 * permitted as f64 / took.len().max(1) as f64,
+        ));
         noted::measure(&mut figures, name, &index, asks.iter().map(|asked| asked.request(kind)))?;
     }
     let mut first_pages = Vec::new();
@@ -76,11 +83,14 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
         for kind in [Kind::Endpoint, Kind::Module, Kind::Application] {
             let request = asked.request(kind);
             let deed = SubjectlessRequest { org: ORG, ask: request.ask, context: request.context };
-            let (page, took) = timed(|| who_can(&state, &index, &deed, &PageOf { rows: PAGE, ..PageOf::default() }));
+            let (page, took) = timed(|| {
+                who_can(&state, &index, &deed, &PageOf { rows: PAGE, ..PageOf::default() })
+            });
             black_box(page?);
             first_pages.push(took);
         }
-        let (can, took) = timed(|| what_can(&state, &index, ORG, Subject::User(&asked.user), Context::default()));
+        let (can, took) =
+            timed(|| what_can(&state, &index, ORG, Subject::User(&asked.user), Context::default()));
         black_box(can.permissions.len());
         what.push(took);
     }
@@ -112,10 +122,25 @@ fn publishes(figures: &mut Figures, state: &State, index: Index) -> Fallible<()>
         let mut took: Vec<_> = (0..20).map(|_| once(&mut published)).collect();
         figures.push((name, "us", percentiles(&mut took).0 / 1e3));
     };
-    several("publish a user p50", Object::User(org.users.values().next().ok_or("no user")?.clone()));
-    several("publish a user group p50", Object::UserGroup(org.user_groups.values().next().ok_or("no group")?.clone()));
-    several("publish a permission set p50", Object::Set(org.sets.values().next().ok_or("no set")?.clone()));
-    let scope = Scope { org: ORG.parse()?, id: "tenant.own".parse()?, description: "".into(), own: false, meta: Meta::default() };
+    several(
+        "publish a user p50",
+        Object::User(org.users.values().next().ok_or("no user")?.clone()),
+    );
+    several(
+        "publish a user group p50",
+        Object::UserGroup(org.user_groups.values().next().ok_or("no group")?.clone()),
+    );
+    several(
+        "publish a permission set p50",
+        Object::Set(org.sets.values().next().ok_or("no set")?.clone()),
+    );
+    let scope = Scope {
+        org: ORG.parse()?,
+        id: "tenant.own".parse()?,
+        description: "".into(),
+        own: false,
+        meta: Meta::default(),
+    };
     several("publish a scope p50", Object::Scope(Arc::new(scope)));
     Ok(())
 }
@@ -148,9 +173,11 @@ impl Asked {
             Kind::Endpoint => (user, Ask::Endpoint { method: "GET", path: &self.path }, context),
             Kind::Module => (user, module, context),
             Kind::Anywhere => (user, module, Context::default()),
-            Kind::Application => {
-                (Subject::Application(&self.application), Ask::Endpoint { method: "GET", path: &self.platform_path }, Context::default())
-            }
+            Kind::Application => (
+                Subject::Application(&self.application),
+                Ask::Endpoint { method: "GET", path: &self.platform_path },
+                Context::default(),
+            ),
         };
         Request { org: ORG, subject, ask, context }
     }
@@ -161,7 +188,11 @@ fn asks(chance: &mut Chance) -> Vec<Asked> {
         user: format!("user-{}", 10 * chance.below(USERS / 10)),
         application: format!("application-{}", chance.below(APPLICATIONS)),
         path: format!("/entities/e{}/{}", chance.below(ENTITIES), chance.below(1_000_000)),
-        platform_path: format!("/ccadmin/v1/things{}/{}", chance.below(PRIVILEGES), chance.below(1_000)),
+        platform_path: format!(
+            "/ccadmin/v1/things{}/{}",
+            chance.below(PRIVILEGES),
+            chance.below(1_000)
+        ),
         module: format!("Area {}/Part", chance.below(MODULES)),
         place: format!("store:{}", code(chance.below(STORES))),
     };
@@ -171,7 +202,9 @@ fn asks(chance: &mut Chance) -> Vec<Asked> {
 fn catalogue() -> Fallible<Platform> {
     let mut platform = Platform { version: 1, ..Platform::default() };
     for at in 0..DOMAINS {
-        platform.domains.push(Domain { id: format!("d{at}").parse()?, name: format!("Domain {at}").parse()? });
+        platform
+            .domains
+            .push(Domain { id: format!("d{at}").parse()?, name: format!("Domain {at}").parse()? });
     }
     for at in 0..ENTITIES {
         for level in ScopeLevel::ALL {
@@ -188,12 +221,18 @@ fn catalogue() -> Fallible<Platform> {
     }
     platform.scopes.sort_by(|left, right| left.id.cmp(&right.id));
     for at in 0..MODULES {
-        platform.modules.push(Module { id: format!("Area {at}/Part").parse()?, offered: Actions::all() });
+        platform
+            .modules
+            .push(Module { id: format!("Area {at}/Part").parse()?, offered: Actions::all() });
     }
     platform.modules.sort_by(|left, right| left.id.cmp(&right.id));
     for at in 0..PRIVILEGES {
         let id = format!("privilege-{at}");
-        platform.privileges.push(Privilege { id: id.parse()?, description: "".into(), kind: PrivilegeKind::Application });
+        platform.privileges.push(Privilege {
+            id: id.parse()?,
+            description: "".into(),
+            kind: PrivilegeKind::Application,
+        });
         let shape = template(&format!("/ccadmin/v1/things{at}/{{id}}"))?;
         platform.endpoints.push(PlatformEndpoint {
             id: format!("GET {}", shape.canonical).parse()?,
@@ -205,7 +244,13 @@ fn catalogue() -> Fallible<Platform> {
     }
     platform.privileges.sort_by(|left, right| left.id.cmp(&right.id));
     let rights = vec!["privilege-0".parse()?, "privilege-1".parse()?];
-    platform.roles.push(PlatformRole { id: "advanced".parse()?, name: "Advanced".parse()?, description: "".into(), rights, internal: false });
+    platform.roles.push(PlatformRole {
+        id: "advanced".parse()?,
+        name: "Advanced".parse()?,
+        description: "".into(),
+        rights,
+        internal: false,
+    });
     Ok(platform)
 }
 
@@ -218,7 +263,14 @@ fn people(chance: &mut Chance) -> Fallible<State> {
     state.put(&Object::Platform(Arc::new(platform)));
     for at in 0..ZONES {
         let parent = if at < 10 { None } else { Some(format!("zone-{}", at % 10).parse()?) };
-        state.put(&Object::Zone(Arc::new(Zone { org: org.clone(), code: format!("zone-{at}").parse()?, name: "a zone".parse()?, parent, meta: meta.clone(), suspended: false })));
+        state.put(&Object::Zone(Arc::new(Zone {
+            org: org.clone(),
+            code: format!("zone-{at}").parse()?,
+            name: "a zone".parse()?,
+            parent,
+            meta: meta.clone(),
+            suspended: false,
+        })));
     }
     let stores: Vec<_> = state.orgs.get(ORG).ok_or("no org")?.stores.values().cloned().collect();
     for store in stores {
@@ -226,14 +278,25 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         store.zone = Some(format!("zone-{}", chance.below(ZONES)).parse()?);
         for till in 2..=TILLS_PER_STORE {
             let (store, code) = (store.code.clone(), format!("till-{till}").parse()?);
-            state.put(&Object::Till(Arc::new(Till { org: org.clone(), store, code, name: None, active: true, meta: meta.clone() })));
+            state.put(&Object::Till(Arc::new(Till {
+                org: org.clone(),
+                store,
+                code,
+                name: None,
+                active: true,
+                meta: meta.clone(),
+            })));
         }
         state.put(&Object::Store(Arc::new(store)));
     }
     for at in 0..ENTITIES {
         let shape = template(&format!("/entities/e{at}/{{id}}"))?;
         let scope = |suffix: &str| format!("d{}.e{at}{suffix}", at % DOMAINS).parse();
-        let routes = Routes { scopes: vec![scope("_manage")?, scope("_read")?], instance: true, ..Routes::default() };
+        let routes = Routes {
+            scopes: vec![scope("_manage")?, scope("_read")?],
+            instance: true,
+            ..Routes::default()
+        };
         state.put(&Object::Endpoint(Arc::new(Endpoint {
             org: org.clone(),
             id: format!("GET {}", shape.canonical).parse()?,
@@ -249,28 +312,57 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         })));
     }
     for at in 0..CONTROLS {
-        let mut held: Vec<_> = (0..20).filter_map(|_| scopes.get(chance.below(scopes.len())).cloned()).collect();
+        let mut held: Vec<_> =
+            (0..20).filter_map(|_| scopes.get(chance.below(scopes.len())).cloned()).collect();
         held.sort();
         held.dedup();
-        let (id, name, scopes) = (format!("control-{at}").parse()?, format!("Control {at}").parse()?, Arc::new(held));
-        state.put(&Object::Control(Arc::new(Control { org: org.clone(), id, name, description: "".into(), audience: None, scopes, meta: meta.clone() })));
+        let (id, name, scopes) =
+            (format!("control-{at}").parse()?, format!("Control {at}").parse()?, Arc::new(held));
+        state.put(&Object::Control(Arc::new(Control {
+            org: org.clone(),
+            id,
+            name,
+            description: "".into(),
+            audience: None,
+            scopes,
+            meta: meta.clone(),
+        })));
         let control = format!("control-{at}").parse()?;
         let places = if at % 3 == 0 { vec![place(chance, 0)?] } else { Vec::new() };
         let controls = Arc::new(vec![ControlGrant { control, places, bounds: Bounds::ALWAYS }]);
         let (id, name) = (format!("group-{at}").parse()?, format!("Users {at}").parse()?);
         let audience = Audience::Employee;
-        state.put(&Object::UserGroup(Arc::new(UserGroup { org: org.clone(), id, name, description: "".into(), audience, controls, meta: meta.clone() })));
+        state.put(&Object::UserGroup(Arc::new(UserGroup {
+            org: org.clone(),
+            id,
+            name,
+            description: "".into(),
+            audience,
+            controls,
+            meta: meta.clone(),
+        })));
     }
     for at in 0..SETS {
         let mut grants = Vec::new();
         for _ in 0..8 {
             let actions = Actions::from_bits_truncate(1 + chance.below(31) as u8);
-            grants.push(ModuleGrant { module: format!("Area {}/Part", chance.below(MODULES)).parse()?, actions });
+            grants.push(ModuleGrant {
+                module: format!("Area {}/Part", chance.below(MODULES)).parse()?,
+                actions,
+            });
         }
         grants.sort();
         grants.dedup_by(|left, right| left.module == right.module);
-        let (id, name, grants) = (format!("set-{at}").parse()?, format!("Set {at}").parse()?, Arc::new(grants));
-        state.put(&Object::Set(Arc::new(PermissionSet { org: org.clone(), id, name, description: "".into(), grants, meta: meta.clone() })));
+        let (id, name, grants) =
+            (format!("set-{at}").parse()?, format!("Set {at}").parse()?, Arc::new(grants));
+        state.put(&Object::Set(Arc::new(PermissionSet {
+            org: org.clone(),
+            id,
+            name,
+            description: "".into(),
+            grants,
+            meta: meta.clone(),
+        })));
     }
     for at in 0..ROLES {
         let mut rights = Vec::new();
@@ -278,8 +370,16 @@ fn people(chance: &mut Chance) -> Fallible<State> {
             rights.push(format!("privilege-{}", chance.below(PRIVILEGES)).parse()?);
         }
         rights.sort();
-        let (id, name, rights) = (format!("role-{at}").parse()?, format!("Role {at}").parse()?, Arc::new(rights));
-        state.put(&Object::Role(Arc::new(Role { org: org.clone(), id, name, description: "".into(), rights, meta: meta.clone() })));
+        let (id, name, rights) =
+            (format!("role-{at}").parse()?, format!("Role {at}").parse()?, Arc::new(rights));
+        state.put(&Object::Role(Arc::new(Role {
+            org: org.clone(),
+            id,
+            name,
+            description: "".into(),
+            rights,
+            meta: meta.clone(),
+        })));
     }
     for at in 0..USERS {
         let (groups, sets) = if at % 10 == 0 { (20, 30) } else { (2, 3) };
@@ -289,33 +389,65 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         }
         let first = chance.below(CONTROLS);
         for of in 0..groups {
-            more.groups.push(Membership { group: format!("group-{}", (first + of) % CONTROLS).parse()?, bounds: Bounds::ALWAYS });
+            more.groups.push(Membership {
+                group: format!("group-{}", (first + of) % CONTROLS).parse()?,
+                bounds: Bounds::ALWAYS,
+            });
         }
         for _ in 0..sets {
             let places = vec![place(chance, 1)?, place(chance, 2)?];
-            more.sets.push(SetGrant { set: format!("set-{}", chance.below(SETS)).parse()?, places, bounds: Bounds::ALWAYS });
+            more.sets.push(SetGrant {
+                set: format!("set-{}", chance.below(SETS)).parse()?,
+                places,
+                bounds: Bounds::ALWAYS,
+            });
         }
         more.places.sort();
         more.groups.sort();
         more.sets.sort();
-        let (id, name, user_type) = (format!("user-{at}").parse()?, format!("User {at}").parse()?, UserType::Standard);
-        let blank = User { org: org.clone(), id, name, user_type, active: true, meta: meta.clone(), more: None };
+        let (id, name, user_type) =
+            (format!("user-{at}").parse()?, format!("User {at}").parse()?, UserType::Standard);
+        let blank = User {
+            org: org.clone(),
+            id,
+            name,
+            user_type,
+            active: true,
+            meta: meta.clone(),
+            more: None,
+        };
         state.put(&Object::User(Arc::new(blank.with_more(more))));
     }
     for at in 0..APPLICATIONS {
         let mut roles = Vec::new();
         for _ in 0..4 {
-            roles.push(RoleGrant { role: format!("role-{}", chance.below(ROLES)).parse()?, bounds: Bounds::ALWAYS });
+            roles.push(RoleGrant {
+                role: format!("role-{}", chance.below(ROLES)).parse()?,
+                bounds: Bounds::ALWAYS,
+            });
         }
         roles.sort();
         roles.dedup();
-        let (id, name) = (format!("application-{at}").parse()?, format!("Application {at}").parse()?);
+        let (id, name) =
+            (format!("application-{at}").parse()?, format!("Application {at}").parse()?);
         let scopes = Arc::new(scopes.iter().skip(at).step_by(37).cloned().collect());
-        let (kind, roles, inert_roles) = (ApplicationType::Application, Arc::new(roles), Arc::default());
+        let (kind, roles, inert_roles) =
+            (ApplicationType::Application, Arc::new(roles), Arc::default());
         let org = org.clone();
         let meta = meta.clone();
         state.put(&Object::Application(Arc::new(Application {
-            org, id, name, kind, active: true, roles, inert_roles, scopes, group: None, source: None, external: false, meta,
+            org,
+            id,
+            name,
+            kind,
+            active: true,
+            roles,
+            inert_roles,
+            scopes,
+            group: None,
+            source: None,
+            external: false,
+            meta,
         })));
     }
     Ok(state)

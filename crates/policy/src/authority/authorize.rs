@@ -5,31 +5,45 @@
 use std::sync::Arc;
 
 use super::requirements::{Requirement, Requirements, of_changes, requirements};
+use crate::authority::rights::{AdminModule, AdminRights};
+use crate::authority::visibility::{Viewer, sees};
 use crate::model::command::{Actor, Command, Envelope, UserRow};
 use crate::model::ids::{OrgCode, StoreCode, UserId};
 use crate::model::not_found;
 use crate::model::object::{CredentialKind, UserType};
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::place::Place;
-use crate::authority::rights::{AdminModule, AdminRights};
 use crate::model::state::State;
-use crate::authority::visibility::{Viewer, sees};
 
 /// The actor in words, if it may run the command: `user:ID`, or the label of another credential.
 pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, Rejection> {
     let command = &envelope.command;
     let id = match (&envelope.actor, command) {
-        (Actor::System, Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. }) => return Ok("the cluster".into()),
-        (Actor::System, _) | (Actor::Credential(_), Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. }) => {
+        (
+            Actor::System,
+            Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. },
+        ) => return Ok("the cluster".into()),
+        (Actor::System, _)
+        | (
+            Actor::Credential(_),
+            Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. },
+        ) => {
             return Err(forbidden(command));
         }
         (Actor::Credential(id), _) => id,
     };
     if state.cluster.is_none() {
-        return Err(Rejection::new(RejectionCode::ClusterUninitialised, "the cluster has no first entry yet"));
+        return Err(Rejection::new(
+            RejectionCode::ClusterUninitialised,
+            "the cluster has no first entry yet",
+        ));
     }
-    let viewer = Viewer::of_credential(state, id)
-        .ok_or_else(|| Rejection::new(RejectionCode::CredentialRefused, format!("credential `{id}` is unknown, revoked, or its holder suspended")))?;
+    let viewer = Viewer::of_credential(state, id).ok_or_else(|| {
+        Rejection::new(
+            RejectionCode::CredentialRefused,
+            format!("credential `{id}` is unknown, revoked, or its holder suspended"),
+        )
+    })?;
     match (&viewer.kind, command) {
         (CredentialKind::Invitation { .. }, Command::RedeemInvitation { .. }) => {}
         (_, Command::RedeemInvitation { .. }) => return Err(forbidden(command)),
@@ -39,7 +53,12 @@ pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, 
             let powers = viewer.powers(state).ok_or_else(|| forbidden(command))?;
             Authorizer { state, powers, command }.judge(&requirements(powers.org, command))?;
         }
-        (CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. }, _) => {
+        (
+            CredentialKind::EnforcementPoint { .. }
+            | CredentialKind::Application { .. }
+            | CredentialKind::Invitation { .. },
+            _,
+        ) => {
             return Err(forbidden(command));
         }
     }
@@ -50,17 +69,20 @@ pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, 
 /// Whether a user could run a command about their own org, as far as the table says.
 pub(crate) fn may(powers: &AdminRights<'_>, command: &Command) -> bool {
     let judge = Authorizer { state: powers.state, powers: *powers, command };
-    in_own_org(powers.state, command, &powers.org.org.org).is_ok() && judge.judge(&requirements(powers.org, command)).is_ok()
+    in_own_org(powers.state, command, &powers.org.org.org).is_ok()
+        && judge.judge(&requirements(powers.org, command)).is_ok()
 }
 
 /// Checks that a command is about the user's own org. Other orgs are reported as unknown.
 fn in_own_org(state: &State, command: &Command, own: &OrgCode) -> Result<(), Rejection> {
     let named = match command {
         // All changes are checked, not only the first one: an entry about one org must not name another.
-        Command::Revert { changes, .. } => match changes.iter().find(|change| change.org() != Some(own)) {
-            None => return Ok(()),
-            Some(other) => other.org().cloned(),
-        },
+        Command::Revert { changes, .. } => {
+            match changes.iter().find(|change| change.org() != Some(own)) {
+                None => return Ok(()),
+                Some(other) => other.org().cloned(),
+            }
+        }
         Command::RevokeCredential { id } => {
             let of = state.credentials.get(id).and_then(|credential| credential.kind.org());
             return if of == Some(own) { Ok(()) } else { Err(not_found::credential(id)) };
@@ -86,12 +108,24 @@ impl Authorizer<'_> {
     fn judge(&self, needs: &Requirements<'_>) -> Result<(), Rejection> {
         let owner = self.powers.is_owner();
         match needs {
-            Requirements::Cluster | Requirements::Operator | Requirements::Invitation => Err(forbidden(self.command)),
+            Requirements::Cluster | Requirements::Operator | Requirements::Invitation => {
+                Err(forbidden(self.command))
+            }
             Requirements::All(all) => all.iter().try_for_each(|one| self.judge(one)),
-            Requirements::Owner | Requirements::Holds(_) | Requirements::Manages(..) | Requirements::MakesUsers(_) | Requirements::Revokes(_) if owner => Ok(()),
+            Requirements::Owner
+            | Requirements::Holds(_)
+            | Requirements::Manages(..)
+            | Requirements::MakesUsers(_)
+            | Requirements::Revokes(_)
+                if owner =>
+            {
+                Ok(())
+            }
             Requirements::Owner => Err(self.owner_only()),
             Requirements::Holds(all) => self.holds(all),
-            Requirements::Manages(users, or) => users.iter().try_for_each(|user| self.manages(user, *or)),
+            Requirements::Manages(users, or) => {
+                users.iter().try_for_each(|user| self.manages(user, *or))
+            }
             Requirements::MakesUsers(rows) => self.makes(rows),
             Requirements::Revokes(id) => self.revokes(id),
         }
@@ -100,7 +134,10 @@ impl Authorizer<'_> {
     /// Returns the refusal for a command that only owners may run. Users who don't administer anything aren't told that.
     fn owner_only(&self) -> Rejection {
         if self.powers.is_admin() {
-            Rejection::new(RejectionCode::OwnerOnly, format!("only an owner may run `{}` on this: ask one", self.command.name()))
+            Rejection::new(
+                RejectionCode::OwnerOnly,
+                format!("only an owner may run `{}` on this: ask one", self.command.name()),
+            )
         } else {
             forbidden(self.command)
         }
@@ -125,7 +162,10 @@ impl Authorizer<'_> {
                 Some(_) | None => return Err(lacks(self.command, need, None)),
             }
         }
-        let stores: Vec<&StoreCode> = hidden.iter().filter_map(|place| if let Place::Store(code) = place { Some(code) } else { None }).collect();
+        let stores: Vec<&StoreCode> = hidden
+            .iter()
+            .filter_map(|place| if let Place::Store(code) = place { Some(code) } else { None })
+            .collect();
         match hidden.first() {
             None => Ok(()),
             Some(_) if stores.len() == hidden.len() => Err(not_found::stores(&stores)),
@@ -135,21 +175,30 @@ impl Authorizer<'_> {
 
     fn sees(&self, place: &Place) -> bool {
         // Every user may know that their own org exists.
-        *place == Place::Org || (place.is_known(self.powers.org) && sees(&self.powers, &place.id(&self.powers.org.org.org)))
+        *place == Place::Org
+            || (place.is_known(self.powers.org)
+                && sees(&self.powers, &place.id(&self.powers.org.org.org)))
     }
 
     /// Checks that the actor may manage a user. An admin manages standard users whose places all lie within the admin's own
     /// (UM-3). Holding the sub-module `or` at all of a standard user's places is enough too.
     fn manages(&self, user: &UserId, or: Option<AdminModule>) -> Result<(), Rejection> {
         use crate::model::permission::Action::Edit;
-        let may_any = self.powers.is_admin() || or.is_some_and(|sub| self.powers.holds_anywhere(sub, Edit));
+        let may_any =
+            self.powers.is_admin() || or.is_some_and(|sub| self.powers.holds_anywhere(sub, Edit));
         if !may_any {
             return Err(forbidden(self.command));
         }
-        let Some(record) = self.powers.org.users.get(user) else { return Err(not_found::user(user)) };
+        let Some(record) = self.powers.org.users.get(user) else {
+            return Err(not_found::user(user));
+        };
         let places = &record.more().places;
-        let held = |sub: AdminModule| !places.is_empty() && places.iter().all(|place| self.powers.holds(sub, Edit, place));
-        if self.powers.manages(record) || (record.user_type == UserType::Standard && or.is_some_and(held)) {
+        let held = |sub: AdminModule| {
+            !places.is_empty() && places.iter().all(|place| self.powers.holds(sub, Edit, place))
+        };
+        if self.powers.manages(record)
+            || (record.user_type == UserType::Standard && or.is_some_and(held))
+        {
             return Ok(());
         }
         let id = crate::model::ids::ObjectId::User(self.powers.org.org.org.clone(), user.clone());
@@ -167,14 +216,19 @@ impl Authorizer<'_> {
                 return Err(self.owner_only());
             }
             let (_, more) = row.applied_to(None, crate::model::command::PutMode::Create);
-            let outside: Vec<&Place> = more.places.iter().filter(|place| !self.powers.reaches(place)).collect();
+            let outside: Vec<&Place> =
+                more.places.iter().filter(|place| !self.powers.reaches(place)).collect();
             // A place that the actor doesn't see is reported as unknown.
             if let Some(hidden) = outside.iter().find(|place| !self.sees(place)) {
                 return Err(not_found::place(hidden));
             }
             if !outside.is_empty() {
-                let message = format!("`user:{}` would act where you don't: name places within your own", row.id);
-                return Err(Rejection::new(RejectionCode::DelegationExceedsOwn, message).with_examples(outside));
+                let message = format!(
+                    "`user:{}` would act where you don't: name places within your own",
+                    row.id
+                );
+                return Err(Rejection::new(RejectionCode::DelegationExceedsOwn, message)
+                    .with_examples(outside));
             }
         }
         Ok(())
@@ -182,16 +236,27 @@ impl Authorizer<'_> {
 
     /// Users may revoke their own credentials. Those who may edit applications may also revoke applications' credentials.
     fn revokes(&self, id: &crate::model::ids::CredentialId) -> Result<(), Rejection> {
-        let Some(credential) = self.state.credentials.get(id) else { return Err(not_found::credential(id)) };
+        let Some(credential) = self.state.credentials.get(id) else {
+            return Err(not_found::credential(id));
+        };
         match &credential.kind {
             CredentialKind::User { user, .. } if *user == self.powers.user.id => Ok(()),
-            CredentialKind::Application { .. } if self.powers.holds(AdminModule::Applications, crate::model::permission::Action::Edit, &Place::Org) => Ok(()),
+            CredentialKind::Application { .. }
+                if self.powers.holds(
+                    AdminModule::Applications,
+                    crate::model::permission::Action::Edit,
+                    &Place::Org,
+                ) =>
+            {
+                Ok(())
+            }
             CredentialKind::Application { .. }
             | CredentialKind::User { .. }
             | CredentialKind::Operator
             | CredentialKind::EnforcementPoint { .. }
             | CredentialKind::Invitation { .. } => {
-                let shown = sees(&self.powers, &crate::model::ids::ObjectId::Credential(id.clone()));
+                let shown =
+                    sees(&self.powers, &crate::model::ids::ObjectId::Credential(id.clone()));
                 if shown { Err(self.owner_only()) } else { Err(not_found::credential(id)) }
             }
         }
@@ -200,25 +265,47 @@ impl Authorizer<'_> {
 
 /// Checks the changes of a user's plan, whatever the command. Users can't grant what they don't hold (UM-4), nor move places
 /// or take access away where they have no right to. `after` is the state after the plan.
-pub(crate) fn check_plan(state: &State, after: &State, envelope: &Envelope, changes: &[Change]) -> Result<(), Rejection> {
+pub(crate) fn check_plan(
+    state: &State,
+    after: &State,
+    envelope: &Envelope,
+    changes: &[Change],
+) -> Result<(), Rejection> {
     let viewer = Viewer::of_actor(state, &envelope.actor);
-    let Some(powers) = viewer.as_ref().and_then(|viewer| viewer.powers(state)).filter(|powers| !powers.is_owner()) else { return Ok(()) };
+    let Some(powers) =
+        viewer.as_ref().and_then(|viewer| viewer.powers(state)).filter(|powers| !powers.is_owner())
+    else {
+        return Ok(());
+    };
     let Some(org) = after.orgs.get(&powers.org.org.org) else { return Ok(()) };
-    Authorizer { state, powers, command: &envelope.command }.holds(&of_changes(after, org, changes))?;
+    Authorizer { state, powers, command: &envelope.command }
+        .holds(&of_changes(after, org, changes))?;
     super::delegation::check(&powers, after, changes)
 }
 
 /// Checks that actors don't take away their own last right to administer, by whatever change; suspending or removing oneself
 /// is included. Another person must do it. An owner who gives up ownership leaves another one who can sign in (UM-6).
-pub(crate) fn check_self_lockout(state: &State, after: &State, actor: &Actor) -> Result<(), Rejection> {
+pub(crate) fn check_self_lockout(
+    state: &State,
+    after: &State,
+    actor: &Actor,
+) -> Result<(), Rejection> {
     let Some(viewer) = Viewer::of_actor(state, actor) else { return Ok(()) };
-    let Some(had) = viewer.powers(state).filter(|powers| powers.administers()) else { return Ok(()) };
+    let Some(had) = viewer.powers(state).filter(|powers| powers.administers()) else {
+        return Ok(());
+    };
     let Some(has) = viewer.powers(after).filter(|powers| powers.administers()) else {
-        let message = format!("`{}` is you, and would administer nothing any more: another must do it", viewer.label);
+        let message = format!(
+            "`{}` is you, and would administer nothing any more: another must do it",
+            viewer.label
+        );
         return Err(Rejection::new(RejectionCode::SelfLockout, message));
     };
     if had.is_owner() && !has.is_owner() && after.owners_who_sign_in(has.org).next().is_none() {
-        let message = format!("no owner of org `{}` could sign in any more: invite another owner, and let them sign in first", has.org.org.org);
+        let message = format!(
+            "no owner of org `{}` could sign in any more: invite another owner, and let them sign in first",
+            has.org.org.org
+        );
         return Err(Rejection::new(RejectionCode::LastOwner, message));
     }
     Ok(())
@@ -226,10 +313,21 @@ pub(crate) fn check_self_lockout(state: &State, after: &State, actor: &Actor) ->
 
 fn lacks(command: &Command, need: &Requirement, place: Option<&Place>) -> Rejection {
     let at = place.map(|place| format!(" at `{place}`")).unwrap_or_default();
-    let message = format!("`{}` needs `{}:{}`{at}: `bailiwick whoami` says whom to ask", command.name(), need.sub.module(), need.action);
+    let message = format!(
+        "`{}` needs `{}:{}`{at}: `bailiwick whoami` says whom to ask",
+        command.name(),
+        need.sub.module(),
+        need.action
+    );
     Rejection::new(RejectionCode::Forbidden, message)
 }
 
 fn forbidden(command: &Command) -> Rejection {
-    Rejection::new(RejectionCode::Forbidden, format!("this credential may not run `{}`: `bailiwick whoami` says what it may, and whom to ask", command.name()))
+    Rejection::new(
+        RejectionCode::Forbidden,
+        format!(
+            "this credential may not run `{}`: `bailiwick whoami` says what it may, and whom to ask",
+            command.name()
+        ),
+    )
 }

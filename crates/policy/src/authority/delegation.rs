@@ -33,7 +33,11 @@ use crate::model::state::{OrgState, State};
 
 /// Rejects a plan by a user other than an owner, if somebody gains access by it that the user doesn't hold. `after` is the
 /// state after the plan.
-pub(crate) fn check(giver: &AdminRights<'_>, after: &State, changes: &[Change]) -> Result<(), Rejection> {
+pub(crate) fn check(
+    giver: &AdminRights<'_>,
+    after: &State,
+    changes: &[Change],
+) -> Result<(), Rejection> {
     let Some(org) = after.orgs.get(&giver.org.org.org) else { return Ok(()) };
     let exceeds = Delegation::new(giver, after, org, changes).excess_grants(changes);
     if exceeds.is_empty() {
@@ -89,18 +93,34 @@ type Lists = (Vec<*const [Place]>, *const [Place]);
 
 impl<'a, 'h> Comparison<'a, 'h> {
     fn new(holder: &'h Holder<'a>, org: &'h OrgState, own: &'h [Place], now: Tick) -> Self {
-        Self { holder, reach: PlaceSet::new(holder.org, &holder.places), org, own, now, judged: RefCell::default() }
+        Self {
+            holder,
+            reach: PlaceSet::new(holder.org, &holder.places),
+            org,
+            own,
+            now,
+            judged: RefCell::default(),
+        }
     }
 
     /// Returns the indexes of the places at which the holder doesn't have a right everywhere and whenever the other would get it.
     fn exceeding(&self, right: &Right, places: &'h [Place], bounds: Bounds) -> Rc<[usize]> {
         let lasts = |held: &Bounds| {
-            let begins = held.not_before.is_none_or(|from| from <= bounds.not_before.unwrap_or(self.now).max(self.now));
-            begins && held.not_after.is_none_or(|until| bounds.not_after.is_some_and(|given| given <= until))
+            let begins = held
+                .not_before
+                .is_none_or(|from| from <= bounds.not_before.unwrap_or(self.now).max(self.now));
+            begins
+                && held
+                    .not_after
+                    .is_none_or(|until| bounds.not_after.is_some_and(|given| given <= until))
         };
         let held = self.holder.rights.get(right).map_or(&[][..], Vec::as_slice);
-        let lasting: Vec<&[Place]> = held.iter().filter(|(_, bounds)| lasts(bounds)).map(|(places, _)| *places).collect();
-        let key = (lasting.iter().map(|list| std::ptr::from_ref(*list)).collect(), std::ptr::from_ref(places));
+        let lasting: Vec<&[Place]> =
+            held.iter().filter(|(_, bounds)| lasts(bounds)).map(|(places, _)| *places).collect();
+        let key = (
+            lasting.iter().map(|list| std::ptr::from_ref(*list)).collect(),
+            std::ptr::from_ref(places),
+        );
         if let Some(known) = self.judged.borrow().get(&key) {
             return known.clone();
         }
@@ -114,7 +134,8 @@ impl<'a, 'h> Comparison<'a, 'h> {
         let held = PlaceSet::new(self.holder.org, held.iter().copied().flatten());
         // The other's own places that don't suffice by themselves, if the holder acts or not, and has it or not, at the place given.
         let lacking = |acts: bool, has: bool| {
-            let suffices = |own: &&Place| (acts || self.reach.covers(own)) && (has || held.covers(own));
+            let suffices =
+                |own: &&Place| (acts || self.reach.covers(own)) && (has || held.covers(own));
             PlaceSet::new(self.org, self.own.iter().filter(|own| !suffices(own)))
         };
         let cases: [OnceCell<PlaceSet<'_>>; 4] = Default::default();
@@ -139,8 +160,20 @@ struct Delegation<'a> {
 }
 
 impl<'a> Delegation<'a> {
-    fn new(giver: &'a AdminRights<'a>, state: &'a State, org: &'a OrgState, changes: &[Change]) -> Self {
-        Self { giver, held: OnceCell::new(), reach: OnceCell::new(), state, org, changed: changes.iter().filter_map(Change::id).collect() }
+    fn new(
+        giver: &'a AdminRights<'a>,
+        state: &'a State,
+        org: &'a OrgState,
+        changes: &[Change],
+    ) -> Self {
+        Self {
+            giver,
+            held: OnceCell::new(),
+            reach: OnceCell::new(),
+            state,
+            org,
+            changed: changes.iter().filter_map(Change::id).collect(),
+        }
     }
 
     fn held(&self) -> &Holder<'a> {
@@ -149,13 +182,18 @@ impl<'a> Delegation<'a> {
 
     /// Like [`AdminRights::reaches`], for many places.
     fn reaches(&self, place: &Place) -> bool {
-        self.giver.is_owner() || self.reach.get_or_init(|| PlaceSet::new(self.giver.org, &self.giver.user.more().places)).covers(place)
+        self.giver.is_owner()
+            || self
+                .reach
+                .get_or_init(|| PlaceSet::new(self.giver.org, &self.giver.user.more().places))
+                .covers(place)
     }
 
     /// Returns descriptions of what the changes grant beyond what the giver holds, sorted.
     fn excess_grants(&self, changes: &[Change]) -> BTreeSet<String> {
         let before = self.giver.org;
-        let (mut users, mut groups, mut applications) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        let (mut users, mut groups, mut applications) =
+            (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         let mut all = BTreeSet::new();
         for change in changes {
             match &change.after {
@@ -209,38 +247,64 @@ impl<'a> Delegation<'a> {
             all.extend(self.of_user(before.users.get(&user.id).map(|old| &**old), user));
         }
         for group in groups.into_iter().filter_map(|id| self.org.user_groups.get(id)) {
-            let had = || before.user_groups.get(&group.id).map(|old| Holder::of_group(self.giver.state, before, old));
+            let had = || {
+                before
+                    .user_groups
+                    .get(&group.id)
+                    .map(|old| Holder::of_group(self.giver.state, before, old))
+            };
             all.extend(self.excess(had, &Holder::of_group(self.state, self.org, group)));
         }
         for application in applications.into_iter().filter_map(|id| self.org.applications.get(id)) {
             // A suspended application had nothing.
-            let old = before.applications.get(&application.id).filter(|old| old.active || !application.active);
+            let old = before
+                .applications
+                .get(&application.id)
+                .filter(|old| old.active || !application.active);
             all.extend(self.of_application(old.map(|old| &**old), application));
         }
         all
     }
 
     /// Returns what a holder has after the change that neither the giver holds nor the holder had before; of very much, only a part.
-    fn excess<'h>(&self, had: impl FnOnce() -> Option<Holder<'h>>, has: &Holder<'h>) -> Vec<String> {
+    fn excess<'h>(
+        &self,
+        had: impl FnOnce() -> Option<Holder<'h>>,
+        has: &Holder<'h>,
+    ) -> Vec<String> {
         let now = self.state.clock;
         let of_giver = Comparison::new(self.held(), self.org, &has.places, now);
-        let given = has.rights.iter().flat_map(|(right, held)| held.iter().map(move |(places, bounds)| (right, *places, *bounds)));
+        let given = has.rights.iter().flat_map(|(right, held)| {
+            held.iter().map(move |(places, bounds)| (right, *places, *bounds))
+        });
         let to_come = given.filter(|(.., bounds)| bounds.not_after.is_none_or(|until| now < until));
-        let beyond = to_come.map(|(right, places, bounds)| (right, places, bounds, of_giver.exceeding(right, places, bounds)));
+        let beyond = to_come.map(|(right, places, bounds)| {
+            (right, places, bounds, of_giver.exceeding(right, places, bounds))
+        });
         let mut beyond = beyond.filter(|(.., exceeding)| !exceeding.is_empty()).peekable();
         let had = beyond.peek().is_some().then(had).flatten();
         let before = had.as_ref().map(|had| Comparison::new(had, self.org, &has.places, now));
         let excess = beyond.flat_map(|(right, places, bounds, exceeding)| {
             let new = before.as_ref().map(|before| before.exceeding(right, places, bounds));
             let is_new = |at: &usize| new.as_ref().is_none_or(|new| new.binary_search(at).is_ok());
-            exceeding.iter().copied().filter(is_new).filter_map(|at| Some((right, places.get(at)?))).collect::<Vec<_>>()
+            exceeding
+                .iter()
+                .copied()
+                .filter(is_new)
+                .filter_map(|at| Some((right, places.get(at)?)))
+                .collect::<Vec<_>>()
         });
         let met = |place: &Place| {
             let one = PlaceSet::new(self.org, [place]);
             let own = has.places.iter().filter(|own| one.may_come_to_meet(own));
-            own.map(|own| if one.covers(own) { own } else { place }.clone()).take(EXCESS_MAX).collect::<Vec<_>>()
+            own.map(|own| if one.covers(own) { own } else { place }.clone())
+                .take(EXCESS_MAX)
+                .collect::<Vec<_>>()
         };
-        excess.flat_map(|(right, place)| met(place).into_iter().map(|place| right.at(&place))).take(EXCESS_MAX).collect()
+        excess
+            .flat_map(|(right, place)| met(place).into_iter().map(|place| right.at(&place)))
+            .take(EXCESS_MAX)
+            .collect()
     }
 
     fn of_user(&self, old: Option<&User>, user: &User) -> Vec<String> {
@@ -250,24 +314,51 @@ impl<'a> Delegation<'a> {
         let stays = |id: ObjectId| had.places == has.places && !self.changed.contains(&id);
         let org = &user.org;
         let new = UserMore {
-            sets: has.sets.iter().filter(|grant| !(had.sets.contains(grant) && stays(ObjectId::Set(org.clone(), grant.set.clone())))).cloned().collect(),
-            roles: has.roles.iter().filter(|grant| !(had.roles.contains(grant) && stays(ObjectId::Role(org.clone(), grant.role.clone())))).cloned().collect(),
+            sets: has
+                .sets
+                .iter()
+                .filter(|grant| {
+                    !(had.sets.contains(grant)
+                        && stays(ObjectId::Set(org.clone(), grant.set.clone())))
+                })
+                .cloned()
+                .collect(),
+            roles: has
+                .roles
+                .iter()
+                .filter(|grant| {
+                    !(had.roles.contains(grant)
+                        && stays(ObjectId::Role(org.clone(), grant.role.clone())))
+                })
+                .cloned()
+                .collect(),
             // What a group gains is checked once, with the group.
-            groups: has.groups.iter().filter(|membership| !(had.groups.contains(membership) && had.places == has.places)).cloned().collect(),
+            groups: has
+                .groups
+                .iter()
+                .filter(|membership| !(had.groups.contains(membership) && had.places == has.places))
+                .cloned()
+                .collect(),
             ..has.clone()
         };
         let had_rights = || old.map(|old| Holder::of_user(self.giver.state, self.giver.org, old));
         let outside = |grant: &SetGrant| {
-            let had = |place: &Place| had.sets.iter().any(|had| had.set == grant.set && had.places.contains(place));
+            let had = |place: &Place| {
+                had.sets.iter().any(|had| had.set == grant.set && had.places.contains(place))
+            };
             let outside = grant.places.iter().filter(|place| !self.reaches(place) && !had(place));
             outside.map(|place| format!("{} at {place}", grant.set)).collect::<Vec<_>>()
         };
         let mut all: Vec<String> = new.sets.iter().flat_map(outside).collect();
         all.extend(self.of_sleeping_sets(had, user));
-        all.extend(self.excess(had_rights, &Holder::of_user(self.state, self.org, &user.with_more(new))));
+        all.extend(
+            self.excess(had_rights, &Holder::of_user(self.state, self.org, &user.with_more(new))),
+        );
         let place_is_new = |place: &&Place| !self.reaches(place) && !had.places.contains(place);
         all.extend(has.places.iter().filter(place_is_new).map(Place::to_string));
-        if user.user_type != UserType::Standard && old.is_none_or(|old| old.user_type != user.user_type) {
+        if user.user_type != UserType::Standard
+            && old.is_none_or(|old| old.user_type != user.user_type)
+        {
             all.push(user.user_type.to_string());
         }
         all
@@ -279,9 +370,22 @@ impl<'a> Delegation<'a> {
         let has = user.more();
         let own = PlaceSet::new(self.org, &has.places);
         let sleeps = |grant: &SetGrant| {
-            let is_changed = self.changed.contains(&ObjectId::Set(user.org.clone(), grant.set.clone()));
-            let is_new = |place: &Place| is_changed || !had.sets.iter().any(|had| had.set == grant.set && had.places.contains(place) && tighter(had.bounds, grant.bounds) == grant.bounds);
-            let places: Vec<Place> = grant.places.iter().filter(|place| !own.may_meet(place) && is_new(place)).cloned().collect();
+            let is_changed =
+                self.changed.contains(&ObjectId::Set(user.org.clone(), grant.set.clone()));
+            let is_new = |place: &Place| {
+                is_changed
+                    || !had.sets.iter().any(|had| {
+                        had.set == grant.set
+                            && had.places.contains(place)
+                            && tighter(had.bounds, grant.bounds) == grant.bounds
+                    })
+            };
+            let places: Vec<Place> = grant
+                .places
+                .iter()
+                .filter(|place| !own.may_meet(place) && is_new(place))
+                .cloned()
+                .collect();
             (!places.is_empty()).then(|| SetGrant { places, ..grant.clone() })
         };
         let sets: Vec<SetGrant> = has.sets.iter().filter_map(sleeps).collect();
@@ -296,7 +400,9 @@ impl<'a> Delegation<'a> {
     fn of_application(&self, old: Option<&Application>, application: &Application) -> Vec<String> {
         let had = || old.map(|old| Holder::of_application(self.giver.state, self.giver.org, old));
         let mut all = self.excess(had, &Holder::of_application(self.state, self.org, application));
-        if application.group.is_some() && old.and_then(|old| old.group.as_ref()) != application.group.as_ref() {
+        if application.group.is_some()
+            && old.and_then(|old| old.group.as_ref()) != application.group.as_ref()
+        {
             all.extend(self.of_access_group(application.group.as_ref(), &Place::Org));
         }
         all
@@ -305,40 +411,64 @@ impl<'a> Delegation<'a> {
     /// Returns what a new credential gives beyond what the giver holds. Its maker can use it, and so gets all access of its
     /// holder.
     fn of_credential(&self, old: Option<&Object>, credential: &Credential) -> Vec<String> {
-        let lasts = |old: &Credential| !old.revoked && tighter(old.bounds, credential.bounds) == credential.bounds;
+        let lasts = |old: &Credential| {
+            !old.revoked && tighter(old.bounds, credential.bounds) == credential.bounds
+        };
         if credential.revoked || matches!(old, Some(Object::Credential(old)) if lasts(old)) {
             return Vec::new();
         }
         match &credential.kind {
-            CredentialKind::Application { application, .. } => {
-                self.org.applications.get(application).map_or_else(Vec::new, |application| self.of_application(None, application))
+            CredentialKind::Application { application, .. } => self
+                .org
+                .applications
+                .get(application)
+                .map_or_else(Vec::new, |application| self.of_application(None, application)),
+            CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. }
+                if *user == self.giver.user.id =>
+            {
+                Vec::new()
             }
-            CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } if *user == self.giver.user.id => Vec::new(),
             CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => {
                 self.org.users.get(user).map_or_else(Vec::new, |user| self.of_user(None, user))
             }
-            CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => vec![credential.id.to_string()],
+            CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => {
+                vec![credential.id.to_string()]
+            }
         }
     }
 
     /// Returns the endpoints that changes open to people, if the giver had no access to the same calls, or by access groups, if the
     /// giver may not edit these. An endpoint that comes takes calls from others, and one that goes leaves its calls to others.
     fn of_endpoints(&self, changes: &[Change]) -> Vec<String> {
-        let about = changes.iter().filter_map(Change::id).filter_map(|id| if let ObjectId::Endpoint(_, id) = id { Some(id) } else { None });
+        let about = changes
+            .iter()
+            .filter_map(Change::id)
+            .filter_map(|id| if let ObjectId::Endpoint(_, id) = id { Some(id) } else { None });
         let ids: BTreeSet<EndpointId> = about.collect();
         if ids.is_empty() {
             return Vec::new();
         }
-        let (before, after) = (Templates::of(&self.giver.state.platform, self.giver.org), Templates::of(&self.state.platform, self.org));
+        let (before, after) = (
+            Templates::of(&self.giver.state.platform, self.giver.org),
+            Templates::of(&self.state.platform, self.org),
+        );
         let groups = self.uneditable_groups();
         let opened = |had: Option<MatchedEndpoint<'_>>, has: MatchedEndpoint<'_>| {
-            if self.opens(had, has) { Some("") } else { self.opens_by_cells(&groups, had, has).then_some(" through access groups that you may not edit") }
+            if self.opens(had, has) {
+                Some("")
+            } else {
+                self.opens_by_cells(&groups, had, has)
+                    .then_some(" through access groups that you may not edit")
+            }
         };
         let how = |id: &EndpointId| match (before.get(id), after.get(id)) {
             (had @ Some(_), Some(has)) => opened(had, has),
             // A new endpoint that is open to nobody needn't be compared with those that had its calls.
-            (None, Some(has)) => opened(None, has).and_then(|_| before.behind(id).into_iter().find_map(|had| opened(had, has))),
-            (had @ Some(_), None) => after.behind(id).into_iter().flatten().find_map(|has| opened(had, has)),
+            (None, Some(has)) => opened(None, has)
+                .and_then(|_| before.behind(id).into_iter().find_map(|had| opened(had, has))),
+            (had @ Some(_), None) => {
+                after.behind(id).into_iter().flatten().find_map(|has| opened(had, has))
+            }
             (None, None) => None,
         };
         ids.iter().filter_map(|id| Some(format!("endpoint {id}{}", how(id)?))).collect()
@@ -355,30 +485,52 @@ impl<'a> Delegation<'a> {
         let Some(new) = has.routes() else { return false };
         let old = had.and_then(|had| had.routes()).unwrap_or(&blank);
         let (platform, org) = (&self.state.platform, self.org);
-        let is_own = |scope: &ScopeId| scopes::find(platform, org, scope).is_some_and(|info| info.own);
+        let is_own =
+            |scope: &ScopeId| scopes::find(platform, org, scope).is_some_and(|info| info.own);
         // A scope for reading makes nothing: a POST that it permits is a search.
-        let reads = |scope: &ScopeId| scopes::find(platform, org, scope).is_some_and(|info| info.level == Some(ScopeLevel::ReadOwn));
+        let reads = |scope: &ScopeId| {
+            scopes::find(platform, org, scope)
+                .is_some_and(|info| info.level == Some(ScopeLevel::ReadOwn))
+        };
         let reach = |of: MatchedEndpoint<'_>, scope: &ScopeId| match of.own_reach() {
             OwnReach::New if reads(scope) => OwnReach::List,
             reach => reach,
         };
         let admits = |routes: &Routes, held: &dyn Fn(&ScopeId) -> bool| {
-            if routes.all_scopes { !routes.scopes.is_empty() && routes.scopes.iter().all(held) } else { routes.scopes.iter().any(held) }
+            if routes.all_scopes {
+                !routes.scopes.is_empty() && routes.scopes.iter().all(held)
+            } else {
+                routes.scopes.iter().any(held)
+            }
         };
         // Each smallest set of scopes that permits a call, and whether it did before.
         let mut least = new.scopes.chunks(if new.all_scopes { new.scopes.len().max(1) } else { 1 });
         let gains = new.open
             || new.permissions.iter().any(|permission| !old.permissions.contains(permission))
             || least.any(|scopes| !admits(old, &|scope| scopes.contains(scope)))
-            || new.scopes.iter().any(|scope| is_own(scope) && reach(has, scope) > had.map_or(OwnReach::Instance, |had| reach(had, scope)));
+            || new.scopes.iter().any(|scope| {
+                is_own(scope)
+                    && reach(has, scope) > had.map_or(OwnReach::Instance, |had| reach(had, scope))
+            });
         let held = Comparison::new(self.held(), self.org, EVERYWHERE, self.state.clock);
         let holds = |right: Right| held.exceeding(&right, EVERYWHERE, Bounds::ALWAYS).is_empty();
         // Whoever may only call it about their own instances has no access to the others (AC-16).
-        let is_unlimited = |scope: &ScopeId| !is_own(scope) || had.is_some_and(|had| reach(had, scope) == OwnReach::New);
-        let reaches = |scope: &ScopeId| {
-            holds(Right::Scope(scope.clone())) && is_unlimited(scope) || scopes::wider(platform, org, scope).into_iter().any(|wider| holds(Right::Scope(wider)))
+        let is_unlimited = |scope: &ScopeId| {
+            !is_own(scope) || had.is_some_and(|had| reach(had, scope) == OwnReach::New)
         };
-        let has_access = || admits(old, &reaches) || old.permissions.iter().any(|permission| holds(Right::Permission(permission.clone())));
+        let reaches = |scope: &ScopeId| {
+            holds(Right::Scope(scope.clone())) && is_unlimited(scope)
+                || scopes::wider(platform, org, scope)
+                    .into_iter()
+                    .any(|wider| holds(Right::Scope(wider)))
+        };
+        let has_access = || {
+            admits(old, &reaches)
+                || old
+                    .permissions
+                    .iter()
+                    .any(|permission| holds(Right::Permission(permission.clone())))
+        };
         gains && !old.open && !has_access()
     }
 
@@ -391,25 +543,43 @@ impl<'a> Delegation<'a> {
         }
         let awaited: BTreeSet<&GroupId> = org.groups_awaited().map(|(group, _)| group).collect();
         let is_had = |id: &GroupId| {
-            let is_of_stores = org.stores_explicit(id) + org.stores_inherited(id) > 0 || awaited.contains(id);
+            let is_of_stores =
+                org.stores_explicit(id) + org.stores_inherited(id) > 0 || awaited.contains(id);
             is_of_stores || org.group_applications.contains_key(id)
         };
-        org.groups.values().map(|group| &**group).filter(|group| !group.wildcard && is_had(&group.id)).collect()
+        org.groups
+            .values()
+            .map(|group| &**group)
+            .filter(|group| !group.wildcard && is_had(&group.id))
+            .collect()
     }
 
     /// Returns whether one of these access groups permits calls that it didn't permit before. They matched another endpoint then, or
     /// none, or the same one with another resource, class or level.
-    fn opens_by_cells(&self, groups: &[&Group], had: Option<MatchedEndpoint<'_>>, has: MatchedEndpoint<'_>) -> bool {
+    fn opens_by_cells(
+        &self,
+        groups: &[&Group],
+        had: Option<MatchedEndpoint<'_>>,
+        has: MatchedEndpoint<'_>,
+    ) -> bool {
         let permits = |group: &Group, called: MatchedEndpoint<'_>, org: &OrgState| {
-            called.mapped(org).map(|mapped| Cell::of(group, mapped)).is_some_and(|cell| cell.admitted && cell.held.intersects(cell.needed))
+            called
+                .mapped(org)
+                .map(|mapped| Cell::of(group, mapped))
+                .is_some_and(|cell| cell.admitted && cell.held.intersects(cell.needed))
         };
         let was_open = had.and_then(|had| had.routes()).is_some_and(|routes| routes.open);
-        !was_open && groups.iter().any(|group| permits(group, has, self.org) && had.is_none_or(|had| !permits(group, had, self.giver.org)))
+        !was_open
+            && groups.iter().any(|group| {
+                permits(group, has, self.org)
+                    && had.is_none_or(|had| !permits(group, had, self.giver.org))
+            })
     }
 
     fn of_access_group(&self, group: Option<&GroupId>, place: &Place) -> Option<String> {
         let name = group.map_or("none", GroupId::as_str);
-        (!self.giver.holds(AdminModule::AccessGroups, Action::Edit, place)).then(|| format!("access-group:{name} at {place}"))
+        (!self.giver.holds(AdminModule::AccessGroups, Action::Edit, place))
+            .then(|| format!("access-group:{name} at {place}"))
     }
 }
 
@@ -428,8 +598,13 @@ impl<'a> Holder<'a> {
         let mut held = Self::new(org, more.places.clone());
         for grant in &more.sets {
             for granted in grants_of_set(state, org, &grant.set) {
-                let permissions = granted.actions.each().map(|action| Permission { module: granted.module.clone(), action });
-                for permission in permissions.filter(|permission| set_grants(state, org, grant, permission)) {
+                let permissions = granted
+                    .actions
+                    .each()
+                    .map(|action| Permission { module: granted.module.clone(), action });
+                for permission in
+                    permissions.filter(|permission| set_grants(state, org, grant, permission))
+                {
                     held.add(Right::Permission(permission), &grant.places, grant.bounds);
                 }
             }
@@ -466,7 +641,8 @@ impl<'a> Holder<'a> {
     fn add_controls(&mut self, state: &'a State, group: &'a UserGroup, within: Bounds) {
         for grant in group.controls.iter() {
             let places = if grant.places.is_empty() { EVERYWHERE } else { &grant.places };
-            let scopes = scopes::of_control(&state.platform, self.org, &grant.control).unwrap_or_default();
+            let scopes =
+                scopes::of_control(&state.platform, self.org, &grant.control).unwrap_or_default();
             for scope in scopes::closure(&state.platform, self.org, scopes).into_keys() {
                 self.add(Right::Scope(scope), places, tighter(grant.bounds, within));
             }

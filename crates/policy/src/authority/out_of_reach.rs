@@ -26,21 +26,33 @@ pub(crate) fn warnings(state: &State, changes: &[Change], actor: &Actor) -> Vec<
         Viewer::of_actor(state, actor).is_none_or(|viewer| visible(&viewer, state, &id))
     };
     let mut all = Vec::new();
-    let assigns = |change: &&Change| matches!(change.after, Some(Object::User(_) | Object::UserGroup(_)));
+    let assigns =
+        |change: &&Change| matches!(change.after, Some(Object::User(_) | Object::UserGroup(_)));
     let looked_at = changes.iter().filter(assigns).take(CHANGES_MAX);
-    for (org, change) in looked_at.filter_map(|change| Some((state.orgs.get(change.org()?)?, change))) {
+    for (org, change) in
+        looked_at.filter_map(|change| Some((state.orgs.get(change.org()?)?, change)))
+    {
         let (given, users) = controls(org, change.after.as_ref());
         let (before, _) = controls(org, change.before.as_ref());
         for (control, places) in given.difference(&before) {
-            let is_vain = |user: &&&User| !Reach::of_grant(places).may_meet(org, &Reach::of_user(user));
+            let is_vain =
+                |user: &&&User| !Reach::of_grant(places).may_meet(org, &Reach::of_user(user));
             let text = |user: &&User| {
                 let all = Reach::of_grant(places).places(org);
-                let named: Vec<String> = all.iter().take(PLACES_NAMED).map(ToString::to_string).collect();
+                let named: Vec<String> =
+                    all.iter().take(PLACES_NAMED).map(ToString::to_string).collect();
                 let more = if all.len() > named.len() { " and more" } else { "" };
                 let at = named.join(", ") + more;
                 format!("access control `{control}` at {at} has no effect for `user:{}`: it lies outside their own places", user.id).into()
             };
-            all.extend(users.iter().filter(is_vain).filter(is_seen).take(EXAMPLES_MAX - all.len()).map(text));
+            all.extend(
+                users
+                    .iter()
+                    .filter(is_vain)
+                    .filter(is_seen)
+                    .take(EXAMPLES_MAX - all.len())
+                    .map(text),
+            );
             if all.len() >= EXAMPLES_MAX {
                 return all;
             }
@@ -50,16 +62,31 @@ pub(crate) fn warnings(state: &State, changes: &[Change], actor: &Actor) -> Vec<
 }
 
 /// Returns the controls of a user or a user group with their places, and the users who have them.
-fn controls<'a>(org: &'a OrgState, object: Option<&'a Object>) -> (BTreeSet<(&'a ControlId, &'a [Place])>, Vec<&'a User>) {
+fn controls<'a>(
+    org: &'a OrgState,
+    object: Option<&'a Object>,
+) -> (BTreeSet<(&'a ControlId, &'a [Place])>, Vec<&'a User>) {
     let control = |grant: &'a ControlGrant| (&grant.control, &*grant.places);
     match object {
         Some(Object::User(user)) => {
-            let groups = user.more().groups.iter().filter_map(|membership| org.user_groups.get(&membership.group));
+            let groups = user
+                .more()
+                .groups
+                .iter()
+                .filter_map(|membership| org.user_groups.get(&membership.group));
             (groups.flat_map(|group| group.controls.iter().map(control)).collect(), vec![user])
         }
         Some(Object::UserGroup(group)) => {
-            let members = org.group_users.get(&group.id).into_iter().flatten().filter_map(|id| org.users.get(id));
-            (group.controls.iter().map(control).collect(), members.take(EXAMPLES_MAX).map(|user| &**user).collect())
+            let members = org
+                .group_users
+                .get(&group.id)
+                .into_iter()
+                .flatten()
+                .filter_map(|id| org.users.get(id));
+            (
+                group.controls.iter().map(control).collect(),
+                members.take(EXAMPLES_MAX).map(|user| &**user).collect(),
+            )
         }
         _holds_nothing => (BTreeSet::new(), Vec::new()),
     }

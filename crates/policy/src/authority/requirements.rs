@@ -61,7 +61,11 @@ fn of_org<'a>(sub: AdminModule, action: Action) -> Requirements<'a> {
     Requirements::Holds(vec![requirement(sub, action, Place::Org)])
 }
 
-fn at_stores<'a, 's>(sub: AdminModule, action: Action, stores: impl Iterator<Item = &'s StoreCode>) -> Requirements<'a> {
+fn at_stores<'a, 's>(
+    sub: AdminModule,
+    action: Action,
+    stores: impl Iterator<Item = &'s StoreCode>,
+) -> Requirements<'a> {
     let stores: BTreeSet<&StoreCode> = stores.collect();
     each(stores.into_iter().map(|store| requirement(sub, action, Place::Store(store.clone()))))
 }
@@ -76,55 +80,105 @@ fn each<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> {
 pub(crate) fn requirements<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
     use Action::{Create, Delete, Edit};
     match command {
-        Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. } => Requirements::Cluster,
-        Command::CreateOrg { .. } | Command::RetireNode { .. } | Command::SetPlatform { .. } => Requirements::Operator,
-        Command::RedeemInvitation { .. } => Requirements::Invitation,
-        Command::EditOrg { .. } | Command::EditSettings { .. } | Command::PutIssuer { .. } | Command::RemoveIssuer { .. } => Requirements::Owner,
-
-        Command::PutZones { rows, .. } => each(rows.iter().map(|row| put(org, AdminModule::Places, Place::Zone(row.code.clone())))),
-        Command::PutConcepts { rows, .. } => each(rows.iter().map(|row| put(org, AdminModule::Places, Place::Concept(row.code.clone())))),
-        Command::PutStores { rows, .. } => each(rows.iter().map(|row| put(org, AdminModule::Stores, Place::Store(row.code.clone())))),
-        Command::PutTills { rows, .. } => {
-            let put = |store: &StoreCode, till: &TillCode| if org.tills.contains_key(&(store.clone(), till.clone())) { Edit } else { Create };
-            each(rows.iter().map(|row| requirement(AdminModule::Stores, put(&row.store, &row.code), Place::Store(row.store.clone()))))
+        Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. } => {
+            Requirements::Cluster
         }
-        Command::SetStoresActive { stores, .. } => at_stores(AdminModule::Stores, Edit, stores.iter()),
-        Command::MoveTill { store, to, .. } => at_stores(AdminModule::Stores, Edit, [store, to].into_iter()),
+        Command::CreateOrg { .. } | Command::RetireNode { .. } | Command::SetPlatform { .. } => {
+            Requirements::Operator
+        }
+        Command::RedeemInvitation { .. } => Requirements::Invitation,
+        Command::EditOrg { .. }
+        | Command::EditSettings { .. }
+        | Command::PutIssuer { .. }
+        | Command::RemoveIssuer { .. } => Requirements::Owner,
+
+        Command::PutZones { rows, .. } => each(
+            rows.iter().map(|row| put(org, AdminModule::Places, Place::Zone(row.code.clone()))),
+        ),
+        Command::PutConcepts { rows, .. } => each(
+            rows.iter().map(|row| put(org, AdminModule::Places, Place::Concept(row.code.clone()))),
+        ),
+        Command::PutStores { rows, .. } => each(
+            rows.iter().map(|row| put(org, AdminModule::Stores, Place::Store(row.code.clone()))),
+        ),
+        Command::PutTills { rows, .. } => {
+            let put = |store: &StoreCode, till: &TillCode| {
+                if org.tills.contains_key(&(store.clone(), till.clone())) { Edit } else { Create }
+            };
+            each(rows.iter().map(|row| {
+                requirement(
+                    AdminModule::Stores,
+                    put(&row.store, &row.code),
+                    Place::Store(row.store.clone()),
+                )
+            }))
+        }
+        Command::SetStoresActive { stores, .. } => {
+            at_stores(AdminModule::Stores, Edit, stores.iter())
+        }
+        Command::MoveTill { store, to, .. } => {
+            at_stores(AdminModule::Stores, Edit, [store, to].into_iter())
+        }
 
         Command::SetDefault { .. } => of_org(AdminModule::AccessGroups, Edit),
         Command::CreateGroup { .. } => of_org(AdminModule::AccessGroups, Create),
-        Command::EditGroup { .. } | Command::DeactivateGroup { .. } | Command::ReactivateGroup { .. } => of_org(AdminModule::AccessGroups, Edit),
-        Command::Allocate { stores, tills, .. } => at_stores(AdminModule::AccessGroups, Edit, stores.iter().chain(tills.iter().map(|(store, _)| store))),
-        Command::PutAllocations { rows, .. } => at_stores(AdminModule::AccessGroups, Edit, rows.iter().map(|row| &row.store)),
-        Command::BreakGlass { stores, .. } => at_stores(AdminModule::AccessGroups, Edit, stores.iter()),
-
-        Command::CreateResource { .. } => of_org(AdminModule::Catalogue, Create),
-        Command::PutEndpoints { mode: PutMode::Create, .. } => of_org(AdminModule::Catalogue, Create),
-        Command::PutEndpoints { mode: PutMode::Edit, .. } => of_org(AdminModule::Catalogue, Edit),
-        Command::PutEndpoints { mode: PutMode::Import, .. } => {
-            Requirements::Holds(vec![requirement(AdminModule::Catalogue, Create, Place::Org), requirement(AdminModule::Catalogue, Edit, Place::Org)])
+        Command::EditGroup { .. }
+        | Command::DeactivateGroup { .. }
+        | Command::ReactivateGroup { .. } => of_org(AdminModule::AccessGroups, Edit),
+        Command::Allocate { stores, tills, .. } => at_stores(
+            AdminModule::AccessGroups,
+            Edit,
+            stores.iter().chain(tills.iter().map(|(store, _)| store)),
+        ),
+        Command::PutAllocations { rows, .. } => {
+            at_stores(AdminModule::AccessGroups, Edit, rows.iter().map(|row| &row.store))
+        }
+        Command::BreakGlass { stores, .. } => {
+            at_stores(AdminModule::AccessGroups, Edit, stores.iter())
         }
 
-        Command::CreateScope { .. } | Command::CreateEntity { .. } => of_org(AdminModule::ScopesAndEntities, Create),
+        Command::CreateResource { .. } => of_org(AdminModule::Catalogue, Create),
+        Command::PutEndpoints { mode: PutMode::Create, .. } => {
+            of_org(AdminModule::Catalogue, Create)
+        }
+        Command::PutEndpoints { mode: PutMode::Edit, .. } => of_org(AdminModule::Catalogue, Edit),
+        Command::PutEndpoints { mode: PutMode::Import, .. } => Requirements::Holds(vec![
+            requirement(AdminModule::Catalogue, Create, Place::Org),
+            requirement(AdminModule::Catalogue, Edit, Place::Org),
+        ]),
+
+        Command::CreateScope { .. } | Command::CreateEntity { .. } => {
+            of_org(AdminModule::ScopesAndEntities, Create)
+        }
         Command::CreateControl { .. } => of_org(AdminModule::AccessControls, Create),
         Command::EditControl { .. } => of_org(AdminModule::AccessControls, Edit),
         Command::CreateUserGroup { .. } => of_org(AdminModule::UserGroups, Create),
         Command::EditUserGroup { .. } => of_org(AdminModule::UserGroups, Edit),
-        Command::AssignControls { .. } => Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Edit)]),
-        Command::AssignMembers { group, verb, users, .. } => match members(org, &group.0, *verb, users) {
-            nobody if nobody.is_empty() => of_org(AdminModule::UserGroups, Edit),
-            members => Requirements::Manages(members, Some(AdminModule::UserGroups)),
-        },
+        Command::AssignControls { .. } => {
+            Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Edit)])
+        }
+        Command::AssignMembers { group, verb, users, .. } => {
+            match members(org, &group.0, *verb, users) {
+                nobody if nobody.is_empty() => of_org(AdminModule::UserGroups, Edit),
+                members => Requirements::Manages(members, Some(AdminModule::UserGroups)),
+            }
+        }
 
         Command::PutUsers { rows, .. } => Requirements::MakesUsers(rows),
-        Command::AssignSets { user, .. } | Command::AssignUserRoles { user, .. } | Command::Invite { user, .. } => Requirements::Manages(vec![user], None),
-        Command::CreateSet { .. } | Command::EditSet { .. } | Command::Apply { .. } => Requirements::Owner,
+        Command::AssignSets { user, .. }
+        | Command::AssignUserRoles { user, .. }
+        | Command::Invite { user, .. } => Requirements::Manages(vec![user], None),
+        Command::CreateSet { .. } | Command::EditSet { .. } | Command::Apply { .. } => {
+            Requirements::Owner
+        }
 
         Command::CreateRole { .. } => of_org(AdminModule::Roles, Create),
         Command::EditRole { .. } => of_org(AdminModule::Roles, Edit),
         Command::CreateEndpointPrivilege { .. } => of_org(AdminModule::Roles, Create),
         Command::RegisterApplication { .. } => of_org(AdminModule::Applications, Create),
-        Command::EditApplication { .. } | Command::AssignRoles { .. } | Command::RotateKey { .. } => of_org(AdminModule::Applications, Edit),
+        Command::EditApplication { .. }
+        | Command::AssignRoles { .. }
+        | Command::RotateKey { .. } => of_org(AdminModule::Applications, Edit),
 
         Command::CreateCredential { kind, .. } => makes_credential(kind),
         Command::RevokeCredential { id } => Requirements::Revokes(id),
@@ -132,14 +186,21 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, command: &'a Command) -> Requi
         Command::Remove { target, .. } => removes(target, Delete),
         Command::Revert { changes, .. } => Requirements::All(changes.iter().map(reverts).collect()),
         // The proposed command is checked instead, when it is planned for the proposer and for the approver.
-        Command::Propose { .. } | Command::Approve { .. } | Command::Decline { .. } | Command::Withdraw { .. } => Requirements::Holds(Vec::new()),
+        Command::Propose { .. }
+        | Command::Approve { .. }
+        | Command::Decline { .. }
+        | Command::Withdraw { .. } => Requirements::Holds(Vec::new()),
     }
 }
 
 /// Returns what a row about a place needs: Edit at an existing place, and Create anywhere for a new one. `of_changes` also
 /// checks the places that the object leaves or enters.
 fn put(org: &OrgState, sub: AdminModule, place: Place) -> Requirement {
-    if place.is_known(org) { requirement(sub, Action::Edit, place) } else { anywhere(sub, Action::Create) }
+    if place.is_known(org) {
+        requirement(sub, Action::Edit, place)
+    } else {
+        anywhere(sub, Action::Create)
+    }
 }
 
 /// Returns what changes need, whatever command made them. Creating or moving a place needs the right at each place that it
@@ -149,9 +210,18 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Change]) -> V
     let mut all = BTreeSet::new();
     for change in changes {
         if let Some((sub, to)) = change.after.as_ref().and_then(site) {
-            let from = change.before.as_ref().and_then(site).map_or_else(|| vec![None; to.len()], |(_, from)| from);
+            let from = change
+                .before
+                .as_ref()
+                .and_then(site)
+                .map_or_else(|| vec![None; to.len()], |(_, from)| from);
             let action = if change.before.is_none() { Action::Create } else { Action::Edit };
-            let ends = from.iter().zip(&to).filter(|(from, to)| from != to).flat_map(|(from, to)| [from, to]).flatten();
+            let ends = from
+                .iter()
+                .zip(&to)
+                .filter(|(from, to)| from != to)
+                .flat_map(|(from, to)| [from, to])
+                .flatten();
             all.extend(ends.map(|place| requirement(sub, action, place.clone())));
             // What has left a tree, or was never in one, lies directly in the org.
             let leaves = from.iter().zip(&to).any(|(from, to)| from.is_some() && to.is_none());
@@ -159,9 +229,14 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Change]) -> V
                 all.insert(requirement(sub, action, Place::Org));
             }
         }
-        if let (Some(Object::UserGroup(old)), Some(Object::UserGroup(new))) = (&change.before, &change.after) {
-            let places = reached_only_by(after, org, old, new).chain(reached_only_by(after, org, new, old));
-            all.extend(places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)));
+        if let (Some(Object::UserGroup(old)), Some(Object::UserGroup(new))) =
+            (&change.before, &change.after)
+        {
+            let places =
+                reached_only_by(after, org, old, new).chain(reached_only_by(after, org, new, old));
+            all.extend(
+                places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)),
+            );
         }
     }
     all.into_iter().collect()
@@ -170,21 +245,42 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Change]) -> V
 /// Returns where a store, a zone or a concept lies in each tree, and the sub-module that governs it.
 fn site(object: &Object) -> Option<(AdminModule, Vec<Option<Place>>)> {
     match object {
-        Object::Store(store) => Some((AdminModule::Stores, vec![store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)])),
-        Object::Zone(zone) => Some((AdminModule::Places, vec![zone.parent.clone().map(Place::Zone)])),
-        Object::Concept(concept) => Some((AdminModule::Places, vec![concept.parent.clone().map(Place::Concept)])),
+        Object::Store(store) => Some((
+            AdminModule::Stores,
+            vec![store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)],
+        )),
+        Object::Zone(zone) => {
+            Some((AdminModule::Places, vec![zone.parent.clone().map(Place::Zone)]))
+        }
+        Object::Concept(concept) => {
+            Some((AdminModule::Places, vec![concept.parent.clone().map(Place::Concept)]))
+        }
         _elsewhere => None,
     }
 }
 
 /// Returns the places where controls of one user group hold and those of another don't, or not for as long. Controls and
 /// places that no longer exist are left out: their removal is checked by itself.
-fn reached_only_by<'a>(state: &'a State, org: &'a OrgState, one: &'a UserGroup, other: &'a UserGroup) -> impl Iterator<Item = Place> + 'a {
-    let places = |grant: &ControlGrant| if grant.places.is_empty() { vec![Place::Org] } else { grant.places.clone() };
-    let is_there = |grant: &&ControlGrant| scopes::of_control(&state.platform, org, &grant.control).is_some();
-    let reached = one.controls.iter().filter(is_there).flat_map(move |grant| places(grant).into_iter().map(move |place| (grant, place)));
+fn reached_only_by<'a>(
+    state: &'a State,
+    org: &'a OrgState,
+    one: &'a UserGroup,
+    other: &'a UserGroup,
+) -> impl Iterator<Item = Place> + 'a {
+    let places = |grant: &ControlGrant| {
+        if grant.places.is_empty() { vec![Place::Org] } else { grant.places.clone() }
+    };
+    let is_there =
+        |grant: &&ControlGrant| scopes::of_control(&state.platform, org, &grant.control).is_some();
+    let reached = one
+        .controls
+        .iter()
+        .filter(is_there)
+        .flat_map(move |grant| places(grant).into_iter().map(move |place| (grant, place)));
     let only = move |(grant, place): &(&ControlGrant, Place)| {
-        let as_long = other.controls.iter().filter(|had| had.control == grant.control && tighter(had.bounds, grant.bounds) == grant.bounds);
+        let as_long = other.controls.iter().filter(|had| {
+            had.control == grant.control && tighter(had.bounds, grant.bounds) == grant.bounds
+        });
         place.is_known(org) && !as_long.into_iter().any(|had| cover(&places(had), org, place))
     };
     reached.filter(only).map(|(_, place)| place)
@@ -194,7 +290,11 @@ fn reached_only_by<'a>(state: &'a State, org: &'a OrgState, one: &'a UserGroup, 
 fn members<'a>(org: &'a OrgState, group: &str, verb: Verb, users: &'a [UserId]) -> Vec<&'a UserId> {
     let mut all: BTreeSet<&UserId> = users.iter().collect();
     if verb == Verb::Set {
-        let id = org.user_groups.contains_key(group).then_some(group).or_else(|| org.named(crate::model::state::USER_GROUP, group).map(|id| &**id));
+        let id = org
+            .user_groups
+            .contains_key(group)
+            .then_some(group)
+            .or_else(|| org.named(crate::model::state::USER_GROUP, group).map(|id| &**id));
         all.extend(id.and_then(|id| org.group_users.get(id)).into_iter().flatten());
     }
     all.into_iter().collect()
@@ -204,15 +304,27 @@ fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {
     match kind {
         CredentialKind::Operator => Requirements::Operator,
         CredentialKind::Application { .. } => of_org(AdminModule::Applications, Action::Edit),
-        CredentialKind::User { .. } | CredentialKind::EnforcementPoint { .. } | CredentialKind::Invitation { .. } => Requirements::Owner,
+        CredentialKind::User { .. }
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Invitation { .. } => Requirements::Owner,
     }
 }
 
 fn flips<'a>(target: &ObjectId) -> Requirements<'a> {
     match target {
-        ObjectId::Store(_, store) | ObjectId::Till(_, store, _) => at_stores(AdminModule::Stores, Action::Edit, std::iter::once(store)),
-        ObjectId::Zone(_, code) => Requirements::Holds(vec![requirement(AdminModule::Places, Action::Edit, Place::Zone(code.clone()))]),
-        ObjectId::Concept(_, code) => Requirements::Holds(vec![requirement(AdminModule::Places, Action::Edit, Place::Concept(code.clone()))]),
+        ObjectId::Store(_, store) | ObjectId::Till(_, store, _) => {
+            at_stores(AdminModule::Stores, Action::Edit, std::iter::once(store))
+        }
+        ObjectId::Zone(_, code) => Requirements::Holds(vec![requirement(
+            AdminModule::Places,
+            Action::Edit,
+            Place::Zone(code.clone()),
+        )]),
+        ObjectId::Concept(_, code) => Requirements::Holds(vec![requirement(
+            AdminModule::Places,
+            Action::Edit,
+            Place::Concept(code.clone()),
+        )]),
         ObjectId::Application(..) => of_org(AdminModule::Applications, Action::Edit),
         ObjectId::Org(_)
         | ObjectId::User(..)
@@ -238,12 +350,26 @@ fn flips<'a>(target: &ObjectId) -> Requirements<'a> {
 
 fn removes(target: &ObjectId, action: Action) -> Requirements<'_> {
     match target {
-        ObjectId::Zone(_, code) => Requirements::Holds(vec![requirement(AdminModule::Places, action, Place::Zone(code.clone()))]),
-        ObjectId::Concept(_, code) => Requirements::Holds(vec![requirement(AdminModule::Places, action, Place::Concept(code.clone()))]),
-        ObjectId::Store(_, store) | ObjectId::Till(_, store, _) => at_stores(AdminModule::Stores, action, std::iter::once(store)),
-        ObjectId::Override(_, store) => at_stores(AdminModule::AccessGroups, action, std::iter::once(store)),
+        ObjectId::Zone(_, code) => Requirements::Holds(vec![requirement(
+            AdminModule::Places,
+            action,
+            Place::Zone(code.clone()),
+        )]),
+        ObjectId::Concept(_, code) => Requirements::Holds(vec![requirement(
+            AdminModule::Places,
+            action,
+            Place::Concept(code.clone()),
+        )]),
+        ObjectId::Store(_, store) | ObjectId::Till(_, store, _) => {
+            at_stores(AdminModule::Stores, action, std::iter::once(store))
+        }
+        ObjectId::Override(_, store) => {
+            at_stores(AdminModule::AccessGroups, action, std::iter::once(store))
+        }
         ObjectId::Resource(..) | ObjectId::Endpoint(..) => of_org(AdminModule::Catalogue, action),
-        ObjectId::Scope(..) | ObjectId::Entity(..) => of_org(AdminModule::ScopesAndEntities, action),
+        ObjectId::Scope(..) | ObjectId::Entity(..) => {
+            of_org(AdminModule::ScopesAndEntities, action)
+        }
         ObjectId::Control(..) => of_org(AdminModule::AccessControls, action),
         ObjectId::UserGroup(..) => of_org(AdminModule::UserGroups, action),
         ObjectId::Role(..) => of_org(AdminModule::Roles, action),
@@ -272,27 +398,46 @@ fn reverts(change: &Change) -> Requirements<'_> {
     };
     match (&change.before, &change.after) {
         // A changed allocation is governed by access groups, not by stores.
-        (Some(Object::Store(before)), Some(Object::Store(after))) if (&before.group, before.observe) != (&after.group, after.observe) => Requirements::All(vec![
-            at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&after.code)),
-            if same_store(before, after) { Requirements::Holds(Vec::new()) } else { at_stores(AdminModule::Stores, action, std::iter::once(&after.code)) },
-        ]),
-        (Some(Object::Org(before)), Some(Object::Org(after))) if (&before.name, before.active) == (&after.name, after.active) => {
+        (Some(Object::Store(before)), Some(Object::Store(after)))
+            if (&before.group, before.observe) != (&after.group, after.observe) =>
+        {
+            Requirements::All(vec![
+                at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&after.code)),
+                if same_store(before, after) {
+                    Requirements::Holds(Vec::new())
+                } else {
+                    at_stores(AdminModule::Stores, action, std::iter::once(&after.code))
+                },
+            ])
+        }
+        (Some(Object::Org(before)), Some(Object::Org(after)))
+            if (&before.name, before.active) == (&after.name, after.active) =>
+        {
             of_org(AdminModule::AccessGroups, Action::Edit)
         }
-        (Some(Object::User(before)), Some(Object::User(after))) if only_assignments(before, after) => {
+        (Some(Object::User(before)), Some(Object::User(after)))
+            if only_assignments(before, after) =>
+        {
             let (had, has) = (before.more(), after.more());
             let only_groups = (&had.sets, &had.roles) == (&has.sets, &has.roles);
             Requirements::Manages(vec![&after.id], only_groups.then_some(AdminModule::UserGroups))
         }
         // As with the commands for these: the places of the controls are judged by what the change leaves.
-        (Some(Object::UserGroup(before)), Some(Object::UserGroup(after))) if (&before.name, &before.description) == (&after.name, &after.description) => {
+        (Some(Object::UserGroup(before)), Some(Object::UserGroup(after)))
+            if (&before.name, &before.description) == (&after.name, &after.description) =>
+        {
             Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Action::Edit)])
         }
-        (Some(Object::Override(over)), None) => at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&over.store)),
+        (Some(Object::Override(over)), None) => {
+            at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&over.store))
+        }
         (Some(Object::User(user)), None) => Requirements::Manages(vec![&user.id], None),
-        (_, Some(Object::User(_) | Object::Set(_))) | (Some(Object::User(_) | Object::Set(_)), _) => Requirements::Owner,
+        (_, Some(Object::User(_) | Object::Set(_)))
+        | (Some(Object::User(_) | Object::Set(_)), _) => Requirements::Owner,
         // The record of a retired id is created and removed together with its object.
-        (_, Some(Object::Retired(_))) | (Some(Object::Retired(_)), _) => Requirements::Holds(Vec::new()),
+        (_, Some(Object::Retired(_))) | (Some(Object::Retired(_)), _) => {
+            Requirements::Holds(Vec::new())
+        }
         (_, Some(_)) | (Some(_), None) => match removes_owned(&id, action) {
             Some(holds) => holds,
             None => Requirements::Owner,
@@ -318,7 +463,8 @@ fn removes_owned<'a>(id: &ObjectId, action: Action) -> Option<Requirements<'a>> 
 fn same_store(before: &crate::model::object::Store, after: &crate::model::object::Store) -> bool {
     let plain = |store: &crate::model::object::Store| {
         let mut store = store.clone();
-        (store.group, store.observe, store.meta) = (None, false, crate::model::object::Meta::default());
+        (store.group, store.observe, store.meta) =
+            (None, false, crate::model::object::Meta::default());
         store
     };
     plain(before) == plain(after)

@@ -2,12 +2,12 @@
 //! their permission sets grant at places. Used when a command is applied, and to decide which objects a user sees.
 //! Permission sets are read in the same way as for access decisions.
 
+use crate::model::bundles::{grants_of_set, set_grants};
 use crate::model::ids::{ModuleId, ScopeId};
 use crate::model::object::{SetGrant, User, UserType};
 use crate::model::permission::{Action, ModuleGrant, Permission};
 use crate::model::place::{Place, cover};
 use crate::model::place_set::PlaceSet;
-use crate::model::bundles::{grants_of_set, set_grants};
 use crate::model::reach::Reach;
 use crate::model::scopes::HeldScope;
 use crate::model::state::{OrgState, State};
@@ -85,8 +85,14 @@ impl AdminModule {
 
 /// The first sub-module among grants that only admins and owners hold.
 pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
-    let reserved = |module: &ModuleId| AdminModule::ALL.iter().any(|sub| sub.is_reserved() && sub.module() == module.as_str());
-    grants.iter().filter(|grant| !grant.actions.is_empty()).map(|grant| &grant.module).find(|module| reserved(module))
+    let reserved = |module: &ModuleId| {
+        AdminModule::ALL.iter().any(|sub| sub.is_reserved() && sub.module() == module.as_str())
+    };
+    grants
+        .iter()
+        .filter(|grant| !grant.actions.is_empty())
+        .map(|grant| &grant.module)
+        .find(|module| reserved(module))
 }
 
 /// The administrative rights of a user, computed from the state.
@@ -109,10 +115,15 @@ impl<'a> AdminRights<'a> {
     /// Returns whether these are the same rights as at another moment.
     pub fn equals(&self, other: &Self) -> bool {
         let sets = |of: &Self| -> Vec<(SetGrant, Vec<ModuleGrant>)> {
-            let in_force = of.user.more().sets.iter().filter(|grant| grant.bounds.hold(of.state.clock));
-            in_force.map(|grant| (grant.clone(), grants_of_set(of.state, of.org, &grant.set).to_vec())).collect()
+            let in_force =
+                of.user.more().sets.iter().filter(|grant| grant.bounds.hold(of.state.clock));
+            in_force
+                .map(|grant| (grant.clone(), grants_of_set(of.state, of.org, &grant.set).to_vec()))
+                .collect()
         };
-        self.user.user_type == other.user.user_type && self.user.more().places == other.user.more().places && sets(self) == sets(other)
+        self.user.user_type == other.user.user_type
+            && self.user.more().places == other.user.more().places
+            && sets(self) == sets(other)
     }
 
     /// Returns whether the user is an owner, who has every right in the org (UM-5).
@@ -133,27 +144,41 @@ impl<'a> AdminRights<'a> {
 
     /// Whether a permission is held by a set at a place, within the user's own places (UM-2, UM-8).
     pub fn holds_permission(&self, permission: &Permission, place: &Place) -> bool {
-        self.is_owner() || (self.reaches(place) && self.grants(permission).any(|places| cover(places, self.org, place)))
+        self.is_owner()
+            || (self.reaches(place)
+                && self.grants(permission).any(|places| cover(places, self.org, place)))
     }
 
     /// Returns the places of each permission set in force that grants a permission.
-    fn grants<'p>(&self, permission: &'p Permission) -> impl Iterator<Item = &'a [Place]> + use<'a, 'p> {
+    fn grants<'p>(
+        &self,
+        permission: &'p Permission,
+    ) -> impl Iterator<Item = &'a [Place]> + use<'a, 'p> {
         let Self { state, org, user } = *self;
         let in_force = user.more().sets.iter().filter(|grant| grant.bounds.hold(state.clock));
-        in_force.filter(move |grant| set_grants(state, org, grant, permission)).map(|grant| grant.places.as_slice())
+        in_force
+            .filter(move |grant| set_grants(state, org, grant, permission))
+            .map(|grant| grant.places.as_slice())
     }
 
     /// Like `holds_permission`, for a sub-module of *Administration*.
     pub fn holds(&self, sub: AdminModule, action: Action, place: &Place) -> bool {
-        self.may_have(sub) && permission(sub, action).is_some_and(|permission| self.holds_permission(&permission, place))
+        self.may_have(sub)
+            && permission(sub, action)
+                .is_some_and(|permission| self.holds_permission(&permission, place))
     }
 
     /// Returns where the user sees objects of a sub-module, apart from the limits of their own places: where they hold View
     /// on it, and for an admin everywhere (UM-3).
     pub fn views(&self, sub: AdminModule) -> Reach {
         let held = permission(sub, Action::View).filter(|_| self.may_have(sub));
-        let places = held.iter().flat_map(|permission| self.grants(permission)).map(Reach::of_places);
-        if self.is_admin() { Reach::Everywhere } else { places.fold(Reach::At(Vec::new()), Reach::or) }
+        let places =
+            held.iter().flat_map(|permission| self.grants(permission)).map(Reach::of_places);
+        if self.is_admin() {
+            Reach::Everywhere
+        } else {
+            places.fold(Reach::At(Vec::new()), Reach::or)
+        }
     }
 
     /// Returns whether the user holds an action on a sub-module at any place.
@@ -174,13 +199,19 @@ impl<'a> AdminRights<'a> {
 
     /// Whether a scope is held at a place: by a group, within the control's places and the user's own.
     pub fn holds_scope(&self, held: &[HeldScope], scope: &ScopeId, place: &Place) -> bool {
-        let reaches = |way: &HeldScope| way.places.is_empty() || cover(&way.places, self.org, place);
-        self.is_owner() || (self.reaches(place) && held.iter().any(|way| way.scope == *scope && reaches(way)))
+        let reaches =
+            |way: &HeldScope| way.places.is_empty() || cover(&way.places, self.org, place);
+        self.is_owner()
+            || (self.reaches(place) && held.iter().any(|way| way.scope == *scope && reaches(way)))
     }
 
     /// Returns whether the user administers anything now. Users can't take this from themselves.
     pub fn administers(&self) -> bool {
-        let any = || AdminModule::ALL.iter().any(|sub| Action::ALL.iter().any(|action| self.holds_anywhere(*sub, *action)));
+        let any = || {
+            AdminModule::ALL
+                .iter()
+                .any(|sub| Action::ALL.iter().any(|action| self.holds_anywhere(*sub, *action)))
+        };
         match self.user.user_type {
             UserType::Owner | UserType::Admin => true,
             UserType::Standard => any(),
@@ -190,7 +221,10 @@ impl<'a> AdminRights<'a> {
     /// Returns whether this user manages another one. An admin manages standard users whose places all lie within the
     /// admin's own (UM-3).
     pub fn manages(&self, other: &User) -> bool {
-        let within = || !other.more().places.is_empty() && other.more().places.iter().all(|place| self.reaches(place));
+        let within = || {
+            !other.more().places.is_empty()
+                && other.more().places.iter().all(|place| self.reaches(place))
+        };
         self.is_owner() || (self.is_admin() && other.user_type == UserType::Standard && within())
     }
 }

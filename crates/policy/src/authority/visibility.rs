@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use crate::authority::rights::{AdminModule, AdminRights};
 use crate::decide::evaluate::people::named_place;
 use crate::decide::request::Subject;
 use crate::model::command::Actor;
@@ -15,7 +16,6 @@ use crate::model::outcome::{AuditRow, Change};
 use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::reach::{Reach, stores_in};
-use crate::authority::rights::{AdminModule, AdminRights};
 use crate::model::state::{OrgState, State};
 
 /// An authenticated credential on whose behalf something is read.
@@ -37,7 +37,9 @@ impl Viewer {
     /// Like `of_secret`, by the credential's id.
     pub fn of_credential(state: &State, id: &CredentialId) -> Option<Self> {
         let credential = state.credentials.get(id)?;
-        let lets_in = !credential.revoked && credential.bounds.hold(state.clock) && holder_is_active(state, credential);
+        let lets_in = !credential.revoked
+            && credential.bounds.hold(state.clock)
+            && holder_is_active(state, credential);
         lets_in.then(|| Self {
             credential: credential.id.clone(),
             label: credential.label.as_str().into(),
@@ -61,15 +63,24 @@ impl Viewer {
     /// Returns whether the viewer may ask for decisions about a subject of an org, and for their explanations. An
     /// enforcement point may ask about any subject of its org, an application about itself, and a user about themselves and
     /// the users they see (UM-2). If the question names a place, a user must know it too.
-    pub fn may_check(&self, state: &State, org: &str, subject: Subject<'_>, place: Option<&str>) -> bool {
+    pub fn may_check(
+        &self,
+        state: &State,
+        org: &str,
+        subject: Subject<'_>,
+        place: Option<&str>,
+    ) -> bool {
         if self.kind.org().is_some_and(|own| own.as_str() != org) {
             return false;
         }
         match &self.kind {
             CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => true,
-            CredentialKind::Application { application, .. } => matches!(subject, Subject::Application(id) if id == application.as_str()),
+            CredentialKind::Application { application, .. } => {
+                matches!(subject, Subject::Application(id) if id == application.as_str())
+            }
             CredentialKind::User { .. } => self.powers(state).is_some_and(|powers| {
-                powers.is_owner() || (checks(&powers, subject) && place.is_none_or(|place| knows(&powers, place)))
+                powers.is_owner()
+                    || (checks(&powers, subject) && place.is_none_or(|place| knows(&powers, place)))
             }),
             CredentialKind::Invitation { .. } => false,
         }
@@ -87,18 +98,25 @@ impl Viewer {
         let CredentialKind::User { org, .. } = &self.kind else { return Some(self.clone()) };
         let rights = self.powers(now)?;
         if !rights.is_owner() {
-            return self.powers(then).is_some_and(|then| then.equals(&rights)).then(|| self.clone());
+            return self
+                .powers(then)
+                .is_some_and(|then| then.equals(&rights))
+                .then(|| self.clone());
         }
         let owners = then.orgs.get(org).into_iter().flat_map(|of| of.users.values());
-        let owner = owners.into_iter().find(|user| user.active && user.user_type == UserType::Owner);
-        let kind = owner.map(|owner| CredentialKind::User { org: org.clone(), user: owner.id.clone() });
+        let owner =
+            owners.into_iter().find(|user| user.active && user.user_type == UserType::Owner);
+        let kind =
+            owner.map(|owner| CredentialKind::User { org: org.clone(), user: owner.id.clone() });
         Some(Self { kind: kind.unwrap_or_else(|| self.kind.clone()), ..self.clone() })
     }
 
     /// Returns the administrative rights of the credential's user; `None` if it has no user, or the user isn't active.
     pub fn powers<'a>(&self, state: &'a State) -> Option<AdminRights<'a>> {
         match &self.kind {
-            CredentialKind::User { org, user } => AdminRights::of(state, org.as_str(), user.as_str()),
+            CredentialKind::User { org, user } => {
+                AdminRights::of(state, org.as_str(), user.as_str())
+            }
             CredentialKind::Operator
             | CredentialKind::EnforcementPoint { .. }
             | CredentialKind::Application { .. }
@@ -108,7 +126,8 @@ impl Viewer {
 
     /// Whether there is anything that the viewer may change.
     pub fn administers(&self, state: &State) -> bool {
-        matches!(self.kind, CredentialKind::Operator) || self.powers(state).is_some_and(|powers| powers.administers())
+        matches!(self.kind, CredentialKind::Operator)
+            || self.powers(state).is_some_and(|powers| powers.administers())
     }
 
     /// Returns whether the viewer sees everything in an org. Only such viewers get answers about the org as a whole: its
@@ -116,8 +135,12 @@ impl Viewer {
     pub fn sees_all(&self, state: &State, org: &str) -> bool {
         match &self.kind {
             CredentialKind::Operator => true,
-            CredentialKind::User { org: own, .. } => own.as_str() == org && self.powers(state).is_some_and(|powers| powers.is_owner()),
-            CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => false,
+            CredentialKind::User { org: own, .. } => {
+                own.as_str() == org && self.powers(state).is_some_and(|powers| powers.is_owner())
+            }
+            CredentialKind::EnforcementPoint { .. }
+            | CredentialKind::Application { .. }
+            | CredentialKind::Invitation { .. } => false,
         }
     }
 
@@ -127,7 +150,9 @@ impl Viewer {
         match &self.kind {
             CredentialKind::Operator => true,
             CredentialKind::User { org: own, .. } => own.as_str() == org,
-            CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => false,
+            CredentialKind::EnforcementPoint { .. }
+            | CredentialKind::Application { .. }
+            | CredentialKind::Invitation { .. } => false,
         }
     }
 
@@ -135,7 +160,9 @@ impl Viewer {
     pub fn sees_cluster(&self) -> bool {
         match &self.kind {
             CredentialKind::Operator | CredentialKind::User { .. } => true,
-            CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => false,
+            CredentialKind::EnforcementPoint { .. }
+            | CredentialKind::Application { .. }
+            | CredentialKind::Invitation { .. } => false,
         }
     }
 
@@ -153,18 +180,26 @@ impl Viewer {
 
 fn checks(powers: &AdminRights<'_>, subject: Subject<'_>) -> bool {
     let org = || powers.org.org.org.clone();
-    let store = |code: &str| code.parse().is_ok_and(|code: StoreCode| sees(powers, &ObjectId::Store(org(), code)));
+    let store = |code: &str| {
+        code.parse().is_ok_and(|code: StoreCode| sees(powers, &ObjectId::Store(org(), code)))
+    };
     match subject {
         Subject::User(id) => id.parse().is_ok_and(|id: UserId| sees_user(powers, &id)),
         Subject::Store(code) => store(code),
         Subject::Till(id) => id.rsplit_once('/').is_some_and(|(code, _)| store(code)),
-        Subject::Application(id) => id.parse().is_ok_and(|id| sees(powers, &ObjectId::Application(org(), id))),
+        Subject::Application(id) => {
+            id.parse().is_ok_and(|id| sees(powers, &ObjectId::Application(org(), id)))
+        }
     }
 }
 
 /// Returns whether a user acts at a place or sees it. Whoever acts in the whole org may also learn that a place doesn't exist.
 fn knows(powers: &AdminRights<'_>, place: &str) -> bool {
-    let is_known = |place: Place| place == Place::Org || powers.reaches(&place) || sees(powers, &place.id(&powers.org.org.org));
+    let is_known = |place: Place| {
+        place == Place::Org
+            || powers.reaches(&place)
+            || sees(powers, &place.id(&powers.org.org.org))
+    };
     powers.reaches(&Place::Org) || named_place(powers.org, place, true).is_ok_and(is_known)
 }
 
@@ -172,9 +207,11 @@ fn holder_is_active(state: &State, credential: &Credential) -> bool {
     match &credential.kind {
         CredentialKind::Operator => true,
         CredentialKind::EnforcementPoint { org } => state.orgs.contains_key(org),
-        CredentialKind::Application { org, application } => {
-            state.orgs.get(org).and_then(|o| o.applications.get(application)).is_some_and(|a| a.active)
-        }
+        CredentialKind::Application { org, application } => state
+            .orgs
+            .get(org)
+            .and_then(|o| o.applications.get(application))
+            .is_some_and(|a| a.active),
         CredentialKind::User { org, user } | CredentialKind::Invitation { org, user } => {
             state.orgs.get(org).and_then(|o| o.users.get(user)).is_some_and(|u| u.active)
         }
@@ -190,7 +227,9 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
             _any => true,
         },
         CredentialKind::User { .. } => viewer.powers(state).is_some_and(|powers| sees(&powers, id)),
-        CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => false,
+        CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Application { .. }
+        | CredentialKind::Invitation { .. } => false,
     }
 }
 
@@ -202,39 +241,57 @@ pub(crate) fn sees(powers: &AdminRights<'_>, id: &ObjectId) -> bool {
     if id.org().is_some_and(|org| org != own) {
         return false;
     }
-    let credential = |id: &CredentialId| powers.state.credentials.get(id).map(|credential| &credential.kind);
+    let credential =
+        |id: &CredentialId| powers.state.credentials.get(id).map(|credential| &credential.kind);
     if powers.is_owner() {
         return match id {
             ObjectId::Credential(id) => credential(id).and_then(CredentialKind::org) == Some(own),
             _of_the_org => true,
         };
     }
-    let at = |sub: AdminModule, place: &Place| powers.holds(sub, Action::View, place) || (powers.is_admin() && powers.reaches(place));
+    let at = |sub: AdminModule, place: &Place| {
+        powers.holds(sub, Action::View, place) || (powers.is_admin() && powers.reaches(place))
+    };
     let bundle = |sub: AdminModule| powers.is_admin() || powers.holds_anywhere(sub, Action::View);
     match id {
         ObjectId::User(_, user) => sees_user(powers, user),
         ObjectId::Credential(id) => match credential(id) {
-            Some(CredentialKind::User { org, user } | CredentialKind::Invitation { org, user }) => org == own && sees_user(powers, user),
-            Some(CredentialKind::Application { org, .. }) => org == own && powers.holds(AdminModule::Applications, Action::View, &Place::Org),
-            Some(CredentialKind::Operator | CredentialKind::EnforcementPoint { .. }) | None => false,
+            Some(CredentialKind::User { org, user } | CredentialKind::Invitation { org, user }) => {
+                org == own && sees_user(powers, user)
+            }
+            Some(CredentialKind::Application { org, .. }) => {
+                org == own && powers.holds(AdminModule::Applications, Action::View, &Place::Org)
+            }
+            Some(CredentialKind::Operator | CredentialKind::EnforcementPoint { .. }) | None => {
+                false
+            }
         },
         ObjectId::Zone(_, code) => at(AdminModule::Places, &Place::Zone(code.clone())),
         ObjectId::Concept(_, code) => at(AdminModule::Places, &Place::Concept(code.clone())),
-        ObjectId::Store(_, code) | ObjectId::Till(_, code, _) | ObjectId::Override(_, code) => at(AdminModule::Stores, &Place::Store(code.clone())),
-        ObjectId::Resource(..) | ObjectId::Endpoint(..) => powers.holds_anywhere(AdminModule::Catalogue, Action::View),
+        ObjectId::Store(_, code) | ObjectId::Till(_, code, _) | ObjectId::Override(_, code) => {
+            at(AdminModule::Stores, &Place::Store(code.clone()))
+        }
+        ObjectId::Resource(..) | ObjectId::Endpoint(..) => {
+            powers.holds_anywhere(AdminModule::Catalogue, Action::View)
+        }
         ObjectId::Group(..) => bundle(AdminModule::AccessGroups),
         ObjectId::Scope(..) | ObjectId::Entity(..) => bundle(AdminModule::ScopesAndEntities),
         ObjectId::Control(..) => bundle(AdminModule::AccessControls),
         ObjectId::UserGroup(..) => bundle(AdminModule::UserGroups),
         ObjectId::Set(..) => bundle(AdminModule::PermissionSets),
         ObjectId::Role(..) => bundle(AdminModule::Roles),
-        ObjectId::Application(..) => powers.holds(AdminModule::Applications, Action::View, &Place::Org),
+        ObjectId::Application(..) => {
+            powers.holds(AdminModule::Applications, Action::View, &Place::Org)
+        }
         ObjectId::Org(_) => powers.administers(),
-        ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock | ObjectId::Settings(_) => powers.is_admin(),
+        ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock | ObjectId::Settings(_) => {
+            powers.is_admin()
+        }
         // A proposal is visible to its maker, and to those who could run the proposed command: they may know the objects
         // that it is about.
         ObjectId::Proposal(_, id) => powers.org.proposals.get(id).is_some_and(|proposal| {
-            proposal.user.as_ref() == Some(&powers.user.id) || crate::authority::authorize::may(powers, &proposal.command)
+            proposal.user.as_ref() == Some(&powers.user.id)
+                || crate::authority::authorize::may(powers, &proposal.command)
         }),
         ObjectId::Retired(..) => false,
     }
@@ -243,7 +300,10 @@ pub(crate) fn sees(powers: &AdminRights<'_>, id: &ObjectId) -> bool {
 fn sees_user(powers: &AdminRights<'_>, id: &UserId) -> bool {
     let Some(user) = powers.org.users.get(id) else { return false };
     let places = &user.more().places;
-    let viewed = || !places.is_empty() && places.iter().all(|place| powers.holds(AdminModule::Users, Action::View, place));
+    let viewed = || {
+        !places.is_empty()
+            && places.iter().all(|place| powers.holds(AdminModule::Users, Action::View, place))
+    };
     user.id == powers.user.id || powers.manages(user) || viewed()
 }
 
@@ -252,7 +312,13 @@ fn sees_user(powers: &AdminRights<'_>, id: &UserId) -> bool {
 pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     let sight = Sight::of(state, viewer);
     let Cow::Owned(shown) = &sight.state else { return None };
-    let mut seen = State { revision: state.revision, tick: state.tick, cluster: state.cluster.clone(), clock: state.clock, ..State::default() };
+    let mut seen = State {
+        revision: state.revision,
+        tick: state.tick,
+        cluster: state.cluster.clone(),
+        clock: state.clock,
+        ..State::default()
+    };
     let Some(rights) = &sight.rights else { return Some(seen) };
     seen.platform = shown.platform.clone();
     let sees = |object: &Object| match object {
@@ -284,7 +350,11 @@ impl<'a> Sight<'a> {
         let user = matches!(viewer.kind, CredentialKind::User { .. });
         let rights = viewer.powers(state);
         let Some(rights) = rights.filter(|rights| !rights.is_owner()) else {
-            let state = if user && rights.is_none() { Cow::Owned(State::default()) } else { Cow::Borrowed(state) };
+            let state = if user && rights.is_none() {
+                Cow::Owned(State::default())
+            } else {
+                Cow::Borrowed(state)
+            };
             return Self { state, rights: None, stores: [Reach::Everywhere, Reach::Everywhere] };
         };
         let (own, mut views) = (Reach::of_user(rights.user), rights.views(AdminModule::Stores));
@@ -322,24 +392,36 @@ impl<'a> Sight<'a> {
     /// Returns how many users of a set the viewer sees.
     pub fn users(&self, users: Option<&OrdSet<UserId>>) -> u64 {
         let all = users.into_iter().flatten();
-        if self.rights.is_none() { users.map_or(0, OrdSet::len) as u64 } else { all.filter(|id| self.sees_user(id)).count() as u64 }
+        if self.rights.is_none() {
+            users.map_or(0, OrdSet::len) as u64
+        } else {
+            all.filter(|id| self.sees_user(id)).count() as u64
+        }
     }
 
     /// Returns whether the viewer sees a store and its tills. Uses the org's complete zones, since a viewer may see a store
     /// but not its zone.
     pub fn sees_store(&self, code: &StoreCode) -> bool {
-        let covers = |org: &OrgState| self.stores.iter().all(|reach| reach.covers(org, &Place::Store(code.clone())));
+        let covers = |org: &OrgState| {
+            self.stores.iter().all(|reach| reach.covers(org, &Place::Store(code.clone())))
+        };
         self.rights.as_ref().is_none_or(|rights| covers(rights.org))
     }
 
     /// Returns how many stores of a set the viewer sees.
     pub fn stores(&self, stores: Option<&OrdSet<StoreCode>>) -> u64 {
         let Some(stores) = stores else { return 0 };
-        if self.limits().next().is_none() { stores.len() as u64 } else { stores.iter().filter(|code| self.sees_store(code)).count() as u64 }
+        if self.limits().next().is_none() {
+            stores.len() as u64
+        } else {
+            stores.iter().filter(|code| self.sees_store(code)).count() as u64
+        }
     }
 
     fn limits(&self) -> impl Iterator<Item = &Vec<Place>> {
-        self.stores.iter().filter_map(|reach| if let Reach::At(places) = reach { Some(places) } else { None })
+        self.stores
+            .iter()
+            .filter_map(|reach| if let Reach::At(places) = reach { Some(places) } else { None })
     }
 
     /// Returns sets that contain all visible stores, and maybe others; `None` if all stores are visible.
@@ -352,8 +434,12 @@ impl<'a> Sight<'a> {
     /// zones and concepts, since these may have stores in common.
     pub fn store_total(&self) -> Option<u64> {
         let has = |such: fn(&Place) -> bool| self.limits().flatten().any(such);
-        let is_plain = self.limits().count() == 1 && !(has(|place| matches!(place, Place::Zone(_))) && has(|place| matches!(place, Place::Concept(_))));
-        self.store_sets().filter(|_| is_plain).map(|sets| sets.iter().map(|set| set.len() as u64).sum())
+        let is_plain = self.limits().count() == 1
+            && !(has(|place| matches!(place, Place::Zone(_)))
+                && has(|place| matches!(place, Place::Concept(_))));
+        self.store_sets()
+            .filter(|_| is_plain)
+            .map(|sets| sets.iter().map(|set| set.len() as u64).sum())
     }
 }
 
@@ -361,7 +447,11 @@ impl<'a> Sight<'a> {
 fn shared(rights: &AdminRights<'_>) -> State {
     /// Removes all objects of a kind that a viewer sees either completely or not at all, if the viewer doesn't see the first
     /// one.
-    fn shown<K: Ord + Clone, V: Clone>(rights: &AdminRights<'_>, all: &mut OrdMap<K, V>, id: impl Fn(OrgCode, K) -> ObjectId) {
+    fn shown<K: Ord + Clone, V: Clone>(
+        rights: &AdminRights<'_>,
+        all: &mut OrdMap<K, V>,
+        id: impl Fn(OrgCode, K) -> ObjectId,
+    ) {
         let code = &rights.org.org.org;
         if all.keys().next().is_some_and(|first| !sees(rights, &id(code.clone(), first.clone()))) {
             *all = OrdMap::new();
@@ -386,10 +476,26 @@ fn shared(rights: &AdminRights<'_>) -> State {
     }
     // There are few of these objects, so each is checked by itself.
     let code = &rights.org.org.org;
-    org.zones = org.zones.into_iter().filter(|(id, _)| sees(rights, &ObjectId::Zone(code.clone(), id.clone()))).collect();
-    org.concepts = org.concepts.into_iter().filter(|(id, _)| sees(rights, &ObjectId::Concept(code.clone(), id.clone()))).collect();
-    org.proposals = org.proposals.into_iter().filter(|(id, _)| sees(rights, &ObjectId::Proposal(code.clone(), *id))).collect();
-    State { platform: Arc::new(platform(rights)), orgs: OrdMap::unit(code.clone(), Arc::new(org)), ..rights.state.clone() }
+    org.zones = org
+        .zones
+        .into_iter()
+        .filter(|(id, _)| sees(rights, &ObjectId::Zone(code.clone(), id.clone())))
+        .collect();
+    org.concepts = org
+        .concepts
+        .into_iter()
+        .filter(|(id, _)| sees(rights, &ObjectId::Concept(code.clone(), id.clone())))
+        .collect();
+    org.proposals = org
+        .proposals
+        .into_iter()
+        .filter(|(id, _)| sees(rights, &ObjectId::Proposal(code.clone(), *id)))
+        .collect();
+    State {
+        platform: Arc::new(platform(rights)),
+        orgs: OrdMap::unit(code.clone(), Arc::new(org)),
+        ..rights.state.clone()
+    }
 }
 
 /// Returns the platform's catalogue with only the kinds of bundles that the user sees.
@@ -423,12 +529,16 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
     let org = match &viewer.kind {
         CredentialKind::Operator => return Some(row),
         CredentialKind::User { org, .. } => org,
-        CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => return None,
+        CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Application { .. }
+        | CredentialKind::Invitation { .. } => return None,
     };
     row.changes = row.changes.into_iter().filter_map(without_issuer_hosts).collect();
     // A change of the platform's catalogue affects every org. Of such an entry, an org sees what concerns it.
-    let concerns = |change: &Change| change.org() == Some(org) || change.id() == Some(ObjectId::Platform);
-    let of_org = row.org.as_ref() == Some(org) || (row.org.is_none() && !row.changes.is_empty() && row.changes.iter().all(concerns));
+    let concerns =
+        |change: &Change| change.org() == Some(org) || change.id() == Some(ObjectId::Platform);
+    let of_org = row.org.as_ref() == Some(org)
+        || (row.org.is_none() && !row.changes.is_empty() && row.changes.iter().all(concerns));
     let powers = viewer.powers(state).filter(|_| of_org)?;
     if powers.is_owner() {
         return Some(row);
@@ -438,13 +548,23 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
         _other => None,
     };
     let stores: BTreeSet<StoreCode> = row.changes.iter().filter_map(audited_store).collect();
-    let (seen, hidden): (Vec<Change>, Vec<Change>) = row.changes.into_iter().partition(|change| match change.id() {
-        // The state doesn't tell where a store was that has been removed with its tills.
-        Some(ObjectId::Till(_, store, _) | ObjectId::Override(_, store)) if stores.contains(&store) => true,
-        _other => audits(&powers, change),
-    });
+    let (seen, hidden): (Vec<Change>, Vec<Change>) =
+        row.changes.into_iter().partition(|change| match change.id() {
+            // The state doesn't tell where a store was that has been removed with its tills.
+            Some(ObjectId::Till(_, store, _) | ObjectId::Override(_, store))
+                if stores.contains(&store) =>
+            {
+                true
+            }
+            _other => audits(&powers, change),
+        });
     // The reason may name whatever was changed. These changes only go along with those of other objects.
-    let goes_along = |change: &Change| matches!(change.id(), Some(ObjectId::Retired(..) | ObjectId::Proposal(..) | ObjectId::Credential(_)));
+    let goes_along = |change: &Change| {
+        matches!(
+            change.id(),
+            Some(ObjectId::Retired(..) | ObjectId::Proposal(..) | ObjectId::Credential(_))
+        )
+    };
     let reason = row.reason.filter(|_| hidden.iter().all(goes_along));
     (!seen.is_empty()).then_some(AuditRow { reason, changes: seen, ..row })
 }
@@ -472,15 +592,22 @@ pub fn without_issuer_hosts(mut change: Change) -> Option<Change> {
 fn audits(powers: &AdminRights<'_>, change: &Change) -> bool {
     let holds = |place: &Place| powers.holds(AdminModule::Audit, Action::View, place);
     let lies = |object: &Object| match object {
-        Object::Zone(o) => holds(&Place::Zone(o.code.clone())) || o.parent.as_ref().is_some_and(|parent| holds(&Place::Zone(parent.clone()))),
+        Object::Zone(o) => {
+            holds(&Place::Zone(o.code.clone()))
+                || o.parent.as_ref().is_some_and(|parent| holds(&Place::Zone(parent.clone())))
+        }
         Object::Concept(o) => {
-            holds(&Place::Concept(o.code.clone())) || o.parent.as_ref().is_some_and(|parent| holds(&Place::Concept(parent.clone())))
+            holds(&Place::Concept(o.code.clone()))
+                || o.parent.as_ref().is_some_and(|parent| holds(&Place::Concept(parent.clone())))
         }
         // The store's own record is used, since the store may have been moved or removed since.
         Object::Store(o) => {
             let zone = o.zone.as_ref().is_some_and(|zone| holds(&Place::Zone(zone.clone())));
-            let concept = o.concept.as_ref().is_some_and(|concept| holds(&Place::Concept(concept.clone())));
-            zone || concept || holds(&Place::Org) || powers.holds(AdminModule::Audit, Action::View, &Place::Store(o.code.clone()))
+            let concept =
+                o.concept.as_ref().is_some_and(|concept| holds(&Place::Concept(concept.clone())));
+            zone || concept
+                || holds(&Place::Org)
+                || powers.holds(AdminModule::Audit, Action::View, &Place::Store(o.code.clone()))
         }
         Object::Till(o) => holds(&Place::Store(o.store.clone())),
         Object::Override(o) => holds(&Place::Store(o.store.clone())),

@@ -70,12 +70,24 @@ fn in_order(platform: &Platform, faults: &mut Vec<String>) {
         }
     }
     for group in &platform.groups {
-        let cells: Vec<_> = group.grants.iter().map(|grant| (&grant.resource, grant.class)).collect();
-        if !cells.is_sorted() || cells.windows(2).any(|pair| pair.first() == pair.last()) || group.grants.iter().any(|grant| grant.levels.is_empty()) {
+        let cells: Vec<_> =
+            group.grants.iter().map(|grant| (&grant.resource, grant.class)).collect();
+        if !cells.is_sorted()
+            || cells.windows(2).any(|pair| pair.first() == pair.last())
+            || group.grants.iter().any(|grant| grant.levels.is_empty())
+        {
             faults.push(format!("group `{}`: its cells are sorted by resource and class, each once and with a level", group.id));
         }
-        let is_canonical = |id: &EndpointId| id.as_str().split_once(' ').is_some_and(|(_, path)| template(path).is_ok_and(|read| read.canonical == path));
-        let is_right = |narrow: &Narrow| !narrow.endpoints().is_empty() && narrow.clone().in_order() == *narrow && narrow.endpoints().iter().all(is_canonical);
+        let is_canonical = |id: &EndpointId| {
+            id.as_str()
+                .split_once(' ')
+                .is_some_and(|(_, path)| template(path).is_ok_and(|read| read.canonical == path))
+        };
+        let is_right = |narrow: &Narrow| {
+            !narrow.endpoints().is_empty()
+                && narrow.clone().in_order() == *narrow
+                && narrow.endpoints().iter().all(is_canonical)
+        };
         if !group.grants.iter().filter_map(|grant| grant.narrow.as_ref()).all(is_right) {
             faults.push(format!("group `{}`: a cell is narrowed by endpoints that are sorted, each once, with `{{}}` for their parameters", group.id));
         }
@@ -89,7 +101,10 @@ fn entities_differ(platform: &Platform, faults: &mut Vec<String>) {
         let domain = scope.domain.as_str();
         let first = *domains.entry(scope.entity.as_str()).or_insert(domain);
         if first != domain {
-            faults.push(format!("scope `{}`: `{}` is an entity of domain `{first}`: call this one something else", scope.id, scope.entity));
+            faults.push(format!(
+                "scope `{}`: `{}` is an entity of domain `{first}`: call this one something else",
+                scope.id, scope.entity
+            ));
         }
     }
 }
@@ -110,10 +125,18 @@ fn names_differ(platform: &Platform, faults: &mut Vec<String>) {
     unique("roles", platform.roles.iter().map(|x| x.name.folded()).collect());
     unique("domains", platform.domains.iter().map(|x| fold(x.id.as_str()).into()).collect());
     let texts = platform.groups.iter().map(|x| &x.description);
-    let texts = texts.chain(platform.sets.iter().map(|x| &x.description)).chain(platform.scopes.iter().map(|x| &x.description));
-    let texts = texts.chain(platform.controls.iter().map(|x| &x.description)).chain(platform.roles.iter().map(|x| &x.description));
-    let texts = texts.chain(platform.privileges.iter().map(|x| &x.description)).chain(platform.endpoints.iter().map(|x| &x.template));
-    faults.extend(texts.filter_map(|text| check_text(text).err().map(|why| format!("a text of the catalogue: {why}"))));
+    let texts = texts
+        .chain(platform.sets.iter().map(|x| &x.description))
+        .chain(platform.scopes.iter().map(|x| &x.description));
+    let texts = texts
+        .chain(platform.controls.iter().map(|x| &x.description))
+        .chain(platform.roles.iter().map(|x| &x.description));
+    let texts = texts
+        .chain(platform.privileges.iter().map(|x| &x.description))
+        .chain(platform.endpoints.iter().map(|x| &x.template));
+    faults.extend(texts.filter_map(|text| {
+        check_text(text).err().map(|why| format!("a text of the catalogue: {why}"))
+    }));
 }
 
 /// Checks that everything that sets, scopes and controls refer to exists.
@@ -127,25 +150,45 @@ fn bundles_resolve(platform: &Platform, faults: &mut Vec<String>) {
             }
         }
     }
-    let has_domain = |domain: &crate::model::ids::DomainId| platform.domains.iter().any(|known| known.id == *domain);
+    let has_domain = |domain: &crate::model::ids::DomainId| {
+        platform.domains.iter().any(|known| known.id == *domain)
+    };
     let has_scope = |scope: &crate::model::ids::ScopeId| platform.scope(scope.as_str()).is_some();
     for scope in &platform.scopes {
         if !has_domain(&scope.domain) {
             faults.push(format!("scope `{}`: there is no domain `{}`", scope.id, scope.domain));
         }
-        faults.extend(scope.implies.iter().filter(|id| !has_scope(id)).map(|id| format!("scope `{}`: there is no scope `{id}` to include", scope.id)));
+        faults.extend(
+            scope
+                .implies
+                .iter()
+                .filter(|id| !has_scope(id))
+                .map(|id| format!("scope `{}`: there is no scope `{id}` to include", scope.id)),
+        );
     }
     for control in &platform.controls {
         if !has_domain(&control.domain) {
-            faults.push(format!("control `{}`: there is no domain `{}`", control.id, control.domain));
+            faults
+                .push(format!("control `{}`: there is no domain `{}`", control.id, control.domain));
         }
         if control.scopes.is_empty() {
             faults.push(format!("control `{}`: it names no scope", control.id));
         }
-        faults.extend(control.scopes.iter().filter(|id| !has_scope(id)).map(|id| format!("control `{}`: there is no scope `{id}`", control.id)));
+        faults.extend(
+            control
+                .scopes
+                .iter()
+                .filter(|id| !has_scope(id))
+                .map(|id| format!("control `{}`: there is no scope `{id}`", control.id)),
+        );
     }
     for (audience, scopes) in &platform.default_scopes {
-        faults.extend(scopes.iter().filter(|id| !has_scope(id)).map(|id| format!("default scopes of {audience}s: there is no scope `{id}`")));
+        faults.extend(
+            scopes
+                .iter()
+                .filter(|id| !has_scope(id))
+                .map(|id| format!("default scopes of {audience}s: there is no scope `{id}`")),
+        );
     }
 }
 
@@ -156,7 +199,11 @@ fn roles_resolve(platform: &Platform, faults: &mut Vec<String>) {
             match platform.privilege(right.as_str()) {
                 None => faults.push(format!("role `{}`: there is no privilege `{right}`", role.id)),
                 Some(privilege) if (privilege.kind == PrivilegeKind::Internal) != role.internal => {
-                    faults.push(format!("role `{}`: privilege `{right}` is for {}", role.id, if role.internal { "applications" } else { "people" }));
+                    faults.push(format!(
+                        "role `{}`: privilege `{right}` is for {}",
+                        role.id,
+                        if role.internal { "applications" } else { "people" }
+                    ));
                 }
                 Some(_) => {}
             }
@@ -168,7 +215,10 @@ fn roles_resolve(platform: &Platform, faults: &mut Vec<String>) {
         }
         Some(_) | None => {}
     }
-    let inert = platform.inert_roles.iter().filter(|id| platform.role(id.as_str()).is_none_or(|role| !role.internal));
+    let inert = platform
+        .inert_roles
+        .iter()
+        .filter(|id| platform.role(id.as_str()).is_none_or(|role| !role.internal));
     faults.extend(inert.map(|id| format!("inert roles: `{id}` is no role of people")));
 }
 
@@ -179,25 +229,41 @@ fn endpoints_resolve(platform: &Platform, faults: &mut Vec<String>) {
     for endpoint in &platform.endpoints {
         let is_its_own = endpoint.id.as_str().split_once(' ').is_some_and(|(method, path)| {
             let upper = method.bytes().all(|byte| byte.is_ascii_uppercase());
-            upper && template(&endpoint.template).is_ok_and(|read| read.matchable && read.canonical == path && *read.shown == *endpoint.template)
+            upper
+                && template(&endpoint.template).is_ok_and(|read| {
+                    read.matchable && read.canonical == path && *read.shown == *endpoint.template
+                })
         });
         if !is_its_own {
-            faults.push(format!("endpoint `{}`: it is not the endpoint of its template `{}`", endpoint.id, endpoint.template));
+            faults.push(format!(
+                "endpoint `{}`: it is not the endpoint of its template `{}`",
+                endpoint.id, endpoint.template
+            ));
         }
         if endpoint.endpoint_privilege.is_none() && endpoint.privileges.is_empty() {
             faults.push(format!("endpoint `{}`: no privilege reaches it", endpoint.id));
         }
-        let is_endpoints = |right: &crate::model::ids::PrivilegeId| platform.privilege(right.as_str()).map(|known| known.kind == PrivilegeKind::Endpoint);
+        let is_endpoints = |right: &crate::model::ids::PrivilegeId| {
+            platform.privilege(right.as_str()).map(|known| known.kind == PrivilegeKind::Endpoint)
+        };
         if let Some(right) = &endpoint.endpoint_privilege {
             if is_endpoints(right) != Some(true) {
-                faults.push(format!("endpoint `{}`: `{right}` is no endpoint privilege", endpoint.id));
+                faults.push(format!(
+                    "endpoint `{}`: `{right}` is no endpoint privilege",
+                    endpoint.id
+                ));
             }
             if !taken.insert(right) {
-                faults.push(format!("endpoint `{}`: `{right}` is the privilege of another endpoint", endpoint.id));
+                faults.push(format!(
+                    "endpoint `{}`: `{right}` is the privilege of another endpoint",
+                    endpoint.id
+                ));
             }
         }
         let strange = endpoint.privileges.iter().filter(|right| is_endpoints(right) != Some(false));
-        faults.extend(strange.map(|right| format!("endpoint `{}`: `{right}` is no functional privilege", endpoint.id)));
+        faults.extend(strange.map(|right| {
+            format!("endpoint `{}`: `{right}` is no functional privilege", endpoint.id)
+        }));
     }
 }
 
@@ -218,15 +284,46 @@ mod tests {
         assert_eq!(faults(&authored()), Vec::<String>::new());
         assert_eq!(faults(Platform::blank()), Vec::<String>::new());
         assert!(found(|p| p.sets.reverse()).contains("ids are sorted"));
-        assert!(found(|p| p.modules.retain(|m| m.id.as_str() != "Loyalty+/Basic")).contains("set `loyalty-explore`: there is no module `Loyalty+/Basic`"));
-        assert!(found(|p| p.scopes.retain(|s| s.id.as_str() != "brand.brand_read")).contains("control `BRANDS_VIEWER`: there is no scope"));
-        assert!(found(|p| p.domains.retain(|d| d.id.as_str() != "brand")).contains("there is no domain `brand`"));
-        assert!(found(|p| p.roles.iter_mut().for_each(|r| r.internal = false)).contains("role `administrator`: privilege `administrator` is for people"));
-        assert!(found(|p| p.default_role = Some("csAgent".parse().expect("an id"))).contains("default role: `csAgent`"));
-        assert!(found(|p| p.endpoints[0].template = "/elsewhere".into()).contains("is not the endpoint of its template"));
-        assert!(found(|p| p.controls[0].name = p.controls[1].name.clone()).contains("controls: two have the name"));
-        let moved = |p: &mut Platform| p.scopes.iter_mut().filter(|s| s.id.as_str() == "cart.cart_read").for_each(|s| s.entity = "brand".parse().expect("an id"));
-        assert!(found(moved).contains("scope `cart.cart_read`: `brand` is an entity of domain `brand`"));
-        assert!(found(|p| p.groups[1].grants.reverse()).contains("group `Instore`: its cells are sorted"));
+        assert!(
+            found(|p| p.modules.retain(|m| m.id.as_str() != "Loyalty+/Basic"))
+                .contains("set `loyalty-explore`: there is no module `Loyalty+/Basic`")
+        );
+        assert!(
+            found(|p| p.scopes.retain(|s| s.id.as_str() != "brand.brand_read"))
+                .contains("control `BRANDS_VIEWER`: there is no scope")
+        );
+        assert!(
+            found(|p| p.domains.retain(|d| d.id.as_str() != "brand"))
+                .contains("there is no domain `brand`")
+        );
+        assert!(
+            found(|p| p.roles.iter_mut().for_each(|r| r.internal = false))
+                .contains("role `administrator`: privilege `administrator` is for people")
+        );
+        assert!(
+            found(|p| p.default_role = Some("csAgent".parse().expect("an id")))
+                .contains("default role: `csAgent`")
+        );
+        assert!(
+            found(|p| p.endpoints[0].template = "/elsewhere".into())
+                .contains("is not the endpoint of its template")
+        );
+        assert!(
+            found(|p| p.controls[0].name = p.controls[1].name.clone())
+                .contains("controls: two have the name")
+        );
+        let moved = |p: &mut Platform| {
+            p.scopes
+                .iter_mut()
+                .filter(|s| s.id.as_str() == "cart.cart_read")
+                .for_each(|s| s.entity = "brand".parse().expect("an id"))
+        };
+        assert!(
+            found(moved).contains("scope `cart.cart_read`: `brand` is an entity of domain `brand`")
+        );
+        assert!(
+            found(|p| p.groups[1].grants.reverse())
+                .contains("group `Instore`: its cells are sorted")
+        );
     }
 }

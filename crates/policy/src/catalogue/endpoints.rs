@@ -10,7 +10,8 @@ use crate::model::path::template;
 use crate::model::platform::PlatformEndpoint;
 
 const CATALOG: &[&str] = &[ADVANCED, "catalog"];
-const CATALOG_READ: &[&str] = &[ADVANCED, "catalog", "csAgent", "csAgentSupervisor", "marketing", "search"];
+const CATALOG_READ: &[&str] =
+    &[ADVANCED, "catalog", "csAgent", "csAgentSupervisor", "marketing", "search"];
 const CONTENT: &[&str] = &[ADVANCED, "content"];
 const FILES: &[&str] = &[ADVANCED, "content", "media"];
 const MARKETING: &[&str] = &[ADVANCED, "marketing"];
@@ -22,7 +23,8 @@ const SUPERVISION: &[&str] = &[ADVANCED, "csAgentSupervisor"];
 const ACCOUNTS: &[&str] = &[ADVANCED, "accountManager"];
 const ACCOUNTS_READ: &[&str] = &[ADVANCED, "accountManager", "csAgent", "csAgentSupervisor"];
 const SETTINGS: &[&str] = &[ADVANCED, "settings"];
-const SETTINGS_READ: &[&str] = &[ADVANCED, "accountManager", "catalog", "content", "marketing", "settings"];
+const SETTINGS_READ: &[&str] =
+    &[ADVANCED, "accountManager", "catalog", "content", "marketing", "settings"];
 const REPORTS: &[&str] = &[ADVANCED, "dashboard", "reporting"];
 const SEARCH: &[&str] = &[ADVANCED, "search"];
 const PUBLISHING: &[&str] = &[ADVANCED, "publishing"];
@@ -129,7 +131,10 @@ pub(super) fn endpoints() -> Vec<PlatformEndpoint> {
         .filter_map(|(method, path, privileges)| {
             let path = template(&format!("/ccadmin/v1/{path}")).ok()?;
             let shown = format!("{method} {}", path.shown);
-            let of_its_own = ENDPOINT.iter().find(|(_, _, endpoint)| *endpoint == shown).and_then(|(id, _, _)| read(id));
+            let of_its_own = ENDPOINT
+                .iter()
+                .find(|(_, _, endpoint)| *endpoint == shown)
+                .and_then(|(id, _, _)| read(id));
             let mut names = vec!["administrator"];
             names.extend(*privileges);
             Some(PlatformEndpoint {
@@ -156,10 +161,18 @@ mod tests {
         let mut told: Vec<(String, String)> = platform
             .endpoints
             .iter()
-            .filter_map(|endpoint| Some((endpoint.endpoint_privilege.as_ref()?.to_string(), format!("{} {}", endpoint.id.as_str().split(' ').next()?, endpoint.template))))
+            .filter_map(|endpoint| {
+                Some((
+                    endpoint.endpoint_privilege.as_ref()?.to_string(),
+                    format!("{} {}", endpoint.id.as_str().split(' ').next()?, endpoint.template),
+                ))
+            })
             .collect();
         told.sort();
-        let expected: Vec<(String, String)> = ENDPOINT.iter().map(|(id, _, endpoint)| ((*id).to_owned(), (*endpoint).to_owned())).collect();
+        let expected: Vec<(String, String)> = ENDPOINT
+            .iter()
+            .map(|(id, _, endpoint)| ((*id).to_owned(), (*endpoint).to_owned()))
+            .collect();
         assert_eq!(told, expected);
     }
 
@@ -167,10 +180,20 @@ mod tests {
     fn app_2_all_but_four_families_are_reached_by_the_advanced_privilege() {
         for endpoint in authored().endpoints {
             let family = endpoint.template.split('/').nth(3).unwrap_or_default().to_owned();
-            let apart = ["applicationIds", "adminRoles", "adminProfiles", "adminAccessRights"].contains(&family.as_str());
-            assert_eq!(endpoint.privileges.iter().any(|id| id.as_str() == ADVANCED), !apart, "{}", endpoint.id);
+            let apart = ["applicationIds", "adminRoles", "adminProfiles", "adminAccessRights"]
+                .contains(&family.as_str());
+            assert_eq!(
+                endpoint.privileges.iter().any(|id| id.as_str() == ADVANCED),
+                !apart,
+                "{}",
+                endpoint.id
+            );
             assert_eq!(endpoint.by_type, family == "applicationIds", "{}", endpoint.id);
-            assert!(endpoint.privileges.iter().any(|id| id.as_str() == "administrator"), "{}", endpoint.id);
+            assert!(
+                endpoint.privileges.iter().any(|id| id.as_str() == "administrator"),
+                "{}",
+                endpoint.id
+            );
         }
     }
 }

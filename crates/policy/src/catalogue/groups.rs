@@ -6,12 +6,16 @@ use crate::model::platform::BuiltIn;
 
 const POS_RW_DATA: &[&str] = &["Customer", "Transaction", "Points", "Coupon", "OTP"];
 const POS_R_DATA: &[&str] = &["Product", "Store", "Organization", "Organization Data Fields"];
-const INSTORE_RW_DATA: &[&str] = &["Card", "Leads", "Staff", "Task", "Requests", "Survey", "Images"];
+const INSTORE_RW_DATA: &[&str] =
+    &["Card", "Leads", "Staff", "Task", "Requests", "Survey", "Images"];
 const INSTORE_R_CONFIG: &[&str] = &["Store", "Organization", "Task"];
 
 /// Returns the groups Admin, Instore and POS, which every org has from its creation.
 pub(super) fn built_ins() -> Vec<BuiltIn> {
-    let pos = cells(&[(POS_RW_DATA, Class::Data, Levels::R | Levels::W), (POS_R_DATA, Class::Data, Levels::R)]);
+    let pos = cells(&[
+        (POS_RW_DATA, Class::Data, Levels::R | Levels::W),
+        (POS_R_DATA, Class::Data, Levels::R),
+    ]);
     let instore = cells(&[
         (POS_RW_DATA, Class::Data, Levels::R | Levels::W),
         (POS_R_DATA, Class::Data, Levels::R),
@@ -25,7 +29,13 @@ pub(super) fn built_ins() -> Vec<BuiltIn> {
     ]
     .into_iter()
     .filter_map(|(name, description, grants, wildcard)| {
-        Some(BuiltIn { id: read(name)?, name: read(name)?, description: description.into(), wildcard, grants })
+        Some(BuiltIn {
+            id: read(name)?,
+            name: read(name)?,
+            description: description.into(),
+            wildcard,
+            grants,
+        })
     })
     .collect()
 }
@@ -33,7 +43,9 @@ pub(super) fn built_ins() -> Vec<BuiltIn> {
 fn cells(parts: &[(&[&str], Class, Levels)]) -> Vec<Grant> {
     let mut grants: Vec<Grant> = parts
         .iter()
-        .flat_map(|(names, class, levels)| names.iter().filter_map(|name| Some(Grant::whole(read(name)?, *class, *levels))))
+        .flat_map(|(names, class, levels)| {
+            names.iter().filter_map(|name| Some(Grant::whole(read(name)?, *class, *levels)))
+        })
         .collect();
     grants.sort_by(|a, b| (&a.resource, a.class).cmp(&(&b.resource, b.class)));
     grants
@@ -41,8 +53,8 @@ fn cells(parts: &[(&[&str], Class, Levels)]) -> Vec<Grant> {
 
 #[cfg(test)]
 mod tests {
-    use crate::model::access::{Class, Levels};
     use crate::catalogue::{authored, groups_of};
+    use crate::model::access::{Class, Levels};
     use crate::model::ids::OrgCode;
     use crate::model::object::Meta;
 
@@ -52,7 +64,9 @@ mod tests {
         let groups = groups_of(&authored(), &org, &Meta::default());
         let names: Vec<_> = groups.iter().map(|g| g.name.as_str()).collect();
         assert_eq!(names, ["Admin", "Instore", "POS"]);
-        let levels = |group: usize, resource: &str, class| groups[group].levels(&resource.parse().expect("a name"), class);
+        let levels = |group: usize, resource: &str, class| {
+            groups[group].levels(&resource.parse().expect("a name"), class)
+        };
         assert_eq!(levels(2, "Customer", Class::Data), Levels::all());
         assert_eq!(levels(2, "Store", Class::Data), Levels::R);
         assert_eq!(levels(2, "Store", Class::Config), Levels::empty());

@@ -101,10 +101,22 @@ mod tests {
         sorted("sets", platform.sets.iter().map(|x| &x.id), sets::SETS.len());
         sorted("scopes", platform.scopes.iter().map(|x| &x.id), scopes::scopes_in_rows());
         sorted("domains", platform.domains.iter().map(|x| &x.id), scopes::DOMAINS.len());
-        sorted("controls", platform.controls.iter().map(|x| &x.id), 2 * scopes::DOMAINS.len() + controls::FURTHER.len());
+        sorted(
+            "controls",
+            platform.controls.iter().map(|x| &x.id),
+            2 * scopes::DOMAINS.len() + controls::FURTHER.len(),
+        );
         sorted("default scopes", platform.default_scopes.iter().map(|x| x.0), 2);
-        sorted("privileges", platform.privileges.iter().map(|x| &x.id), 2 + privileges::ENDPOINT.len() + privileges::INTERNAL.len());
-        sorted("roles", platform.roles.iter().map(|x| &x.id), 1 + 2 + privileges::ENDPOINT.len() + privileges::INTERNAL.len());
+        sorted(
+            "privileges",
+            platform.privileges.iter().map(|x| &x.id),
+            2 + privileges::ENDPOINT.len() + privileges::INTERNAL.len(),
+        );
+        sorted(
+            "roles",
+            platform.roles.iter().map(|x| &x.id),
+            1 + 2 + privileges::ENDPOINT.len() + privileges::INTERNAL.len(),
+        );
         sorted("inert roles", platform.inert_roles.iter(), privileges::INERT.len());
         sorted("endpoints", platform.endpoints.iter().map(|x| &x.id), endpoints::ENDPOINTS.len());
         for set in &platform.sets {
@@ -124,31 +136,75 @@ mod tests {
         let platform = authored();
         for set in &platform.sets {
             for grant in &set.grants {
-                assert!(platform.module(grant.module.as_str()).is_some(), "{}: {}", set.id, grant.module);
+                assert!(
+                    platform.module(grant.module.as_str()).is_some(),
+                    "{}: {}",
+                    set.id,
+                    grant.module
+                );
                 assert!(!grant.actions.is_empty(), "{}: {}", set.id, grant.module);
             }
         }
         for scope in &platform.scopes {
-            assert!(platform.domains.iter().any(|domain| domain.id == scope.domain), "{}", scope.id);
-            assert!(scope.implies.iter().all(|implied| platform.scope(implied.as_str()).is_some()), "{}", scope.id);
+            assert!(
+                platform.domains.iter().any(|domain| domain.id == scope.domain),
+                "{}",
+                scope.id
+            );
+            assert!(
+                scope.implies.iter().all(|implied| platform.scope(implied.as_str()).is_some()),
+                "{}",
+                scope.id
+            );
         }
         for control in &platform.controls {
-            assert!(platform.domains.iter().any(|domain| domain.id == control.domain), "{}", control.id);
-            assert!(control.scopes.iter().all(|scope| platform.scope(scope.as_str()).is_some()), "{}", control.id);
+            assert!(
+                platform.domains.iter().any(|domain| domain.id == control.domain),
+                "{}",
+                control.id
+            );
+            assert!(
+                control.scopes.iter().all(|scope| platform.scope(scope.as_str()).is_some()),
+                "{}",
+                control.id
+            );
         }
         for (audience, scopes) in &platform.default_scopes {
-            assert!(!scopes.is_empty() && scopes.iter().all(|scope| platform.scope(scope.as_str()).is_some()), "{audience}");
+            assert!(
+                !scopes.is_empty()
+                    && scopes.iter().all(|scope| platform.scope(scope.as_str()).is_some()),
+                "{audience}"
+            );
         }
         for role in &platform.roles {
-            let rights: Vec<_> = role.rights.iter().map(|right| platform.privilege(right.as_str()).expect("a privilege")).collect();
-            assert!(rights.iter().all(|right| (right.kind == PrivilegeKind::Internal) == role.internal), "{}", role.id);
+            let rights: Vec<_> = role
+                .rights
+                .iter()
+                .map(|right| platform.privilege(right.as_str()).expect("a privilege"))
+                .collect();
+            assert!(
+                rights.iter().all(|right| (right.kind == PrivilegeKind::Internal) == role.internal),
+                "{}",
+                role.id
+            );
         }
-        assert!(platform.default_role.as_ref().is_some_and(|id| platform.role(id.as_str()).is_some()));
-        assert!(platform.inert_roles.iter().all(|id| platform.role(id.as_str()).is_some_and(|role| role.internal)));
+        assert!(
+            platform.default_role.as_ref().is_some_and(|id| platform.role(id.as_str()).is_some())
+        );
+        assert!(
+            platform
+                .inert_roles
+                .iter()
+                .all(|id| platform.role(id.as_str()).is_some_and(|role| role.internal))
+        );
         for endpoint in &platform.endpoints {
             let rights = endpoint.privileges.iter().chain(&endpoint.endpoint_privilege);
             assert!(rights.clone().count() > 0, "{}", endpoint.id);
-            assert!(rights.into_iter().all(|right| platform.privilege(right.as_str()).is_some()), "{}", endpoint.id);
+            assert!(
+                rights.into_iter().all(|right| platform.privilege(right.as_str()).is_some()),
+                "{}",
+                endpoint.id
+            );
         }
     }
 }

@@ -75,7 +75,8 @@ pub(super) fn modules() -> Vec<Module> {
         .iter()
         .flat_map(|(module, rows)| {
             rows.iter().filter_map(move |(name, letters)| {
-                let id = if name.is_empty() { (*module).to_owned() } else { format!("{module}/{name}") };
+                let id =
+                    if name.is_empty() { (*module).to_owned() } else { format!("{module}/{name}") };
                 Some(Module { id: read(&id)?, offered: read::<Actions>(letters)? })
             })
         })
@@ -98,8 +99,11 @@ mod tests {
         assert_eq!(offered("Member Care/Requests ID Reallocation/Merge").as_deref(), Some("V"));
         assert_eq!(offered("Insights+/Reports").as_deref(), Some("VC"));
         assert_eq!(offered("Loyalty+"), None, "only Campaign is granted as a whole");
-        let administration = platform.modules.iter().filter(|module| module.id.as_str().starts_with(crate::model::permission::ADMINISTRATION));
-        let all: Vec<bool> = administration.map(|module| module.offered == Actions::all()).collect();
+        let administration = platform.modules.iter().filter(|module| {
+            module.id.as_str().starts_with(crate::model::permission::ADMINISTRATION)
+        });
+        let all: Vec<bool> =
+            administration.map(|module| module.offered == Actions::all()).collect();
         assert_eq!(all, [true; 12]);
     }
 }

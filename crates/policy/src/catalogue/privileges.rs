@@ -20,19 +20,47 @@ const APPLICATION: [(&str, &str, &str); 2] = [
 
 /// Privileges of single endpoints: id, name, the endpoint.
 pub(super) const ENDPOINT: [(&str, &str, &str); 8] = [
-    ("endpoint.ccadmin.abortExportProcess", "Admin Abort Export Endpoint Privilege", "POST /ccadmin/v1/exportProcess/{token}/abort"),
-    ("endpoint.ccadmin.executeExport", "Admin Bulk Export Endpoint Privilege", "POST /ccadmin/v1/exportProcess"),
-    ("endpoint.ccadmin.getExportProcess", "Admin Get Export Status Endpoint Privilege", "GET /ccadmin/v1/exportProcess/{token}"),
-    ("endpoint.ccadmin.getItemType", "Admin Get Item Type Properties Endpoint Privilege", "GET /ccadmin/v1/itemTypes/{id}"),
-    ("endpoint.ccadmin.getShopperType", "Admin Get Shopper Type Properties Endpoint Privilege", "GET /ccadmin/v1/shopperTypes/{id}"),
+    (
+        "endpoint.ccadmin.abortExportProcess",
+        "Admin Abort Export Endpoint Privilege",
+        "POST /ccadmin/v1/exportProcess/{token}/abort",
+    ),
+    (
+        "endpoint.ccadmin.executeExport",
+        "Admin Bulk Export Endpoint Privilege",
+        "POST /ccadmin/v1/exportProcess",
+    ),
+    (
+        "endpoint.ccadmin.getExportProcess",
+        "Admin Get Export Status Endpoint Privilege",
+        "GET /ccadmin/v1/exportProcess/{token}",
+    ),
+    (
+        "endpoint.ccadmin.getItemType",
+        "Admin Get Item Type Properties Endpoint Privilege",
+        "GET /ccadmin/v1/itemTypes/{id}",
+    ),
+    (
+        "endpoint.ccadmin.getShopperType",
+        "Admin Get Shopper Type Properties Endpoint Privilege",
+        "GET /ccadmin/v1/shopperTypes/{id}",
+    ),
     ("endpoint.ccadmin.getSite", "Admin Get Site Endpoint Privilege", "GET /ccadmin/v1/sites/{id}"),
     ("endpoint.ccadmin.getSites", "Admin List Sites Endpoint Privilege", "GET /ccadmin/v1/sites"),
-    ("endpoint.ccadmin.listPromotions", "Admin List Promotions Endpoint Privilege", "GET /ccadmin/v1/promotions"),
+    (
+        "endpoint.ccadmin.listPromotions",
+        "Admin List Promotions Endpoint Privilege",
+        "GET /ccadmin/v1/promotions",
+    ),
 ];
 
 /// Privileges of people who use the administration interface: id, name, description.
 pub(super) const INTERNAL: [(&str, &str, &str); 14] = [
-    ("accountManager", "Account Manager", "Accounts of companies, their people and their contracts"),
+    (
+        "accountManager",
+        "Account Manager",
+        "Accounts of companies, their people and their contracts",
+    ),
     ("administrator", "Administrator", "Every endpoint of administration"),
     ("catalog", "Catalog", "Products, collections, prices and stock"),
     ("content", "Content", "Pages and what is shown on them"),
@@ -50,34 +78,59 @@ pub(super) const INTERNAL: [(&str, &str, &str); 14] = [
 
 /// The privileges of people whose roles an application gets when it is registered without roles, and that grant it nothing
 /// (APP-13).
-pub(super) const INERT: [&str; 6] = ["administrator", "catalog", "csAgent", "dashboard", "marketing", "settings"];
+pub(super) const INERT: [&str; 6] =
+    ["administrator", "catalog", "csAgent", "dashboard", "marketing", "settings"];
 
 /// All of them, with names.
 fn all() -> impl Iterator<Item = (&'static str, &'static str, &'static str, PrivilegeKind)> {
-    let of = |kind| move |(id, name, description): &(&'static str, &'static str, &'static str)| (*id, *name, *description, kind);
+    let of = |kind| {
+        move |(id, name, description): &(&'static str, &'static str, &'static str)| {
+            (*id, *name, *description, kind)
+        }
+    };
     let application = APPLICATION.iter().map(of(PrivilegeKind::Application));
-    application.chain(ENDPOINT.iter().map(of(PrivilegeKind::Endpoint))).chain(INTERNAL.iter().map(of(PrivilegeKind::Internal)))
+    application
+        .chain(ENDPOINT.iter().map(of(PrivilegeKind::Endpoint)))
+        .chain(INTERNAL.iter().map(of(PrivilegeKind::Internal)))
 }
 
 /// Privileges, sorted.
 pub(super) fn privileges() -> Vec<Privilege> {
-    let mut privileges: Vec<Privilege> = all().filter_map(|(id, _, description, kind)| Some(Privilege { id: read(id)?, description: description.into(), kind })).collect();
+    let mut privileges: Vec<Privilege> = all()
+        .filter_map(|(id, _, description, kind)| {
+            Some(Privilege { id: read(id)?, description: description.into(), kind })
+        })
+        .collect();
     privileges.sort_by(|a, b| a.id.cmp(&b.id));
     privileges
 }
 
 /// Predefined roles, sorted.
 pub(super) fn roles() -> Vec<PlatformRole> {
-    let of_one = |(id, name, description, kind): (&'static str, &'static str, &'static str, PrivilegeKind)| {
-        Some(PlatformRole { id: read(id)?, name: read(name)?, description: description.into(), rights: read_all(&[id]), internal: kind == PrivilegeKind::Internal })
+    let of_one = |(id, name, description, kind): (
+        &'static str,
+        &'static str,
+        &'static str,
+        PrivilegeKind,
+    )| {
+        Some(PlatformRole {
+            id: read(id)?,
+            name: read(name)?,
+            description: description.into(),
+            rights: read_all(&[id]),
+            internal: kind == PrivilegeKind::Internal,
+        })
     };
-    let default = read(DEFAULT_ROLE).zip(read("Advanced Application plus Extensions")).map(|(id, name)| PlatformRole {
-        id,
-        name,
-        description: "What a registered application gets unless roles are given".into(),
-        rights: read_all(&[ADVANCED, EXTENSIONS]),
-        internal: false,
-    });
+    let default =
+        read(DEFAULT_ROLE).zip(read("Advanced Application plus Extensions")).map(|(id, name)| {
+            PlatformRole {
+                id,
+                name,
+                description: "What a registered application gets unless roles are given".into(),
+                rights: read_all(&[ADVANCED, EXTENSIONS]),
+                internal: false,
+            }
+        });
     let mut roles: Vec<PlatformRole> = all().filter_map(of_one).chain(default).collect();
     roles.sort_by(|a, b| a.id.cmp(&b.id));
     roles

@@ -40,15 +40,33 @@ pub(super) const DOMAINS: &[Row] = &[
     row("cart", "Carts", "CARTS", Employee, &[("cart", SHARED)]),
     row("catalog", "Catalogs", "CATALOGS", Employee, &[("catalog", STAFF)]),
     row("category", "Categories", "CATEGORIES", Employee, &[("category", STAFF)]),
-    row("configuration", "System preferences", "CONFIGURATION", Employee, &[("configuration", STAFF)]),
+    row(
+        "configuration",
+        "System preferences",
+        "CONFIGURATION",
+        Employee,
+        &[("configuration", STAFF)],
+    ),
     row("country", "Countries", "COUNTRIES", Employee, &[("country", STAFF), ("region", STAFF)]),
     row("coupon", "Coupons", "COUPONS", Employee, &[("coupon", SHARED)]),
     row("currency", "Currencies", "CURRENCIES", Employee, &[("currency", STAFF)]),
-    row("customer", "Customers", "CUSTOMERS", Employee, &[("address", SHARED), ("customer", SHARED)]),
+    row(
+        "customer",
+        "Customers",
+        "CUSTOMERS",
+        Employee,
+        &[("address", SHARED), ("customer", SHARED)],
+    ),
     row("iam", "Users and groups", "IAM", Employee, &[("group", STAFF), ("user", STAFF)]),
     row("label", "Labels", "LABELS", Employee, &[("label", STAFF)]),
     row("language", "Languages", "LANGUAGES", Employee, &[("language", STAFF)]),
-    row("legalentity", "Companies", "COMPANIES", Employee, &[("legalentity", SHARED), ("location", SHARED)]),
+    row(
+        "legalentity",
+        "Companies",
+        "COMPANIES",
+        Employee,
+        &[("legalentity", SHARED), ("location", SHARED)],
+    ),
     row("media", "Media", "MEDIA", Employee, &[("asset", STAFF)]),
     row("order", "Orders", "ORDERS", Employee, &[("order", SHARED), ("shipment", STAFF)]),
     row("payment", "Payments", "PAYMENTS", Employee, &[("refund", STAFF), ("transaction", STAFF)]),
@@ -58,7 +76,13 @@ pub(super) const DOMAINS: &[Row] = &[
     row("returns", "Returns", "RETURNS", Employee, &[("return", SHARED)]),
     row("schema", "Schemas", "SCHEMAS", Employee, &[("schema", STAFF)]),
     row("segment", "Segments", "SEGMENTS", Employee, &[("segment", SHARED)]),
-    row("shipping", "Delivery methods", "SHIPPING", Employee, &[("area", STAFF), ("method", STAFF)]),
+    row(
+        "shipping",
+        "Delivery methods",
+        "SHIPPING",
+        Employee,
+        &[("area", STAFF), ("method", STAFF)],
+    ),
     row("site", "Sites", "SITES", Employee, &[("site", STAFF)]),
     row("tax", "Taxes", "TAXES", Employee, &[("tax", STAFF)]),
     row("vendor", "Vendors", "VENDORS", Employee, &[("vendor", STAFF)]),
@@ -67,13 +91,25 @@ pub(super) const DOMAINS: &[Row] = &[
     row("myaddresses", "My addresses", "MY_ADDRESSES", Customer, &[("postal", SHARED)]),
     row("myapprovals", "My approvals", "MY_APPROVALS", Customer, &[("approval", SHARED)]),
     row("mybudgets", "My budgets", "MY_BUDGETS", Customer, &[("budget", SHARED)]),
-    row("mycompany", "My company", "MY_COMPANY", Customer, &[("colleague", SHARED), ("company", SHARED)]),
+    row(
+        "mycompany",
+        "My company",
+        "MY_COMPANY",
+        Customer,
+        &[("colleague", SHARED), ("company", SHARED)],
+    ),
     row("mycontracts", "My contracts", "MY_CONTRACTS", Customer, &[("contract", SHARED)]),
     row("mydocuments", "My documents", "MY_DOCUMENTS", Customer, &[("document", SHARED)]),
     row("myinvoices", "My invoices", "MY_INVOICES", Customer, &[("invoice", SHARED)]),
     row("myorders", "My orders", "MY_ORDERS", Customer, &[("purchase", SHARED)]),
     row("mypayments", "My payment methods", "MY_PAYMENTS", Customer, &[("paymentmethod", SHARED)]),
-    row("myshoppinglists", "My shopping lists", "MY_SHOPPING_LISTS", Customer, &[("shoppinglist", SHARED)]),
+    row(
+        "myshoppinglists",
+        "My shopping lists",
+        "MY_SHOPPING_LISTS",
+        Customer,
+        &[("shoppinglist", SHARED)],
+    ),
     row("mytickets", "My tickets", "MY_TICKETS", Customer, &[("ticket", SHARED)]),
 ];
 
@@ -86,8 +122,25 @@ const IMPLIED: &[(&str, &[&str])] = &[
 
 /// Scopes that everybody with a control holds, by audience (AC-4).
 const DEFAULTS: &[(Audience, &[&str])] = &[
-    (Employee, &["country.country_read", "currency.currency_read", "language.language_read", "site.site_read"]),
-    (Customer, &["country.country_read", "currency.currency_read", "language.language_read", "myaccount.profile_manageOwn", "site.site_read"]),
+    (
+        Employee,
+        &[
+            "country.country_read",
+            "currency.currency_read",
+            "language.language_read",
+            "site.site_read",
+        ],
+    ),
+    (
+        Customer,
+        &[
+            "country.country_read",
+            "currency.currency_read",
+            "language.language_read",
+            "myaccount.profile_manageOwn",
+            "site.site_read",
+        ],
+    ),
 ];
 
 /// The name of a scope.
@@ -98,7 +151,9 @@ pub(super) fn name(domain: &str, entity: &str, level: ScopeLevel) -> String {
 fn told(entity: &str, level: ScopeLevel) -> String {
     match level {
         ReadOwn => format!("Reading instances of `{entity}` that are one's own"),
-        ManageOwn => format!("Changing instances of `{entity}` that are one's own, and making some"),
+        ManageOwn => {
+            format!("Changing instances of `{entity}` that are one's own, and making some")
+        }
         Read => format!("Reading instances of `{entity}`"),
         Manage => format!("Changing instances of `{entity}`"),
     }
@@ -108,12 +163,26 @@ fn told(entity: &str, level: ScopeLevel) -> String {
 pub(super) fn scopes() -> Vec<PlatformScope> {
     let mut all = Vec::new();
     for row in DOMAINS {
-        for (entity, level) in row.entities.iter().flat_map(|(entity, levels)| levels.iter().map(move |level| (*entity, *level))) {
+        for (entity, level) in row
+            .entities
+            .iter()
+            .flat_map(|(entity, levels)| levels.iter().map(move |level| (*entity, *level)))
+        {
             let id = name(row.id, entity, level);
-            let implied = IMPLIED.iter().find(|(of, _)| *of == id).map_or(&[] as &[&str], |(_, implied)| implied);
+            let implied = IMPLIED
+                .iter()
+                .find(|(of, _)| *of == id)
+                .map_or(&[] as &[&str], |(_, implied)| implied);
             let ids = (read(&id), read(row.id), read(entity));
             if let (Some(id), Some(domain), Some(name)) = ids {
-                all.push(PlatformScope { id, domain, entity: name, level, description: told(entity, level).into(), implies: read_all(implied) });
+                all.push(PlatformScope {
+                    id,
+                    domain,
+                    entity: name,
+                    level,
+                    description: told(entity, level).into(),
+                    implies: read_all(implied),
+                });
             }
         }
     }
@@ -123,7 +192,10 @@ pub(super) fn scopes() -> Vec<PlatformScope> {
 
 /// All domains, sorted.
 pub(super) fn domains() -> Vec<Domain> {
-    let mut all: Vec<Domain> = DOMAINS.iter().filter_map(|row| Some(Domain { id: read(row.id)?, name: read(row.node)? })).collect();
+    let mut all: Vec<Domain> = DOMAINS
+        .iter()
+        .filter_map(|row| Some(Domain { id: read(row.id)?, name: read(row.node)? }))
+        .collect();
     all.sort_by(|a, b| a.id.cmp(&b.id));
     all
 }
@@ -146,8 +218,16 @@ mod tests {
     #[test]
     fn ac_12_the_catalogue_declares_what_else_is_included() {
         let platform = authored();
-        let declaring: Vec<&str> = platform.scopes.iter().filter(|scope| !scope.implies.is_empty()).map(|scope| scope.id.as_str()).collect();
-        assert_eq!(declaring, ["quote.quote_manage", "returns.return_manage", "segment.segment_manage"]);
+        let declaring: Vec<&str> = platform
+            .scopes
+            .iter()
+            .filter(|scope| !scope.implies.is_empty())
+            .map(|scope| scope.id.as_str())
+            .collect();
+        assert_eq!(
+            declaring,
+            ["quote.quote_manage", "returns.return_manage", "segment.segment_manage"]
+        );
         assert_eq!(declaring.len(), super::IMPLIED.len());
     }
 }

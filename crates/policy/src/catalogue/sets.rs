@@ -9,7 +9,12 @@ use crate::model::platform::StandardSet;
 type Row = (&'static str, &'static str, &'static str, &'static [(&'static str, &'static str)]);
 
 /// The grants that the three sets about data of Insights+ share.
-const INSIGHTS: &[(&str, &str)] = &[("Insights+/Reports", "V"), ("Insights+/Segments", "V"), ("Insights+/Export", "V"), ("Insights+/Settings", "V")];
+const INSIGHTS: &[(&str, &str)] = &[
+    ("Insights+/Reports", "V"),
+    ("Insights+/Segments", "V"),
+    ("Insights+/Export", "V"),
+    ("Insights+/Settings", "V"),
+];
 
 /// All of them.
 pub(super) const SETS: &[Row] = &[
@@ -17,7 +22,13 @@ pub(super) const SETS: &[Row] = &[
         "data-import",
         "Data Import",
         "Importing data",
-        &[("Campaign/Workflow", "V"), ("Insights+/Reports", "V"), ("Insights+/Segments", "V"), ("Insights+/Export", "V"), ("Insights+/Settings", "V")],
+        &[
+            ("Campaign/Workflow", "V"),
+            ("Insights+/Reports", "V"),
+            ("Insights+/Segments", "V"),
+            ("Insights+/Export", "V"),
+            ("Insights+/Settings", "V"),
+        ],
     ),
     (
         "finance-manager",
@@ -77,7 +88,11 @@ pub(super) const SETS: &[Row] = &[
         "member-care-goodwill-explore",
         "Member Care Goodwill Explore",
         "Looking at goodwill",
-        &[("Member Care/Requests Goodwill Points", "V"), ("Member Care/Requests Goodwill Coupons", "V"), ("Member Care/Group Goodwill", "V")],
+        &[
+            ("Member Care/Requests Goodwill Points", "V"),
+            ("Member Care/Requests Goodwill Coupons", "V"),
+            ("Member Care/Group Goodwill", "V"),
+        ],
     ),
     (
         "membercare-explore",
@@ -156,8 +171,18 @@ pub(super) const SETS: &[Row] = &[
         ],
     ),
     ("program-manager", "Program Manager", "Loyalty programs", &[("Loyalty+/Program", "C")]),
-    ("promotion-manager", "Promotion Manager", "Promotions of loyalty programs", &[("Loyalty+/Promotion", "C")]),
-    ("loyalty-explore", "Loyalty+ Explore", "Looking at loyalty programs", &[("Loyalty+/Basic", "V")]),
+    (
+        "promotion-manager",
+        "Promotion Manager",
+        "Promotions of loyalty programs",
+        &[("Loyalty+/Promotion", "C")],
+    ),
+    (
+        "loyalty-explore",
+        "Loyalty+ Explore",
+        "Looking at loyalty programs",
+        &[("Loyalty+/Basic", "V")],
+    ),
 ];
 
 /// All of them, sorted, with their grants sorted.
@@ -165,9 +190,19 @@ pub(super) fn standard() -> Vec<StandardSet> {
     let mut all: Vec<StandardSet> = SETS
         .iter()
         .filter_map(|(id, name, description, rows)| {
-            let mut grants: Vec<ModuleGrant> = rows.iter().filter_map(|(module, letters)| Some(ModuleGrant { module: read(module)?, actions: read(letters)? })).collect();
+            let mut grants: Vec<ModuleGrant> = rows
+                .iter()
+                .filter_map(|(module, letters)| {
+                    Some(ModuleGrant { module: read(module)?, actions: read(letters)? })
+                })
+                .collect();
             grants.sort();
-            Some(StandardSet { id: read(id)?, name: read(name)?, description: (*description).into(), grants })
+            Some(StandardSet {
+                id: read(id)?,
+                name: read(name)?,
+                description: (*description).into(),
+                grants,
+            })
         })
         .collect();
     all.sort_by(|a, b| a.id.cmp(&b.id));
@@ -183,13 +218,26 @@ mod tests {
     #[test]
     fn um_10_standard_sets() {
         let platform = authored();
-        assert!(SETS.iter().all(|(id, _, _, rows)| platform.set(id).is_some_and(|set| set.grants.len() == rows.len())));
+        assert!(SETS.iter().all(|(id, _, _, rows)| {
+            platform.set(id).is_some_and(|set| set.grants.len() == rows.len())
+        }));
         let told = |id: &str| -> Vec<String> {
             let grants = platform.set(id).map(|set| set.grants.clone()).unwrap_or_default();
             grants.iter().map(|grant| format!("{} {}", grant.module, grant.actions)).collect()
         };
-        assert_eq!(told("membercare-activate"), ["Member Care/Customer Profile VE", "Member Care/Requests Goodwill Coupons V"]);
-        assert_eq!(told("insights-segments"), ["Insights+/Export V", "Insights+/Reports V", "Insights+/Segments V", "Insights+/Settings V"]);
+        assert_eq!(
+            told("membercare-activate"),
+            ["Member Care/Customer Profile VE", "Member Care/Requests Goodwill Coupons V"]
+        );
+        assert_eq!(
+            told("insights-segments"),
+            [
+                "Insights+/Export V",
+                "Insights+/Reports V",
+                "Insights+/Segments V",
+                "Insights+/Settings V"
+            ]
+        );
         assert_eq!(told("program-manager"), ["Loyalty+/Program C"]);
     }
 }

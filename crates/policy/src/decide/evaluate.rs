@@ -76,8 +76,12 @@ impl<'a> Trace<'a> {
         principal.check_active(state, request.context.by_token)?;
         // 4. The endpoint of a call, the sub-module of the back office.
         match request.ask {
-            Ask::Endpoint { method, path } => self.reach_endpoint(state, org, request, method, path)?,
-            Ask::Module { module, .. } if state.platform.module(module).is_none() => return Err(Reason::ModuleUnknown),
+            Ask::Endpoint { method, path } => {
+                self.reach_endpoint(state, org, request, method, path)?
+            }
+            Ask::Module { module, .. } if state.platform.module(module).is_none() => {
+                return Err(Reason::ModuleUnknown);
+            }
             Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => {}
         }
         // 6. The place; 7. the subject's grants; 8. else the nearest deny.
@@ -103,9 +107,17 @@ impl<'a> Trace<'a> {
         Ok(decision)
     }
 
-    fn reach_endpoint(&mut self, state: &'a State, org: &'a OrgState, request: &Request<'a>, method: &str, path: &'a str) -> Result<(), Reason> {
+    fn reach_endpoint(
+        &mut self,
+        state: &'a State,
+        org: &'a OrgState,
+        request: &Request<'a>,
+        method: &str,
+        path: &'a str,
+    ) -> Result<(), Reason> {
         let found = MatchedEndpoint::find(&state.platform, org, method, path);
-        self.path = RequestPath::parse(path).filter(|_| found.as_ref().err() != Some(&Reason::PathMalformed));
+        self.path = RequestPath::parse(path)
+            .filter(|_| found.as_ref().err() != Some(&Reason::PathMalformed));
         let endpoint = found?;
         self.endpoint = Some(endpoint);
         if endpoint.routes().is_some_and(|routes| routes.open) {
@@ -116,7 +128,11 @@ impl<'a> Trace<'a> {
         }
         // 5. What applications never reach.
         let applies = matches!(request.subject, Subject::Application(_));
-        if applies && endpoint.is_forbidden(org, path, request.context.body_type) { Err(Reason::ForbiddenToApplications) } else { Ok(()) }
+        if applies && endpoint.is_forbidden(org, path, request.context.body_type) {
+            Err(Reason::ForbiddenToApplications)
+        } else {
+            Ok(())
+        }
     }
 
     /// Step 6: the store and the till must exist and be active; the store is checked first. A store as subject is treated
@@ -129,7 +145,11 @@ impl<'a> Trace<'a> {
             return Err(Reason::StoreInactive);
         }
         if let Some(till) = till {
-            let till = till.parse().ok().and_then(|code| org.tills.get(&(store.code.clone(), code))).ok_or(Reason::TillUnknown)?;
+            let till = till
+                .parse()
+                .ok()
+                .and_then(|code| org.tills.get(&(store.code.clone(), code)))
+                .ok_or(Reason::TillUnknown)?;
             self.till = Some(till);
             if !till.active {
                 return Err(Reason::TillSuspended);
@@ -139,7 +159,12 @@ impl<'a> Trace<'a> {
     }
 
     /// Step 7 for a till: checks the store's group, or the org's default group (AG-16, AG-19, AG-24).
-    fn check_store(&mut self, org: &'a OrgState, store: &Store, endpoint: MatchedEndpoint<'a>) -> Result<Decision, Reason> {
+    fn check_store(
+        &mut self,
+        org: &'a OrgState,
+        store: &Store,
+        endpoint: MatchedEndpoint<'a>,
+    ) -> Result<Decision, Reason> {
         let (group, via) = org.effective_group(store).ok_or(Reason::NoAccessGroup)?;
         self.group = Some((group, via));
         Ok(check_group(org, group, via, org.observes(store), endpoint))
@@ -158,10 +183,22 @@ pub fn codes(subject: Subject<'_>) -> Option<(&str, Option<&str>)> {
 
 /// Returns a group's decision about an endpoint. A group that only observes permits what it would deny, and the decision
 /// says so (AG-33).
-pub fn check_group(org: &OrgState, group: &Group, via: Via, observes: bool, endpoint: MatchedEndpoint<'_>) -> Decision {
-    let reason = endpoint.mapped(org).map_or(Reason::ResourceNone, |mapped| check_cell(Cell::of(group, mapped), via));
+pub fn check_group(
+    org: &OrgState,
+    group: &Group,
+    via: Via,
+    observes: bool,
+    endpoint: MatchedEndpoint<'_>,
+) -> Decision {
+    let reason = endpoint
+        .mapped(org)
+        .map_or(Reason::ResourceNone, |mapped| check_cell(Cell::of(group, mapped), via));
     if observes && reason.verdict() == Verdict::Deny {
-        Decision { reason: permit(via), would_deny: Some(reason), obligations: Obligations::empty() }
+        Decision {
+            reason: permit(via),
+            would_deny: Some(reason),
+            obligations: Obligations::empty(),
+        }
     } else {
         reason.into()
     }

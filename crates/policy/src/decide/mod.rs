@@ -46,7 +46,11 @@ pub fn decide(index: &Index, request: &Request<'_>) -> Decision {
 
 /// Answers one request, and returns whether the answer used a grant whose use wasn't recorded lately. The use is then
 /// recorded.
-pub fn decide_noting(index: &Index, request: &Request<'_>, recent: &RecentUses) -> (Decision, bool) {
+pub fn decide_noting(
+    index: &Index,
+    request: &Request<'_>,
+    recent: &RecentUses,
+) -> (Decision, bool) {
     if !Index::is_call_of_place(request) {
         let pending = index.begin(request);
         let (decision, found) = index.decide_noting(request, &pending);

@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use foldhash::SharedSeed;
 use foldhash::fast::FoldHasher;
 
-use crate::decide::request::{Ask, Request, Subject};
 use crate::decide::index::Trace;
+use crate::decide::request::{Ask, Request, Subject};
 
 /// Fingerprints in a bucket: a cache line. Fewer would push each other out long before the table is full.
 const WAYS: usize = 8;
@@ -49,12 +49,20 @@ impl std::fmt::Debug for RecentUses {
 impl RecentUses {
     /// Creates an empty table. Callers must not know the seed.
     pub fn new(seed: u64) -> Self {
-        Self { seed: SharedSeed::from_u64(seed), mask: AtomicUsize::new(BUCKETS_FIRST - 1), noted: AtomicUsize::new(0), buckets: (0..BUCKETS).map(|_| Bucket::default()).collect() }
+        Self {
+            seed: SharedSeed::from_u64(seed),
+            mask: AtomicUsize::new(BUCKETS_FIRST - 1),
+            noted: AtomicUsize::new(0),
+            buckets: (0..BUCKETS).map(|_| Bucket::default()).collect(),
+        }
     }
 
     /// Clears the table, so that every use counts as new again.
     pub fn forget(&self) {
-        self.buckets.iter().flat_map(|Bucket(ways)| ways).for_each(|way| way.store(0, Ordering::Relaxed));
+        self.buckets
+            .iter()
+            .flat_map(|Bucket(ways)| ways)
+            .for_each(|way| way.store(0, Ordering::Relaxed));
         self.noted.store(0, Ordering::Relaxed);
     }
 
@@ -110,7 +118,12 @@ impl RecentUses {
         }
         // Decisions about stores and tills don't depend on the context.
         if kind > 1 {
-            let flags = [request.context.instance, is_own(request), request.context.place.is_some(), request.context.by_token];
+            let flags = [
+                request.context.instance,
+                is_own(request),
+                request.context.place.is_some(),
+                request.context.by_token,
+            ];
             hasher.write_u64(flags.into_iter().fold(0, |bits, flag| bits << 1 | u64::from(flag)));
             hasher.write(request.context.place.unwrap_or_default().as_bytes());
         }
@@ -120,7 +133,9 @@ impl RecentUses {
     /// Returns the bucket of a fingerprint, and the slot in it where the fingerprint usually is.
     #[inline]
     fn place(&self, print: u64) -> Option<(&[AtomicU64; WAYS], &AtomicU64)> {
-        let Bucket(ways) = self.buckets.get(usize::try_from(print >> 1).unwrap_or(0) & self.mask.load(Ordering::Relaxed))?;
+        let Bucket(ways) = self
+            .buckets
+            .get(usize::try_from(print >> 1).unwrap_or(0) & self.mask.load(Ordering::Relaxed))?;
         Some((ways, ways.get(usize::try_from(print >> 61).unwrap_or(0) % WAYS)?))
     }
 
@@ -132,7 +147,11 @@ impl RecentUses {
             return false;
         }
         let empty = |way: &&AtomicU64| way.load(Ordering::Relaxed) == 0;
-        Some(home).filter(empty).or_else(|| ways.iter().find(empty)).unwrap_or(home).store(print, Ordering::Relaxed);
+        Some(home)
+            .filter(empty)
+            .or_else(|| ways.iter().find(empty))
+            .unwrap_or(home)
+            .store(print, Ordering::Relaxed);
         self.grow();
         true
     }
@@ -143,7 +162,12 @@ impl RecentUses {
         if mask + 1 < BUCKETS && noted > (mask + 1) * WAYS / 8 {
             self.noted.store(0, Ordering::Relaxed);
             // Another thread may have grown the table meanwhile. Then only that one counts.
-            let _grown = self.mask.compare_exchange(mask, 2 * mask + 1, Ordering::Relaxed, Ordering::Relaxed);
+            let _grown = self.mask.compare_exchange(
+                mask,
+                2 * mask + 1,
+                Ordering::Relaxed,
+                Ordering::Relaxed,
+            );
         }
     }
 }
@@ -173,7 +197,10 @@ mod tests {
         let asked = request(Subject::User("s/t"));
         assert!(uses.is_new(&asked, Trace::default()));
         assert!(!uses.is_new(&asked, Trace::default()));
-        assert!(uses.is_new(&request(Subject::Application("s/t")), Trace::default()), "another kind of subject");
+        assert!(
+            uses.is_new(&request(Subject::Application("s/t")), Trace::default()),
+            "another kind of subject"
+        );
         assert!(uses.is_new(&request(Subject::User("s/u")), Trace::default()), "another user");
         assert!(uses.is_new_name("pos") && !uses.is_new_name("pos"));
         uses.forget();
@@ -183,12 +210,18 @@ mod tests {
     #[test]
     fn a_context_makes_another_request_of_people_only() {
         let uses = RecentUses::new(7);
-        let at = |subject, place| Request { context: Context { place: Some(place), ..Context::default() }, ..request(subject) };
+        let at = |subject, place| Request {
+            context: Context { place: Some(place), ..Context::default() },
+            ..request(subject)
+        };
         assert!(uses.is_new(&at(Subject::User("bob"), "store:a"), Trace::default()));
         assert!(uses.is_new(&at(Subject::User("bob"), "store:b"), Trace::default()));
         assert!(uses.is_new(&at(Subject::Till("s/t"), "store:a"), Trace::default()));
         assert!(!uses.is_new(&at(Subject::Till("s/t"), "store:b"), Trace::default()));
-        let own = |name| Request { context: Context { created_by: Some(name), ..Context::default() }, ..request(Subject::User("bob")) };
+        let own = |name| Request {
+            context: Context { created_by: Some(name), ..Context::default() },
+            ..request(Subject::User("bob"))
+        };
         assert!(uses.is_new(&own("ann"), Trace::default()));
         assert!(!uses.is_new(&own("cy"), Trace::default()), "one that isn't bob's is like another");
         assert!(uses.is_new(&own("user:bob"), Trace::default()));
@@ -209,10 +242,18 @@ mod tests {
     fn it_grows_with_what_is_noted_and_each_is_new_a_few_times_at_most() {
         let uses = RecentUses::new(7);
         let ids: Vec<String> = (0..4_096).map(|n| format!("u{n}")).collect();
-        let new = || ids.iter().filter(|id| uses.is_new(&request(Subject::User(id)), Trace::default())).count();
+        let new = || {
+            ids.iter()
+                .filter(|id| uses.is_new(&request(Subject::User(id)), Trace::default()))
+                .count()
+        };
         assert_eq!(new(), ids.len());
         let again: Vec<usize> = (0..4).map(|_| new()).collect();
-        assert!(again.iter().sum::<usize>() < 2 * ids.len() && again.last().is_some_and(|new| new * 100 < ids.len()), "{again:?}");
+        assert!(
+            again.iter().sum::<usize>() < 2 * ids.len()
+                && again.last().is_some_and(|new| new * 100 < ids.len()),
+            "{again:?}"
+        );
         assert!((BUCKETS_FIRST..BUCKETS - 1).contains(&uses.mask.load(Ordering::Relaxed)));
     }
 }

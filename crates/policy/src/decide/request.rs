@@ -64,9 +64,7 @@ pub enum Ask<'a> {
         action: Action,
     },
     /// The use of a scope.
-    Scope {
-        scope: &'a str,
-    },
+    Scope { scope: &'a str },
     /// An action on an entity: a custom one, the platform's, or, for `view`, a node of the navigation tree.
     Entity {
         /// The id of the entity or of a domain.
@@ -81,7 +79,8 @@ impl<'a> Ask<'a> {
     /// has to be. For a scope it is ignored. The text after the colon isn't checked: an unknown one leads to a decision, not
     /// to an error.
     pub fn parse(action: &'a str, resource: &'a str) -> Result<Self, String> {
-        const KINDS: &str = "`/path`, `endpoint:/path`, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`";
+        const KINDS: &str =
+            "`/path`, `endpoint:/path`, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`";
         if resource.starts_with('/') {
             return Ok(Self::Endpoint { method: action, path: resource });
         }
@@ -90,7 +89,9 @@ impl<'a> Ask<'a> {
             Some(("module", module)) => Ok(Self::Module { module, action: action.parse()? }),
             Some(("scope", scope)) => Ok(Self::Scope { scope }),
             Some(("entity", entity)) => Ok(Self::Entity { entity, action: action.parse()? }),
-            Some((kind, _)) => Err(format!("`{kind}` is no kind of resource that can be checked: {KINDS}")),
+            Some((kind, _)) => {
+                Err(format!("`{kind}` is no kind of resource that can be checked: {KINDS}"))
+            }
             None => Err(format!("`{resource}` is no resource: it is {KINDS}")),
         }
     }
@@ -129,7 +130,10 @@ impl std::str::FromStr for EntityAction {
             "read" => Ok(Self::Read),
             "create" => Ok(Self::Create),
             "manage" => Ok(Self::Manage),
-            _other => Err(format!("`{}` is no action on an entity: it is view, read, create or manage", shown(text))),
+            _other => Err(format!(
+                "`{}` is no action on an entity: it is view, read, create or manage",
+                shown(text)
+            )),
         }
     }
 }
@@ -237,7 +241,8 @@ impl<'de> Deserialize<'de> for Obligations {
     /// Ignores obligations that this version doesn't know.
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let names = Vec::<String>::deserialize(deserializer)?;
-        let known = |name: &String| Self::all().iter().find(|flag| flag.names().next() == Some(name));
+        let known =
+            |name: &String| Self::all().iter().find(|flag| flag.names().next() == Some(name));
         Ok(names.iter().filter_map(known).collect())
     }
 }
@@ -401,7 +406,9 @@ impl Reason {
             | Self::KeyExpired
             | Self::PlaceUnknown
             | Self::ModuleUnknown => Verdict::Deny,
-            Self::StateUnavailable | Self::Behind | Self::Unavailable | Self::Compacted => Verdict::Indeterminate,
+            Self::StateUnavailable | Self::Behind | Self::Unavailable | Self::Compacted => {
+                Verdict::Indeterminate
+            }
         }
     }
 }
@@ -438,12 +445,32 @@ mod tests {
 
     #[test]
     fn a_question_is_read_by_what_it_is_about() {
-        assert_eq!(Ask::parse("GET", "/v2/a:b"), Ok(Ask::Endpoint { method: "GET", path: "/v2/a:b" }));
-        assert_eq!(Ask::parse("PUT", "endpoint:/v2/a"), Ok(Ask::Endpoint { method: "PUT", path: "/v2/a" }));
-        assert_eq!(Ask::parse("VIEW", "module:Loyalty+/Basic"), Ok(Ask::Module { module: "Loyalty+/Basic", action: Action::View }));
-        assert_eq!(Ask::parse("", "scope:order.order_read"), Ok(Ask::Scope { scope: "order.order_read" }));
-        assert_eq!(Ask::parse("Manage", "entity:ticket"), Ok(Ask::Entity { entity: "ticket", action: EntityAction::Manage }));
-        for (action, resource) in [("GET", "till:a/b"), ("GET", "v2"), ("GET", "module:Loyalty+/Basic"), ("approve", "entity:ticket")] {
+        assert_eq!(
+            Ask::parse("GET", "/v2/a:b"),
+            Ok(Ask::Endpoint { method: "GET", path: "/v2/a:b" })
+        );
+        assert_eq!(
+            Ask::parse("PUT", "endpoint:/v2/a"),
+            Ok(Ask::Endpoint { method: "PUT", path: "/v2/a" })
+        );
+        assert_eq!(
+            Ask::parse("VIEW", "module:Loyalty+/Basic"),
+            Ok(Ask::Module { module: "Loyalty+/Basic", action: Action::View })
+        );
+        assert_eq!(
+            Ask::parse("", "scope:order.order_read"),
+            Ok(Ask::Scope { scope: "order.order_read" })
+        );
+        assert_eq!(
+            Ask::parse("Manage", "entity:ticket"),
+            Ok(Ask::Entity { entity: "ticket", action: EntityAction::Manage })
+        );
+        for (action, resource) in [
+            ("GET", "till:a/b"),
+            ("GET", "v2"),
+            ("GET", "module:Loyalty+/Basic"),
+            ("approve", "entity:ticket"),
+        ] {
             assert!(Ask::parse(action, resource).is_err(), "{action} {resource}");
         }
     }

@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::model::ids::{EndpointId, ResourceId};
 
 /// Data API or Config API. Every endpoint has exactly one (AG-7).
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum Class {
     /// Endpoints of data: customers, points, coupons.
@@ -126,7 +128,9 @@ impl FromStr for Levels {
             "read" | "r" => Ok(Self::R),
             "write" | "w" => Ok(Self::W),
             "read+write" | "rw" | "all" => Ok(Self::R | Self::W),
-            _ => Err(format!("`{text}` is no permission: it is `None`, `Read`, `Write` or `Read+Write`")),
+            _ => Err(format!(
+                "`{text}` is no permission: it is `None`, `Read`, `Write` or `Read+Write`"
+            )),
         }
     }
 }
@@ -140,7 +144,8 @@ impl Serialize for Levels {
 impl<'de> Deserialize<'de> for Levels {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let bits = u8::deserialize(deserializer)?;
-        Self::from_bits(bits).ok_or_else(|| serde::de::Error::custom(format!("levels have no bits {bits:#x}")))
+        Self::from_bits(bits)
+            .ok_or_else(|| serde::de::Error::custom(format!("levels have no bits {bits:#x}")))
     }
 }
 

@@ -14,10 +14,17 @@ pub fn grants_of_set<'a>(state: &'a State, org: &'a OrgState, id: &SetId) -> &'a
 }
 
 /// Returns whether a permission set grants a permission. An org's own set grants only what the catalogue still offers.
-pub fn set_grants(state: &State, org: &OrgState, grant: &SetGrant, permission: &Permission) -> bool {
+pub fn set_grants(
+    state: &State,
+    org: &OrgState,
+    grant: &SetGrant,
+    permission: &Permission,
+) -> bool {
     let Some(module) = state.platform.module(permission.module.as_str()) else { return false };
     let has = |grants: &[ModuleGrant]| {
-        grants.iter().any(|granted| granted.module == permission.module && granted.actions.has(permission.action))
+        grants.iter().any(|granted| {
+            granted.module == permission.module && granted.actions.has(permission.action)
+        })
     };
     match org.sets.get(&grant.set) {
         Some(set) => module.offered.has(permission.action) && has(&set.grants),
@@ -26,7 +33,11 @@ pub fn set_grants(state: &State, org: &OrgState, grant: &SetGrant, permission: &
 }
 
 /// Returns the privileges of a role, without those that the catalogue no longer has.
-pub fn rights_of_role<'a>(state: &'a State, org: &'a OrgState, id: &RoleId) -> impl Iterator<Item = &'a PrivilegeId> + use<'a> {
+pub fn rights_of_role<'a>(
+    state: &'a State,
+    org: &'a OrgState,
+    id: &RoleId,
+) -> impl Iterator<Item = &'a PrivilegeId> + use<'a> {
     let rights: &[PrivilegeId] = match org.roles.get(id) {
         Some(role) => &role.rights,
         None => state.platform.role(id.as_str()).map_or(&[], |role| &role.rights),
@@ -35,7 +46,13 @@ pub fn rights_of_role<'a>(state: &'a State, org: &'a OrgState, id: &RoleId) -> i
 }
 
 /// The rights of roles that are in force, each with the role that gives it.
-pub fn rights_of<'a>(state: &'a State, org: &'a OrgState, roles: &'a [RoleGrant]) -> impl Iterator<Item = (&'a RoleGrant, &'a PrivilegeId)> {
+pub fn rights_of<'a>(
+    state: &'a State,
+    org: &'a OrgState,
+    roles: &'a [RoleGrant],
+) -> impl Iterator<Item = (&'a RoleGrant, &'a PrivilegeId)> {
     let in_force = roles.iter().filter(|grant| grant.bounds.hold(state.clock));
-    in_force.flat_map(move |grant| rights_of_role(state, org, &grant.role).map(move |right| (grant, right)))
+    in_force.flat_map(move |grant| {
+        rights_of_role(state, org, &grant.role).map(move |right| (grant, right))
+    })
 }

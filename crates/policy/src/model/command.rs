@@ -89,13 +89,9 @@ pub enum Command {
         observe: bool,
     },
     /// Clears the active flag of an org, a store, a till or a user.
-    Suspend {
-        target: ObjectId,
-    },
+    Suspend { target: ObjectId },
     /// Sets the active flag again.
-    Resume {
-        target: ObjectId,
-    },
+    Resume { target: ObjectId },
     /// Creates, edits or imports zones.
     PutZones {
         org: OrgCode,
@@ -187,15 +183,9 @@ pub enum Command {
         widen: Vec<(ResourceId, Class)>,
     },
     /// Deactivates a group, so that it can't be allocated any more (AG-27).
-    DeactivateGroup {
-        org: OrgCode,
-        group: GroupRef,
-    },
+    DeactivateGroup { org: OrgCode, group: GroupRef },
     /// Reactivates a group, so that it can be allocated again (AG-29).
-    ReactivateGroup {
-        org: OrgCode,
-        group: GroupRef,
-    },
+    ReactivateGroup { org: OrgCode, group: GroupRef },
     /// Allocates a group to stores, or makes them inherit again (AG-16, AG-17).
     Allocate {
         org: OrgCode,
@@ -210,10 +200,7 @@ pub enum Command {
         observe: bool,
     },
     /// Allocations by rows, each with a group of its own (AG-40).
-    PutAllocations {
-        org: OrgCode,
-        rows: Vec<AllocationRow>,
-    },
+    PutAllocations { org: OrgCode, rows: Vec<AllocationRow> },
     /// A new credential. The client made the secret; only its hash is here.
     CreateCredential {
         id: CredentialId,
@@ -224,9 +211,7 @@ pub enum Command {
         secret: Secret,
     },
     /// Revokes a credential, for good.
-    RevokeCredential {
-        id: CredentialId,
-    },
+    RevokeCredential { id: CredentialId },
     /// Undoes an entry of the audit log. The node that takes the command reads the entry and inverts its changes.
     Revert {
         /// Revision of the entry.
@@ -266,11 +251,7 @@ pub enum Command {
         own: bool,
     },
     /// A custom entity with its four scopes (AC-13).
-    CreateEntity {
-        org: OrgCode,
-        id: EntityId,
-        name: Name,
-    },
+    CreateEntity { org: OrgCode, id: EntityId, name: Name },
     /// A new custom access control (AC-1).
     CreateControl {
         org: OrgCode,
@@ -420,10 +401,7 @@ pub enum Command {
         rights: Vec<PrivilegeId>,
     },
     /// Always refused: endpoint privileges are predefined (APP-6).
-    CreateEndpointPrivilege {
-        org: OrgCode,
-        id: PrivilegeId,
-    },
+    CreateEndpointPrivilege { org: OrgCode, id: PrivilegeId },
     /// Registers an application (APP-1, APP-12).
     RegisterApplication {
         org: OrgCode,
@@ -548,20 +526,11 @@ pub enum Command {
         lasts_ms: Option<u64>,
     },
     /// Approves another person's proposal, and so executes its command.
-    Approve {
-        org: OrgCode,
-        proposal: RequestId,
-    },
+    Approve { org: OrgCode, proposal: RequestId },
     /// Declines another person's proposal, with a reason.
-    Decline {
-        org: OrgCode,
-        proposal: RequestId,
-    },
+    Decline { org: OrgCode, proposal: RequestId },
     /// Withdraws one's own proposal.
-    Withdraw {
-        org: OrgCode,
-        proposal: RequestId,
-    },
+    Withdraw { org: OrgCode, proposal: RequestId },
     /// Adds an issuer whose tokens the org trusts, or replaces one.
     PutIssuer {
         org: OrgCode,
@@ -569,8 +538,5 @@ pub enum Command {
         issuer: Issuer,
     },
     /// Removes an issuer: its tokens are no longer trusted.
-    RemoveIssuer {
-        org: OrgCode,
-        issuer: IssuerId,
-    },
+    RemoveIssuer { org: OrgCode, issuer: IssuerId },
 }

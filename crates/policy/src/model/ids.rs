@@ -42,10 +42,26 @@ fn check_code(what: &'static str, text: &str, upper: bool) -> Result<(), BadId> 
     }
     let letter = |b: u8| b.is_ascii_lowercase() || (upper && b.is_ascii_uppercase());
     if !(letter(first) || first.is_ascii_digit()) {
-        return Err(bad(what, text, if upper { "it must start with a letter or a digit" } else { "it must start with a lower-case letter or a digit" }));
+        return Err(bad(
+            what,
+            text,
+            if upper {
+                "it must start with a letter or a digit"
+            } else {
+                "it must start with a lower-case letter or a digit"
+            },
+        ));
     }
     if !text.bytes().all(|b| letter(b) || b.is_ascii_digit() || matches!(b, b'.' | b'_' | b'-')) {
-        return Err(bad(what, text, if upper { "only letters, digits, `.`, `_` and `-` may stand in it" } else { "only lower-case letters, digits, `.`, `_` and `-` may stand in it" }));
+        return Err(bad(
+            what,
+            text,
+            if upper {
+                "only letters, digits, `.`, `_` and `-` may stand in it"
+            } else {
+                "only lower-case letters, digits, `.`, `_` and `-` may stand in it"
+            },
+        ));
     }
     Ok(())
 }
@@ -233,7 +249,9 @@ impl fmt::Debug for Revision {
 }
 
 /// Replicated time: milliseconds since 1970-01-01 UTC, stamped by the leader, never going back.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Debug)]
+#[derive(
+    Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Debug,
+)]
 #[serde(transparent)]
 pub struct Tick(pub u64);
 
@@ -283,10 +301,9 @@ impl FromStr for RequestId {
         let mut value: u128 = 0;
         for byte in text.bytes() {
             let upper = byte.to_ascii_uppercase();
-            let digit = CROCKFORD
-                .iter()
-                .position(|c| *c == upper)
-                .ok_or_else(|| bad(WHAT, text, "only the characters of Crockford's base 32 may stand in it"))?;
+            let digit = CROCKFORD.iter().position(|c| *c == upper).ok_or_else(|| {
+                bad(WHAT, text, "only the characters of Crockford's base 32 may stand in it")
+            })?;
             if value >> 123 != 0 {
                 return Err(bad(WHAT, text, "it is larger than 128 bits"));
             }

@@ -69,12 +69,23 @@ pub struct PublicKey {
 #[serde(rename_all = "snake_case")]
 pub enum KeyNumbers {
     /// Modulus and exponent.
-    Rsa { n: Arc<str>, e: Arc<str> },
+    Rsa {
+        n: Arc<str>,
+        e: Arc<str>,
+    },
     /// A point on P-256.
-    P256 { x: Arc<str>, y: Arc<str> },
+    P256 {
+        x: Arc<str>,
+        y: Arc<str>,
+    },
     /// A point on P-384.
-    P384 { x: Arc<str>, y: Arc<str> },
-    Ed25519 { x: Arc<str> },
+    P384 {
+        x: Arc<str>,
+        y: Arc<str>,
+    },
+    Ed25519 {
+        x: Arc<str>,
+    },
 }
 
 /// A signature algorithm. The value `none` and algorithms with a shared secret can't be expressed.
@@ -93,7 +104,17 @@ pub enum Algorithm {
 
 impl Algorithm {
     /// All.
-    pub const ALL: [Self; 9] = [Self::RS256, Self::RS384, Self::RS512, Self::PS256, Self::PS384, Self::PS512, Self::ES256, Self::ES384, Self::EdDSA];
+    pub const ALL: [Self; 9] = [
+        Self::RS256,
+        Self::RS384,
+        Self::RS512,
+        Self::PS256,
+        Self::PS384,
+        Self::PS512,
+        Self::ES256,
+        Self::ES384,
+        Self::EdDSA,
+    ];
 
     /// Returns the algorithm's name in a token's header.
     pub fn as_str(self) -> &'static str {
@@ -113,7 +134,9 @@ impl Algorithm {
     /// Whether a key is of the kind that this algorithm needs.
     pub fn fits(self, numbers: &KeyNumbers) -> bool {
         match self {
-            Self::RS256 | Self::RS384 | Self::RS512 | Self::PS256 | Self::PS384 | Self::PS512 => matches!(numbers, KeyNumbers::Rsa { .. }),
+            Self::RS256 | Self::RS384 | Self::RS512 | Self::PS256 | Self::PS384 | Self::PS512 => {
+                matches!(numbers, KeyNumbers::Rsa { .. })
+            }
             Self::ES256 => matches!(numbers, KeyNumbers::P256 { .. }),
             Self::ES384 => matches!(numbers, KeyNumbers::P384 { .. }),
             Self::EdDSA => matches!(numbers, KeyNumbers::Ed25519 { .. }),
@@ -138,7 +161,16 @@ impl std::str::FromStr for Algorithm {
 }
 
 /// Claims that people fill in about themselves (OpenID Connect Core 1.0, section 5.1).
-const SELF_DESCRIBED: [&str; 8] = ["name", "given_name", "family_name", "middle_name", "nickname", "profile", "picture", "website"];
+const SELF_DESCRIBED: [&str; 8] = [
+    "name",
+    "given_name",
+    "family_name",
+    "middle_name",
+    "nickname",
+    "profile",
+    "picture",
+    "website",
+];
 
 /// Claims that people can change at some issuers, so that the value may be another user's id or address.
 const CHOSEN: [&str; 2] = ["preferred_username", "username"];
@@ -192,7 +224,11 @@ impl std::fmt::Display for TokenSubject {
 pub fn host_of(url: &str) -> Result<&str, &'static str> {
     let rest = url.strip_prefix("https://").ok_or("it doesn't begin with `https://`")?;
     let host = rest.split('/').next().unwrap_or_default();
-    if host.is_empty() || !host.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'.' | b'-' | b':')) {
+    if host.is_empty()
+        || !host.bytes().all(|b| {
+            b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'.' | b'-' | b':')
+        })
+    {
         return Err("its host has to be a name in lower case, maybe with a port");
     }
     if !url.bytes().all(|b| b.is_ascii_graphic() && !matches!(b, b'\\' | b'#' | b'@')) {
@@ -229,7 +265,10 @@ impl KeySet {
     pub fn read(self) -> (Vec<PublicKey>, Vec<String>) {
         let (mut keys, mut others) = (Vec::new(), Vec::new());
         for (at, key) in self.keys.into_iter().enumerate() {
-            let name = key.kid.as_deref().map_or_else(|| format!("key {}", at + 1), |id| format!("key `{}`", shown(id)));
+            let name = key
+                .kid
+                .as_deref()
+                .map_or_else(|| format!("key {}", at + 1), |id| format!("key `{}`", shown(id)));
             match key.public() {
                 Ok(key) => keys.push(key),
                 Err(why) => others.push(format!("{name}: {why}")),
@@ -265,7 +304,9 @@ impl PublicKey {
     /// Whether it may sign tokens of an issuer, given by the value of `iss`. A key of one tenant, whose id is in the address, may not sign
     /// those of another.
     pub fn signs_for(&self, issuer: &str) -> bool {
-        let is_id = |part: &&str| part.len() == 36 && part.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
+        let is_id = |part: &&str| {
+            part.len() == 36 && part.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-')
+        };
         let tenant = self.issuer.as_deref().and_then(|own| own.split('/').find(is_id));
         tenant.is_none_or(|tenant| issuer.split('/').any(|part| part.eq_ignore_ascii_case(tenant)))
     }
@@ -273,7 +314,8 @@ impl PublicKey {
     /// Returns why the key can't be trusted; `None` if it can.
     pub fn fault(&self) -> Option<&'static str> {
         let is_number = |text: &str, chars: std::ops::RangeInclusive<usize>| {
-            chars.contains(&text.len()) && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_'))
+            chars.contains(&text.len())
+                && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_'))
         };
         let whole = match &self.numbers {
             // 2048 to 8192 bits.
@@ -283,7 +325,9 @@ impl PublicKey {
             KeyNumbers::Ed25519 { x } => is_number(x, 43..=43),
         };
         if !whole {
-            return Some("its numbers are too short, too long or not in base64url: an RSA key has 2048 to 8192 bits");
+            return Some(
+                "its numbers are too short, too long or not in base64url: an RSA key has 2048 to 8192 bits",
+            );
         }
         if self.algorithm.is_some_and(|algorithm| !algorithm.fits(&self.numbers)) {
             return Some("its algorithm is for keys of another kind");
@@ -298,11 +342,30 @@ mod tests {
 
     #[test]
     fn a_host_is_read_one_way_only() {
-        assert_eq!(host_of("https://login.example.com/.well-known/jwks.json"), Ok("login.example.com"));
-        assert_eq!(host_of("https://login.example.com:8443/keys?v=1"), Ok("login.example.com:8443"));
+        assert_eq!(
+            host_of("https://login.example.com/.well-known/jwks.json"),
+            Ok("login.example.com")
+        );
+        assert_eq!(
+            host_of("https://login.example.com:8443/keys?v=1"),
+            Ok("login.example.com:8443")
+        );
         for wrong in [
-            "http://login.example.com/", "https://", "https:///keys", "https://Login.example.com/", "https://a@b/", "https://a\\@b/", "https://a/#@b",
-            "https://a/@b", "https://[::1]/", "https://a b/", "https://a?.b/", "https://a\n/", "//a/", " https://a/", "https://é.example/",
+            "http://login.example.com/",
+            "https://",
+            "https:///keys",
+            "https://Login.example.com/",
+            "https://a@b/",
+            "https://a\\@b/",
+            "https://a/#@b",
+            "https://a/@b",
+            "https://[::1]/",
+            "https://a b/",
+            "https://a?.b/",
+            "https://a\n/",
+            "//a/",
+            " https://a/",
+            "https://é.example/",
         ] {
             assert!(host_of(wrong).is_err(), "{wrong}");
         }
@@ -316,13 +379,21 @@ mod tests {
     #[test]
     fn a_key_of_one_tenant_signs_nothing_for_another() {
         let tenant = |id: &str| format!("https://login.microsoftonline.com/{id}/v2.0");
-        let (consumers, company) = ("9188040d-6c67-4c5b-b112-36a304b66dad", "72f988bf-86f1-41af-91ab-2d7cd011db47");
+        let (consumers, company) =
+            ("9188040d-6c67-4c5b-b112-36a304b66dad", "72f988bf-86f1-41af-91ab-2d7cd011db47");
         let signs = |own: Option<String>, issuer: &str| {
             let key = serde_json::json!({"kty": "OKP", "crv": "Ed25519", "x": "b".repeat(43), "issuer": own});
             read(serde_json::json!([key])).0.iter().all(|key| key.signs_for(issuer))
         };
-        assert!(signs(None, &tenant(company)) && signs(Some(tenant("{tenantid}")), &tenant(company)) && signs(Some(tenant(company)), &tenant(company)));
-        assert!(signs(Some(tenant(company)), &format!("https://sts.windows.net/{company}/")), "the older kind of its tokens");
+        assert!(
+            signs(None, &tenant(company))
+                && signs(Some(tenant("{tenantid}")), &tenant(company))
+                && signs(Some(tenant(company)), &tenant(company))
+        );
+        assert!(
+            signs(Some(tenant(company)), &format!("https://sts.windows.net/{company}/")),
+            "the older kind of its tokens"
+        );
         assert!(!signs(Some(tenant(consumers)), &tenant(company)));
     }
 

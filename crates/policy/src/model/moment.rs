@@ -37,14 +37,28 @@ impl Moment {
 
 /// A date, a time as in RFC 3339 (without an offset it is UTC), or how long ago: `90s`, `30m`, `2h`, `7d`, `2w`.
 pub fn parse_past(text: &str) -> Result<Moment, String> {
-    let wrong = || format!("`{text}` is no moment: write a date, a time such as 2026-05-01T08:30:00Z, or how long ago, such as 2h or 7d");
-    length_ms(text.trim()).map(Moment::Ago).or_else(|| written(text.trim()).map(Moment::At)).ok_or_else(wrong)
+    let wrong = || {
+        format!(
+            "`{text}` is no moment: write a date, a time such as 2026-05-01T08:30:00Z, or how long ago, such as 2h or 7d"
+        )
+    };
+    length_ms(text.trim())
+        .map(Moment::Ago)
+        .or_else(|| written(text.trim()).map(Moment::At))
+        .ok_or_else(wrong)
 }
 
 /// Like [`parse_past`], but a length counts from now into the future.
 pub fn parse_ahead(text: &str) -> Result<Moment, String> {
-    let wrong = || format!("`{text}` is no moment: write a date, a time such as 2026-05-01T08:30:00Z, or how long from now, such as 8h or 7d");
-    length_ms(text.trim()).map(Moment::Ahead).or_else(|| written(text.trim()).map(Moment::At)).ok_or_else(wrong)
+    let wrong = || {
+        format!(
+            "`{text}` is no moment: write a date, a time such as 2026-05-01T08:30:00Z, or how long from now, such as 8h or 7d"
+        )
+    };
+    length_ms(text.trim())
+        .map(Moment::Ahead)
+        .or_else(|| written(text.trim()).map(Moment::At))
+        .ok_or_else(wrong)
 }
 
 /// Like [`parse_ahead`], but a date without a time means the end of that day: `--until 2026-12-31` includes the 31st.
@@ -60,14 +74,18 @@ pub fn parse_past_until(text: &str) -> Result<Moment, String> {
 /// The end of the day if `text` is a date without a time, else the moment as it is.
 fn end_of_day(text: &str, moment: Moment) -> Moment {
     match moment {
-        Moment::At(start) if days_of(text.trim()).is_some() => Moment::At(Tick((start.0 + DAY_S.unsigned_abs() * SECOND_MS).min(LAST_MS))),
+        Moment::At(start) if days_of(text.trim()).is_some() => {
+            Moment::At(Tick((start.0 + DAY_S.unsigned_abs() * SECOND_MS).min(LAST_MS)))
+        }
         other => other,
     }
 }
 
 /// Milliseconds of a length of time: `90s`, `30m`, `2h`, `7d`, `2w`.
 pub fn length_ms(text: &str) -> Option<u64> {
-    let unit = text.strip_prefix(|c: char| c.is_ascii_digit())?.trim_start_matches(|c: char| c.is_ascii_digit());
+    let unit = text
+        .strip_prefix(|c: char| c.is_ascii_digit())?
+        .trim_start_matches(|c: char| c.is_ascii_digit());
     let scale = match unit {
         "s" => 1,
         "m" | "min" => 60,
@@ -99,7 +117,8 @@ fn number(text: &str, digits: usize) -> Option<i64> {
 
 fn days_of(date: &str) -> Option<i64> {
     let mut parts = date.split('-');
-    let (year, month, day) = (number(parts.next()?, 4)?, number(parts.next()?, 2)?, number(parts.next()?, 2)?);
+    let (year, month, day) =
+        (number(parts.next()?, 4)?, number(parts.next()?, 2)?, number(parts.next()?, 2)?);
     let days = days_from_civil(year, month, day);
     // A date that changes in the conversion doesn't exist, such as the 30th of February.
     (parts.next().is_none() && civil_from_days(days) == (year, month, day)).then_some(days)
@@ -114,18 +133,22 @@ fn time_of(text: &str) -> Option<(i64, u64, i64)> {
         zone => {
             let sign = if zone.starts_with('-') { -1 } else { 1 };
             let (hours, minutes) = zone.get(1..)?.split_once(':')?;
-            let (hours, minutes) = (number(hours, 2).filter(|h| *h < 24)?, number(minutes, 2).filter(|m| *m < 60)?);
+            let (hours, minutes) =
+                (number(hours, 2).filter(|h| *h < 24)?, number(minutes, 2).filter(|m| *m < 60)?);
             sign * (hours * 3_600 + minutes * 60)
         }
     };
-    let (clock, fraction) = clock.split_once('.').map_or((clock, None), |(clock, fraction)| (clock, Some(fraction)));
+    let (clock, fraction) =
+        clock.split_once('.').map_or((clock, None), |(clock, fraction)| (clock, Some(fraction)));
     let mut parts = clock.split(':');
     let hours = number(parts.next()?, 2).filter(|h| *h < 24)?;
     let minutes = number(parts.next()?, 2).filter(|m| *m < 60)?;
     let seconds = parts.next().map_or(Some(0), |s| number(s, 2).filter(|s| *s < 61))?;
     let millis = match fraction {
         None => 0,
-        Some(f) if !f.is_empty() && f.bytes().all(|b| b.is_ascii_digit()) => format!("{f:0<3}").get(..3)?.parse().ok()?,
+        Some(f) if !f.is_empty() && f.bytes().all(|b| b.is_ascii_digit()) => {
+            format!("{f:0<3}").get(..3)?.parse().ok()?
+        }
         Some(_) => return None,
     };
     parts.next().is_none().then_some((hours * 3_600 + minutes * 60 + seconds, millis, offset))
@@ -157,7 +180,12 @@ pub fn moment(tick: Tick) -> String {
     let seconds = i64::try_from(tick.0 / SECOND_MS).unwrap_or(i64::MAX);
     let (year, month, day) = civil_from_days(seconds.div_euclid(DAY_S));
     let of_day = seconds.rem_euclid(DAY_S);
-    format!("{year:04}-{month:02}-{day:02}T{:02}:{:02}:{:02}Z", of_day / 3_600, of_day / 60 % 60, of_day % 60)
+    format!(
+        "{year:04}-{month:02}-{day:02}T{:02}:{:02}:{:02}Z",
+        of_day / 3_600,
+        of_day / 60 % 60,
+        of_day % 60
+    )
 }
 
 #[cfg(test)]
@@ -176,9 +204,25 @@ mod tests {
             ("2026-05-01T08:30:00.25Z", 1_777_624_200_250),
             ("2024-02-29", 1_709_164_800_000),
         ] {
-            assert_eq!((parse_past(text), parse_ahead(text)), (Ok(Moment::At(Tick(expected))), Ok(Moment::At(Tick(expected)))), "{text}");
+            assert_eq!(
+                (parse_past(text), parse_ahead(text)),
+                (Ok(Moment::At(Tick(expected))), Ok(Moment::At(Tick(expected)))),
+                "{text}"
+            );
         }
-        for wrong in ["", "yesterday", "2026-02-30", "2026-13-01", "2026-05-01T25:00", "2026-05-01X", "2h30", "5", "-2h", "1969-12-31", "é"] {
+        for wrong in [
+            "",
+            "yesterday",
+            "2026-02-30",
+            "2026-13-01",
+            "2026-05-01T25:00",
+            "2026-05-01X",
+            "2h30",
+            "5",
+            "-2h",
+            "1969-12-31",
+            "é",
+        ] {
             assert!(parse_past(wrong).is_err() && parse_ahead(wrong).is_err(), "{wrong}");
         }
     }
@@ -188,8 +232,13 @@ mod tests {
         let now = Tick(10_000_000);
         assert_eq!(parse_past("2h").map(|moment| moment.from(now)), Ok(Tick(2_800_000)));
         assert_eq!(parse_ahead("2h").map(|moment| moment.from(now)), Ok(Tick(17_200_000)));
-        assert_eq!(parse_ahead("2026-05-01").map(|moment| moment.from(now)), Ok(Tick(1_777_593_600_000)));
-        for (text, ms) in [("90s", 90_000), ("2h", 7_200_000), ("7d", 604_800_000), ("1w", 604_800_000)] {
+        assert_eq!(
+            parse_ahead("2026-05-01").map(|moment| moment.from(now)),
+            Ok(Tick(1_777_593_600_000))
+        );
+        for (text, ms) in
+            [("90s", 90_000), ("2h", 7_200_000), ("7d", 604_800_000), ("1w", 604_800_000)]
+        {
             assert_eq!(length_ms(text), Some(ms), "{text}");
         }
         assert_eq!(length_ms("99999999999999999999d"), None);
@@ -197,11 +246,20 @@ mod tests {
 
     #[test]
     fn until_a_day_includes_that_day() {
-        for (text, end) in [("2026-12-31", "2027-01-01T00:00:00Z"), (" 2024-02-29 ", "2024-03-01T00:00:00Z"), ("9999-12-31", "9999-12-31T23:59:59Z"), ("2026-12-31T08:30:00Z", "2026-12-31T08:30:00Z")] {
-            let ends = [parse_until(text), parse_past_until(text)].map(|parsed| parsed.map(|at| moment(at.from(Tick(0)))));
+        for (text, end) in [
+            ("2026-12-31", "2027-01-01T00:00:00Z"),
+            (" 2024-02-29 ", "2024-03-01T00:00:00Z"),
+            ("9999-12-31", "9999-12-31T23:59:59Z"),
+            ("2026-12-31T08:30:00Z", "2026-12-31T08:30:00Z"),
+        ] {
+            let ends = [parse_until(text), parse_past_until(text)]
+                .map(|parsed| parsed.map(|at| moment(at.from(Tick(0)))));
             assert_eq!(ends, [Ok(end.to_owned()), Ok(end.to_owned())], "{text}");
         }
-        assert_eq!((parse_until("2h"), parse_past_until("2h")), (parse_ahead("2h"), parse_past("2h")));
+        assert_eq!(
+            (parse_until("2h"), parse_past_until("2h")),
+            (parse_ahead("2h"), parse_past("2h"))
+        );
     }
 
     proptest! {

@@ -60,7 +60,9 @@ pub fn search_form(text: &str) -> String {
         return folded;
     }
     let letters = folded.nfd().filter(|c| !matches!(c, '\u{300}'..='\u{36f}'));
-    letters.map(|c| if matches!(c, '\u{2018}' | '\u{2019}' | '\u{2bc}') { '\'' } else { c }).collect()
+    letters
+        .map(|c| if matches!(c, '\u{2018}' | '\u{2019}' | '\u{2bc}') { '\'' } else { c })
+        .collect()
 }
 
 /// Returns whether a text contains each word of a search. The words are in their form for searches, separated by spaces.
@@ -70,7 +72,13 @@ pub fn has_words(text: &str, words: &str) -> bool {
         return words.split(' ').all(|word| text.contains(word));
     }
     // Most texts are ASCII. They are compared as they are, since a search may go through a million of them.
-    let has = |word: &str| word.is_empty() || text.as_bytes().windows(word.len()).any(|part| part.eq_ignore_ascii_case(word.as_bytes()));
+    let has = |word: &str| {
+        word.is_empty()
+            || text
+                .as_bytes()
+                .windows(word.len())
+                .any(|part| part.eq_ignore_ascii_case(word.as_bytes()))
+    };
     words.split(' ').all(has)
 }
 
@@ -121,7 +129,13 @@ fn latinised(name: &str, stroke: &str) -> String {
         let mut bytes = [0; 4];
         let letter: &str = c.encode_utf8(&mut bytes);
         let alike: String = skeleton(letter).collect();
-        text.push_str(if share_a_script("a", letter) { letter } else if alike == "l" { stroke } else { &alike });
+        text.push_str(if share_a_script("a", letter) {
+            letter
+        } else if alike == "l" {
+            stroke
+        } else {
+            &alike
+        });
     }
     text
 }
@@ -130,7 +144,9 @@ fn latinised(name: &str, stroke: &str) -> String {
 /// another script (UTS 39: mixed-script and whole-script confusables).
 pub fn confusable(left: &str, right: &str) -> bool {
     let folded = (fold(left), fold(right));
-    folded.0 == folded.1 || (!share_a_script(&folded.0, &folded.1) && !lookup_keys(left).is_disjoint(&lookup_keys(right)))
+    folded.0 == folded.1
+        || (!share_a_script(&folded.0, &folded.1)
+            && !lookup_keys(left).is_disjoint(&lookup_keys(right)))
 }
 
 /// Whether all letters of two texts can be of one script.
@@ -207,7 +223,15 @@ mod tests {
         assert_eq!(fold(" Instore "), fold("INSTORE"));
         assert_eq!(fold("Straße"), fold("STRASSE"));
         assert_eq!(fold("ﬁnance"), fold("Finance"));
-        for same in ["Kiosk\u{200b}", "\u{feff}Kiosk", "Ki\u{ad}osk", "Kiosk\u{fe0f}", "Ｋｉｏｓｋ", "kiosk \u{2060}", "Ki\u{34f}osk"] {
+        for same in [
+            "Kiosk\u{200b}",
+            "\u{feff}Kiosk",
+            "Ki\u{ad}osk",
+            "Kiosk\u{fe0f}",
+            "Ｋｉｏｓｋ",
+            "kiosk \u{2060}",
+            "Ki\u{34f}osk",
+        ] {
             assert_eq!(fold(same), "kiosk", "{same:?}");
         }
         assert!("  ".parse::<Name>().is_err());
@@ -219,12 +243,21 @@ mod tests {
     #[test]
     fn ag_32_a_search_finds_words_in_plain_spelling() {
         for (text, search) in [
-            ("Café Noir", "cafe"), ("Cafe Noir", "CAFÉ"), ("King\u{2019}s Cross", "king's"), ("King's Cross", "king\u{2019}s"),
-            ("Kingston Gate 114", "kingston 114"), ("Kingston Gate 114", "114  gate"), ("Straße", "strasse"), ("ガード下", "ガード"), ("Dover", ""),
+            ("Café Noir", "cafe"),
+            ("Cafe Noir", "CAFÉ"),
+            ("King\u{2019}s Cross", "king's"),
+            ("King's Cross", "king\u{2019}s"),
+            ("Kingston Gate 114", "kingston 114"),
+            ("Kingston Gate 114", "114  gate"),
+            ("Straße", "strasse"),
+            ("ガード下", "ガード"),
+            ("Dover", ""),
         ] {
             assert!(has_words(text, &search_form(search)), "{search} in {text}");
         }
-        for (text, search) in [("Kingston Gate 114", "kingston 115"), ("Café", "cafés"), ("Dover", "東京")] {
+        for (text, search) in
+            [("Kingston Gate 114", "kingston 115"), ("Café", "cafés"), ("Dover", "東京")]
+        {
             assert!(!has_words(text, &search_form(search)), "{search} in {text}");
         }
     }
@@ -239,7 +272,17 @@ mod tests {
 
     #[test]
     fn ag_9_a_name_shows_something() {
-        for blank in ["\u{3164}", "\u{200b}\u{200d}", "\u{2800}", "\u{115f}\u{1160}", "\u{301}", "\u{ad}", "\u{e0041}", "\u{ffa0}", " \u{a0}"] {
+        for blank in [
+            "\u{3164}",
+            "\u{200b}\u{200d}",
+            "\u{2800}",
+            "\u{115f}\u{1160}",
+            "\u{301}",
+            "\u{ad}",
+            "\u{e0041}",
+            "\u{ffa0}",
+            " \u{a0}",
+        ] {
             assert!(!is_visible(blank), "{blank:?}");
         }
         for seen in ["a", "東京", "!", "é", "e\u{301}", "☕\u{fe0f}", "١"] {
@@ -253,22 +296,42 @@ mod tests {
             assert_eq!(shown(plain), plain);
         }
         for (text, message) in [
-            ("a\u{200b}b", "a\\u{200b}b"), ("a\u{a0}", "a\\u{a0}"), ("\u{3164}", "\\u{3164}"), ("\u{202e}x", "\\u{202e}x"), ("a\n\u{1b}", "a\\n\\u{1b}"),
+            ("a\u{200b}b", "a\\u{200b}b"),
+            ("a\u{a0}", "a\\u{a0}"),
+            ("\u{3164}", "\\u{3164}"),
+            ("\u{202e}x", "\\u{202e}x"),
+            ("a\n\u{1b}", "a\\n\\u{1b}"),
         ] {
             assert_eq!(shown(text), message);
         }
-        assert_eq!((shown(&"é".repeat(60)), shown(&"é".repeat(61))), ("é".repeat(60), "é".repeat(60) + "…"));
+        assert_eq!(
+            (shown(&"é".repeat(60)), shown(&"é".repeat(61))),
+            ("é".repeat(60), "é".repeat(60) + "…")
+        );
     }
 
     #[test]
     fn ag_9_letters_of_another_script_make_no_other_name() {
         // Cyrillic, Greek, Cherokee and Lisu letters among Latin ones, or in their place.
-        for alike in ["Кiosk", "Kіоsk", "Κιοsk", "Kiοsk", "КІOSK", "Ꭵosk\u{200b}", "ꓗꓲOSꓗ"] {
+        for alike in ["Кiosk", "Kіоsk", "Κιοsk", "Kiοsk", "КІOSK", "Ꭵosk\u{200b}", "ꓗꓲOSꓗ"]
+        {
             let like = if alike.starts_with('Ꭵ') { "iosk" } else { "Kiosk" };
-            assert!(confusable(alike, like) && confusable(like, alike), "{alike}: {:?}", lookup_keys(alike));
+            assert!(
+                confusable(alike, like) && confusable(like, alike),
+                "{alike}: {:?}",
+                lookup_keys(alike)
+            );
         }
         // Letters of one script are different to their readers, and a name in another language is a different name.
-        for (left, right) in [("Kiosk1", "Kioskl"), ("Rn", "m"), ("Киоск", "Kiosk"), ("νοσ", "νσο"), ("Café", "Cafe"), ("力", "カ"), ("北", "南")] {
+        for (left, right) in [
+            ("Kiosk1", "Kioskl"),
+            ("Rn", "m"),
+            ("Киоск", "Kiosk"),
+            ("νοσ", "νσο"),
+            ("Café", "Cafe"),
+            ("力", "カ"),
+            ("北", "南"),
+        ] {
             assert!(!confusable(left, right), "{left} {right}");
         }
     }

@@ -13,8 +13,12 @@ pub(crate) fn org(org: &OrgCode) -> Rejection {
 pub(crate) fn place(place: &Place) -> Rejection {
     match place {
         Place::Org => Rejection::new(RejectionCode::OrgUnknown, "there is no such org"),
-        Place::Zone(code) => Rejection::new(RejectionCode::ZoneUnknown, format!("there is no zone `{code}`")),
-        Place::Concept(code) => Rejection::new(RejectionCode::ConceptUnknown, format!("there is no concept `{code}`")),
+        Place::Zone(code) => {
+            Rejection::new(RejectionCode::ZoneUnknown, format!("there is no zone `{code}`"))
+        }
+        Place::Concept(code) => {
+            Rejection::new(RejectionCode::ConceptUnknown, format!("there is no concept `{code}`"))
+        }
         Place::Store(code) => store(code),
     }
 }
@@ -26,7 +30,11 @@ pub(crate) fn store(code: &StoreCode) -> Rejection {
 pub(crate) fn stores(codes: &[&StoreCode]) -> Rejection {
     match codes {
         [one] => store(one),
-        several => Rejection::new(RejectionCode::StoreUnknown, format!("{} stores are unknown", several.len())).with_examples(several),
+        several => Rejection::new(
+            RejectionCode::StoreUnknown,
+            format!("{} stores are unknown", several.len()),
+        )
+        .with_examples(several),
     }
 }
 
@@ -41,16 +49,26 @@ pub(crate) fn user(user: &UserId) -> Rejection {
 pub(crate) fn users(ids: &[&UserId]) -> Rejection {
     match ids {
         [one] => user(one),
-        several => Rejection::new(RejectionCode::UserUnknown, format!("{} users are unknown", several.len())).with_examples(several),
+        several => Rejection::new(
+            RejectionCode::UserUnknown,
+            format!("{} users are unknown", several.len()),
+        )
+        .with_examples(several),
     }
 }
 
 pub(crate) fn user_group(group: &str) -> Rejection {
-    Rejection::new(RejectionCode::UserGroupUnknown, format!("there is no user group `{group}`: see `user-group list`"))
+    Rejection::new(
+        RejectionCode::UserGroupUnknown,
+        format!("there is no user group `{group}`: see `user-group list`"),
+    )
 }
 
 pub(crate) fn control(control: &str) -> Rejection {
-    Rejection::new(RejectionCode::ControlUnknown, format!("there is no access control `{control}`: see `access-control list`"))
+    Rejection::new(
+        RejectionCode::ControlUnknown,
+        format!("there is no access control `{control}`: see `access-control list`"),
+    )
 }
 
 pub(crate) fn set(id: &SetId) -> Rejection {
@@ -58,7 +76,10 @@ pub(crate) fn set(id: &SetId) -> Rejection {
 }
 
 pub(crate) fn role(text: &str) -> Rejection {
-    Rejection::new(RejectionCode::RoleUnknown, format!("there is no role `{}`: `role list` shows those there are", shown(text)))
+    Rejection::new(
+        RejectionCode::RoleUnknown,
+        format!("there is no role `{}`: `role list` shows those there are", shown(text)),
+    )
 }
 
 pub(crate) fn application(id: &ApplicationId) -> Rejection {
@@ -70,10 +91,15 @@ pub(crate) fn credential(id: &CredentialId) -> Rejection {
 }
 
 pub(crate) fn issuer(id: &IssuerId) -> Rejection {
-    Rejection::new(RejectionCode::IssuerUnknown, format!("there is no issuer `{id}`: `issuer list` shows those there are"))
+    Rejection::new(
+        RejectionCode::IssuerUnknown,
+        format!("there is no issuer `{id}`: `issuer list` shows those there are"),
+    )
 }
 
 pub(crate) fn proposal(id: RequestId) -> Rejection {
-    let message = format!("no proposal `{id}` waits: it was approved, declined or withdrawn, its time ended, or it never was");
+    let message = format!(
+        "no proposal `{id}` waits: it was approved, declined or withdrawn, its time ended, or it never was"
+    );
     Rejection::new(RejectionCode::ProposalUnknown, message)
 }

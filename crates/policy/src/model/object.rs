@@ -306,7 +306,9 @@ impl std::str::FromStr for UserType {
             "owner" | "org owner" => Ok(Self::Owner),
             "admin" => Ok(Self::Admin),
             "standard" => Ok(Self::Standard),
-            _other => Err(format!("`{}` is no type of user: it is standard, admin or owner", shown(text))),
+            _other => {
+                Err(format!("`{}` is no type of user: it is standard, admin or owner", shown(text)))
+            }
         }
     }
 }
@@ -356,24 +358,13 @@ pub enum CredentialKind {
     /// A platform operator: everything, in every org.
     Operator,
     /// A user of an org.
-    User {
-        org: OrgCode,
-        user: UserId,
-    },
+    User { org: OrgCode, user: UserId },
     /// An enforcement point of an org, such as a gateway. It may check any subject of the org, and list nothing.
-    EnforcementPoint {
-        org: OrgCode,
-    },
+    EnforcementPoint { org: OrgCode },
     /// An application of an org. The credential is the application's key.
-    Application {
-        org: OrgCode,
-        application: ApplicationId,
-    },
+    Application { org: OrgCode, application: ApplicationId },
     /// A one-time code for a user. It can only be exchanged for a credential of that user.
-    Invitation {
-        org: OrgCode,
-        user: UserId,
-    },
+    Invitation { org: OrgCode, user: UserId },
 }
 
 impl CredentialKind {
@@ -381,7 +372,10 @@ impl CredentialKind {
     pub fn org(&self) -> Option<&OrgCode> {
         match self {
             Self::Operator => None,
-            Self::User { org, .. } | Self::EnforcementPoint { org } | Self::Application { org, .. } | Self::Invitation { org, .. } => Some(org),
+            Self::User { org, .. }
+            | Self::EnforcementPoint { org }
+            | Self::Application { org, .. }
+            | Self::Invitation { org, .. } => Some(org),
         }
     }
 
@@ -391,8 +385,12 @@ impl CredentialKind {
         match self {
             Self::Operator => ObjectId::Cluster,
             Self::EnforcementPoint { org } => ObjectId::Org(org.clone()),
-            Self::Application { org, application } => ObjectId::Application(org.clone(), application.clone()),
-            Self::User { org, user } | Self::Invitation { org, user } => ObjectId::User(org.clone(), user.clone()),
+            Self::Application { org, application } => {
+                ObjectId::Application(org.clone(), application.clone())
+            }
+            Self::User { org, user } | Self::Invitation { org, user } => {
+                ObjectId::User(org.clone(), user.clone())
+            }
         }
     }
 }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::limits::{EXAMPLES_MAX, OUTCOME_BYTES_MAX};
 use crate::model::command::Actor;
 use crate::model::ids::*;
-use crate::limits::{EXAMPLES_MAX, OUTCOME_BYTES_MAX};
 use crate::model::object::Object;
 
 /// An object before and after a change. The audit log, undo, diffs and older revisions are all computed from changes.
@@ -280,7 +280,11 @@ pub struct Rejection {
 
 /// A text, or its beginning if it has more than so many bytes.
 fn shortened(text: Arc<str>, bytes_max: usize) -> Arc<str> {
-    if text.len() <= bytes_max { text } else { format!("{}…", &text[..text.floor_char_boundary(bytes_max)]).into() }
+    if text.len() <= bytes_max {
+        text
+    } else {
+        format!("{}…", &text[..text.floor_char_boundary(bytes_max)]).into()
+    }
 }
 
 /// The first warnings of a change, as many as an outcome may have, and how many there are besides.
@@ -302,7 +306,12 @@ pub fn few_warnings(warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
 impl Rejection {
     /// One without examples.
     pub fn new(code: RejectionCode, message: impl Into<Arc<str>>) -> Self {
-        Self { code, message: shortened(message.into(), OUTCOME_BYTES_MAX), examples: Vec::new(), count: 0 }
+        Self {
+            code,
+            message: shortened(message.into(), OUTCOME_BYTES_MAX),
+            examples: Vec::new(),
+            count: 0,
+        }
     }
 
     /// Returns the rejection with the objects that it is about: the first 20, and their number.
@@ -400,9 +409,18 @@ mod tests {
     fn what_is_kept_of_each_change_is_short() {
         let long: Arc<str> = "é".repeat(OUTCOME_BYTES_MAX).into();
         let rejection = Rejection::new(RejectionCode::Conflict, long.clone());
-        assert!(rejection.message.ends_with("é…") && rejection.message.len() <= OUTCOME_BYTES_MAX + 3);
+        assert!(
+            rejection.message.ends_with("é…") && rejection.message.len() <= OUTCOME_BYTES_MAX + 3
+        );
         let few = few_warnings(vec!["first".into(), long.clone(), long, "last".into()]);
-        assert_eq!(few.iter().map(|warning| warning.chars().next()).collect::<Vec<_>>(), [Some('f'), Some('é'), Some('2')], "{few:?}");
-        assert_eq!(few_warnings(vec!["first".into(), "last".into()]), ["first".into(), "last".into()] as [Arc<str>; 2]);
+        assert_eq!(
+            few.iter().map(|warning| warning.chars().next()).collect::<Vec<_>>(),
+            [Some('f'), Some('é'), Some('2')],
+            "{few:?}"
+        );
+        assert_eq!(
+            few_warnings(vec!["first".into(), "last".into()]),
+            ["first".into(), "last".into()] as [Arc<str>; 2]
+        );
     }
 }

@@ -9,7 +9,10 @@ mod readings;
 mod template;
 
 pub use readings::{fold, readings, suffixes};
-pub use template::{Part, Template, TemplateNote, canonical_segments, covers, example, method_and_parts, parts_meet, takes_calls, template, unheard_of};
+pub use template::{
+    Part, Template, TemplateNote, canonical_segments, covers, example, method_and_parts,
+    parts_meet, takes_calls, template, unheard_of,
+};
 
 /// Returns the value of a query parameter that occurs exactly once, as it is written. Names are decoded, and their case is
 /// ignored: a server may take another spelling for the same parameter. Some servers take a `;` for a `&`,
@@ -53,8 +56,10 @@ impl<'a> RequestPath<'a> {
         let mut count = 0usize;
         for segment in body.split('/') {
             count += 1;
-            let is_plain = segment.bytes().all(|b| b.is_ascii_graphic() && !matches!(b, b'%' | b'#' | b'\\'));
-            let fine = !matches!(segment, "" | "." | "..") && (is_plain || odd_segment_is_fine(segment));
+            let is_plain =
+                segment.bytes().all(|b| b.is_ascii_graphic() && !matches!(b, b'%' | b'#' | b'\\'));
+            let fine =
+                !matches!(segment, "" | "." | "..") && (is_plain || odd_segment_is_fine(segment));
             if !fine {
                 return None;
             }
@@ -175,12 +180,51 @@ mod tests {
     #[test]
     fn request_paths_that_are_malformed() {
         for path in [
-            "", "v2", "//", "/a//b", "//a", "/a//", "/.", "/..", "/a/../b", "/%2e%2e/b", "/a/%2E", "/a%2Fb", "/a%2fb", "/a%00",
-            "/%zz", "/%2", "/%ff", "/a/%c3", "/./a", "/a#b", "/a#b?c", "/a\\b", "/a\nb", "/a%0Ab", "/a\u{7f}", "/a%c2%85",
+            "",
+            "v2",
+            "//",
+            "/a//b",
+            "//a",
+            "/a//",
+            "/.",
+            "/..",
+            "/a/../b",
+            "/%2e%2e/b",
+            "/a/%2E",
+            "/a%2Fb",
+            "/a%2fb",
+            "/a%00",
+            "/%zz",
+            "/%2",
+            "/%ff",
+            "/a/%c3",
+            "/./a",
+            "/a#b",
+            "/a#b?c",
+            "/a\\b",
+            "/a\nb",
+            "/a%0Ab",
+            "/a\u{7f}",
+            "/a%c2%85",
         ] {
             assert!(RequestPath::parse(path).is_none(), "{path}");
         }
-        for path in ["/", "/a", "/a/", "/a/b?x=//", "/%41", "/%c3%a9", "/a%2eb", "/...", "/a%23b", "/a%5Cb", "/a;b", "/é", "/a b", "/a?b#c"] {
+        for path in [
+            "/",
+            "/a",
+            "/a/",
+            "/a/b?x=//",
+            "/%41",
+            "/%c3%a9",
+            "/a%2eb",
+            "/...",
+            "/a%23b",
+            "/a%5Cb",
+            "/a;b",
+            "/é",
+            "/a b",
+            "/a?b#c",
+        ] {
             assert!(RequestPath::parse(path).is_some(), "{path}");
         }
     }

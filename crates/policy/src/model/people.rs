@@ -16,7 +16,9 @@ use crate::model::place::{Bounds, Place, PlaceLevel};
 
 /// The people that a control or a group is for (AC-5): those who work for the org, or its customers (business buyers,
 /// partners).
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum Audience {
     /// People who work for the org.
@@ -239,7 +241,9 @@ impl std::str::FromStr for ApplicationType {
         match text {
             "application" => Ok(Self::Application),
             "extension" => Ok(Self::Extension),
-            _other => Err(format!("`{}` is no type: it is `application` or `extension`", shown(text))),
+            _other => {
+                Err(format!("`{}` is no type: it is `application` or `extension`", shown(text)))
+            }
         }
     }
 }
@@ -308,7 +312,8 @@ impl Serialize for Settings {
     /// Records are encoded by position and can't have gaps. So a field that was added later is written if it, or a field
     /// behind it, is set.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { org, contact, least_privilege_registration, meta, approval_required, issuers } = self;
+        let Self { org, contact, least_privilege_registration, meta, approval_required, issuers } =
+            self;
         let later = if issuers.is_empty() { usize::from(*approval_required) } else { 2 };
         let mut fields = serializer.serialize_struct("Settings", 4 + later)?;
         fields.serialize_field("org", org)?;
@@ -328,12 +333,22 @@ impl Serialize for Settings {
 impl Settings {
     /// Returns settings with all their defaults.
     pub fn blank(org: OrgCode, meta: Meta) -> Self {
-        Self { org, contact: None, least_privilege_registration: false, meta, approval_required: false, issuers: Vec::new() }
+        Self {
+            org,
+            contact: None,
+            least_privilege_registration: false,
+            meta,
+            approval_required: false,
+            issuers: Vec::new(),
+        }
     }
 
     /// Returns whether all settings have their defaults.
     pub fn is_blank(&self) -> bool {
-        self.contact.is_none() && !self.least_privilege_registration && !self.approval_required && self.issuers.is_empty()
+        self.contact.is_none()
+            && !self.least_privilege_registration
+            && !self.approval_required
+            && self.issuers.is_empty()
     }
 }
 

@@ -65,7 +65,10 @@ impl FromStr for Action {
             "edit" => Ok(Self::Edit),
             "delete" => Ok(Self::Delete),
             "approval" | "approve" => Ok(Self::Approval),
-            _other => Err(format!("`{}` is no action: it is view, create, edit, delete or approve", shown(text))),
+            _other => Err(format!(
+                "`{}` is no action: it is view, create, edit, delete or approve",
+                shown(text)
+            )),
         }
     }
 }
@@ -128,14 +131,23 @@ impl FromStr for Actions {
         if text == "-" {
             return Ok(Self::empty());
         }
-        let of_letter = |letter: char| Action::ALL.into_iter().find(|action| action.letter() == letter.to_ascii_uppercase());
-        let letters: Option<Self> = text.chars().map(|letter| of_letter(letter).map(Self::from)).collect();
+        let of_letter = |letter: char| {
+            Action::ALL.into_iter().find(|action| action.letter() == letter.to_ascii_uppercase())
+        };
+        let letters: Option<Self> =
+            text.chars().map(|letter| of_letter(letter).map(Self::from)).collect();
         if let Some(actions) = letters.filter(|actions| !actions.is_empty()) {
             return Ok(actions);
         }
         let words = text.split([',', ' ', '|']).filter(|word| !word.is_empty());
-        let actions: Self = words.map(|word| word.parse::<Action>().map(Self::from)).collect::<Result<_, _>>()?;
-        if actions.is_empty() { Err("no action is named: it is letters of `VCEDA`, or words such as `view,create`".to_owned()) } else { Ok(actions) }
+        let actions: Self =
+            words.map(|word| word.parse::<Action>().map(Self::from)).collect::<Result<_, _>>()?;
+        if actions.is_empty() {
+            Err("no action is named: it is letters of `VCEDA`, or words such as `view,create`"
+                .to_owned())
+        } else {
+            Ok(actions)
+        }
     }
 }
 
@@ -172,10 +184,13 @@ impl FromStr for Permission {
 
     /// `Module/Sub-module:action`.
     fn from_str(text: &str) -> Result<Self, String> {
-        let (module, action) = text
-            .rsplit_once(':')
-            .ok_or_else(|| format!("`{}` is no permission: it is `Module/Sub-module:action`", shown(text)))?;
-        Ok(Self { module: module.parse().map_err(|why: crate::model::ids::BadId| why.to_string())?, action: action.parse()? })
+        let (module, action) = text.rsplit_once(':').ok_or_else(|| {
+            format!("`{}` is no permission: it is `Module/Sub-module:action`", shown(text))
+        })?;
+        Ok(Self {
+            module: module.parse().map_err(|why: crate::model::ids::BadId| why.to_string())?,
+            action: action.parse()?,
+        })
     }
 }
 

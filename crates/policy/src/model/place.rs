@@ -69,14 +69,18 @@ impl Place {
     pub fn covers(&self, org: &OrgState, other: &Self) -> bool {
         match (self, other) {
             (Self::Org, _) => true,
-            (Self::Zone(outer), Self::Zone(inner)) => org.zones_above(Some(inner)).any(|zone| zone == outer),
-            (Self::Concept(outer), Self::Concept(inner)) => org.concepts_above(Some(inner)).any(|concept| concept == outer),
-            (Self::Zone(outer), Self::Store(store)) => {
-                org.zones_above(org.stores.get(store).and_then(|store| store.zone.as_ref())).any(|zone| zone == outer)
+            (Self::Zone(outer), Self::Zone(inner)) => {
+                org.zones_above(Some(inner)).any(|zone| zone == outer)
             }
-            (Self::Concept(outer), Self::Store(store)) => {
-                org.concepts_above(org.stores.get(store).and_then(|store| store.concept.as_ref())).any(|concept| concept == outer)
+            (Self::Concept(outer), Self::Concept(inner)) => {
+                org.concepts_above(Some(inner)).any(|concept| concept == outer)
             }
+            (Self::Zone(outer), Self::Store(store)) => org
+                .zones_above(org.stores.get(store).and_then(|store| store.zone.as_ref()))
+                .any(|zone| zone == outer),
+            (Self::Concept(outer), Self::Store(store)) => org
+                .concepts_above(org.stores.get(store).and_then(|store| store.concept.as_ref()))
+                .any(|concept| concept == outer),
             (Self::Store(outer), Self::Store(inner)) => outer == inner,
             (Self::Zone(_), Self::Org | Self::Concept(_))
             | (Self::Concept(_), Self::Org | Self::Zone(_))
@@ -87,7 +91,10 @@ impl Place {
     /// Returns whether two places may have a store in common, now or after a store is moved. This holds if one lies in the
     /// other, or if one is a zone and the other a concept.
     pub fn may_meet(&self, org: &OrgState, other: &Self) -> bool {
-        let crossing = matches!((self, other), (Self::Zone(_), Self::Concept(_)) | (Self::Concept(_), Self::Zone(_)));
+        let crossing = matches!(
+            (self, other),
+            (Self::Zone(_), Self::Concept(_)) | (Self::Concept(_), Self::Zone(_))
+        );
         crossing || self.covers(org, other) || other.covers(org, self)
     }
 }
@@ -113,7 +120,12 @@ impl FromStr for Place {
 
     /// `org`, `zone:CODE`, `concept:CODE` or `store:CODE`; the level in any case (UM-16).
     fn from_str(text: &str) -> Result<Self, String> {
-        let no = || format!("`{}` is no place: it is `org`, `zone:CODE`, `concept:CODE` or `store:CODE`", shown(text));
+        let no = || {
+            format!(
+                "`{}` is no place: it is `org`, `zone:CODE`, `concept:CODE` or `store:CODE`",
+                shown(text)
+            )
+        };
         if text.trim().eq_ignore_ascii_case("org") {
             return Ok(Self::Org);
         }
@@ -121,8 +133,12 @@ impl FromStr for Place {
         match level.parse::<PlaceLevel>().map_err(|_unknown| no())? {
             PlaceLevel::Org => Err(no()),
             PlaceLevel::Zone => code.parse().map(Self::Zone).map_err(|why: BadId| why.to_string()),
-            PlaceLevel::Concept => code.parse().map(Self::Concept).map_err(|why: BadId| why.to_string()),
-            PlaceLevel::Store => code.parse().map(Self::Store).map_err(|why: BadId| why.to_string()),
+            PlaceLevel::Concept => {
+                code.parse().map(Self::Concept).map_err(|why: BadId| why.to_string())
+            }
+            PlaceLevel::Store => {
+                code.parse().map(Self::Store).map_err(|why: BadId| why.to_string())
+            }
         }
     }
 }
@@ -169,13 +185,18 @@ impl FromStr for PlaceLevel {
             "zone" => Ok(Self::Zone),
             "concept" => Ok(Self::Concept),
             "store" => Ok(Self::Store),
-            _other => Err(format!("`{}` is no level: it is `org`, `zone`, `concept` or `store`", shown(text))),
+            _other => Err(format!(
+                "`{}` is no level: it is `org`, `zone`, `concept` or `store`",
+                shown(text)
+            )),
         }
     }
 }
 
 /// Time limits: when an assignment or a key begins to hold, and when it ends. In replicated time.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
 pub struct Bounds {
     /// The start, inclusive; `None` means no start limit.
     #[serde(default)]
@@ -191,7 +212,8 @@ impl Bounds {
 
     /// Returns whether a moment is within the limits.
     pub fn hold(&self, clock: Tick) -> bool {
-        self.not_before.is_none_or(|from| from <= clock) && self.not_after.is_none_or(|until| clock < until)
+        self.not_before.is_none_or(|from| from <= clock)
+            && self.not_after.is_none_or(|until| clock < until)
     }
 
     /// Returns whether there are no time limits.
@@ -212,7 +234,10 @@ mod tests {
     #[test]
     fn um_16_levels_are_read_in_any_case() {
         for text in ["zone:North", "ZONE:North", " Zone:North "] {
-            assert_eq!(text.parse::<Place>().map(|place| place.to_string()), Ok("zone:North".to_owned()));
+            assert_eq!(
+                text.parse::<Place>().map(|place| place.to_string()),
+                Ok("zone:North".to_owned())
+            );
         }
         assert_eq!("Org".parse::<Place>(), Ok(Place::Org));
         for wrong in ["", "north", "till:a/b", "zone:", "org:acme", "store:North"] {
@@ -223,7 +248,8 @@ mod tests {
     #[test]
     fn bounds_hold_from_their_first_moment_to_before_their_last() {
         let bounds = Bounds { not_before: Some(Tick(10)), not_after: Some(Tick(20)) };
-        let held: Vec<u64> = [9, 10, 19, 20].into_iter().filter(|at| bounds.hold(Tick(*at))).collect();
+        let held: Vec<u64> =
+            [9, 10, 19, 20].into_iter().filter(|at| bounds.hold(Tick(*at))).collect();
         assert_eq!(held, [10, 19]);
         assert!(Bounds::ALWAYS.hold(Tick(0)) && Bounds::ALWAYS.hold(Tick(u64::MAX)));
     }

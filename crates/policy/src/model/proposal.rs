@@ -38,7 +38,12 @@ impl Proposal {
             (CredentialKind::Operator, None) => true,
             (CredentialKind::User { org, user }, Some(maker)) => *org == self.org && user == maker,
             (CredentialKind::Operator, Some(_)) | (CredentialKind::User { .. }, None) => false,
-            (CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. }, _) => false,
+            (
+                CredentialKind::EnforcementPoint { .. }
+                | CredentialKind::Application { .. }
+                | CredentialKind::Invitation { .. },
+                _,
+            ) => false,
         }
     }
 
@@ -63,9 +68,14 @@ impl Secret {
 /// Blanks the hash of a command's secret. Policy files and undo entries never contain credentials, so they need no blanking.
 fn blank(command: &mut Command) {
     let secret = match command {
-        Command::CreateCredential { secret, .. } | Command::Invite { secret, .. } | Command::RedeemInvitation { secret, .. } => secret,
-        Command::RotateKey { key, .. } | Command::RegisterApplication { key: Some(key), .. } => &mut key.secret,
-        Command::InitCluster { operator, .. } | Command::RestoreCluster { operator: Some(operator), .. } => operator,
+        Command::CreateCredential { secret, .. }
+        | Command::Invite { secret, .. }
+        | Command::RedeemInvitation { secret, .. } => secret,
+        Command::RotateKey { key, .. } | Command::RegisterApplication { key: Some(key), .. } => {
+            &mut key.secret
+        }
+        Command::InitCluster { operator, .. }
+        | Command::RestoreCluster { operator: Some(operator), .. } => operator,
         _without => return,
     };
     *secret = secret.blanked();

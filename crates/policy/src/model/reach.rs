@@ -33,7 +33,11 @@ impl Reach {
 
     /// Where a user may act at all: an owner everywhere, others at their own places (UM-2, UM-5).
     pub fn of_user(user: &User) -> Self {
-        if user.user_type == UserType::Owner { Self::Everywhere } else { Self::of_places(&user.more().places) }
+        if user.user_type == UserType::Owner {
+            Self::Everywhere
+        } else {
+            Self::of_places(&user.more().places)
+        }
     }
 
     /// Returns whether a place lies completely in the reach.
@@ -48,7 +52,9 @@ impl Reach {
     pub fn may_meet(&self, org: &OrgState, other: &Self) -> bool {
         match (self, other) {
             (Self::Everywhere, Self::Everywhere) => true,
-            (Self::Everywhere, Self::At(places)) | (Self::At(places), Self::Everywhere) => !places.is_empty(),
+            (Self::Everywhere, Self::At(places)) | (Self::At(places), Self::Everywhere) => {
+                !places.is_empty()
+            }
             (Self::At(left), Self::At(right)) => {
                 let left = PlaceSet::new(org, left);
                 right.iter().any(|place| left.may_meet(place))
@@ -68,7 +74,9 @@ impl Reach {
     pub fn open(self, org: &OrgState) -> Self {
         match self {
             Self::Everywhere => Self::Everywhere,
-            Self::At(places) => Self::At(places.into_iter().filter(|place| org.is_place_open(place)).collect()),
+            Self::At(places) => {
+                Self::At(places.into_iter().filter(|place| org.is_place_open(place)).collect())
+            }
         }
     }
 
@@ -77,7 +85,9 @@ impl Reach {
         match (self, other) {
             (Self::Everywhere, _) | (_, Self::Everywhere) => Self::Everywhere,
             // Several grants usually hold at the same places.
-            (Self::At(left), Self::At(right)) => Self::At(if left == right { left } else { [left, right].concat() }),
+            (Self::At(left), Self::At(right)) => {
+                Self::At(if left == right { left } else { [left, right].concat() })
+            }
         }
     }
 
@@ -120,11 +130,21 @@ fn largest(org: &OrgState, all: BTreeSet<Place>) -> Vec<Place> {
 /// Returns the stores that lie in a place, as disjoint sets. The sets are shared with the state; only for the org they are
 /// copied.
 pub fn stores_in(org: &OrgState, place: &Place) -> Vec<OrdSet<StoreCode>> {
-    let of = |inner: Place, stores: &OrdSet<StoreCode>| place.covers(org, &inner).then(|| stores.clone());
+    let of = |inner: Place, stores: &OrdSet<StoreCode>| {
+        place.covers(org, &inner).then(|| stores.clone())
+    };
     match place {
         Place::Org => vec![org.stores.keys().cloned().collect()],
-        Place::Zone(_) => org.zone_stores.iter().filter_map(|(code, stores)| of(Place::Zone(code.clone()), stores)).collect(),
-        Place::Concept(_) => org.concept_stores.iter().filter_map(|(code, stores)| of(Place::Concept(code.clone()), stores)).collect(),
+        Place::Zone(_) => org
+            .zone_stores
+            .iter()
+            .filter_map(|(code, stores)| of(Place::Zone(code.clone()), stores))
+            .collect(),
+        Place::Concept(_) => org
+            .concept_stores
+            .iter()
+            .filter_map(|(code, stores)| of(Place::Concept(code.clone()), stores))
+            .collect(),
         Place::Store(code) => vec![OrdSet::unit(code.clone())],
     }
 }

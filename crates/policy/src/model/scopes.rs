@@ -11,7 +11,9 @@ use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
 
 /// Where a scope comes from (AC-11).
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum Tier {
     /// The platform's catalogue.
@@ -50,16 +52,36 @@ pub fn find(platform: &Platform, org: &OrgState, id: &ScopeId) -> Option<ScopeIn
     }
     if let Some(scope) = org.scopes.get(id) {
         let domain = id.as_str().split('.').next().unwrap_or_default().to_owned();
-        return Some(ScopeInfo { tier: Tier::Tenant, domain, entity: None, level: None, own: scope.own });
+        return Some(ScopeInfo {
+            tier: Tier::Tenant,
+            domain,
+            entity: None,
+            level: None,
+            own: scope.own,
+        });
     }
     let (entity, level) = of_entity(org, id)?;
-    Some(ScopeInfo { tier: Tier::Generated, domain: entity.to_string(), entity: Some(entity), level: Some(level), own: level.is_own() })
+    Some(ScopeInfo {
+        tier: Tier::Generated,
+        domain: entity.to_string(),
+        entity: Some(entity),
+        level: Some(level),
+        own: level.is_own(),
+    })
 }
 
 /// Every scope that there is, of all tiers, in order.
 pub fn all(platform: &Platform, org: &OrgState) -> BTreeSet<ScopeId> {
-    let generated = org.entities.keys().flat_map(|entity| ScopeLevel::ALL.into_iter().filter_map(move |level| generated(entity, level)));
-    platform.scopes.iter().map(|scope| scope.id.clone()).chain(org.scopes.keys().cloned()).chain(generated).collect()
+    let generated = org.entities.keys().flat_map(|entity| {
+        ScopeLevel::ALL.into_iter().filter_map(move |level| generated(entity, level))
+    });
+    platform
+        .scopes
+        .iter()
+        .map(|scope| scope.id.clone())
+        .chain(org.scopes.keys().cloned())
+        .chain(generated)
+        .collect()
 }
 
 /// The scope that an entity generates at a level (AC-13).
@@ -85,7 +107,8 @@ pub fn canonical(org: &OrgState, id: &ScopeId) -> ScopeId {
     spelt
         .iter()
         .find_map(|(alias, proper)| {
-            let named: ScopeId = format!("{}{proper}", id.as_str().strip_suffix(alias)?).parse().ok()?;
+            let named: ScopeId =
+                format!("{}{proper}", id.as_str().strip_suffix(alias)?).parse().ok()?;
             of_entity(org, &named).map(|_| named)
         })
         .unwrap_or_else(|| id.clone())
@@ -94,9 +117,15 @@ pub fn canonical(org: &OrgState, id: &ScopeId) -> ScopeId {
 /// Returns the scopes that a scope includes directly (AC-12): by its level, and by declaration in the platform's catalogue.
 fn included(platform: &Platform, org: &OrgState, id: &ScopeId) -> Vec<ScopeId> {
     let Some(info) = find(platform, org, id) else { return Vec::new() };
-    let declared = platform.scope(id.as_str()).map(|scope| scope.implies.clone()).unwrap_or_default();
+    let declared =
+        platform.scope(id.as_str()).map(|scope| scope.implies.clone()).unwrap_or_default();
     let Some(level) = info.level else { return declared };
-    level.implies().iter().filter_map(|lower| at_level(platform, &info, *lower)).chain(declared).collect()
+    level
+        .implies()
+        .iter()
+        .filter_map(|lower| at_level(platform, &info, *lower))
+        .chain(declared)
+        .collect()
 }
 
 /// The scope of the same entity at another level.
@@ -105,7 +134,11 @@ fn at_level(platform: &Platform, info: &ScopeInfo, level: ScopeLevel) -> Option<
     match info.tier {
         Tier::Generated => generated(entity, level),
         Tier::Platform | Tier::Tenant => {
-            let of_entity = |scope: &&crate::model::platform::PlatformScope| scope.domain.as_str() == info.domain && scope.entity == *entity && scope.level == level;
+            let of_entity = |scope: &&crate::model::platform::PlatformScope| {
+                scope.domain.as_str() == info.domain
+                    && scope.entity == *entity
+                    && scope.level == level
+            };
             platform.scopes.iter().find(of_entity).map(|scope| scope.id.clone())
         }
     }
@@ -121,9 +154,17 @@ pub fn wider(platform: &Platform, org: &OrgState, id: &ScopeId) -> Vec<ScopeId> 
 
 /// Returns the given scopes and all that they include, directly or not. Each is mapped to the scope that includes it, or to
 /// `None` if it was given itself. Unknown scopes have no effect and are left out.
-pub fn closure<'a>(platform: &Platform, org: &OrgState, held: impl IntoIterator<Item = &'a ScopeId>) -> BTreeMap<ScopeId, Option<ScopeId>> {
-    let mut all: BTreeMap<ScopeId, Option<ScopeId>> =
-        held.into_iter().map(|id| canonical(org, id)).filter(|id| find(platform, org, id).is_some()).map(|id| (id, None)).collect();
+pub fn closure<'a>(
+    platform: &Platform,
+    org: &OrgState,
+    held: impl IntoIterator<Item = &'a ScopeId>,
+) -> BTreeMap<ScopeId, Option<ScopeId>> {
+    let mut all: BTreeMap<ScopeId, Option<ScopeId>> = held
+        .into_iter()
+        .map(|id| canonical(org, id))
+        .filter(|id| find(platform, org, id).is_some())
+        .map(|id| (id, None))
+        .collect();
     let mut fresh: Vec<ScopeId> = all.keys().cloned().collect();
     while let Some(next) = fresh.pop() {
         for lower in included(platform, org, &next) {
@@ -158,7 +199,11 @@ pub struct HeldScope {
 }
 
 /// Returns the scopes of a control. The org's own control wins over a predefined one of the same id.
-pub fn of_control<'a>(platform: &'a Platform, org: &'a OrgState, id: &ControlId) -> Option<&'a [ScopeId]> {
+pub fn of_control<'a>(
+    platform: &'a Platform,
+    org: &'a OrgState,
+    id: &ControlId,
+) -> Option<&'a [ScopeId]> {
     match org.controls.get(id) {
         Some(control) => Some(&control.scopes),
         None => platform.control(id.as_str()).map(|control| control.scopes.as_slice()),
@@ -183,18 +228,34 @@ pub fn granted_to(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> 
 /// Returns the scopes that a user's groups grant now, with the scopes that these include (AC-4, AC-8). A user with any
 /// control also has the platform's default scopes for the user's audience, from the first group with a control. `narrowed`
 /// limits the places of a grant, and returns `None` if it holds nowhere.
-fn ways(state: &State, org: &OrgState, user: &User, narrowed: impl Fn(&[Place]) -> Option<Vec<Place>>) -> Vec<HeldScope> {
+fn ways(
+    state: &State,
+    org: &OrgState,
+    user: &User,
+    narrowed: impl Fn(&[Place]) -> Option<Vec<Place>>,
+) -> Vec<HeldScope> {
     let platform = &state.platform;
     let mut held = Vec::new();
-    let mut add = |scopes: &[ScopeId], group: &UserGroupId, control: Option<&ControlId>, places: &[Place], bounds: Bounds| {
+    let mut add = |scopes: &[ScopeId],
+                   group: &UserGroupId,
+                   control: Option<&ControlId>,
+                   places: &[Place],
+                   bounds: Bounds| {
         let Some(places) = narrowed(places).map(Arc::<[Place]>::from) else { return };
-        let way = |(scope, implied_by)| {
-            HeldScope { scope, implied_by, group: Some(group.clone()), control: control.cloned(), places: places.clone(), bounds }
+        let way = |(scope, implied_by)| HeldScope {
+            scope,
+            implied_by,
+            group: Some(group.clone()),
+            control: control.cloned(),
+            places: places.clone(),
+            bounds,
         };
         held.extend(closure(platform, org, scopes).into_iter().map(way));
     };
     let mut controlled = BTreeSet::new();
-    for membership in user.more().groups.iter().filter(|membership| membership.bounds.hold(state.clock)) {
+    for membership in
+        user.more().groups.iter().filter(|membership| membership.bounds.hold(state.clock))
+    {
         let Some(group) = org.user_groups.get(&membership.group) else { continue };
         for grant in group.controls.iter().filter(|grant| grant.bounds.hold(state.clock)) {
             let Some(scopes) = of_control(platform, org, &grant.control) else { continue };
@@ -212,12 +273,22 @@ fn ways(state: &State, org: &OrgState, user: &User, narrowed: impl Fn(&[Place]) 
 
 /// The scopes of an application's credential (AC-6).
 pub fn of_application(state: &State, org: &OrgState, application: &Application) -> Vec<HeldScope> {
-    closure(&state.platform, org, application.scopes.iter()).into_iter().map(|(scope, implied_by)| unbound(scope, implied_by)).collect()
+    closure(&state.platform, org, application.scopes.iter())
+        .into_iter()
+        .map(|(scope, implied_by)| unbound(scope, implied_by))
+        .collect()
 }
 
 /// A scope that is held everywhere and always, through no group.
 fn unbound(scope: ScopeId, implied_by: Option<ScopeId>) -> HeldScope {
-    HeldScope { scope, implied_by, group: None, control: None, places: Arc::default(), bounds: Bounds::ALWAYS }
+    HeldScope {
+        scope,
+        implied_by,
+        group: None,
+        control: None,
+        places: Arc::default(),
+        bounds: Bounds::ALWAYS,
+    }
 }
 
 /// Returns the intersection of two time limits.

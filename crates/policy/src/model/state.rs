@@ -254,7 +254,10 @@ impl OrgState {
     /// is what the store gets back when break-glass ends. If that group has been deactivated since, the store inherits the
     /// default, rather than keep the group of the emergency.
     pub fn group_after_break_glass(&self, store: &Store) -> (Option<GroupId>, bool) {
-        let running = self.overrides.get(&store.code).filter(|running| store.group.as_ref() == Some(&running.group));
+        let running = self
+            .overrides
+            .get(&store.code)
+            .filter(|running| store.group.as_ref() == Some(&running.group));
         let active = |id: &GroupId| self.groups.get(id).is_some_and(|group| group.active);
         match running.map(|running| &running.before) {
             None => (store.group.clone(), store.observe),
@@ -299,7 +302,10 @@ impl OrgState {
     }
 
     /// The tills of a store, in order of their codes.
-    pub fn tills_of<'a>(&'a self, store: &StoreCode) -> impl Iterator<Item = &'a Arc<Till>> + use<'a> {
+    pub fn tills_of<'a>(
+        &'a self,
+        store: &StoreCode,
+    ) -> impl Iterator<Item = &'a Arc<Till>> + use<'a> {
         let store = store.clone();
         // No till code sorts before "0": codes start with a letter or a digit.
         let from = "0".parse::<TillCode>().ok().map(|first| (store.clone(), first));
@@ -339,7 +345,9 @@ impl State {
             ObjectId::Zone(_, code) => org()?.zones.get(code).cloned().map(Object::Zone),
             ObjectId::Concept(_, code) => org()?.concepts.get(code).cloned().map(Object::Concept),
             ObjectId::Store(_, code) => org()?.stores.get(code).cloned().map(Object::Store),
-            ObjectId::Till(_, store, code) => org()?.tills.get(&(store.clone(), code.clone())).cloned().map(Object::Till),
+            ObjectId::Till(_, store, code) => {
+                org()?.tills.get(&(store.clone(), code.clone())).cloned().map(Object::Till)
+            }
             ObjectId::Resource(_, id) => org()?.resources.get(id).cloned().map(Object::Resource),
             ObjectId::Endpoint(_, id) => org()?.endpoints.get(id).cloned().map(Object::Endpoint),
             ObjectId::Group(_, id) => org()?.groups.get(id).cloned().map(Object::Group),
@@ -349,14 +357,22 @@ impl State {
             ObjectId::Scope(_, id) => org()?.scopes.get(id).cloned().map(Object::Scope),
             ObjectId::Entity(_, id) => org()?.entities.get(id).cloned().map(Object::Entity),
             ObjectId::Control(_, id) => org()?.controls.get(id).cloned().map(Object::Control),
-            ObjectId::UserGroup(_, id) => org()?.user_groups.get(id).cloned().map(Object::UserGroup),
+            ObjectId::UserGroup(_, id) => {
+                org()?.user_groups.get(id).cloned().map(Object::UserGroup)
+            }
             ObjectId::Set(_, id) => org()?.sets.get(id).cloned().map(Object::Set),
             ObjectId::Role(_, id) => org()?.roles.get(id).cloned().map(Object::Role),
-            ObjectId::Application(_, id) => org()?.applications.get(id).cloned().map(Object::Application),
-            ObjectId::Override(_, store) => org()?.overrides.get(store).cloned().map(Object::Override),
+            ObjectId::Application(_, id) => {
+                org()?.applications.get(id).cloned().map(Object::Application)
+            }
+            ObjectId::Override(_, store) => {
+                org()?.overrides.get(store).cloned().map(Object::Override)
+            }
             ObjectId::Settings(_) => org()?.settings.clone().map(Object::Settings),
             // The initial catalogue with version 0 isn't stored as an object.
-            ObjectId::Platform => (self.platform.version > 0).then(|| Object::Platform(self.platform.clone())),
+            ObjectId::Platform => {
+                (self.platform.version > 0).then(|| Object::Platform(self.platform.clone()))
+            }
             ObjectId::Clock => self.clock_record.clone().map(Object::Clock),
             ObjectId::Proposal(_, id) => org()?.proposals.get(id).cloned().map(Object::Proposal),
         }
@@ -365,7 +381,8 @@ impl State {
     /// Returns every object, in an order in which they can be loaded: an org before its objects, a store before its tills.
     pub fn objects(&self) -> impl Iterator<Item = Object> + '_ {
         let cluster = self.cluster.clone().map(Object::Cluster).into_iter();
-        let cluster = cluster.chain(self.get(&ObjectId::Platform)).chain(self.get(&ObjectId::Clock));
+        let cluster =
+            cluster.chain(self.get(&ObjectId::Platform)).chain(self.get(&ObjectId::Clock));
         let orgs = self.orgs.values().flat_map(|org| org.objects());
         let credentials = self.credentials.values().cloned().map(Object::Credential);
         cluster.chain(orgs).chain(credentials)
@@ -380,6 +397,9 @@ impl State {
     /// Returns the next moment at which a time limit begins or ends.
     pub fn next_flip(&self) -> Option<Tick> {
         let first_id = ObjectId::Cluster;
-        self.moments.range((Tick(self.clock.0.saturating_add(1)), first_id)..).next().map(|(moment, _)| *moment)
+        self.moments
+            .range((Tick(self.clock.0.saturating_add(1)), first_id)..)
+            .next()
+            .map(|(moment, _)| *moment)
     }
 }

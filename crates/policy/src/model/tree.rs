@@ -14,13 +14,21 @@ use crate::model::state::OrgState;
 impl OrgState {
     /// Returns a zone and those above it, the nearest first. The limit keeps damaged data with a cycle from causing an
     /// endless loop.
-    pub fn zones_above<'a>(&'a self, zone: Option<&'a ZoneCode>) -> impl Iterator<Item = &'a ZoneCode> {
-        std::iter::successors(zone, |code| self.zones.get(*code)?.parent.as_ref()).take(TREE_LEVELS_MAX + 1)
+    pub fn zones_above<'a>(
+        &'a self,
+        zone: Option<&'a ZoneCode>,
+    ) -> impl Iterator<Item = &'a ZoneCode> {
+        std::iter::successors(zone, |code| self.zones.get(*code)?.parent.as_ref())
+            .take(TREE_LEVELS_MAX + 1)
     }
 
     /// A concept and those above it, the nearest first.
-    pub fn concepts_above<'a>(&'a self, concept: Option<&'a ConceptCode>) -> impl Iterator<Item = &'a ConceptCode> {
-        std::iter::successors(concept, |code| self.concepts.get(*code)?.parent.as_ref()).take(TREE_LEVELS_MAX + 1)
+    pub fn concepts_above<'a>(
+        &'a self,
+        concept: Option<&'a ConceptCode>,
+    ) -> impl Iterator<Item = &'a ConceptCode> {
+        std::iter::successors(concept, |code| self.concepts.get(*code)?.parent.as_ref())
+            .take(TREE_LEVELS_MAX + 1)
     }
 
     /// Returns the place that closes a store: the store itself if it is suspended, else the nearest suspended zone or
@@ -33,12 +41,21 @@ impl OrgState {
     }
 
     /// Returns the nearest suspended place among a zone, a concept and all places above them.
-    fn closed_within(&self, zone: Option<&ZoneCode>, concept: Option<&ConceptCode>) -> Option<Place> {
+    fn closed_within(
+        &self,
+        zone: Option<&ZoneCode>,
+        concept: Option<&ConceptCode>,
+    ) -> Option<Place> {
         if self.suspended_places == 0 {
             return None;
         }
-        let zone = self.zones_above(zone).find(|code| self.zones.get(*code).is_some_and(|zone| zone.suspended));
-        let concept = || self.concepts_above(concept).find(|code| self.concepts.get(*code).is_some_and(|one| one.suspended));
+        let zone = self
+            .zones_above(zone)
+            .find(|code| self.zones.get(*code).is_some_and(|zone| zone.suspended));
+        let concept = || {
+            self.concepts_above(concept)
+                .find(|code| self.concepts.get(*code).is_some_and(|one| one.suspended))
+        };
         zone.cloned().map(Place::Zone).or_else(|| concept().cloned().map(Place::Concept))
     }
 
@@ -67,21 +84,40 @@ impl OrgState {
     pub fn stores_in(&self, place: &Place) -> BTreeSet<StoreCode> {
         let stores = match place {
             Place::Org => return self.stores.keys().cloned().collect(),
-            Place::Zone(zone) => Self::stores_of(&below(zone, &self.zone_parents()), &self.zone_stores),
-            Place::Concept(concept) => Self::stores_of(&below(concept, &self.concept_parents()), &self.concept_stores),
-            Place::Store(store) => return self.stores.contains_key(store).then(|| store.clone()).into_iter().collect(),
+            Place::Zone(zone) => {
+                Self::stores_of(&below(zone, &self.zone_parents()), &self.zone_stores)
+            }
+            Place::Concept(concept) => {
+                Self::stores_of(&below(concept, &self.concept_parents()), &self.concept_stores)
+            }
+            Place::Store(store) => {
+                return self
+                    .stores
+                    .contains_key(store)
+                    .then(|| store.clone())
+                    .into_iter()
+                    .collect();
+            }
         };
         stores.into_iter().flatten().cloned().collect()
     }
 
     /// Returns a zone and all zones below it; empty if the zone doesn't exist.
     pub fn zones_below(&self, zone: &ZoneCode) -> BTreeSet<ZoneCode> {
-        if self.zones.contains_key(zone) { below(zone, &self.zone_parents()) } else { BTreeSet::new() }
+        if self.zones.contains_key(zone) {
+            below(zone, &self.zone_parents())
+        } else {
+            BTreeSet::new()
+        }
     }
 
     /// Returns a concept and all concepts below it; empty if the concept doesn't exist.
     pub fn concepts_below(&self, concept: &ConceptCode) -> BTreeSet<ConceptCode> {
-        if self.concepts.contains_key(concept) { below(concept, &self.concept_parents()) } else { BTreeSet::new() }
+        if self.concepts.contains_key(concept) {
+            below(concept, &self.concept_parents())
+        } else {
+            BTreeSet::new()
+        }
     }
 
     fn zone_parents(&self) -> Vec<(&ZoneCode, Option<&ZoneCode>)> {
@@ -93,7 +129,10 @@ impl OrgState {
     }
 
     /// Returns the sets of stores of some places, without empty ones.
-    pub fn stores_of<'a, K: Ord + Clone>(places: &BTreeSet<K>, stores: &'a OrdMap<K, OrdSet<StoreCode>>) -> Vec<&'a OrdSet<StoreCode>> {
+    pub fn stores_of<'a, K: Ord + Clone>(
+        places: &BTreeSet<K>,
+        stores: &'a OrdMap<K, OrdSet<StoreCode>>,
+    ) -> Vec<&'a OrdSet<StoreCode>> {
         places.iter().filter_map(|place| stores.get(place)).collect()
     }
 }
@@ -104,7 +143,9 @@ fn below<K: Ord + Clone>(top: &K, parents: &[(&K, Option<&K>)]) -> BTreeSet<K> {
     loop {
         let more: Vec<K> = parents
             .iter()
-            .filter(|(code, parent)| !found.contains(*code) && parent.is_some_and(|parent| found.contains(parent)))
+            .filter(|(code, parent)| {
+                !found.contains(*code) && parent.is_some_and(|parent| found.contains(parent))
+            })
             .map(|(code, _)| (*code).clone())
             .collect();
         if more.is_empty() {

@@ -7,9 +7,9 @@ use super::draft::Draft;
 use super::law::Transition;
 use super::roles::{self, few};
 use super::{credentials, groups, org as org_of};
+use crate::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use crate::model::command::{Assign, Command, Field, NewKey, Verb};
 use crate::model::ids::*;
-use crate::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
@@ -21,19 +21,47 @@ use crate::model::state::{OrgState, State};
 /// default role and, for compatibility, internal roles that grant it nothing, unless the org's settings say that it gets
 /// none.
 pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejection> {
-    let Command::RegisterApplication { org, id, name, kind, roles, scopes, group, source, external, key } = command else { return Ok(()) };
+    let Command::RegisterApplication {
+        org,
+        id,
+        name,
+        kind,
+        roles,
+        scopes,
+        group,
+        source,
+        external,
+        key,
+    } = command
+    else {
+        return Ok(());
+    };
     let state = org_of(draft.state, org)?;
     if state.applications.contains_key(id) {
-        return Err(Rejection::new(RejectionCode::ApplicationExists, format!("there is an application `{id}`: choose another id")));
+        return Err(Rejection::new(
+            RejectionCode::ApplicationExists,
+            format!("there is an application `{id}`: choose another id"),
+        ));
     }
     let platform = &draft.state.platform;
     let (roles, inert_roles) = match roles {
         Some(roles) => (roles::assigned(draft, state, &[], Verb::Set, roles)?, Vec::new()),
-        None if state.settings.as_ref().is_some_and(|settings| settings.least_privilege_registration) => (Vec::new(), Vec::new()),
+        None if state
+            .settings
+            .as_ref()
+            .is_some_and(|settings| settings.least_privilege_registration) =>
+        {
+            (Vec::new(), Vec::new())
+        }
         None => {
-            let default = platform.default_role.iter().map(|role| RoleGrant { role: role.clone(), bounds: Bounds::ALWAYS });
+            let default = platform
+                .default_role
+                .iter()
+                .map(|role| RoleGrant { role: role.clone(), bounds: Bounds::ALWAYS });
             if let Some(role) = &platform.default_role {
-                let message = format!("no role was named, so application `{id}` has `{role}`, which reaches most of the API: name others by `--role`, or none by `--no-roles`");
+                let message = format!(
+                    "no role was named, so application `{id}` has `{role}`, which reaches most of the API: name others by `--role`, or none by `--no-roles`"
+                );
                 draft.warn(message);
             }
             (default.collect(), platform.inert_roles.clone())
@@ -67,14 +95,24 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
 
 /// Edits an application, except for its type and its roles.
 pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejection> {
-    let Command::EditApplication { org, application, name, group, scopes, source, external } = command else { return Ok(()) };
+    let Command::EditApplication { org, application, name, group, scopes, source, external } =
+        command
+    else {
+        return Ok(());
+    };
     let state = org_of(draft.state, org)?;
-    let mut record = (**state.applications.get(application).ok_or_else(|| not_found::application(application))?).clone();
+    let mut record = (**state
+        .applications
+        .get(application)
+        .ok_or_else(|| not_found::application(application))?)
+    .clone();
     record.name = name.as_ref().unwrap_or(&record.name).clone();
     match group {
         Field::Keep => {}
         Field::Clear => record.group = None,
-        Field::To(reference) => record.group = Some(groups::allocatable(state, reference)?.id.clone()),
+        Field::To(reference) => {
+            record.group = Some(groups::allocatable(state, reference)?.id.clone())
+        }
     }
     if let Some(scopes) = scopes {
         record.scopes = Arc::new(in_order(state, scopes));
@@ -90,16 +128,29 @@ pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
 
 /// Changes the roles of an application. In any case this removes the internal roles that came with the registration (APP-14
 /// to APP-16).
-pub(super) fn assign(draft: &mut Draft<'_>, org: &OrgCode, application: &ApplicationId, verb: Verb, roles: &[Assign]) -> Result<(), Rejection> {
+pub(super) fn assign(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    application: &ApplicationId,
+    verb: Verb,
+    roles: &[Assign],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let record = state.applications.get(application).ok_or_else(|| not_found::application(application))?;
+    let record =
+        state.applications.get(application).ok_or_else(|| not_found::application(application))?;
     let granted = roles::assigned(draft, state, &record.roles, verb, roles)?;
-    let gone: Vec<&RoleId> = record.roles.iter().map(|grant| &grant.role).filter(|role| !granted.iter().any(|grant| grant.role == **role)).collect();
+    let gone: Vec<&RoleId> = record
+        .roles
+        .iter()
+        .map(|grant| &grant.role)
+        .filter(|role| !granted.iter().any(|grant| grant.role == **role))
+        .collect();
     if verb == Verb::Set && !gone.is_empty() {
         let names: Vec<&str> = gone.iter().map(|role| role.as_str()).collect();
         draft.warn(format!("setting the roles takes away: {}", names.join(", ")));
     }
-    let changed = Application { roles: Arc::new(granted), inert_roles: Arc::default(), ..(**record).clone() };
+    let changed =
+        Application { roles: Arc::new(granted), inert_roles: Arc::default(), ..(**record).clone() };
     warn(draft, state, &changed);
     draft.put(Object::Application(Arc::new(changed)));
     Ok(())
@@ -111,7 +162,9 @@ fn warn(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
     let default = draft.state.platform.default_role.as_ref();
     if let Some(group) = &application.group {
         draft.read(ObjectId::Group(org.org.org.clone(), group.clone()));
-        if let Some(role) = application.roles.iter().map(|grant| &grant.role).find(|role| Some(*role) == default) {
+        if let Some(role) =
+            application.roles.iter().map(|grant| &grant.role).find(|role| Some(*role) == default)
+        {
             draft.warn(format!("access group `{group}` doesn't narrow what role `{role}` reaches: remove the role for that"));
         }
     } else if application.roles.is_empty() && application.scopes.is_empty() {
@@ -126,7 +179,11 @@ fn in_order(org: &OrgState, given: &[ScopeId]) -> Vec<ScopeId> {
 }
 
 /// A new key: the client made the secret, and only its hash is kept (APP-12).
-fn put_key(draft: &mut Draft<'_>, application: &Application, key: &NewKey) -> Result<(), Rejection> {
+fn put_key(
+    draft: &mut Draft<'_>,
+    application: &Application,
+    key: &NewKey,
+) -> Result<(), Rejection> {
     credentials::check_new(draft.state, &key.id, &key.secret)?;
     let not_after = match key.lasts_ms {
         None => None,
@@ -139,7 +196,10 @@ fn put_key(draft: &mut Draft<'_>, application: &Application, key: &NewKey) -> Re
     draft.put(Object::Credential(Arc::new(Credential {
         id: key.id.clone(),
         label: application.name.clone(),
-        kind: CredentialKind::Application { org: application.org.clone(), application: application.id.clone() },
+        kind: CredentialKind::Application {
+            org: application.org.clone(),
+            application: application.id.clone(),
+        },
         secret: key.secret.clone(),
         revoked: false,
         meta: draft.new_meta(),
@@ -149,16 +209,27 @@ fn put_key(draft: &mut Draft<'_>, application: &Application, key: &NewKey) -> Re
 }
 
 /// A new key; the older ones are revoked at once, or end when the overlap does if they don't end before (APP-19).
-pub(super) fn rotate_key(draft: &mut Draft<'_>, org: &OrgCode, application: &ApplicationId, key: &NewKey, overlap_ms: Option<u64>) -> Result<(), Rejection> {
+pub(super) fn rotate_key(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    application: &ApplicationId,
+    key: &NewKey,
+    overlap_ms: Option<u64>,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let record = state.applications.get(application).ok_or_else(|| not_found::application(application))?;
+    let record =
+        state.applications.get(application).ok_or_else(|| not_found::application(application))?;
     let overlap = overlap_ms.unwrap_or(0);
     if overlap > KEY_MS_MAX {
-        return Err(Rejection::new(RejectionCode::KeyLifetime, format!("{overlap} ms: older keys end within a year")));
+        return Err(Rejection::new(
+            RejectionCode::KeyLifetime,
+            format!("{overlap} ms: older keys end within a year"),
+        ));
     }
     // Only the newest key still has the term that it was made with: an overlap shortens it.
     let newest = draft.state.keys_of(record).max_by_key(|old| old.meta.created_at);
-    let term = newest.and_then(|old| Some(old.bounds.not_after?.0.saturating_sub(old.meta.created_at.0)));
+    let term =
+        newest.and_then(|old| Some(old.bounds.not_after?.0.saturating_sub(old.meta.created_at.0)));
     if let (None, Some(ms)) = (key.lasts_ms, term) {
         let days = ms.div_ceil(24 * 60 * 60 * 1_000);
         draft.warn(format!("key `{}` never ends, and the one before was made for {days} days: rotate with `--key-lasts {days}d` to keep that", key.id));
@@ -167,7 +238,11 @@ pub(super) fn rotate_key(draft: &mut Draft<'_>, org: &OrgCode, application: &App
     for old in draft.state.keys_of(record).filter(|key| !key.revoked) {
         if overlap > 0 && old.bounds.hold(draft.state.clock) {
             let end = old.bounds.not_after.map_or(until, |end| end.min(until));
-            draft.warn(format!("key `{}` goes on letting in for {} min", old.id, end.0.saturating_sub(draft.now().0).div_ceil(60_000)));
+            draft.warn(format!(
+                "key `{}` goes on letting in for {} min",
+                old.id,
+                end.0.saturating_sub(draft.now().0).div_ceil(60_000)
+            ));
         }
         let ended = if overlap == 0 {
             Credential { revoked: true, ..(**old).clone() }
@@ -181,7 +256,11 @@ pub(super) fn rotate_key(draft: &mut Draft<'_>, org: &OrgCode, application: &App
 }
 
 /// Removes an application. Its keys are revoked, and its id is never used again.
-pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &ApplicationId) -> Result<(), Rejection> {
+pub(super) fn remove(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &ApplicationId,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let record = state.applications.get(id).ok_or_else(|| not_found::application(id))?;
     for key in draft.state.keys_of(record).filter(|key| !key.revoked) {
@@ -197,12 +276,20 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
     let platform = &org.after.platform;
     let old = org.old.applications.get(&application.id).map(|old| &**old);
     if old.is_some_and(|old| old.kind != application.kind) {
-        return no(RejectionCode::WrongKind, format!("the type of application `{}` never changes", application.id));
+        return no(
+            RejectionCode::WrongKind,
+            format!("the type of application `{}` never changes", application.id),
+        );
     }
     few("roles", application.roles.len())?;
-    for grant in application.roles.iter().filter(|grant| !old.is_some_and(|old| old.roles.contains(grant))) {
+    for grant in
+        application.roles.iter().filter(|grant| !old.is_some_and(|old| old.roles.contains(grant)))
+    {
         if platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
-            let message = format!("role `{}` is of people and grants an application nothing: give a role of applications", grant.role);
+            let message = format!(
+                "role `{}` is of people and grants an application nothing: give a role of applications",
+                grant.role
+            );
             return no(RejectionCode::InternalOnlyRole, message);
         }
         roles::find(platform, org.new, &grant.role.as_str().into())?;
@@ -211,17 +298,30 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
     few("scopes", application.scopes.len())?;
     let had: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
     let scopes = super::scopes::known(org.after, org.new, &application.scopes, had)?;
-    let inert: Vec<RoleId> = platform.inert_roles.iter().filter(|role| application.inert_roles.contains(role)).cloned().collect();
+    let inert: Vec<RoleId> = platform
+        .inert_roles
+        .iter()
+        .filter(|role| application.inert_roles.contains(role))
+        .cloned()
+        .collect();
     let inert_is_new = old.is_none_or(|old| old.inert_roles != application.inert_roles);
-    if scopes != *application.scopes || !application.roles.is_sorted() || (inert_is_new && inert != *application.inert_roles) {
-        return no(RejectionCode::NotUndoable, format!("what application `{}` holds is not in order", application.id));
+    if scopes != *application.scopes
+        || !application.roles.is_sorted()
+        || (inert_is_new && inert != *application.inert_roles)
+    {
+        return no(
+            RejectionCode::NotUndoable,
+            format!("what application `{}` holds is not in order", application.id),
+        );
     }
     groups::is_allocatable(org.new, application.group.as_ref())
 }
 
 /// Checks that a removed application has no valid keys.
 pub(super) fn unkeyed(new: &State, org: &OrgState, id: &ApplicationId) -> Result<(), Rejection> {
-    let keys = new.credentials_of(ObjectId::Application(org.org.org.clone(), id.clone())).filter(|key| !key.revoked);
+    let keys = new
+        .credentials_of(ObjectId::Application(org.org.org.clone(), id.clone()))
+        .filter(|key| !key.revoked);
     let message = format!("application `{id}` has keys: remove it, which revokes them");
     Rejection::new(RejectionCode::NotUndoable, message).if_any(keys.map(|key| &key.id))
 }

@@ -25,12 +25,27 @@ pub(super) fn resource_unknown<'a>(ids: impl Iterator<Item = &'a ResourceId>) ->
     Rejection::new(RejectionCode::ResourceUnknown, message).with_examples(examples)
 }
 
-pub(super) fn create_resource(draft: &mut Draft<'_>, org: &OrgCode, id: &ResourceId, description: &Arc<str>) -> Result<(), Rejection> {
+pub(super) fn create_resource(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &ResourceId,
+    description: &Arc<str>,
+) -> Result<(), Rejection> {
     if org_of(draft.state, org)?.resources.contains_key(id) {
-        return Err(Rejection::new(RejectionCode::ResourceExists, format!("there is a resource `{id}`")));
+        return Err(Rejection::new(
+            RejectionCode::ResourceExists,
+            format!("there is a resource `{id}`"),
+        ));
     }
-    check_text(description).map_err(|why| Rejection::new(RejectionCode::TextInvalid, format!("the description: {why}")))?;
-    let resource = Resource { org: org.clone(), id: id.clone(), description: description.clone(), meta: draft.new_meta() };
+    check_text(description).map_err(|why| {
+        Rejection::new(RejectionCode::TextInvalid, format!("the description: {why}"))
+    })?;
+    let resource = Resource {
+        org: org.clone(),
+        id: id.clone(),
+        description: description.clone(),
+        meta: draft.new_meta(),
+    };
     draft.put(Object::Resource(Arc::new(resource)));
     Ok(())
 }
@@ -44,7 +59,9 @@ pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
         _other => None,
     };
     let created: Vec<Arc<Resource>> = draft.changes().iter().filter_map(created).collect();
-    let Some(org) = created.first().and_then(|resource| state.orgs.get(&resource.org)) else { return };
+    let Some(org) = created.first().and_then(|resource| state.orgs.get(&resource.org)) else {
+        return;
+    };
     let ids: BTreeSet<&ResourceId> = created.iter().map(|resource| &resource.id).collect();
     let mut named: BTreeMap<&ResourceId, BTreeSet<&str>> = BTreeMap::new();
     for group in org.groups.values().filter(|group| group.kind == GroupKind::Custom) {
@@ -58,13 +75,23 @@ pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
     }
 }
 
-pub(super) fn put_endpoints(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, rows: &[EndpointRow]) -> Result<(), Rejection> {
+pub(super) fn put_endpoints(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    mode: PutMode,
+    rows: &[EndpointRow],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     rows::bounded(rows.len())?;
-    rows::reject(&rows::refused(draft.state, &Command::PutEndpoints { org: org.clone(), mode, rows: rows.to_vec() }))?;
+    rows::reject(&rows::refused(
+        draft.state,
+        &Command::PutEndpoints { org: org.clone(), mode, rows: rows.to_vec() },
+    ))?;
     let (mut done, mut made, mut defined) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for row in rows {
-        let Ok((id, template)) = rows::endpoint_id_in(Some(state), &row.method, &row.path) else { continue };
+        let Ok((id, template)) = rows::endpoint_id_in(Some(state), &row.method, &row.path) else {
+            continue;
+        };
         if !done.insert(id.clone()) {
             continue;
         }
@@ -72,25 +99,48 @@ pub(super) fn put_endpoints(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode,
             && !state.resources.contains_key(resource)
             && made.insert(resource.clone())
         {
-            let resource = Resource { org: org.clone(), id: resource.clone(), description: "".into(), meta: draft.new_meta() };
+            let resource = Resource {
+                org: org.clone(),
+                id: resource.clone(),
+                description: "".into(),
+                meta: draft.new_meta(),
+            };
             draft.put(Object::Resource(Arc::new(resource)));
         }
-        let unknown: Vec<ScopeId> = routes::unknown_scopes(draft.state, state, row).filter(|scope| !was_named(state, &id, scope)).collect();
+        let unknown: Vec<ScopeId> = routes::unknown_scopes(draft.state, state, row)
+            .filter(|scope| !was_named(state, &id, scope))
+            .collect();
         for scope in unknown.into_iter().filter(|scope| defined.insert(scope.clone())) {
             // `warranty_read_own` and `warranty_readOwn` are for one's own instances, as the platform's scopes of such names are.
             let own = ["_own", "Own"].iter().any(|end| scope.as_str().ends_with(end));
-            let scope = Scope { org: org.clone(), id: scope, description: "".into(), own, meta: draft.new_meta() };
+            let scope = Scope {
+                org: org.clone(),
+                id: scope,
+                description: "".into(),
+                own,
+                meta: draft.new_meta(),
+            };
             draft.put(Object::Scope(Arc::new(scope)));
         }
         // An import reports these notes itself, for the whole file.
         if mode != PutMode::Import {
-            template.notes.iter().for_each(|note| draft.warn(format!("{}: {}", template.shown, note.text())));
+            template
+                .notes
+                .iter()
+                .for_each(|note| draft.warn(format!("{}: {}", template.shown, note.text())));
         }
         let mut endpoint = match state.endpoints.get(&id) {
             // The endpoint was created when templates were read differently. It takes the template by which it is matched
             // now.
-            Some(endpoint) if rows::endpoint_id(&endpoint.method, &endpoint.template).is_ok_and(|(today, _)| today != id) => {
-                Endpoint { template: template.shown.into(), matchable: template.matchable, ..(**endpoint).clone() }
+            Some(endpoint)
+                if rows::endpoint_id(&endpoint.method, &endpoint.template)
+                    .is_ok_and(|(today, _)| today != id) =>
+            {
+                Endpoint {
+                    template: template.shown.into(),
+                    matchable: template.matchable,
+                    ..(**endpoint).clone()
+                }
             }
             Some(endpoint) => (**endpoint).clone(),
             None => {
@@ -122,5 +172,8 @@ pub(super) fn put_endpoints(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode,
 
 /// Returns whether an endpoint already lists a scope. Such a scope may have been removed since.
 fn was_named(org: &OrgState, id: &EndpointId, scope: &ScopeId) -> bool {
-    org.endpoints.get(id).and_then(|endpoint| endpoint.routes.as_ref()).is_some_and(|routes| routes.scopes.contains(scope))
+    org.endpoints
+        .get(id)
+        .and_then(|endpoint| endpoint.routes.as_ref())
+        .is_some_and(|routes| routes.scopes.contains(scope))
 }

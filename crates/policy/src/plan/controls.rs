@@ -7,19 +7,26 @@ use super::draft::Draft;
 use super::law::Transition;
 use super::names::Bundles;
 use super::{org as org_of, scopes};
+use crate::limits::CONTROL_SCOPES_MAX;
 use crate::model::command::{Reference, Verb};
 use crate::model::ids::*;
-use crate::limits::CONTROL_SCOPES_MAX;
-use crate::model::not_found;
 use crate::model::name::Name;
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::scopes::find as find_scope;
 use crate::model::state::{CONTROL, OrgState, State};
 
 /// The control that a reference means: the org's own or a predefined one.
-pub(super) fn find(state: &State, org: &OrgState, reference: &Reference) -> Result<ControlId, Rejection> {
-    Bundles::of(state, org, CONTROL).find(&reference.0).and_then(|id| id.parse().ok()).ok_or_else(|| not_found::control(&reference.0))
+pub(super) fn find(
+    state: &State,
+    org: &OrgState,
+    reference: &Reference,
+) -> Result<ControlId, Rejection> {
+    Bundles::of(state, org, CONTROL)
+        .find(&reference.0)
+        .and_then(|id| id.parse().ok())
+        .ok_or_else(|| not_found::control(&reference.0))
 }
 
 /// Returns the audience of a control; `None` if it is for both, or unknown.
@@ -31,11 +38,18 @@ pub(super) fn audience_of(state: &State, org: &OrgState, id: &ControlId) -> Opti
 }
 
 /// Returns a control of the org. Refuses predefined ones, which can't be changed (AC-3).
-fn own<'a>(state: &State, org: &'a OrgState, id: &ControlId) -> Result<&'a Arc<Control>, Rejection> {
+fn own<'a>(
+    state: &State,
+    org: &'a OrgState,
+    id: &ControlId,
+) -> Result<&'a Arc<Control>, Rejection> {
     match (org.controls.get(id), state.platform.control(id.as_str())) {
         (Some(control), _) => Ok(control),
         (None, Some(predefined)) => {
-            let message = format!("access control `{}` is predefined and stays as it is: create a custom one", predefined.name);
+            let message = format!(
+                "access control `{}` is predefined and stays as it is: create a custom one",
+                predefined.name
+            );
             Err(Rejection::new(RejectionCode::BuiltinImmutable, message))
         }
         (None, None) => Err(not_found::control(id.as_str())),
@@ -76,7 +90,12 @@ pub(super) struct Edit<'a> {
 
 /// Edits a custom control. The change affects every group that has the control (AC-7). Scopes that no longer exist stay in
 /// the control until its scopes are edited.
-pub(super) fn edit(draft: &mut Draft<'_>, org: &OrgCode, reference: &Reference, edit: &Edit<'_>) -> Result<(), Rejection> {
+pub(super) fn edit(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    reference: &Reference,
+    edit: &Edit<'_>,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let id = find(draft.state, state, reference)?;
     let mut control = (**own(draft.state, state, &id)?).clone();
@@ -92,10 +111,14 @@ pub(super) fn edit(draft: &mut Draft<'_>, org: &OrgCode, reference: &Reference, 
             Verb::Add => named.extend(present.cloned()),
             Verb::Remove => named = present.filter(|id| !named.contains(id)).cloned().collect(),
         }
-        let (kept, gone): (Vec<ScopeId>, Vec<ScopeId>) = named.into_iter().partition(|id| find_scope(&draft.state.platform, state, id).is_some());
+        let (kept, gone): (Vec<ScopeId>, Vec<ScopeId>) = named
+            .into_iter()
+            .partition(|id| find_scope(&draft.state.platform, state, id).is_some());
         if !gone.is_empty() {
             let gone = gone.iter().map(ScopeId::as_str).collect::<Vec<_>>().join("`, `");
-            draft.warn(format!("no catalogue knows `{gone}` any more: they did nothing, and are dropped"));
+            draft.warn(format!(
+                "no catalogue knows `{gone}` any more: they did nothing, and are dropped"
+            ));
         }
         control.scopes = Arc::new(sorted(kept));
     }
@@ -111,12 +134,28 @@ fn sorted(mut scopes: Vec<ScopeId>) -> Vec<ScopeId> {
 
 /// Removes a custom control. An assigned control needs `force`, which also removes it from all groups in the same entry
 /// (AC-9).
-pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &ControlId, force: bool) -> Result<(), Rejection> {
+pub(super) fn remove(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &ControlId,
+    force: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     own(draft.state, state, id)?;
-    for group in state.control_groups.get(id).into_iter().flatten().filter(|_| force).filter_map(|group| state.user_groups.get(group)) {
-        let controls = group.controls.iter().filter(|grant| grant.control != *id).cloned().collect();
-        draft.put(Object::UserGroup(Arc::new(UserGroup { controls: Arc::new(controls), ..(**group).clone() })));
+    for group in state
+        .control_groups
+        .get(id)
+        .into_iter()
+        .flatten()
+        .filter(|_| force)
+        .filter_map(|group| state.user_groups.get(group))
+    {
+        let controls =
+            group.controls.iter().filter(|grant| grant.control != *id).cloned().collect();
+        draft.put(Object::UserGroup(Arc::new(UserGroup {
+            controls: Arc::new(controls),
+            ..(**group).clone()
+        })));
     }
     Ok(())
 }
@@ -124,7 +163,9 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &ControlId, force
 /// No user group has a control.
 pub(super) fn unassigned(org: &OrgState, id: &ControlId) -> Result<(), Rejection> {
     let groups = org.control_groups.get(id).into_iter().flatten();
-    let message = format!("access control `{id}` is assigned: take it from these user groups first, or force its removal");
+    let message = format!(
+        "access control `{id}` is assigned: take it from these user groups first, or force its removal"
+    );
     Rejection::new(RejectionCode::ControlAssigned, message).if_any(groups)
 }
 
@@ -134,25 +175,54 @@ pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rej
     let no = |code: RejectionCode, message: String| Err(Rejection::new(code, message));
     let old = org.old.controls.get(&control.id);
     if old.is_some_and(|old| old.audience != control.audience) {
-        return no(RejectionCode::AudienceImmutable, format!("whom access control `{}` is for never changes: create another", control.name));
+        return no(
+            RejectionCode::AudienceImmutable,
+            format!("whom access control `{}` is for never changes: create another", control.name),
+        );
     }
     if org.after.platform.control(control.id.as_str()).is_some() {
-        return no(RejectionCode::BuiltinImmutable, format!("access control `{}` is predefined and stays as it is", control.id));
+        return no(
+            RejectionCode::BuiltinImmutable,
+            format!("access control `{}` is predefined and stays as it is", control.id),
+        );
     }
     match control.scopes.len() {
-        0 => return no(RejectionCode::ControlEmpty, format!("access control `{}` needs a scope: name one, or remove the control", control.name)),
+        0 => {
+            return no(
+                RejectionCode::ControlEmpty,
+                format!(
+                    "access control `{}` needs a scope: name one, or remove the control",
+                    control.name
+                ),
+            );
+        }
         n if n > CONTROL_SCOPES_MAX => {
-            return no(RejectionCode::TooMany, format!("{n} scopes: an access control has at most {CONTROL_SCOPES_MAX}, make several"));
+            return no(
+                RejectionCode::TooMany,
+                format!(
+                    "{n} scopes: an access control has at most {CONTROL_SCOPES_MAX}, make several"
+                ),
+            );
         }
         _fits => {}
     }
-    for group in org.new.control_groups.get(&control.id).into_iter().flatten().filter_map(|group| org.new.user_groups.get(group)) {
+    for group in org
+        .new
+        .control_groups
+        .get(&control.id)
+        .into_iter()
+        .flatten()
+        .filter_map(|group| org.new.user_groups.get(group))
+    {
         super::user_groups::scopes_fit(org, group)?;
     }
     let had: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
     if scopes::known(org.after, org.new, &control.scopes, had)? == *control.scopes {
         Ok(())
     } else {
-        no(RejectionCode::ControlEmpty, format!("the scopes of access control `{}` are not in order", control.name))
+        no(
+            RejectionCode::ControlEmpty,
+            format!("the scopes of access control `{}` are not in order", control.name),
+        )
     }
 }

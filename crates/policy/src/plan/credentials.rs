@@ -11,8 +11,8 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, UserId};
-use crate::model::not_found;
 use crate::model::name::Name;
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::place::Bounds;
@@ -21,7 +21,13 @@ use crate::model::state::{OrgState, State};
 /// Users whose credentials a warning names. Of the others it says how many they are.
 const USERS_NAMED: usize = 5;
 
-pub(super) fn create(draft: &mut Draft<'_>, id: &CredentialId, label: &Name, kind: &CredentialKind, secret: &Secret) -> Result<(), Rejection> {
+pub(super) fn create(
+    draft: &mut Draft<'_>,
+    id: &CredentialId,
+    label: &Name,
+    kind: &CredentialKind,
+    secret: &Secret,
+) -> Result<(), Rejection> {
     match kind {
         CredentialKind::Operator => {}
         CredentialKind::EnforcementPoint { org } => {
@@ -29,14 +35,21 @@ pub(super) fn create(draft: &mut Draft<'_>, id: &CredentialId, label: &Name, kin
         }
         CredentialKind::Application { org, application } => {
             if !org_of(draft.state, org)?.applications.contains_key(application) {
-                return Err(Rejection::new(RejectionCode::ApplicationUnknown, format!("there is no application `{application}`")));
+                return Err(Rejection::new(
+                    RejectionCode::ApplicationUnknown,
+                    format!("there is no application `{application}`"),
+                ));
             }
         }
         CredentialKind::Invitation { .. } => {
-            return Err(Rejection::new(RejectionCode::WrongKind, "an invitation is made by `user invite`"));
+            return Err(Rejection::new(
+                RejectionCode::WrongKind,
+                "an invitation is made by `user invite`",
+            ));
         }
         CredentialKind::User { org, user } => {
-            let record = org_of(draft.state, org)?.users.get(user).ok_or_else(|| not_found::user(user))?;
+            let record =
+                org_of(draft.state, org)?.users.get(user).ok_or_else(|| not_found::user(user))?;
             super::users::signs_in(record)?;
             warn_of_its_maker(draft, org_of(draft.state, org)?, user);
         }
@@ -45,29 +58,62 @@ pub(super) fn create(draft: &mut Draft<'_>, id: &CredentialId, label: &Name, kin
 }
 
 /// Creates a credential. Its id and its secret must be new.
-pub(super) fn put(draft: &mut Draft<'_>, id: &CredentialId, label: &Name, kind: &CredentialKind, secret: &Secret, bounds: Bounds) -> Result<(), Rejection> {
+pub(super) fn put(
+    draft: &mut Draft<'_>,
+    id: &CredentialId,
+    label: &Name,
+    kind: &CredentialKind,
+    secret: &Secret,
+    bounds: Bounds,
+) -> Result<(), Rejection> {
     check_new(draft.state, id, secret)?;
-    let credential = Credential { id: id.clone(), label: label.clone(), kind: kind.clone(), secret: secret.clone(), revoked: false, meta: draft.new_meta(), bounds };
+    let credential = Credential {
+        id: id.clone(),
+        label: label.clone(),
+        kind: kind.clone(),
+        secret: secret.clone(),
+        revoked: false,
+        meta: draft.new_meta(),
+        bounds,
+    };
     draft.put(Object::Credential(Arc::new(credential)));
     Ok(())
 }
 
 /// Checks that no credential has this id or this secret, not even a revoked one.
-pub(super) fn check_new(state: &State, id: &CredentialId, secret: &Secret) -> Result<(), Rejection> {
+pub(super) fn check_new(
+    state: &State,
+    id: &CredentialId,
+    secret: &Secret,
+) -> Result<(), Rejection> {
     if state.credentials.contains_key(id) || state.credential_with(secret).is_some() {
-        return Err(Rejection::new(RejectionCode::CredentialExists, format!("credential `{id}`, or one with this secret, exists: all organisations of the cluster share these ids, and none is used again, so choose another")));
+        return Err(Rejection::new(
+            RejectionCode::CredentialExists,
+            format!(
+                "credential `{id}`, or one with this secret, exists: all organisations of the cluster share these ids, and none is used again, so choose another"
+            ),
+        ));
     }
     Ok(())
 }
 
 /// Revokes a credential. Actors can't revoke their own last credential; another person must do it. Warns if an application loses its
 /// last key and is still let in.
-pub(super) fn revoke(draft: &mut Draft<'_>, id: &CredentialId, actor: &Actor) -> Result<(), Rejection> {
+pub(super) fn revoke(
+    draft: &mut Draft<'_>,
+    id: &CredentialId,
+    actor: &Actor,
+) -> Result<(), Rejection> {
     let credential = draft.state.credentials.get(id).ok_or_else(|| not_found::credential(id))?;
     let is_own = *actor == Actor::Credential(id.clone());
-    let another = draft.state.credentials_of(credential.kind.holder()).any(|c| !c.revoked && c.id != *id && c.kind == credential.kind);
+    let another = draft
+        .state
+        .credentials_of(credential.kind.holder())
+        .any(|c| !c.revoked && c.id != *id && c.kind == credential.kind);
     if is_own && !another {
-        let message = format!("`{id}` is the last credential of its holder, and yours: another must revoke it");
+        let message = format!(
+            "`{id}` is the last credential of its holder, and yours: another must revoke it"
+        );
         return Err(Rejection::new(RejectionCode::SelfLockout, message));
     }
     if let CredentialKind::Application { org, application } = &credential.kind
@@ -89,13 +135,19 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
     let (mut users, mut trusted) = (BTreeSet::new(), BTreeSet::new());
     for change in draft.changes() {
         match (&change.before, &change.after) {
-            (Some(Object::User(old)), Some(Object::User(new))) if new.user_type < old.user_type => trusted.extend(change.id()),
+            (Some(Object::User(old)), Some(Object::User(new))) if new.user_type < old.user_type => {
+                trusted.extend(change.id())
+            }
             (_, Some(Object::Settings(new))) if new.approval_required => {
-                let Some(org) = state.orgs.get(&new.org).filter(|org| !org.approval_required()) else { continue };
+                let Some(org) = state.orgs.get(&new.org).filter(|org| !org.approval_required())
+                else {
+                    continue;
+                };
                 for user in org.users.values() {
                     let id = ObjectId::User(new.org.clone(), user.id.clone());
                     // Few people can sign in, and it takes longer to find out what somebody administers.
-                    let approves = state.valid_credentials_of(id.clone()).next().is_some() && AdminRights { state, org, user }.administers();
+                    let approves = state.valid_credentials_of(id.clone()).next().is_some()
+                        && AdminRights { state, org, user }.administers();
                     let among = if approves { &mut trusted } else { &mut users };
                     among.insert(id);
                 }
@@ -107,7 +159,10 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
     if users.is_empty() {
         return;
     }
-    let open = users.into_iter().flat_map(|user| state.credentials_of(user)).filter(|one| is_open_invitation(one));
+    let open = users
+        .into_iter()
+        .flat_map(|user| state.credentials_of(user))
+        .filter(|one| is_open_invitation(one));
     if !revoke_invitations(draft, open).is_empty() {
         draft.warn("invitations that weren't used yet end with this: invite those people again");
     }
@@ -121,12 +176,17 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
 pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     let state = draft.state;
     let stops = |change: &&Change| match (&change.before, &change.after) {
-        (Some(Object::User(old)), Some(Object::User(new))) => (old.active && !new.active) || new.user_type > old.user_type,
+        (Some(Object::User(old)), Some(Object::User(new))) => {
+            (old.active && !new.active) || new.user_type > old.user_type
+        }
         (Some(Object::User(_)), None) => true,
-        (Some(Object::Credential(old)), Some(Object::Credential(new))) => new.revoked && !old.revoked,
+        (Some(Object::Credential(old)), Some(Object::Credential(new))) => {
+            new.revoked && !old.revoked
+        }
         _other => false,
     };
-    let stopped: BTreeSet<ObjectId> = draft.changes().iter().filter(stops).filter_map(Change::id).collect();
+    let stopped: BTreeSet<ObjectId> =
+        draft.changes().iter().filter(stops).filter_map(Change::id).collect();
     let theirs = stopped.iter().flat_map(|id| match id {
         ObjectId::Credential(id) => state.credentials.get(id).into_iter().collect::<Vec<_>>(),
         holder => state.credentials_of(holder.clone()).collect(),
@@ -134,17 +194,25 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     // Whether the holder of a credential may invite; none if nothing is made with it.
     let invites = |one: &Credential| match &one.kind {
         CredentialKind::Operator => Some(true),
-        CredentialKind::User { org, user } => {
-            Some(state.orgs.get(org).and_then(|org| org.users.get(user)).is_some_and(|user| user.user_type != UserType::Standard))
-        }
-        CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => None,
+        CredentialKind::User { org, user } => Some(
+            state
+                .orgs
+                .get(org)
+                .and_then(|org| org.users.get(user))
+                .is_some_and(|user| user.user_type != UserType::Standard),
+        ),
+        CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Application { .. }
+        | CredentialKind::Invitation { .. } => None,
     };
     // Operators, who have no org, make credentials in each.
-    let (mut makers, mut holders) = (BTreeMap::<(Option<&OrgCode>, Arc<str>), bool>::new(), BTreeSet::new());
+    let (mut makers, mut holders) =
+        (BTreeMap::<(Option<&OrgCode>, Arc<str>), bool>::new(), BTreeSet::new());
     for one in theirs {
         if let Some(invites) = invites(one) {
             // A label may look like somebody else's id.
-            let label = (!one.label.as_str().starts_with("user:")).then(|| one.label.as_str().into());
+            let label =
+                (!one.label.as_str().starts_with("user:")).then(|| one.label.as_str().into());
             for name in label.into_iter().chain([one.kind.holder().to_string().into()]) {
                 *makers.entry((one.kind.org(), name)).or_default() |= invites;
             }
@@ -155,20 +223,40 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
         return;
     }
     let viewer = Viewer::of_actor(state, actor);
-    let sees = |one: &Credential| viewer.as_ref().is_none_or(|viewer| visible(viewer, state, &ObjectId::Credential(one.id.clone())));
+    let sees = |one: &Credential| {
+        viewer
+            .as_ref()
+            .is_none_or(|viewer| visible(viewer, state, &ObjectId::Credential(one.id.clone())))
+    };
     // Whether the maker of a credential may invite; none if it is by somebody else.
-    let maker = |one: &Credential| [one.kind.org(), None].into_iter().filter_map(|org| makers.get(&(org, one.meta.created_by.clone())).copied()).max();
-    let open = state.credentials.values().filter(|one| is_open_invitation(one) && maker(one) == Some(true) && sees(one));
+    let maker = |one: &Credential| {
+        [one.kind.org(), None]
+            .into_iter()
+            .filter_map(|org| makers.get(&(org, one.meta.created_by.clone())).copied())
+            .max()
+    };
+    let open = state
+        .credentials
+        .values()
+        .filter(|one| is_open_invitation(one) && maker(one) == Some(true) && sees(one));
     let ended = revoke_invitations(draft, open);
     if !ended.is_empty() {
         let users: Vec<&str> = ended.iter().map(String::as_str).collect();
         draft.warn(format!("invitations by whoever this stops end too, since they may have kept the codes: invite {} again", few(&users)));
     }
-    let lets_in = |one: &Credential| !one.revoked && one.bounds.hold(state.clock) && !is_open_invitation(one);
-    let is_stopped = |one: &Credential| stopped.contains(&ObjectId::Credential(one.id.clone())) || stopped.contains(&one.kind.holder());
+    let lets_in =
+        |one: &Credential| !one.revoked && one.bounds.hold(state.clock) && !is_open_invitation(one);
+    let is_stopped = |one: &Credential| {
+        stopped.contains(&ObjectId::Credential(one.id.clone()))
+            || stopped.contains(&one.kind.holder())
+    };
     // Whoever replaces a credential of their own goes on with this one.
-    let replaces = |one: &Credential| *actor == Actor::Credential(one.id.clone()) && holders.contains(&one.kind.holder());
-    let kept = state.credentials.values().filter(|one| lets_in(one) && maker(one).is_some() && !is_stopped(one) && !replaces(one) && sees(one));
+    let replaces = |one: &Credential| {
+        *actor == Actor::Credential(one.id.clone()) && holders.contains(&one.kind.holder())
+    };
+    let kept = state.credentials.values().filter(|one| {
+        lets_in(one) && maker(one).is_some() && !is_stopped(one) && !replaces(one) && sees(one)
+    });
     let kept: Vec<&str> = kept.map(|one| one.id.as_str()).collect();
     if !kept.is_empty() {
         draft.warn(format!("whoever this stops made credentials that still let in, and may have kept their secrets: rotate or revoke {}", few(&kept)));
@@ -177,14 +265,20 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
 
 /// Revokes invitations, except those that the plan has changed already: an approved change brings its own. Returns the users who could
 /// still have used one.
-fn revoke_invitations<'a>(draft: &mut Draft<'_>, open: impl Iterator<Item = &'a Arc<Credential>>) -> Vec<String> {
+fn revoke_invitations<'a>(
+    draft: &mut Draft<'_>,
+    open: impl Iterator<Item = &'a Arc<Credential>>,
+) -> Vec<String> {
     let done: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Change::id).collect();
     let mut ended = Vec::new();
     for invitation in open.filter(|one| !done.contains(&ObjectId::Credential(one.id.clone()))) {
         if invitation.bounds.hold(draft.state.clock) {
             ended.push(invitation.kind.holder().to_string());
         }
-        draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**invitation).clone() })));
+        draft.put(Object::Credential(Arc::new(Credential {
+            revoked: true,
+            ..(**invitation).clone()
+        })));
     }
     ended
 }
@@ -193,16 +287,26 @@ fn revoke_invitations<'a>(draft: &mut Draft<'_>, open: impl Iterator<Item = &'a 
 pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectId>) {
     let state = draft.state;
     let mut more = 0;
-    for (user, place) in users.into_iter().filter(|user| state.valid_credentials_of(user.clone()).next().is_some()).zip(1..) {
+    for (user, place) in users
+        .into_iter()
+        .filter(|user| state.valid_credentials_of(user.clone()).next().is_some())
+        .zip(1..)
+    {
         if place > USERS_NAMED {
             more += 1;
             continue;
         }
-        let theirs: Vec<&str> = state.valid_credentials_of(user.clone()).map(|one| one.id.as_str()).collect();
-        draft.warn(format!("`{user}` can sign in already, with {}: revoke what isn't theirs", few(&theirs)));
+        let theirs: Vec<&str> =
+            state.valid_credentials_of(user.clone()).map(|one| one.id.as_str()).collect();
+        draft.warn(format!(
+            "`{user}` can sign in already, with {}: revoke what isn't theirs",
+            few(&theirs)
+        ));
     }
     if more > 0 {
-        draft.warn(format!("others who can sign in already: {more}; `credential list` names what they have"));
+        draft.warn(format!(
+            "others who can sign in already: {more}; `credential list` names what they have"
+        ));
     }
 }
 
@@ -211,19 +315,37 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
     let gains = |change: &Change| match (&change.before, &change.after) {
         (Some(Object::User(old)), Some(Object::User(new))) => {
             let (old, new) = (old.more(), new.more());
-            let sets = |of: &UserMore| of.sets.iter().map(|grant| grant.set.clone()).collect::<BTreeSet<_>>();
-            let groups = |of: &UserMore| of.groups.iter().map(|membership| membership.group.clone()).collect::<BTreeSet<_>>();
-            let roles = |of: &UserMore| of.roles.iter().map(|grant| grant.role.clone()).collect::<BTreeSet<_>>();
-            !(sets(new).is_subset(&sets(old)) && groups(new).is_subset(&groups(old)) && roles(new).is_subset(&roles(old)))
+            let sets = |of: &UserMore| {
+                of.sets.iter().map(|grant| grant.set.clone()).collect::<BTreeSet<_>>()
+            };
+            let groups = |of: &UserMore| {
+                of.groups.iter().map(|membership| membership.group.clone()).collect::<BTreeSet<_>>()
+            };
+            let roles = |of: &UserMore| {
+                of.roles.iter().map(|grant| grant.role.clone()).collect::<BTreeSet<_>>()
+            };
+            !(sets(new).is_subset(&sets(old))
+                && groups(new).is_subset(&groups(old))
+                && roles(new).is_subset(&roles(old)))
         }
         _other => false,
     };
     let (state, by) = (draft.state, draft.new_meta().created_by);
     let gaining = draft.changes().iter().filter(|change| gains(change)).filter_map(Change::id);
-    let open = gaining.flat_map(|user| state.credentials_of(user)).filter(|one| is_open_invitation(one) && one.bounds.hold(state.clock));
-    let users: BTreeSet<String> = open.filter(|one| one.meta.created_by != by).map(|one| one.kind.holder().to_string()).collect();
+    let open = gaining
+        .flat_map(|user| state.credentials_of(user))
+        .filter(|one| is_open_invitation(one) && one.bounds.hold(state.clock));
+    let users: BTreeSet<String> = open
+        .filter(|one| one.meta.created_by != by)
+        .map(|one| one.kind.holder().to_string())
+        .collect();
     if !users.is_empty() {
-        let names = users.iter().take(EXAMPLES_MAX).map(|user| format!("`{user}`")).collect::<Vec<_>>().join(", ");
+        let names = users
+            .iter()
+            .take(EXAMPLES_MAX)
+            .map(|user| format!("`{user}`"))
+            .collect::<Vec<_>>()
+            .join(", ");
         draft.warn(format!("somebody else has invited {names}, who haven't signed in yet: whoever has the code gets this too, unless you invite them again"));
     }
 }

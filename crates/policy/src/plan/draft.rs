@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use super::Plan;
+use crate::limits::REVERT_CHANGES_MAX;
 use crate::model::ids::{ObjectId, Revision, Tick};
 use crate::model::object::{Meta, Object};
-use crate::limits::REVERT_CHANGES_MAX;
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::state::State;
 
@@ -23,7 +23,15 @@ pub(super) struct Draft<'a> {
 impl<'a> Draft<'a> {
     pub(super) fn new(state: &'a State, now: Tick, by: Arc<str>) -> Self {
         let revision = Revision(state.revision.0 + 1);
-        Self { state, now, by, revision, changes: Vec::new(), reads: Vec::new(), warnings: Vec::new() }
+        Self {
+            state,
+            now,
+            by,
+            revision,
+            changes: Vec::new(),
+            reads: Vec::new(),
+            warnings: Vec::new(),
+        }
     }
 
     /// Returns the moment of replicated time at which the command is planned.
@@ -44,7 +52,13 @@ impl<'a> Draft<'a> {
 
     /// Like `new_meta`, with another creator. Built-in objects show the vendor (AG-13).
     pub(super) fn new_meta_by(&self, by: Arc<str>) -> Meta {
-        Meta { created_by: by.clone(), created_at: self.now, updated_by: by, updated_at: self.now, revision: self.revision }
+        Meta {
+            created_by: by.clone(),
+            created_at: self.now,
+            updated_by: by,
+            updated_at: self.now,
+            revision: self.revision,
+        }
     }
 
     /// Adds or replaces an object. Does nothing if only its `Meta` differs. Settings that all have their defaults are
@@ -109,7 +123,9 @@ impl<'a> Draft<'a> {
         if changes <= REVERT_CHANGES_MAX {
             return Ok(());
         }
-        let message = format!("this changes {changes} objects, and no undo takes back more than {REVERT_CHANGES_MAX}: take it from some of those who have it first");
+        let message = format!(
+            "this changes {changes} objects, and no undo takes back more than {REVERT_CHANGES_MAX}: take it from some of those who have it first"
+        );
         Err(Rejection::new(RejectionCode::TooMany, message))
     }
 
@@ -122,6 +138,12 @@ impl<'a> Draft<'a> {
         }
         self.reads.sort();
         self.reads.dedup();
-        Plan { changes: self.changes, reads: self.reads, warnings: self.warnings, actor_label, after: None }
+        Plan {
+            changes: self.changes,
+            reads: self.reads,
+            warnings: self.warnings,
+            actor_label,
+            after: None,
+        }
     }
 }

@@ -3,13 +3,15 @@
 
 use std::sync::Arc;
 
+use crate::limits::{REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS};
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::{RequestId, Revision, Tick};
-use crate::limits::{REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS};
-use crate::model::outcome::{AuditRow, Change, Outcome, Recorded, Rejection, RejectionCode, few_warnings};
+use crate::model::outcome::{
+    AuditRow, Change, Outcome, Recorded, Rejection, RejectionCode, few_warnings,
+};
+use crate::model::state::State;
 use crate::plan::plan;
 use crate::plan::time::is_ahead;
-use crate::model::state::State;
 
 /// The result of executing an envelope.
 #[derive(Clone, Debug)]
@@ -39,17 +41,31 @@ pub fn execute(state: &mut State, envelope: &Envelope) -> Executed {
     if is_back {
         // Outcomes of the wrong time were the latest, and what they have displaced may be of any time until now.
         let last_of = |at: u64| RequestId(u128::MAX).remade_at(Tick(at));
-        state.requests_floor = state.requests_floor.clamp(last_of(now.0.saturating_sub(REQUEST_TRAVEL_MS)), last_of(now.0));
+        state.requests_floor = state
+            .requests_floor
+            .clamp(last_of(now.0.saturating_sub(REQUEST_TRAVEL_MS)), last_of(now.0));
     }
-    let mut executed =
-        Executed { outcome: refused_id(RejectionCode::RequestExpired), changes: Vec::new(), row: None, recorded: None, evicted: Vec::new(), repeated: false };
+    let mut executed = Executed {
+        outcome: refused_id(RejectionCode::RequestExpired),
+        changes: Vec::new(),
+        row: None,
+        recorded: None,
+        evicted: Vec::new(),
+        repeated: false,
+    };
     if let Some(earlier) = state.requests.get(&envelope.request_id) {
         executed.repeated = earlier.actor == envelope.actor;
-        executed.outcome = if executed.repeated { earlier.outcome.clone() } else { refused_id(RejectionCode::RequestIdTaken) };
+        executed.outcome = if executed.repeated {
+            earlier.outcome.clone()
+        } else {
+            refused_id(RejectionCode::RequestIdTaken)
+        };
         return executed;
     }
     let made_at = envelope.request_id.made_at();
-    if state.is_forgotten(&envelope.actor, envelope.request_id) || made_at.0 + REQUEST_KEPT_MS < now.0 {
+    if state.is_forgotten(&envelope.actor, envelope.request_id)
+        || made_at.0 + REQUEST_KEPT_MS < now.0
+    {
         return executed;
     }
     if is_ahead(made_at, now) {
@@ -63,21 +79,33 @@ pub fn execute(state: &mut State, envelope: &Envelope) -> Executed {
             if let Some(after) = plan.after {
                 *state = after;
                 state.revision = Revision(state.revision.0 + 1);
-                executed.row = Some(row(state.revision, now, envelope, plan.actor_label, &plan.changes));
+                executed.row =
+                    Some(row(state.revision, now, envelope, plan.actor_label, &plan.changes));
                 executed.changes = plan.changes;
             }
-            Outcome::Committed { revision: state.revision, changed, warnings: few_warnings(plan.warnings) }
+            Outcome::Committed {
+                revision: state.revision,
+                changed,
+                warnings: few_warnings(plan.warnings),
+            }
         }
     };
     // The outcome is stored last.
-    let record = Recorded { actor: envelope.actor.clone(), at: now, outcome: executed.outcome.clone() };
+    let record =
+        Recorded { actor: envelope.actor.clone(), at: now, outcome: executed.outcome.clone() };
     state.remember(envelope.request_id, Arc::new(record));
     executed.recorded = Some(envelope.request_id);
     executed.evicted = evict(state, &envelope.actor, now);
     executed
 }
 
-fn row(revision: Revision, at: Tick, envelope: &Envelope, actor_label: Arc<str>, changes: &[Change]) -> AuditRow {
+fn row(
+    revision: Revision,
+    at: Tick,
+    envelope: &Envelope,
+    actor_label: Arc<str>,
+    changes: &[Change],
+) -> AuditRow {
     AuditRow {
         revision,
         at,
@@ -107,8 +135,12 @@ fn of_org(envelope: &Envelope, changes: &[Change]) -> Option<crate::model::ids::
 fn refused_id(code: RejectionCode) -> Outcome {
     let message = match code {
         RejectionCode::RequestIdTaken => "another actor used this request id: choose a new one",
-        RejectionCode::RequestAhead => "the request id lies more than a minute in the future: set the clock of its maker",
-        _expired => "the request id is older than the outcomes that are kept (24 hours, or fewer where an organisation makes very many changes): choose a new one, or set the clock of its maker",
+        RejectionCode::RequestAhead => {
+            "the request id lies more than a minute in the future: set the clock of its maker"
+        }
+        _expired => {
+            "the request id is older than the outcomes that are kept (24 hours, or fewer where an organisation makes very many changes): choose a new one, or set the clock of its maker"
+        }
     };
     Outcome::Rejected(Rejection::new(code, message))
 }

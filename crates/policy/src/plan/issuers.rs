@@ -39,15 +39,25 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &IssuerId) -> Res
 
 /// Checks that each new or changed issuer is usable, and that no token could belong to two issuers.
 pub(super) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), Rejection> {
-    let invalid = |id: &IssuerId, why: &str| Rejection::new(RejectionCode::IssuerInvalid, format!("issuer `{id}`: {why}"));
+    let invalid = |id: &IssuerId, why: &str| {
+        Rejection::new(RejectionCode::IssuerInvalid, format!("issuer `{id}`: {why}"))
+    };
     let no = |id: &IssuerId, why: &str| Err(invalid(id, why));
     let issuers = &settings.issuers;
     if issuers.len() > ISSUERS_MAX {
-        return Err(Rejection::new(RejectionCode::TooMany, format!("{} issuers: an org has at most {ISSUERS_MAX}", issuers.len())));
+        return Err(Rejection::new(
+            RejectionCode::TooMany,
+            format!("{} issuers: an org has at most {ISSUERS_MAX}", issuers.len()),
+        ));
     }
     for (before, issuer) in std::iter::once(None).chain(issuers.iter().map(Some)).zip(issuers) {
-        if before.is_some_and(|before| before.id >= issuer.id) || issuer.clone().in_order() != *issuer {
-            return no(&issuer.id, "issuers, their audiences and their algorithms are sorted, each once");
+        if before.is_some_and(|before| before.id >= issuer.id)
+            || issuer.clone().in_order() != *issuer
+        {
+            return no(
+                &issuer.id,
+                "issuers, their audiences and their algorithms are sorted, each once",
+            );
         }
     }
     for issuer in issuers.iter().filter(|issuer| org.old.issuer(&issuer.id) != Some(issuer)) {
@@ -55,7 +65,8 @@ pub(super) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), R
             return no(&issuer.id, &why);
         }
         if let KeySource::Url(url) = &issuer.keys {
-            let host = host_of(url).map_err(|why| invalid(&issuer.id, &format!("`{url}`: {why}")))?;
+            let host =
+                host_of(url).map_err(|why| invalid(&issuer.id, &format!("`{url}`: {why}")))?;
             if !org.after.platform.allows_host(host) {
                 let message = format!(
                     "issuer `{}`: nodes fetch keys only from hosts that an operator of the platform has allowed, and `{host}` isn't one: have it allowed, or give the keys as a file",
@@ -64,39 +75,72 @@ pub(super) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), R
                 return Err(Rejection::new(RejectionCode::HostNotAllowed, message));
             }
         }
-        let is_same = |other: &&Issuer| other.id != issuer.id && other.issuer == issuer.issuer && other.audiences.iter().any(|one| issuer.audiences.contains(one));
+        let is_same = |other: &&Issuer| {
+            other.id != issuer.id
+                && other.issuer == issuer.issuer
+                && other.audiences.iter().any(|one| issuer.audiences.contains(one))
+        };
         if let Some(other) = issuers.iter().find(is_same) {
-            return no(&issuer.id, &format!("issuer `{}` has the same name and an audience in common, so a token could name two callers: give each an audience of its own", other.id));
+            return no(
+                &issuer.id,
+                &format!(
+                    "issuer `{}` has the same name and an audience in common, so a token could name two callers: give each an audience of its own",
+                    other.id
+                ),
+            );
         }
     }
     Ok(())
 }
 
 fn fault(issuer: &Issuer) -> Option<String> {
-    let is_text = |text: &Arc<str>| !text.is_empty() && text.len() <= TEXT_CHARS_MAX && !text.chars().any(|c| c.is_control() || c.is_whitespace());
-    if !is_text(&issuer.issuer) || !issuer.audiences.iter().all(is_text) || !issuer.subject.claims().into_iter().all(is_text) {
-        return Some(format!("its name, its audiences and its claims have 1 to {TEXT_CHARS_MAX} characters each, and no blanks"));
+    let is_text = |text: &Arc<str>| {
+        !text.is_empty()
+            && text.len() <= TEXT_CHARS_MAX
+            && !text.chars().any(|c| c.is_control() || c.is_whitespace())
+    };
+    if !is_text(&issuer.issuer)
+        || !issuer.audiences.iter().all(is_text)
+        || !issuer.subject.claims().into_iter().all(is_text)
+    {
+        return Some(format!(
+            "its name, its audiences and its claims have 1 to {TEXT_CHARS_MAX} characters each, and no blanks"
+        ));
     }
     if let Some(claim) = issuer.subject.self_described_claim() {
-        return Some(format!("people choose their `{claim}` themselves, so anybody could call as anybody: name a claim that the issuer vouches for, such as `sub` or `email`"));
+        return Some(format!(
+            "people choose their `{claim}` themselves, so anybody could call as anybody: name a claim that the issuer vouches for, such as `sub` or `email`"
+        ));
     }
     if issuer.audiences.is_empty() || issuer.algorithms.is_empty() {
         return Some("it needs an audience and an algorithm: without them tokens that were made for others would count".to_owned());
     }
     if issuer.audiences.len() > ISSUER_LIST_MAX {
-        return Some(format!("{} audiences: there are at most {ISSUER_LIST_MAX}", issuer.audiences.len()));
+        return Some(format!(
+            "{} audiences: there are at most {ISSUER_LIST_MAX}",
+            issuer.audiences.len()
+        ));
     }
     if issuer.leeway_s > LEEWAY_S_MAX {
-        return Some(format!("{} s: clocks that differ by more than {LEEWAY_S_MAX} s have to be set", issuer.leeway_s));
+        return Some(format!(
+            "{} s: clocks that differ by more than {LEEWAY_S_MAX} s have to be set",
+            issuer.leeway_s
+        ));
     }
     let KeySource::Fixed(keys) = &issuer.keys else { return None };
     if keys.is_empty() || keys.len() > ISSUER_LIST_MAX {
         return Some(format!("{} keys: it has 1 to {ISSUER_LIST_MAX}", keys.len()));
     }
-    if let Some((at, why)) = keys.iter().enumerate().find_map(|(at, key)| Some((at + 1, key.fault()?))) {
+    if let Some((at, why)) =
+        keys.iter().enumerate().find_map(|(at, key)| Some((at + 1, key.fault()?)))
+    {
         return Some(format!("key {at}: {why}"));
     }
-    let is_used = |algorithm: &Algorithm| keys.iter().any(|key| algorithm.fits(&key.numbers) && key.algorithm.is_none_or(|only| only == *algorithm));
+    let is_used = |algorithm: &Algorithm| {
+        keys.iter().any(|key| {
+            algorithm.fits(&key.numbers) && key.algorithm.is_none_or(|only| only == *algorithm)
+        })
+    };
     let idle = issuer.algorithms.iter().find(|algorithm| !is_used(algorithm))?;
     Some(format!("no key is for {idle}: leave that algorithm out, or give its key"))
 }
@@ -111,11 +155,22 @@ pub(super) fn warnings(changes: &[Change]) -> impl Iterator<Item = Arc<str>> + '
     changes.iter().flat_map(move |change| {
         let (before, after) = (issuers(&change.before), issuers(&change.after));
         let gone = before.iter().filter(|old| !after.iter().any(|new| new.id == old.id));
-        let gone = gone.map(|old| format!("tokens of issuer `{}` (`{}`) let nobody in any more", old.id, old.issuer).into());
+        let gone = gone.map(|old| {
+            format!("tokens of issuer `{}` (`{}`) let nobody in any more", old.id, old.issuer)
+                .into()
+        });
         let come = after.iter().filter(|new| !before.contains(new));
         let come = come.map(|new| {
-            let risk = if new.subject.is_chosen() { "; if people can change that name at the issuer, anybody can call as anybody" } else { "" };
-            format!("whoever has a token of issuer `{}` (`{}`) calls as {}{risk}", new.id, new.issuer, new.subject).into()
+            let risk = if new.subject.is_chosen() {
+                "; if people can change that name at the issuer, anybody can call as anybody"
+            } else {
+                ""
+            };
+            format!(
+                "whoever has a token of issuer `{}` (`{}`) calls as {}{risk}",
+                new.id, new.issuer, new.subject
+            )
+            .into()
         });
         gone.chain(come).collect::<Vec<Arc<str>>>()
     })

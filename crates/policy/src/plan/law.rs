@@ -6,7 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{applications, catalogue, controls, groups, issuers, names, proposals, removals, roles, routes, rows, scopes, sets, user_groups, users};
+use super::{
+    applications, catalogue, controls, groups, issuers, names, proposals, removals, roles, routes,
+    rows, scopes, sets, user_groups, users,
+};
 use crate::limits::PLACES_REWRITTEN_MAX;
 use crate::model::ids::*;
 use crate::model::name::check_text;
@@ -41,7 +44,9 @@ pub(super) fn check(before: &State, after: &State, changes: &[Change]) -> Result
     };
     let places: usize = objects.map(named).sum();
     if places > PLACES_REWRITTEN_MAX {
-        let message = format!("the users and user groups that this changes name {places} places and user groups in all, and {PLACES_REWRITTEN_MAX} are the most: change fewer at once");
+        let message = format!(
+            "the users and user groups that this changes name {places} places and user groups in all, and {PLACES_REWRITTEN_MAX} are the most: change fewer at once"
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Change::org).collect();
@@ -55,21 +60,38 @@ pub(super) fn check(before: &State, after: &State, changes: &[Change]) -> Result
 
 impl Transition<'_> {
     fn check(self, changes: &[Change]) -> Result<(), Rejection> {
-        let retires = |change: &Change| matches!((&change.before, &change.after), (_, Some(Object::Retired(_))) | (Some(Object::Retired(_)), None));
+        let retires = |change: &Change| {
+            matches!(
+                (&change.before, &change.after),
+                (_, Some(Object::Retired(_))) | (Some(Object::Retired(_)), None)
+            )
+        };
         // An id is retired when its object is removed, and restored together with it.
         let retiring = if changes.iter().any(retires) { changes } else { &[] };
         let ids = |is_one: fn(&Change) -> bool| -> BTreeSet<String> {
-            retiring.iter().filter(|change| is_one(change)).filter_map(Change::id).map(|id| id.to_string()).collect()
+            retiring
+                .iter()
+                .filter(|change| is_one(change))
+                .filter_map(Change::id)
+                .map(|id| id.to_string())
+                .collect()
         };
-        let (gone, come) = (ids(|change| change.after.is_none()), ids(|change| change.before.is_none()));
+        let (gone, come) =
+            (ids(|change| change.after.is_none()), ids(|change| change.before.is_none()));
         let (mut trees, mut owners, mut members) = (false, false, false);
         for change in changes {
             match (&change.before, &change.after) {
                 (_, Some(Object::Retired(retired))) if !gone.contains(&*retired.what) => {
-                    return Err(Rejection::new(RejectionCode::NotUndoable, format!("`{}` is retired only as it is removed", retired.what)));
+                    return Err(Rejection::new(
+                        RejectionCode::NotUndoable,
+                        format!("`{}` is retired only as it is removed", retired.what),
+                    ));
                 }
                 (Some(Object::Retired(retired)), None) if !come.contains(&*retired.what) => {
-                    let message = format!("`{}` stays retired: what had that id doesn't come back", retired.what);
+                    let message = format!(
+                        "`{}` stays retired: what had that id doesn't come back",
+                        retired.what
+                    );
                     return Err(Rejection::new(RejectionCode::IdRetired, message));
                 }
                 (before, Some(object)) => {
@@ -80,11 +102,21 @@ impl Transition<'_> {
                     trees |= matches!(object, Object::Zone(_) | Object::Concept(_));
                     members |= match (before, object) {
                         (before, Object::User(user)) => {
-                            let had = if let Some(Object::User(before)) = before { &*before.more().groups } else { &[] };
-                            user.more().groups.iter().any(|new| had.binary_search_by(|had| had.group.cmp(&new.group)).is_err())
+                            let had = if let Some(Object::User(before)) = before {
+                                &*before.more().groups
+                            } else {
+                                &[]
+                            };
+                            user.more().groups.iter().any(|new| {
+                                had.binary_search_by(|had| had.group.cmp(&new.group)).is_err()
+                            })
                         }
-                        (Some(Object::Control(before)), Object::Control(control)) => before.scopes != control.scopes,
-                        (Some(Object::UserGroup(before)), Object::UserGroup(group)) => before.controls != group.controls,
+                        (Some(Object::Control(before)), Object::Control(control)) => {
+                            before.scopes != control.scopes
+                        }
+                        (Some(Object::UserGroup(before)), Object::UserGroup(group)) => {
+                            before.controls != group.controls
+                        }
                         (None, Object::UserGroup(group)) => !group.controls.is_empty(),
                         _no_member_gets_more => false,
                     };
@@ -105,7 +137,10 @@ impl Transition<'_> {
             user_groups::members_fit(self)?;
         }
         scopes::validate_use(self, changes)?;
-        let gone = changes.iter().filter(|change| change.after.is_none()).filter_map(|change| change.before.as_ref());
+        let gone = changes
+            .iter()
+            .filter(|change| change.after.is_none())
+            .filter_map(|change| change.before.as_ref());
         let (mut places, mut left) = (BTreeSet::new(), BTreeSet::new());
         for object in gone {
             match object {
@@ -123,41 +158,72 @@ impl Transition<'_> {
     }
 
     fn object(self, object: &Object) -> Result<(), Rejection> {
-        let text = |what: &str, text: &str| check_text(text).map_err(|why| Rejection::new(RejectionCode::TextInvalid, format!("the {what}: {why}")));
+        let text = |what: &str, text: &str| {
+            check_text(text).map_err(|why| {
+                Rejection::new(RejectionCode::TextInvalid, format!("the {what}: {why}"))
+            })
+        };
         match object {
             Object::Store(store) => {
-                if let Some(zone) = store.zone.as_ref().filter(|zone| !self.new.zones.contains_key(*zone)) {
+                if let Some(zone) =
+                    store.zone.as_ref().filter(|zone| !self.new.zones.contains_key(*zone))
+                {
                     return Err(not_found::place(&Place::Zone(zone.clone())));
                 }
-                if let Some(concept) = store.concept.as_ref().filter(|concept| !self.new.concepts.contains_key(*concept)) {
+                if let Some(concept) = store
+                    .concept
+                    .as_ref()
+                    .filter(|concept| !self.new.concepts.contains_key(*concept))
+                {
                     return Err(not_found::place(&Place::Concept(concept.clone())));
                 }
                 groups::is_allocatable(self.new, store.group.as_ref())?;
                 rows::details_fit(store)
             }
-            Object::Till(till) if !self.new.stores.contains_key(&till.store) => Err(not_found::store(&till.store)),
-            Object::Group(group) => text("description", &group.description).and_then(|()| groups::validate(self, group)),
+            Object::Till(till) if !self.new.stores.contains_key(&till.store) => {
+                Err(not_found::store(&till.store))
+            }
+            Object::Group(group) => {
+                text("description", &group.description).and_then(|()| groups::validate(self, group))
+            }
             Object::Resource(resource) => text("description", &resource.description),
             Object::Endpoint(endpoint) => {
-                if let Some(resource) = endpoint.resource.as_ref().filter(|resource| !self.new.resources.contains_key(*resource)) {
+                if let Some(resource) = endpoint
+                    .resource
+                    .as_ref()
+                    .filter(|resource| !self.new.resources.contains_key(*resource))
+                {
                     return Err(catalogue::resource_unknown(std::iter::once(resource)));
                 }
                 routes::validate(self, endpoint)
             }
-            Object::Scope(scope) => text("description", &scope.description).and_then(|()| scopes::validate(self, scope)),
+            Object::Scope(scope) => {
+                text("description", &scope.description).and_then(|()| scopes::validate(self, scope))
+            }
             Object::Entity(entity) => scopes::validate_entity(self, entity),
-            Object::Control(control) => text("description", &control.description).and_then(|()| controls::validate(self, control)),
-            Object::UserGroup(group) => text("description", &group.description).and_then(|()| user_groups::validate(self, group)),
+            Object::Control(control) => text("description", &control.description)
+                .and_then(|()| controls::validate(self, control)),
+            Object::UserGroup(group) => text("description", &group.description)
+                .and_then(|()| user_groups::validate(self, group)),
             Object::User(user) => users::validate(self, user),
-            Object::Set(set) => text("description", &set.description).and_then(|()| sets::validate(self, set)),
-            Object::Role(role) => text("description", &role.description).and_then(|()| roles::validate(self, role)),
+            Object::Set(set) => {
+                text("description", &set.description).and_then(|()| sets::validate(self, set))
+            }
+            Object::Role(role) => {
+                text("description", &role.description).and_then(|()| roles::validate(self, role))
+            }
             Object::Application(application) => {
-                text("source", application.source.as_deref().unwrap_or_default()).and_then(|()| applications::validate(self, application))
+                text("source", application.source.as_deref().unwrap_or_default())
+                    .and_then(|()| applications::validate(self, application))
             }
             Object::Settings(settings) => {
                 text("contact", settings.contact.as_deref().unwrap_or_default())?;
                 issuers::validate(self, settings)?;
-                if settings.approval_required && !self.old.approval_required() { proposals::two_approve(self.after, self.new) } else { Ok(()) }
+                if settings.approval_required && !self.old.approval_required() {
+                    proposals::two_approve(self.after, self.new)
+                } else {
+                    Ok(())
+                }
             }
             Object::Org(_)
             | Object::Zone(_)

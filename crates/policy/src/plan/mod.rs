@@ -20,8 +20,8 @@ mod places;
 mod platform;
 mod proposals;
 mod removals;
-mod routes;
 mod roles;
+mod routes;
 mod rows;
 mod scopes;
 mod sets;
@@ -32,17 +32,17 @@ mod users;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::authority::visibility::{Viewer, visible};
+use crate::authority::{authorize, out_of_reach};
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::{ObjectId, Revision, Tick};
 use crate::model::not_found;
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
-use crate::authority::{authorize, out_of_reach};
-use crate::authority::visibility::{Viewer, visible};
 
-pub(crate) use proposals::outcome as outcome_of_proposal;
 pub(crate) use groups::unallocated;
 pub use objects::{inverse, is_undoable, undoes};
+pub(crate) use proposals::outcome as outcome_of_proposal;
 pub(crate) use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
 
@@ -74,39 +74,71 @@ pub fn plan(state: &State, envelope: &Envelope, now: Tick) -> Result<Plan, Rejec
 }
 
 /// Like `plan`. `proposed` says whether the command comes from a proposal, so that it needs no approval.
-fn planned(state: &State, envelope: &Envelope, now: Tick, proposed: bool) -> Result<Plan, Rejection> {
+fn planned(
+    state: &State,
+    envelope: &Envelope,
+    now: Tick,
+    proposed: bool,
+) -> Result<Plan, Rejection> {
     let actor_label = authorize::authorize(state, envelope)?;
     if !proposed {
         proposals::waits_for_none(state, envelope)?;
     }
     check_reads(state, envelope)?;
     if let Some(reason) = &envelope.reason {
-        crate::model::name::check_text(reason)
-            .map_err(|why| Rejection::new(RejectionCode::TextInvalid, format!("the reason given: {why}")))?;
+        crate::model::name::check_text(reason).map_err(|why| {
+            Rejection::new(RejectionCode::TextInvalid, format!("the reason given: {why}"))
+        })?;
     }
     let mut draft = Draft::new(state, now, actor_label.clone());
     match &envelope.command {
-        Command::InitCluster { cluster, operator } => orgs::init_cluster(&mut draft, cluster, operator)?,
-        Command::CreateOrg { org, name, owner, owner_name } => orgs::create(&mut draft, org, name, owner, owner_name)?,
+        Command::InitCluster { cluster, operator } => {
+            orgs::init_cluster(&mut draft, cluster, operator)?
+        }
+        Command::CreateOrg { org, name, owner, owner_name } => {
+            orgs::create(&mut draft, org, name, owner, owner_name)?
+        }
         Command::EditOrg { org, name } => orgs::edit(&mut draft, org, name)?,
-        Command::SetDefault { org, group, observe } => orgs::set_default(&mut draft, org, group.as_ref(), *observe)?,
+        Command::SetDefault { org, group, observe } => {
+            orgs::set_default(&mut draft, org, group.as_ref(), *observe)?
+        }
         Command::Suspend { target } => orgs::set_active(&mut draft, target, false)?,
         Command::Resume { target } => orgs::set_active(&mut draft, target, true)?,
         Command::PutZones { org, mode, rows } => places::put_zones(&mut draft, org, *mode, rows)?,
-        Command::PutConcepts { org, mode, rows } => places::put_concepts(&mut draft, org, *mode, rows)?,
+        Command::PutConcepts { org, mode, rows } => {
+            places::put_concepts(&mut draft, org, *mode, rows)?
+        }
         Command::PutStores { org, mode, rows } => places::put_stores(&mut draft, org, *mode, rows)?,
         Command::PutTills { org, mode, rows } => places::put_tills(&mut draft, org, *mode, rows)?,
-        Command::CreateResource { org, id, description } => catalogue::create_resource(&mut draft, org, id, description)?,
-        Command::PutEndpoints { org, mode, rows } => catalogue::put_endpoints(&mut draft, org, *mode, rows)?,
-        Command::SetStoresActive { org, stores, active } => orgs::set_stores_active(&mut draft, org, stores, *active)?,
-        Command::MoveTill { org, store, till, to } => removals::move_till(&mut draft, org, store, till, to)?,
+        Command::CreateResource { org, id, description } => {
+            catalogue::create_resource(&mut draft, org, id, description)?
+        }
+        Command::PutEndpoints { org, mode, rows } => {
+            catalogue::put_endpoints(&mut draft, org, *mode, rows)?
+        }
+        Command::SetStoresActive { org, stores, active } => {
+            orgs::set_stores_active(&mut draft, org, stores, *active)?
+        }
+        Command::MoveTill { org, store, till, to } => {
+            removals::move_till(&mut draft, org, store, till, to)?
+        }
         Command::Remove { target, force } => {
             removals::remove(&mut draft, target, *force)?;
             draft.can_be_undone()?;
         }
-        Command::CreateGroup { org, name, description, grants } => groups::create(&mut draft, org, name, description, grants)?,
+        Command::CreateGroup { org, name, description, grants } => {
+            groups::create(&mut draft, org, name, description, grants)?
+        }
         Command::EditGroup { org, group, name, description, cells, widen } => {
-            groups::edit(&mut draft, org, group, name.as_ref(), description.as_ref(), cells, widen)?;
+            groups::edit(
+                &mut draft,
+                org,
+                group,
+                name.as_ref(),
+                description.as_ref(),
+                cells,
+                widen,
+            )?;
         }
         Command::DeactivateGroup { org, group } => groups::deactivate(&mut draft, org, group)?,
         Command::ReactivateGroup { org, group } => groups::reactivate(&mut draft, org, group)?,
@@ -114,7 +146,9 @@ fn planned(state: &State, envelope: &Envelope, now: Tick, proposed: bool) -> Res
             groups::allocate(&mut draft, org, stores, tills, group.as_ref(), *observe)?;
         }
         Command::PutAllocations { org, rows } => groups::put_allocations(&mut draft, org, rows)?,
-        Command::CreateCredential { id, label, kind, secret } => credentials::create(&mut draft, id, label, kind, secret)?,
+        Command::CreateCredential { id, label, kind, secret } => {
+            credentials::create(&mut draft, id, label, kind, secret)?
+        }
         Command::RevokeCredential { id } => credentials::revoke(&mut draft, id, &envelope.actor)?,
         Command::Revert { of, changes } => objects::revert(&mut draft, *of, changes)?,
         Command::Apply { org, changes } => objects::apply(&mut draft, org, changes)?,
@@ -122,16 +156,28 @@ fn planned(state: &State, envelope: &Envelope, now: Tick, proposed: bool) -> Res
         Command::RestoreCluster { incarnation, retired_nodes, operator } => {
             orgs::restore_cluster(&mut draft, *incarnation, retired_nodes, operator.as_ref())?;
         }
-        Command::CreateScope { org, id, description, own } => scopes::create(&mut draft, org, id, description, *own)?,
-        Command::CreateEntity { org, id, name } => scopes::create_entity(&mut draft, org, id, name)?,
+        Command::CreateScope { org, id, description, own } => {
+            scopes::create(&mut draft, org, id, description, *own)?
+        }
+        Command::CreateEntity { org, id, name } => {
+            scopes::create_entity(&mut draft, org, id, name)?
+        }
         Command::CreateControl { org, name, description, audience, scopes } => {
             controls::create(&mut draft, org, name, description, *audience, scopes)?;
         }
         Command::EditControl { org, control, name, description, verb, scopes, audience } => {
-            let edit = controls::Edit { name: name.as_ref(), description: description.as_ref(), verb: *verb, scopes, audience: *audience };
+            let edit = controls::Edit {
+                name: name.as_ref(),
+                description: description.as_ref(),
+                verb: *verb,
+                scopes,
+                audience: *audience,
+            };
             controls::edit(&mut draft, org, control, &edit)?;
         }
-        Command::CreateUserGroup { org, name, description, audience } => user_groups::create(&mut draft, org, name, description, *audience)?,
+        Command::CreateUserGroup { org, name, description, audience } => {
+            user_groups::create(&mut draft, org, name, description, *audience)?
+        }
         Command::EditUserGroup { org, group, name, description } => {
             user_groups::edit(&mut draft, org, group, name.as_ref(), description.as_ref())?;
         }
@@ -139,7 +185,15 @@ fn planned(state: &State, envelope: &Envelope, now: Tick, proposed: bool) -> Res
             user_groups::assign_controls(&mut draft, org, group, *verb, controls, users)?;
         }
         Command::AssignMembers { org, group, verb, users, bounds, applications } => {
-            user_groups::assign_members(&mut draft, org, group, *verb, users, *bounds, applications)?;
+            user_groups::assign_members(
+                &mut draft,
+                org,
+                group,
+                *verb,
+                users,
+                *bounds,
+                applications,
+            )?;
         }
         Command::PutUsers { org, mode, rows } => users::put(&mut draft, org, *mode, rows)?,
         Command::CreateSet { org, name, description, grants, clone_of } => {
@@ -148,33 +202,72 @@ fn planned(state: &State, envelope: &Envelope, now: Tick, proposed: bool) -> Res
         Command::EditSet { org, set, name, description, grants } => {
             sets::edit(&mut draft, org, set, name.as_ref(), description.as_ref(), grants)?;
         }
-        Command::AssignSets { org, user, verb, sets, permissions } => sets::assign(&mut draft, org, user, *verb, sets, permissions)?,
-        Command::AssignUserRoles { org, user, verb, roles } => roles::assign_to_user(&mut draft, org, user, *verb, roles)?,
-        Command::CreateRole { org, id, name, description, rights } => roles::create(&mut draft, org, id, name, description, rights)?,
+        Command::AssignSets { org, user, verb, sets, permissions } => {
+            sets::assign(&mut draft, org, user, *verb, sets, permissions)?
+        }
+        Command::AssignUserRoles { org, user, verb, roles } => {
+            roles::assign_to_user(&mut draft, org, user, *verb, roles)?
+        }
+        Command::CreateRole { org, id, name, description, rights } => {
+            roles::create(&mut draft, org, id, name, description, rights)?
+        }
         Command::EditRole { org, role, name, description, verb, rights } => {
             roles::edit(&mut draft, org, role, name.as_ref(), description.as_ref(), *verb, rights)?;
         }
-        Command::CreateEndpointPrivilege { org, id } => return Err(roles::no_endpoint_privilege(&draft, org, id)),
-        Command::RegisterApplication { .. } => applications::register(&mut draft, &envelope.command)?,
+        Command::CreateEndpointPrivilege { org, id } => {
+            return Err(roles::no_endpoint_privilege(&draft, org, id));
+        }
+        Command::RegisterApplication { .. } => {
+            applications::register(&mut draft, &envelope.command)?
+        }
         Command::EditApplication { .. } => applications::edit(&mut draft, &envelope.command)?,
-        Command::AssignRoles { org, application, verb, roles } => applications::assign(&mut draft, org, application, *verb, roles)?,
-        Command::RotateKey { org, application, key, overlap_ms } => applications::rotate_key(&mut draft, org, application, key, *overlap_ms)?,
+        Command::AssignRoles { org, application, verb, roles } => {
+            applications::assign(&mut draft, org, application, *verb, roles)?
+        }
+        Command::RotateKey { org, application, key, overlap_ms } => {
+            applications::rotate_key(&mut draft, org, application, key, *overlap_ms)?
+        }
         Command::EditSettings { org, contact, least_privilege_registration, approval_required } => {
-            users::edit_settings(&mut draft, org, contact, *least_privilege_registration, *approval_required)?;
+            users::edit_settings(
+                &mut draft,
+                org,
+                contact,
+                *least_privilege_registration,
+                *approval_required,
+            )?;
         }
         Command::PutIssuer { org, issuer } => issuers::put(&mut draft, org, issuer)?,
         Command::RemoveIssuer { org, issuer } => issuers::remove(&mut draft, org, issuer)?,
         Command::BreakGlass { org, stores, group, lasts_ms } => {
-            time::break_glass(&mut draft, org, stores, group, *lasts_ms, envelope.reason.as_deref())?;
+            time::break_glass(
+                &mut draft,
+                org,
+                stores,
+                group,
+                *lasts_ms,
+                envelope.reason.as_deref(),
+            )?;
         }
-        Command::Invite { org, user, id, secret, lasts_ms } => users::invite(&mut draft, org, user, id, secret, *lasts_ms)?,
-        Command::RedeemInvitation { id, label, secret } => users::redeem(&mut draft, id, label, secret, &envelope.actor)?,
+        Command::Invite { org, user, id, secret, lasts_ms } => {
+            users::invite(&mut draft, org, user, id, secret, *lasts_ms)?
+        }
+        Command::RedeemInvitation { id, label, secret } => {
+            users::redeem(&mut draft, id, label, secret, &envelope.actor)?
+        }
         Command::SetPlatform { platform } => platform::set(&mut draft, platform)?,
         Command::Tick { to } => time::tick(&mut draft, *to),
-        Command::Propose { org, command, lasts_ms } => proposals::propose(&mut draft, envelope, org, command, *lasts_ms)?,
-        Command::Approve { org, proposal } => proposals::approve(&mut draft, envelope, org, *proposal)?,
-        Command::Decline { org, proposal } => proposals::decline(&mut draft, envelope, org, *proposal)?,
-        Command::Withdraw { org, proposal } => proposals::withdraw(&mut draft, envelope, org, *proposal)?,
+        Command::Propose { org, command, lasts_ms } => {
+            proposals::propose(&mut draft, envelope, org, command, *lasts_ms)?
+        }
+        Command::Approve { org, proposal } => {
+            proposals::approve(&mut draft, envelope, org, *proposal)?
+        }
+        Command::Decline { org, proposal } => {
+            proposals::decline(&mut draft, envelope, org, *proposal)?
+        }
+        Command::Withdraw { org, proposal } => {
+            proposals::withdraw(&mut draft, envelope, org, *proposal)?
+        }
     }
     credentials::end_invitations(&mut draft);
     credentials::end_invitations_by(&mut draft, &envelope.actor);
@@ -190,7 +283,11 @@ fn planned(state: &State, envelope: &Envelope, now: Tick, proposed: bool) -> Res
             law::check(state, &after, &plan.changes)?;
         }
         if let Command::Apply { org: code, .. } = &envelope.command {
-            plan.warnings.extend(groups::strange_cells(org(state, code)?, org(&after, code)?, &plan.changes));
+            plan.warnings.extend(groups::strange_cells(
+                org(state, code)?,
+                org(&after, code)?,
+                &plan.changes,
+            ));
         }
         authorize::check_self_lockout(state, &after, &envelope.actor)?;
         plan.warnings.extend(proposals::too_few_left(state, &after, &envelope.command));
@@ -209,12 +306,23 @@ fn planned(state: &State, envelope: &Envelope, now: Tick, proposed: bool) -> Res
 fn check_reads(state: &State, envelope: &Envelope) -> Result<(), Rejection> {
     let viewer = Viewer::of_actor(state, &envelope.actor);
     let seen = |id: &ObjectId| viewer.as_ref().is_none_or(|viewer| visible(viewer, state, id));
-    let present = |id: &ObjectId| state.get(id).filter(|_| seen(id)).map_or(Revision(0), |o| o.meta().revision);
-    let moved: Vec<&ObjectId> = envelope.reads.iter().filter(|(id, revision)| present(id) != *revision).map(|(id, _)| id).collect();
+    let present = |id: &ObjectId| {
+        state.get(id).filter(|_| seen(id)).map_or(Revision(0), |o| o.meta().revision)
+    };
+    let moved: Vec<&ObjectId> = envelope
+        .reads
+        .iter()
+        .filter(|(id, revision)| present(id) != *revision)
+        .map(|(id, _)| id)
+        .collect();
     if moved.is_empty() {
         return Ok(());
     }
-    Err(Rejection::new(RejectionCode::Conflict, "what this change was made from has changed since: read it again").with_examples(moved))
+    Err(Rejection::new(
+        RejectionCode::Conflict,
+        "what this change was made from has changed since: read it again",
+    )
+    .with_examples(moved))
 }
 
 /// The org a command is about.

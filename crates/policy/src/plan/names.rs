@@ -10,7 +10,10 @@ use crate::model::name::{Name, confusable, fold, is_visible};
 use crate::model::object::{GroupKind, Object};
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::platform::Platform;
-use crate::model::state::{APPLICATION, CONTROL, EMAIL, GROUP, OrgState, ROLE, SET, State, USER_GROUP, shown_name, unique_name};
+use crate::model::state::{
+    APPLICATION, CONTROL, EMAIL, GROUP, OrgState, ROLE, SET, State, USER_GROUP, shown_name,
+    unique_name,
+};
 
 /// The highest number at the end of an id.
 const NUMBER_MAX: u32 = 99_999;
@@ -38,14 +41,30 @@ impl<'a> Bundles<'a> {
         let (ids, predefined) = match kind {
             GROUP => {
                 let custom = org.groups.values().filter(|group| group.kind == GroupKind::Custom);
-                (texts(custom.map(|group| &group.id)), platform.groups.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect())
+                (
+                    texts(custom.map(|group| &group.id)),
+                    platform
+                        .groups
+                        .iter()
+                        .map(|one| (one.id.as_str(), one.name.as_str()))
+                        .collect(),
+                )
             }
             // The platform has none of these kinds.
             USER_GROUP => (texts(org.user_groups.keys()), Vec::new()),
             APPLICATION => (texts(org.applications.keys()), Vec::new()),
-            CONTROL => (texts(org.controls.keys()), platform.controls.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect()),
-            SET => (texts(org.sets.keys()), platform.sets.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect()),
-            ROLE => (texts(org.roles.keys()), platform.roles.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect()),
+            CONTROL => (
+                texts(org.controls.keys()),
+                platform.controls.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect(),
+            ),
+            SET => (
+                texts(org.sets.keys()),
+                platform.sets.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect(),
+            ),
+            ROLE => (
+                texts(org.roles.keys()),
+                platform.roles.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect(),
+            ),
             _no_bundle => (Vec::new(), Vec::new()),
         };
         Self { org, kind, ids, folded: OnceCell::new(), predefined }
@@ -63,22 +82,36 @@ impl<'a> Bundles<'a> {
 
     /// Finds a bundle's id by a reference. Ids come before names, and the org's own names before the platform's.
     pub(super) fn find(&self, reference: &str) -> Option<String> {
-        let by_id = self.ids.iter().chain(self.predefined.iter().map(|(id, _)| id)).find(|id| **id == reference);
+        let by_id = self
+            .ids
+            .iter()
+            .chain(self.predefined.iter().map(|(id, _)| id))
+            .find(|id| **id == reference);
         by_id.map(|id| (*id).to_owned()).or_else(|| self.named(reference))
     }
 
     /// Finds a bundle's id by its name.
     fn named(&self, name: &str) -> Option<String> {
         let folded = fold(name);
-        let predefined = || self.predefined.iter().find(|(_, name)| fold(name) == folded).map(|(id, _)| (*id).to_owned());
+        let predefined = || {
+            self.predefined
+                .iter()
+                .find(|(_, name)| fold(name) == folded)
+                .map(|(id, _)| (*id).to_owned())
+        };
         self.org.named(self.kind, name).map(|id| id.to_string()).or_else(predefined)
     }
 
     /// Returns whether a bundle of the org has this id or this name, as its id or as its name. The platform's don't count.
     pub(super) fn is_own(&self, id: &str, name: &str) -> bool {
         // The org has copies of the platform's access groups.
-        let is_name = |text: &str| self.org.named(self.kind, text).is_some_and(|id| self.ids.contains(&&**id));
-        self.by_id(&fold(id)).contains(&id) || !self.by_id(&fold(name)).is_empty() || is_name(id) || is_name(name)
+        let is_name = |text: &str| {
+            self.org.named(self.kind, text).is_some_and(|id| self.ids.contains(&&**id))
+        };
+        self.by_id(&fold(id)).contains(&id)
+            || !self.by_id(&fold(name)).is_empty()
+            || is_name(id)
+            || is_name(name)
     }
 
     /// Returns another bundle with this name, with one that can't be told apart from it, or with this name as its id. Also
@@ -88,7 +121,11 @@ impl<'a> Bundles<'a> {
         let named = self.org.confusable(self.kind, name).into_iter().map(|id| (&**id, "name"));
         let by_id = self.by_id(&folded).iter().map(|id| (*id, "id"));
         let predefined = self.predefined.iter().filter_map(|(id, of)| {
-            let what = if confusable(of, name) { Some("name") } else { (fold(id) == folded).then_some("id") };
+            let what = if confusable(of, name) {
+                Some("name")
+            } else {
+                (fold(id) == folded).then_some("id")
+            };
             Some((*id, what?))
         });
         named.chain(by_id).chain(predefined).find(|(id, _)| *id != own)
@@ -96,7 +133,10 @@ impl<'a> Bundles<'a> {
 
     /// Creates the id of a new bundle: its name in lower case with dashes, and a number at the end if that id is taken or
     /// was removed.
-    pub(super) fn id_for<T: std::str::FromStr<Err = BadId>>(&self, name: &Name) -> Result<T, Rejection> {
+    pub(super) fn id_for<T: std::str::FromStr<Err = BadId>>(
+        &self,
+        name: &Name,
+    ) -> Result<T, Rejection> {
         let mut base = String::new();
         for c in fold(name.as_str()).chars() {
             if c.is_ascii_alphanumeric() {
@@ -106,12 +146,15 @@ impl<'a> Bundles<'a> {
             }
         }
         let base: String = base.trim_end_matches('-').chars().take(CODE_CHARS_MAX - 6).collect();
-        let base = if base.is_empty() { self.kind.trim_start_matches("access-").to_owned() } else { base };
+        let base =
+            if base.is_empty() { self.kind.trim_start_matches("access-").to_owned() } else { base };
         let own = name.folded();
         let taken = |id: &str| {
             let folded = fold(id);
             !self.by_id(&folded).is_empty()
-                || self.predefined.iter().any(|(other, of)| other.eq_ignore_ascii_case(id) || (fold(of) == folded && folded != *own))
+                || self.predefined.iter().any(|(other, of)| {
+                    other.eq_ignore_ascii_case(id) || (fold(of) == folded && folded != *own)
+                })
                 || (folded != *own && self.org.named(self.kind, id).is_some())
                 || self.org.retired.contains_key(format!("{}:{id}", self.kind).as_str())
                 || is_held(self.org, self.kind, id)
@@ -123,7 +166,10 @@ impl<'a> Bundles<'a> {
             while taken(&numbered(free)) {
                 // A number has five digits at most, for which the base leaves room.
                 if free > NUMBER_MAX / 2 {
-                    let message = format!("`{name}`: too many {}s have this name with a number, or had it: choose another", self.kind);
+                    let message = format!(
+                        "`{name}`: too many {}s have this name with a number, or had it: choose another",
+                        self.kind
+                    );
                     return Err(Rejection::new(RejectionCode::NameTaken, message));
                 }
                 (last_taken, free) = (free, free * 2);
@@ -152,7 +198,11 @@ fn is_held(org: &OrgState, kind: &str, id: &str) -> bool {
 }
 
 /// Checks that nobody has a bundle already that a plan creates: one that the platform has dropped.
-pub(super) fn check_new(before: &OrgState, platform: &Platform, object: &Object) -> Result<(), Rejection> {
+pub(super) fn check_new(
+    before: &OrgState,
+    platform: &Platform,
+    object: &Object,
+) -> Result<(), Rejection> {
     let (kind, id, is_there) = match object {
         Object::Set(o) => (SET, o.id.as_str(), platform.set(o.id.as_str()).is_some()),
         Object::Role(o) => (ROLE, o.id.as_str(), platform.role(o.id.as_str()).is_some()),
@@ -163,7 +213,9 @@ pub(super) fn check_new(before: &OrgState, platform: &Platform, object: &Object)
         return Ok(());
     }
     let noun = kind.replace('-', " ");
-    let message = format!("some still have a {noun} `{id}` that the platform has dropped, and would get this one: take it from them first, or choose another id");
+    let message = format!(
+        "some still have a {noun} `{id}` that the platform has dropped, and would get this one: take it from them first, or choose another id"
+    );
     Err(Rejection::new(RejectionCode::NameTaken, message))
 }
 
@@ -172,18 +224,31 @@ pub(super) fn check(after: &State, changes: &[Change]) -> Result<(), Rejection> 
     let mut known = BTreeMap::new();
     for change in changes {
         let (Some(object), before) = (&change.after, change.before.as_ref()) else { continue };
-        if let Some(name) = shown_name(object).filter(|name| before.and_then(shown_name) != Some(name) && !is_visible(name.as_str())) {
-            let message = format!("the name of `{}` can't be blank: `{}` shows nothing", object.id(), name.as_str().escape_unicode());
+        if let Some(name) = shown_name(object)
+            .filter(|name| before.and_then(shown_name) != Some(name) && !is_visible(name.as_str()))
+        {
+            let message = format!(
+                "the name of `{}` can't be blank: `{}` shows nothing",
+                object.id(),
+                name.as_str().escape_unicode()
+            );
             return Err(Rejection::new(RejectionCode::NameRequired, message));
         }
-        let Some((kind, id, name)) = unique_name(object).filter(|new| before.and_then(unique_name).as_ref() != Some(new)) else { continue };
+        let Some((kind, id, name)) =
+            unique_name(object).filter(|new| before.and_then(unique_name).as_ref() != Some(new))
+        else {
+            continue;
+        };
         let Some(org) = object.org().and_then(|org| after.orgs.get(org)) else { continue };
-        let bundles = known.entry((&org.org.org, kind)).or_insert_with(|| Bundles::of(after, org, kind));
+        let bundles =
+            known.entry((&org.org.org, kind)).or_insert_with(|| Bundles::of(after, org, kind));
         if let Some((other, what)) = bundles.taken(&name, &id) {
             return Err(taken(kind, other, what, &name));
         }
         // References find ids before names.
-        if before.is_none() && let Some(other) = bundles.named(&id).filter(|other| **other != *id) {
+        if before.is_none()
+            && let Some(other) = bundles.named(&id).filter(|other| **other != *id)
+        {
             return Err(taken(kind, &other, "name", &id));
         }
     }
@@ -194,8 +259,18 @@ pub(super) fn check(after: &State, changes: &[Change]) -> Result<(), Rejection> 
 pub(super) fn taken(kind: &str, other: &str, what: &str, name: &str) -> Rejection {
     if kind == EMAIL {
         // Whoever isn't shown that user must not learn of them like this.
-        return Rejection::new(RejectionCode::EmailTaken, format!("another user has the address `{name}`, or one that looks the same: choose another"));
+        return Rejection::new(
+            RejectionCode::EmailTaken,
+            format!(
+                "another user has the address `{name}`, or one that looks the same: choose another"
+            ),
+        );
     }
     let noun = kind.replace('-', " ");
-    Rejection::new(RejectionCode::NameTaken, format!("{noun} `{other}` has the {what} `{name}`, or one that looks the same: choose another"))
+    Rejection::new(
+        RejectionCode::NameTaken,
+        format!(
+            "{noun} `{other}` has the {what} `{name}`, or one that looks the same: choose another"
+        ),
+    )
 }

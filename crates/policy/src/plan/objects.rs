@@ -35,23 +35,44 @@ pub fn is_undoable(command: &Command, changes: &[Change]) -> bool {
 /// inverted, since undoing a part of it would leave what neither entry takes back.
 fn inverted(changes: &[Change], is_undo: bool) -> Vec<Change> {
     // If nothing else was changed, the command has these changes, and is refused with the reason.
-    let lost = Some(lost(changes)).filter(|lost| !is_undo && !changes.iter().all(|change| is_settled(change, lost))).unwrap_or_default();
+    let lost = Some(lost(changes))
+        .filter(|lost| !is_undo && !changes.iter().all(|change| is_settled(change, lost)))
+        .unwrap_or_default();
     let only_that = changes.iter().all(|change| is_settled(change, &lost));
-    let gone = changes.iter().filter(|change| change.after.is_none()).filter_map(|change| change.before.as_ref());
-    let stores: BTreeSet<&StoreCode> = gone.clone().filter_map(|gone| if let Object::Store(store) = gone { Some(&store.code) } else { None }).collect();
-    let lent = gone.filter_map(|gone| if let Object::Override(lent) = gone { Some((&lent.store, lent)) } else { None });
+    let gone = changes
+        .iter()
+        .filter(|change| change.after.is_none())
+        .filter_map(|change| change.before.as_ref());
+    let stores: BTreeSet<&StoreCode> = gone
+        .clone()
+        .filter_map(|gone| if let Object::Store(store) = gone { Some(&store.code) } else { None })
+        .collect();
+    let lent = gone.filter_map(|gone| {
+        if let Object::Override(lent) = gone { Some((&lent.store, lent)) } else { None }
+    });
     let lent: BTreeMap<&StoreCode, _> = lent.filter(|(store, _)| stores.contains(store)).collect();
     let back = |change: &Change| match (&change.before, &change.after) {
         (Some(Object::Override(ended)), None) if lent.contains_key(&ended.store) => None,
         (Some(Object::Store(store)), None) => {
-            let lent = lent.get(&store.code).filter(|lent| store.group.as_ref() == Some(&lent.group));
-            let before = lent.map(|lent| lent.before.clone().map_or((None, false), |(group, observe)| (Some(group), observe)));
+            let lent =
+                lent.get(&store.code).filter(|lent| store.group.as_ref() == Some(&lent.group));
+            let before = lent.map(|lent| {
+                lent.before.clone().map_or((None, false), |(group, observe)| (Some(group), observe))
+            });
             let (group, observe) = before.unwrap_or_else(|| (store.group.clone(), store.observe));
-            Some(Change { before: None, after: Some(Object::Store(Arc::new(Store { group, observe, ..(**store).clone() }))) })
+            Some(Change {
+                before: None,
+                after: Some(Object::Store(Arc::new(Store { group, observe, ..(**store).clone() }))),
+            })
         }
         _other => Some(change.inverse()),
     };
-    changes.iter().rev().filter(|change| only_that || !is_settled(change, &lost)).filter_map(back).collect()
+    changes
+        .iter()
+        .rev()
+        .filter(|change| only_that || !is_settled(change, &lost))
+        .filter_map(back)
+        .collect()
 }
 
 /// Returns the entry that another entry undoes, directly or by approving a proposed undo.
@@ -76,9 +97,12 @@ fn approved_undo(changes: &[Change]) -> Option<Revision> {
 /// Returns the ids of those who don't come back when an entry is undone: removed users, and removed applications whose keys were
 /// revoked.
 fn lost(changes: &[Change]) -> BTreeSet<String> {
-    let gone: BTreeSet<ObjectId> = changes.iter().filter(|change| change.after.is_none()).filter_map(Change::id).collect();
+    let gone: BTreeSet<ObjectId> =
+        changes.iter().filter(|change| change.after.is_none()).filter_map(Change::id).collect();
     let shut_out = changes.iter().filter_map(|change| match &change.after {
-        Some(Object::Credential(credential)) if credential.revoked => Some(credential.kind.holder()),
+        Some(Object::Credential(credential)) if credential.revoked => {
+            Some(credential.kind.holder())
+        }
         _other => None,
     });
     let users = gone.iter().filter(|id| matches!(id, ObjectId::User(..))).cloned();
@@ -89,23 +113,39 @@ fn lost(changes: &[Change]) -> BTreeSet<String> {
 fn is_settled(change: &Change, lost: &BTreeSet<String>) -> bool {
     match (&change.before, &change.after) {
         (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
-            after.revoked && (is_open_invitation(before) || lost.contains(&before.kind.holder().to_string()))
+            after.revoked
+                && (is_open_invitation(before) || lost.contains(&before.kind.holder().to_string()))
         }
         (None, Some(Object::Retired(retired))) => lost.contains(&*retired.what),
-        (_, after) => change.id().is_some_and(|id| matches!(id, ObjectId::Proposal(..)) || (after.is_none() && lost.contains(&id.to_string()))),
+        (_, after) => change.id().is_some_and(|id| {
+            matches!(id, ObjectId::Proposal(..))
+                || (after.is_none() && lost.contains(&id.to_string()))
+        }),
     }
 }
 
 /// Undoes entry `of`.
-pub(super) fn revert(draft: &mut Draft<'_>, of: Revision, changes: &[Change]) -> Result<(), Rejection> {
+pub(super) fn revert(
+    draft: &mut Draft<'_>,
+    of: Revision,
+    changes: &[Change],
+) -> Result<(), Rejection> {
     // This is checked first, so that an entry that can never be undone is reported as such, whatever has changed since.
     changes.iter().try_for_each(|change| undoable(of, change))?;
     let org = one_org(changes)?;
-    as_seen(draft.state, changes, &format!("entry {of} can't be undone: what it changed has been changed since; undo that first"))?;
+    as_seen(
+        draft.state,
+        changes,
+        &format!(
+            "entry {of} can't be undone: what it changed has been changed since; undo that first"
+        ),
+    )?;
     // A removed user still appears in the audit log as an actor, so nobody else may get that id. Ids of other objects can be
     // used again.
     put(draft, changes, |gone| matches!(gone, Object::User(_)));
-    stores_ending_break_glass(changes).into_iter().for_each(|store| time::settle(draft, &org, store));
+    stores_ending_break_glass(changes)
+        .into_iter()
+        .for_each(|store| time::settle(draft, &org, store));
     tell_lost(draft, &org, of, changes);
     tell_passed(draft, changes);
     Ok(())
@@ -115,28 +155,67 @@ pub(super) fn revert(draft: &mut Draft<'_>, of: Revision, changes: &[Change]) ->
 fn tell_lost(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Change]) {
     let state = draft.state;
     let back: BTreeSet<ObjectId> = changes.iter().filter_map(Change::id).collect();
-    let retired = state.orgs.get(org).into_iter().flat_map(|org| org.retired.values()).filter(|retired| retired.meta.revision == of);
-    let lost = retired.filter(|retired| !back.contains(&ObjectId::Retired(org.clone(), retired.what.clone())));
+    let retired = state
+        .orgs
+        .get(org)
+        .into_iter()
+        .flat_map(|org| org.retired.values())
+        .filter(|retired| retired.meta.revision == of);
+    let lost = retired
+        .filter(|retired| !back.contains(&ObjectId::Retired(org.clone(), retired.what.clone())));
     let lost: Vec<&str> = lost.map(|retired| &*retired.what).collect();
     if !lost.is_empty() {
-        draft.warn(format!("who was removed doesn't come back, nor what let them in: create others for {}", few(&lost)));
+        draft.warn(format!(
+            "who was removed doesn't come back, nor what let them in: create others for {}",
+            few(&lost)
+        ));
     }
 }
 
 /// Applies the changes that make an org what a policy file describes.
-pub(super) fn apply(draft: &mut Draft<'_>, org: &OrgCode, changes: &[Change]) -> Result<(), Rejection> {
+pub(super) fn apply(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    changes: &[Change],
+) -> Result<(), Rejection> {
     changes.iter().try_for_each(documented)?;
     if one_org(changes)? != *org {
-        return Err(Rejection::new(RejectionCode::WrongKind, format!("a change is about another org than `{org}`")));
+        return Err(Rejection::new(
+            RejectionCode::WrongKind,
+            format!("a change is about another org than `{org}`"),
+        ));
     }
-    as_seen(draft.state, changes, "what the difference was taken from has changed since: take it again")?;
+    as_seen(
+        draft.state,
+        changes,
+        "what the difference was taken from has changed since: take it again",
+    )?;
     // Ids of removed objects are retired, except for kinds that nothing refers to after the removal.
-    let unnamed = |gone: &Object| matches!(gone, Object::Resource(_) | Object::Endpoint(_) | Object::Group(_) | Object::Settings(_) | Object::Override(_));
+    let unnamed = |gone: &Object| {
+        matches!(
+            gone,
+            Object::Resource(_)
+                | Object::Endpoint(_)
+                | Object::Group(_)
+                | Object::Settings(_)
+                | Object::Override(_)
+        )
+    };
     // A till that only goes to another store may come back, as after `till move`.
-    let till = |object: &Object| if let Object::Till(till) = object { Some(till.code.clone()) } else { None };
-    let come: BTreeSet<TillCode> = changes.iter().filter(|change| change.before.is_none()).filter_map(|change| till(change.after.as_ref()?)).collect();
-    put(draft, changes, |gone| !unnamed(gone) && !till(gone).is_some_and(|code| come.contains(&code)));
-    stores_ending_break_glass(changes).into_iter().for_each(|store| time::settle(draft, org, store));
+    let till = |object: &Object| {
+        if let Object::Till(till) = object { Some(till.code.clone()) } else { None }
+    };
+    let come: BTreeSet<TillCode> = changes
+        .iter()
+        .filter(|change| change.before.is_none())
+        .filter_map(|change| till(change.after.as_ref()?))
+        .collect();
+    put(draft, changes, |gone| {
+        !unnamed(gone) && !till(gone).is_some_and(|code| come.contains(&code))
+    });
+    stores_ending_break_glass(changes)
+        .into_iter()
+        .for_each(|store| time::settle(draft, org, store));
     let shut_out = shut_out(draft.state, changes);
     tell(draft, changes, &shut_out);
     tell_passed(draft, changes);
@@ -172,7 +251,10 @@ fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
     match changes.len() {
         0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no changes are given")),
         n if n > REVERT_CHANGES_MAX => {
-            return Err(Rejection::new(RejectionCode::TooMany, format!("{n} changes: one entry has at most {REVERT_CHANGES_MAX}")));
+            return Err(Rejection::new(
+                RejectionCode::TooMany,
+                format!("{n} changes: one entry has at most {REVERT_CHANGES_MAX}"),
+            ));
         }
         _fits => {}
     }
@@ -184,7 +266,10 @@ fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
     let first = changes.first().and_then(Change::org);
     match first.filter(|_| changes.iter().all(|change| is_whole(change) && change.org() == first)) {
         Some(org) => Ok(org.clone()),
-        None => Err(Rejection::new(RejectionCode::NotUndoable, "only entries about one org can be undone")),
+        None => Err(Rejection::new(
+            RejectionCode::NotUndoable,
+            "only entries about one org can be undone",
+        )),
     }
 }
 
@@ -197,22 +282,41 @@ fn as_seen(state: &State, changes: &[Change], otherwise: &str) -> Result<(), Rej
         })
     };
     let ids = changes.iter().filter_map(|change| Some((change.id()?, change)));
-    let moved = ids.filter(|(id, change)| blank(state.get(id)) != blank(change.before.clone())).map(|(id, _)| id);
+    let moved = ids
+        .filter(|(id, change)| blank(state.get(id)) != blank(change.before.clone()))
+        .map(|(id, _)| id);
     Rejection::new(RejectionCode::Conflict, otherwise).if_any(moved)
 }
 
 fn undoable(of: Revision, change: &Change) -> Result<(), Rejection> {
-    let no = |why: &str| Err(Rejection::new(RejectionCode::NotUndoable, format!("entry {of} can't be undone: {why}")));
+    let no = |why: &str| {
+        Err(Rejection::new(
+            RejectionCode::NotUndoable,
+            format!("entry {of} can't be undone: {why}"),
+        ))
+    };
     match change.after.as_ref().or(change.before.as_ref()) {
         Some(Object::Cluster(_)) => no("it is about the cluster itself"),
-        Some(Object::Credential(_)) => no("it makes or revokes a key or credential, which is for good: change the rest back by hand"),
-        Some(Object::Platform(_)) => no("the platform's catalogue goes forward only: apply the older one as a new version"),
+        Some(Object::Credential(_)) => no(
+            "it makes or revokes a key or credential, which is for good: change the rest back by hand",
+        ),
+        Some(Object::Platform(_)) => {
+            no("the platform's catalogue goes forward only: apply the older one as a new version")
+        }
         Some(Object::Clock(_)) => no("time doesn't go back"),
-        Some(Object::Proposal(_)) => no("a proposal is approved, declined or withdrawn: propose it again"),
+        Some(Object::Proposal(_)) => {
+            no("a proposal is approved, declined or withdrawn: propose it again")
+        }
         // The inverted change has no reason, and could allocate the group for ever.
-        Some(Object::Override(_)) if change.after.is_some() => no("break-glass needs a reason of its own: break it again"),
-        Some(Object::Org(_)) if change.after.is_none() || change.before.is_none() => no("an org stays: suspend it instead"),
-        Some(Object::User(_)) if change.before.is_none() => no("a user who was taken away doesn't come back: create another"),
+        Some(Object::Override(_)) if change.after.is_some() => {
+            no("break-glass needs a reason of its own: break it again")
+        }
+        Some(Object::Org(_)) if change.after.is_none() || change.before.is_none() => {
+            no("an org stays: suspend it instead")
+        }
+        Some(Object::User(_)) if change.before.is_none() => {
+            no("a user who was taken away doesn't come back: create another")
+        }
         Some(
             Object::Org(_)
             | Object::User(_)
@@ -242,8 +346,12 @@ fn undoable(of: Revision, change: &Change) -> Result<(), Rejection> {
 /// users and applications keep their keys, since no file contains keys.
 fn shut_out(state: &State, changes: &[Change]) -> Vec<Arc<Credential>> {
     let gone = changes.iter().filter(|change| change.after.is_none()).filter_map(Change::id);
-    let let_in = gone.flat_map(|holder| state.credentials_of(holder)).filter(|credential| !credential.revoked);
-    let revoked = let_in.map(|credential| (&credential.id, Arc::new(Credential { revoked: true, ..(**credential).clone() })));
+    let let_in = gone
+        .flat_map(|holder| state.credentials_of(holder))
+        .filter(|credential| !credential.revoked);
+    let revoked = let_in.map(|credential| {
+        (&credential.id, Arc::new(Credential { revoked: true, ..(**credential).clone() }))
+    });
     revoked.collect::<BTreeMap<_, _>>().into_values().collect()
 }
 
@@ -261,7 +369,10 @@ fn tell(draft: &mut Draft<'_>, changes: &[Change], shut_out: &[Arc<Credential>])
     let come: Vec<String> = changes.iter().filter_map(come).collect();
     if !come.is_empty() {
         let names: Vec<&str> = come.iter().map(String::as_str).collect();
-        draft.warn(format!("keys are in no file: make them with `application rotate-key` for {}", few(&names)));
+        draft.warn(format!(
+            "keys are in no file: make them with `application rotate-key` for {}",
+            few(&names)
+        ));
     }
 }
 
@@ -275,21 +386,30 @@ fn tell_passed(draft: &mut Draft<'_>, changes: &[Change]) {
             let had = limits(&change.before);
             limits(&change.after).iter().any(|bounds| is_meant(bounds) && !had.contains(bounds))
         };
-        let ids: Vec<String> = changes.iter().filter(is_new).filter_map(Change::id).map(|id| id.to_string()).collect();
+        let ids: Vec<String> =
+            changes.iter().filter(is_new).filter_map(Change::id).map(|id| id.to_string()).collect();
         if !ids.is_empty() {
             let names: Vec<&str> = ids.iter().map(String::as_str).collect();
             draft.warn(format!("{message} of {}", few(&names)));
         }
     };
-    tell("assignments that have ended already, and so give nothing: see `until`", &|bounds: &Bounds| bounds.not_after.is_some_and(|until| until <= clock));
-    let is_early = |bounds: &Bounds| bounds.hold(clock) && bounds.not_before.is_some_and(|from| now < from);
-    tell("assignments that begin at once, since the clock that judges time limits is ahead: see `from`", &is_early);
+    tell(
+        "assignments that have ended already, and so give nothing: see `until`",
+        &|bounds: &Bounds| bounds.not_after.is_some_and(|until| until <= clock),
+    );
+    let is_early =
+        |bounds: &Bounds| bounds.hold(clock) && bounds.not_before.is_some_and(|from| now < from);
+    tell(
+        "assignments that begin at once, since the clock that judges time limits is ahead: see `from`",
+        &is_early,
+    );
 }
 
 /// Lists the first names, and the number of the others.
 pub(super) fn few(names: &[&str]) -> String {
     const SHOWN: usize = 8;
-    let shown = names.iter().take(SHOWN).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+    let shown =
+        names.iter().take(SHOWN).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
     match names.len().saturating_sub(SHOWN) {
         0 => shown,
         more => format!("{shown} and {more} more"),
@@ -300,16 +420,21 @@ pub(super) fn few(names: &[&str]) -> String {
 /// just as allocating a group does.
 fn stores_ending_break_glass(changes: &[Change]) -> BTreeSet<&StoreCode> {
     let ends = |change: &&Change| match (&change.before, &change.after) {
-        (Some(Object::Store(before)), Some(Object::Store(after))) => (&before.group, before.observe) != (&after.group, after.observe),
+        (Some(Object::Store(before)), Some(Object::Store(after))) => {
+            (&before.group, before.observe) != (&after.group, after.observe)
+        }
         (Some(Object::Store(_) | Object::Override(_)), None) => true,
         (Some(_) | None, Some(_) | None) => false,
     };
-    changes.iter().filter(ends).filter_map(|change| match &change.before {
-        Some(Object::Store(store)) => Some(&store.code),
-        Some(Object::Override(running)) => Some(&running.store),
-        Some(_) | None => None,
-    })
-    .collect()
+    changes
+        .iter()
+        .filter(ends)
+        .filter_map(|change| match &change.before {
+            Some(Object::Store(store)) => Some(&store.code),
+            Some(Object::Override(running)) => Some(&running.store),
+            Some(_) | None => None,
+        })
+        .collect()
 }
 
 /// Checks that a policy file may contain a change. A file can't create or remove orgs, and contains neither credentials nor
@@ -347,7 +472,10 @@ fn documented(change: &Change) -> Result<(), Rejection> {
             | Object::Platform(_)
             | Object::Clock(_)
             | Object::Proposal(_)),
-        ) => Err(Rejection::new(RejectionCode::WrongKind, format!("`{}` can't be put by a document", other.id()))),
+        ) => Err(Rejection::new(
+            RejectionCode::WrongKind,
+            format!("`{}` can't be put by a document", other.id()),
+        )),
         None => Err(Rejection::new(RejectionCode::NothingNamed, "a change has no side")),
     }
 }

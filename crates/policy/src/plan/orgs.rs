@@ -8,8 +8,8 @@ use super::org as org_of;
 use crate::catalogue;
 use crate::model::command::GroupRef;
 use crate::model::ids::*;
-use crate::model::not_found;
 use crate::model::name::Name;
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
@@ -17,13 +17,29 @@ use crate::model::place::{Bounds, Place};
 /// The id of the first operator's credential.
 pub(crate) const FIRST_OPERATOR: &str = "operator-1";
 
-pub(super) fn init_cluster(draft: &mut Draft<'_>, cluster: &Arc<str>, operator: &Secret) -> Result<(), Rejection> {
+pub(super) fn init_cluster(
+    draft: &mut Draft<'_>,
+    cluster: &Arc<str>,
+    operator: &Secret,
+) -> Result<(), Rejection> {
     if draft.state.cluster.is_some() {
-        return Err(Rejection::new(RejectionCode::ClusterInitialised, "the cluster has its first entry"));
+        return Err(Rejection::new(
+            RejectionCode::ClusterInitialised,
+            "the cluster has its first entry",
+        ));
     }
     let meta = draft.new_meta();
-    draft.put(Object::Cluster(Arc::new(Cluster { id: cluster.clone(), incarnation: 1, catalogue: catalogue::VERSION, meta, retired_nodes: Vec::new() })));
-    draft.put(Object::Platform(Arc::new(Platform { meta: draft.new_meta_by(catalogue::VENDOR.into()), ..catalogue::authored() })));
+    draft.put(Object::Cluster(Arc::new(Cluster {
+        id: cluster.clone(),
+        incarnation: 1,
+        catalogue: catalogue::VERSION,
+        meta,
+        retired_nodes: Vec::new(),
+    })));
+    draft.put(Object::Platform(Arc::new(Platform {
+        meta: draft.new_meta_by(catalogue::VENDOR.into()),
+        ..catalogue::authored()
+    })));
     put_operator(draft, FIRST_OPERATOR, "first operator", operator);
     Ok(())
 }
@@ -45,33 +61,70 @@ fn put_operator(draft: &mut Draft<'_>, id: &str, label: &str, secret: &Secret) {
 
 /// Restores the cluster with a new incarnation, so that earlier receipts are refused. An operator who is known already gets
 /// no second credential. Invitations end: some may have been used since the backup was made.
-pub(super) fn restore_cluster(draft: &mut Draft<'_>, incarnation: u64, retired_nodes: &[u64], operator: Option<&Secret>) -> Result<(), Rejection> {
+pub(super) fn restore_cluster(
+    draft: &mut Draft<'_>,
+    incarnation: u64,
+    retired_nodes: &[u64],
+    operator: Option<&Secret>,
+) -> Result<(), Rejection> {
     let Some(cluster) = &draft.state.cluster else {
-        return Err(Rejection::new(RejectionCode::ClusterUninitialised, "the cluster has no first entry yet"));
+        return Err(Rejection::new(
+            RejectionCode::ClusterUninitialised,
+            "the cluster has no first entry yet",
+        ));
     };
     // The incarnation is made from a clock, which may be behind.
     let incarnation = incarnation.max(cluster.incarnation.saturating_add(1));
     let retired: std::collections::BTreeSet<u64> = retired_nodes.iter().copied().collect();
-    draft.put(Object::Cluster(Arc::new(Cluster { incarnation, retired_nodes: retired.into_iter().collect(), ..(**cluster).clone() })));
+    draft.put(Object::Cluster(Arc::new(Cluster {
+        incarnation,
+        retired_nodes: retired.into_iter().collect(),
+        ..(**cluster).clone()
+    })));
     for invitation in draft.state.credentials.values().filter(|one| is_open_invitation(one)) {
-        draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**invitation).clone() })));
+        draft.put(Object::Credential(Arc::new(Credential {
+            revoked: true,
+            ..(**invitation).clone()
+        })));
     }
     if let Some(secret) = operator
         && draft.state.credential_with(secret).is_none_or(|known| known.revoked)
     {
-        put_operator(draft, &format!("operator-{incarnation}"), "operator since the cluster was restored", secret);
+        put_operator(
+            draft,
+            &format!("operator-{incarnation}"),
+            "operator since the cluster was restored",
+            secret,
+        );
     }
     Ok(())
 }
 
 /// An org has an owner (UM-6) and the built-in groups (AG-10) from its first moment.
-pub(super) fn create(draft: &mut Draft<'_>, org: &OrgCode, name: &Name, owner: &UserId, owner_name: &Name) -> Result<(), Rejection> {
+pub(super) fn create(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    name: &Name,
+    owner: &UserId,
+    owner_name: &Name,
+) -> Result<(), Rejection> {
     if draft.state.orgs.contains_key(org) {
         return Err(Rejection::new(RejectionCode::OrgExists, format!("there is an org `{org}`")));
     }
     let meta = draft.new_meta();
-    draft.put(Object::Org(Arc::new(Org { org: org.clone(), name: name.clone(), active: true, default_group: None, meta: meta.clone(), default_observe: false })));
-    for group in catalogue::groups_of(&draft.state.platform, org, &draft.new_meta_by(catalogue::VENDOR.into())) {
+    draft.put(Object::Org(Arc::new(Org {
+        org: org.clone(),
+        name: name.clone(),
+        active: true,
+        default_group: None,
+        meta: meta.clone(),
+        default_observe: false,
+    })));
+    for group in catalogue::groups_of(
+        &draft.state.platform,
+        org,
+        &draft.new_meta_by(catalogue::VENDOR.into()),
+    ) {
         draft.put(Object::Group(Arc::new(group)));
     }
     draft.put(Object::User(Arc::new(User {
@@ -94,7 +147,12 @@ pub(super) fn edit(draft: &mut Draft<'_>, org: &OrgCode, name: &Name) -> Result<
 }
 
 /// Sets the org's default group. This is a single change, whatever the number of stores (AG-20).
-pub(super) fn set_default(draft: &mut Draft<'_>, org: &OrgCode, group: Option<&GroupRef>, observe: bool) -> Result<(), Rejection> {
+pub(super) fn set_default(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    group: Option<&GroupRef>,
+    observe: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let mut record = (*state.org).clone();
     record.default_observe = observe && group.is_some();
@@ -105,7 +163,9 @@ pub(super) fn set_default(draft: &mut Draft<'_>, org: &OrgCode, group: Option<&G
             Some(group.id.clone())
         }
         None => {
-            draft.warn("without a default group, stores that have none of their own are denied everything");
+            draft.warn(
+                "without a default group, stores that have none of their own are denied everything",
+            );
             None
         }
     };
@@ -115,29 +175,53 @@ pub(super) fn set_default(draft: &mut Draft<'_>, org: &OrgCode, group: Option<&G
 
 /// Suspends or resumes an object by its only flag (AG-38). Suspending a zone or a concept closes all stores below it, and
 /// leaves the stores' own flags as they are (AG-37).
-pub(super) fn set_active(draft: &mut Draft<'_>, target: &ObjectId, active: bool) -> Result<(), Rejection> {
+pub(super) fn set_active(
+    draft: &mut Draft<'_>,
+    target: &ObjectId,
+    active: bool,
+) -> Result<(), Rejection> {
     if let Some(org) = target.org() {
         org_of(draft.state, org)?;
     }
     let object = match (target, draft.state.get(target)) {
         (ObjectId::Org(org), None) => return Err(not_found::org(org)),
-        (ObjectId::Org(_), Some(Object::Org(o))) => Object::Org(Arc::new(Org { active, ..(*o).clone() })),
-        (ObjectId::Zone(_, code), None) => return Err(not_found::place(&Place::Zone(code.clone()))),
-        (ObjectId::Zone(..), Some(Object::Zone(o))) => Object::Zone(Arc::new(Zone { suspended: !active, ..(*o).clone() })),
-        (ObjectId::Concept(_, code), None) => return Err(not_found::place(&Place::Concept(code.clone()))),
-        (ObjectId::Concept(..), Some(Object::Concept(o))) => Object::Concept(Arc::new(Concept { suspended: !active, ..(*o).clone() })),
+        (ObjectId::Org(_), Some(Object::Org(o))) => {
+            Object::Org(Arc::new(Org { active, ..(*o).clone() }))
+        }
+        (ObjectId::Zone(_, code), None) => {
+            return Err(not_found::place(&Place::Zone(code.clone())));
+        }
+        (ObjectId::Zone(..), Some(Object::Zone(o))) => {
+            Object::Zone(Arc::new(Zone { suspended: !active, ..(*o).clone() }))
+        }
+        (ObjectId::Concept(_, code), None) => {
+            return Err(not_found::place(&Place::Concept(code.clone())));
+        }
+        (ObjectId::Concept(..), Some(Object::Concept(o))) => {
+            Object::Concept(Arc::new(Concept { suspended: !active, ..(*o).clone() }))
+        }
         (ObjectId::Store(_, code), None) => return Err(not_found::store(code)),
-        (ObjectId::Store(..), Some(Object::Store(o))) => Object::Store(Arc::new(Store { active, ..(*o).clone() })),
+        (ObjectId::Store(..), Some(Object::Store(o))) => {
+            Object::Store(Arc::new(Store { active, ..(*o).clone() }))
+        }
         (ObjectId::Till(_, store, code), None) => return Err(not_found::till(store, code)),
-        (ObjectId::Till(..), Some(Object::Till(o))) => Object::Till(Arc::new(Till { active, ..(*o).clone() })),
+        (ObjectId::Till(..), Some(Object::Till(o))) => {
+            Object::Till(Arc::new(Till { active, ..(*o).clone() }))
+        }
         (ObjectId::User(_, user), None) => return Err(not_found::user(user)),
-        (ObjectId::User(..), Some(Object::User(o))) => Object::User(Arc::new(User { active, ..(*o).clone() })),
+        (ObjectId::User(..), Some(Object::User(o))) => {
+            Object::User(Arc::new(User { active, ..(*o).clone() }))
+        }
         (ObjectId::Application(_, id), None) => return Err(not_found::application(id)),
-        (ObjectId::Application(..), Some(Object::Application(o))) => Object::Application(Arc::new(Application { active, ..(*o).clone() })),
+        (ObjectId::Application(..), Some(Object::Application(o))) => {
+            Object::Application(Arc::new(Application { active, ..(*o).clone() }))
+        }
         (other, _) => {
             return Err(Rejection::new(
                 RejectionCode::WrongKind,
-                format!("`{other}` can't be suspended or resumed: orgs, zones, concepts, stores, tills, users and applications can"),
+                format!(
+                    "`{other}` can't be suspended or resumed: orgs, zones, concepts, stores, tills, users and applications can"
+                ),
             ));
         }
     };
@@ -148,7 +232,10 @@ pub(super) fn set_active(draft: &mut Draft<'_>, target: &ObjectId, active: bool)
 /// Retires a node's id, so that it is never used again. This is part of removing the node.
 pub(super) fn retire_node(draft: &mut Draft<'_>, node: u64) -> Result<(), Rejection> {
     let Some(cluster) = &draft.state.cluster else {
-        return Err(Rejection::new(RejectionCode::ClusterUninitialised, "the cluster has no first entry yet"));
+        return Err(Rejection::new(
+            RejectionCode::ClusterUninitialised,
+            "the cluster has no first entry yet",
+        ));
     };
     let mut record = (**cluster).clone();
     if let Err(at) = record.retired_nodes.binary_search(&node) {
@@ -159,10 +246,20 @@ pub(super) fn retire_node(draft: &mut Draft<'_>, node: u64) -> Result<(), Reject
 }
 
 /// Suspends or resumes several stores, as a batch.
-pub(super) fn set_stores_active(draft: &mut Draft<'_>, org: &OrgCode, stores: &[StoreCode], active: bool) -> Result<(), Rejection> {
+pub(super) fn set_stores_active(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    stores: &[StoreCode],
+    active: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     super::groups::named(state, stores)?;
-    for store in stores.iter().collect::<std::collections::BTreeSet<_>>().into_iter().filter_map(|s| state.stores.get(s)) {
+    for store in stores
+        .iter()
+        .collect::<std::collections::BTreeSet<_>>()
+        .into_iter()
+        .filter_map(|s| state.stores.get(s))
+    {
         draft.put(Object::Store(Arc::new(Store { active, ..(**store).clone() })));
     }
     Ok(())

@@ -21,11 +21,18 @@ fn judged(draft: &Draft<'_>, command: &Command, count: usize) -> Result<(), Reje
 fn name_or_code(name: Option<&Name>, code: &str) -> Result<Name, Rejection> {
     match name {
         Some(name) => Ok(name.clone()),
-        None => code.parse().map_err(|why| Rejection::new(RejectionCode::NameRequired, format!("`{code}` needs a name: {why}"))),
+        None => code.parse().map_err(|why| {
+            Rejection::new(RejectionCode::NameRequired, format!("`{code}` needs a name: {why}"))
+        }),
     }
 }
 
-pub(super) fn put_zones(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, rows: &[ZoneRow]) -> Result<(), Rejection> {
+pub(super) fn put_zones(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    mode: PutMode,
+    rows: &[ZoneRow],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     judged(draft, &Command::PutZones { org: org.clone(), mode, rows: rows.to_vec() }, rows.len())?;
     let mut done = BTreeSet::new();
@@ -50,9 +57,18 @@ pub(super) fn put_zones(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, row
     Ok(())
 }
 
-pub(super) fn put_concepts(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, rows: &[ConceptRow]) -> Result<(), Rejection> {
+pub(super) fn put_concepts(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    mode: PutMode,
+    rows: &[ConceptRow],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    judged(draft, &Command::PutConcepts { org: org.clone(), mode, rows: rows.to_vec() }, rows.len())?;
+    judged(
+        draft,
+        &Command::PutConcepts { org: org.clone(), mode, rows: rows.to_vec() },
+        rows.len(),
+    )?;
     let mut done = BTreeSet::new();
     for row in rows.iter().filter(|r| done.insert(r.code.clone())) {
         let mut concept = match state.concepts.get(&row.code) {
@@ -75,7 +91,12 @@ pub(super) fn put_concepts(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, 
     Ok(())
 }
 
-pub(super) fn put_stores(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, rows: &[StoreRow]) -> Result<(), Rejection> {
+pub(super) fn put_stores(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    mode: PutMode,
+    rows: &[StoreRow],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     judged(draft, &Command::PutStores { org: org.clone(), mode, rows: rows.to_vec() }, rows.len())?;
     let mut done = BTreeSet::new();
@@ -147,7 +168,12 @@ fn put_details(store: &mut Store, row: &StoreRow) {
     store.details = (details != StoreDetails::default()).then(|| Arc::new(details));
 }
 
-pub(super) fn put_tills(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, rows: &[TillRow]) -> Result<(), Rejection> {
+pub(super) fn put_tills(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    mode: PutMode,
+    rows: &[TillRow],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     judged(draft, &Command::PutTills { org: org.clone(), mode, rows: rows.to_vec() }, rows.len())?;
     let mut done = BTreeSet::new();

@@ -8,15 +8,15 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::{Plan, org as org_of, planned};
+use crate::authority::authorize;
+use crate::authority::visibility::{Viewer, visible};
+use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::*;
-use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
 use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
-use crate::authority::authorize;
-use crate::authority::visibility::{Viewer, visible};
 
 /// What to do if an org has owners, and none of them can get at what lets them in.
 const KEYS_LOST: &str = "if the org's owners have lost what lets them in, revoke those credentials: then an operator can invite an owner without approval";
@@ -28,14 +28,24 @@ pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), R
     if !org.approval_required() || !waits(command) {
         return Ok(());
     }
-    let is_operator = || Viewer::of_actor(state, &envelope.actor).is_some_and(|actor| actor.kind == CredentialKind::Operator);
-    let mut message = format!("in org `{}` a second person approves each change: propose `{}`, and let another approve it", org.org.org, command.name());
+    let is_operator = || {
+        Viewer::of_actor(state, &envelope.actor)
+            .is_some_and(|actor| actor.kind == CredentialKind::Operator)
+    };
+    let mut message = format!(
+        "in org `{}` a second person approves each change: propose `{}`, and let another approve it",
+        org.org.org,
+        command.name()
+    );
     if lets_an_owner_in(org, command) && is_operator() {
         // Nobody is left who could approve it.
         if state.owners_who_sign_in(org).next().is_none() {
             return match envelope.reason.as_deref() {
                 Some(reason) if !reason.trim().is_empty() => Ok(()),
-                Some(_) | None => Err(Rejection::new(RejectionCode::ReasonRequired, "no owner can sign in, so this needs no approval; it needs a reason: say why with `--reason`")),
+                Some(_) | None => Err(Rejection::new(
+                    RejectionCode::ReasonRequired,
+                    "no owner can sign in, so this needs no approval; it needs a reason: say why with `--reason`",
+                )),
             };
         }
         message = format!("{message}; {KEYS_LOST}");
@@ -47,7 +57,9 @@ pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), R
 fn lets_an_owner_in(org: &OrgState, command: &Command) -> bool {
     match command {
         Command::Resume { target: ObjectId::Org(_) } => true,
-        Command::Resume { target: ObjectId::User(_, user) } | Command::Invite { user, .. } => org.users.get(user).is_some_and(|user| user.user_type == UserType::Owner),
+        Command::Resume { target: ObjectId::User(_, user) } | Command::Invite { user, .. } => {
+            org.users.get(user).is_some_and(|user| user.user_type == UserType::Owner)
+        }
         _other => false,
     }
 }
@@ -56,17 +68,27 @@ fn lets_an_owner_in(org: &OrgState, command: &Command) -> bool {
 fn waits(command: &Command) -> bool {
     match command {
         // People can't send these commands.
-        Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. } => false,
+        Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. } => {
+            false
+        }
         // These commands are about the platform, or the org has nobody yet who could approve them.
-        Command::CreateOrg { .. } | Command::RetireNode { .. } | Command::SetPlatform { .. } => false,
+        Command::CreateOrg { .. } | Command::RetireNode { .. } | Command::SetPlatform { .. } => {
+            false
+        }
         // Stopping harm must not wait. Going on again can.
-        Command::Suspend { .. } | Command::SetStoresActive { active: false, .. } | Command::RevokeCredential { .. } | Command::RemoveIssuer { .. } => false,
+        Command::Suspend { .. }
+        | Command::SetStoresActive { active: false, .. }
+        | Command::RevokeCredential { .. }
+        | Command::RemoveIssuer { .. } => false,
         // Break-glass is for emergencies. It needs a reason, is prominent in the audit log, and ends by itself.
         Command::BreakGlass { .. } => false,
         // The invitation was approved, or made where no approval was needed; signing in with it is no change of policy.
         Command::RedeemInvitation { .. } => false,
         // These commands are the approval process itself.
-        Command::Propose { .. } | Command::Approve { .. } | Command::Decline { .. } | Command::Withdraw { .. } => false,
+        Command::Propose { .. }
+        | Command::Approve { .. }
+        | Command::Decline { .. }
+        | Command::Withdraw { .. } => false,
         Command::EditOrg { .. }
         | Command::SetDefault { .. }
         | Command::Resume { .. }
@@ -118,10 +140,14 @@ fn waits(command: &Command) -> bool {
 pub(super) fn too_few_left(state: &State, after: &State, command: &Command) -> Option<Arc<str>> {
     let code = match command {
         Command::Suspend { target } => target.org(),
-        Command::RevokeCredential { id } => state.credentials.get(id).and_then(|credential| credential.kind.org()),
+        Command::RevokeCredential { id } => {
+            state.credentials.get(id).and_then(|credential| credential.kind.org())
+        }
         _other => None,
     }?;
-    let [before, left] = [state, after].map(|state| state.orgs.get(code).map_or(0, |org| state.owners_who_sign_in(org).take(2).count()));
+    let [before, left] = [state, after].map(|state| {
+        state.orgs.get(code).map_or(0, |org| state.owners_who_sign_in(org).take(2).count())
+    });
     let warns = after.orgs.get(code)?.approval_required() && before > left;
     let who = if left == 0 { "no owner" } else { "only one owner" };
     warns.then(|| format!("{who} of org `{code}` can sign in now, and changes there take a second person's approval").into())
@@ -143,22 +169,39 @@ pub(super) fn two_approve(state: &State, org: &OrgState) -> Result<(), Rejection
 }
 
 /// Plans a command, and keeps it if it would change anything.
-pub(super) fn propose(draft: &mut Draft<'_>, envelope: &Envelope, org: &OrgCode, command: &Command, lasts_ms: Option<u64>) -> Result<(), Rejection> {
+pub(super) fn propose(
+    draft: &mut Draft<'_>,
+    envelope: &Envelope,
+    org: &OrgCode,
+    command: &Command,
+    lasts_ms: Option<u64>,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let lasts_ms = lasts_ms.unwrap_or(PROPOSAL_MS);
     if lasts_ms == 0 || lasts_ms > PROPOSAL_MS_MAX {
         let days = PROPOSAL_MS_MAX / (24 * 60 * 60 * 1_000);
-        return Err(Rejection::new(RejectionCode::LifetimeInvalid, format!("a proposal waits for some time, and at most {days} days")));
+        return Err(Rejection::new(
+            RejectionCode::LifetimeInvalid,
+            format!("a proposal waits for some time, and at most {days} days"),
+        ));
     }
     let plan = outcome_in(draft.state, envelope, org, command, draft.now())?;
     if state.proposals.len() >= PROPOSALS_MAX {
-        let message = format!("{PROPOSALS_MAX} proposals wait in org `{org}`: approve, decline or withdraw some first");
+        let message = format!(
+            "{PROPOSALS_MAX} proposals wait in org `{org}`: approve, decline or withdraw some first"
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    let maker = Viewer::of_actor(draft.state, &envelope.actor).ok_or_else(|| not_found::proposal(envelope.request_id))?;
+    let maker = Viewer::of_actor(draft.state, &envelope.actor)
+        .ok_or_else(|| not_found::proposal(envelope.request_id))?;
     // Somebody with few rights must not keep all others from proposing.
-    if !maker.sees_all(draft.state, org.as_str()) && state.proposals.values().filter(|one| one.is_by(&maker.kind)).count() >= PROPOSALS_OF_ONE_MAX {
-        let message = format!("{PROPOSALS_OF_ONE_MAX} proposals of yours wait: withdraw some, or have them approved");
+    if !maker.sees_all(draft.state, org.as_str())
+        && state.proposals.values().filter(|one| one.is_by(&maker.kind)).count()
+            >= PROPOSALS_OF_ONE_MAX
+    {
+        let message = format!(
+            "{PROPOSALS_OF_ONE_MAX} proposals of yours wait: withdraw some, or have them approved"
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     if plan.changes.is_empty() {
@@ -181,14 +224,26 @@ pub(super) fn propose(draft: &mut Draft<'_>, envelope: &Envelope, org: &OrgCode,
 }
 
 /// Returns what a proposed command would do if it were approved, for a preview.
-pub(crate) fn outcome(state: &State, envelope: &Envelope, command: &Command, now: Tick) -> Result<Plan, Rejection> {
+pub(crate) fn outcome(
+    state: &State,
+    envelope: &Envelope,
+    command: &Command,
+    now: Tick,
+) -> Result<Plan, Rejection> {
     let Some(org) = command.org() else { return Err(not_of_one_org(command)) };
     outcome_in(state, envelope, org, command, now)
 }
 
-fn outcome_in(state: &State, envelope: &Envelope, org: &OrgCode, command: &Command, now: Tick) -> Result<Plan, Rejection> {
+fn outcome_in(
+    state: &State,
+    envelope: &Envelope,
+    org: &OrgCode,
+    command: &Command,
+    now: Tick,
+) -> Result<Plan, Rejection> {
     proposable(org, command)?;
-    let proposed = Envelope { reads: Vec::new(), job: None, command: command.clone(), ..envelope.clone() };
+    let proposed =
+        Envelope { reads: Vec::new(), job: None, command: command.clone(), ..envelope.clone() };
     planned(state, &proposed, now, true)
 }
 
@@ -206,9 +261,10 @@ fn proposable(org: &OrgCode, command: &Command) -> Result<(), Rejection> {
         | Command::RestoreCluster { .. }
         | Command::SetPlatform { .. }
         | Command::RedeemInvitation { .. }
-        | Command::RevokeCredential { .. } => {
-            Err(Rejection::new(RejectionCode::WrongKind, format!("`{}` can't be proposed: it is done at once, or not at all", command.name())))
-        }
+        | Command::RevokeCredential { .. } => Err(Rejection::new(
+            RejectionCode::WrongKind,
+            format!("`{}` can't be proposed: it is done at once, or not at all", command.name()),
+        )),
         other => match other.org() {
             Some(of) if of == org => Ok(()),
             Some(of) => Err(not_found::org(of)),
@@ -218,19 +274,28 @@ fn proposable(org: &OrgCode, command: &Command) -> Result<(), Rejection> {
 }
 
 fn not_of_one_org(command: &Command) -> Rejection {
-    Rejection::new(RejectionCode::WrongKind, format!("`{}` can't be proposed: it is about no org", command.name()))
+    Rejection::new(
+        RejectionCode::WrongKind,
+        format!("`{}` can't be proposed: it is about no org", command.name()),
+    )
 }
 
 /// Approves another person's proposal. The proposed changes, made with the proposer's rights, and the removal of the
 /// proposal are one entry.
-pub(super) fn approve(draft: &mut Draft<'_>, envelope: &Envelope, org: &OrgCode, id: RequestId) -> Result<(), Rejection> {
+pub(super) fn approve(
+    draft: &mut Draft<'_>,
+    envelope: &Envelope,
+    org: &OrgCode,
+    id: RequestId,
+) -> Result<(), Rejection> {
     let (proposal, checker) = found(draft.state, &envelope.actor, org, id)?;
     if proposal.is_by(&checker.kind) {
         return Err(own(&proposal, "another person approves it, or you withdraw it"));
     }
     let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
     // The approver must be allowed to run the command too, and sees no more in its warnings than they may.
-    let Plan { warnings, .. } = planned(draft.state, &as_of(envelope.actor.clone()), draft.now(), true)?;
+    let Plan { warnings, .. } =
+        planned(draft.state, &as_of(envelope.actor.clone()), draft.now(), true)?;
     let plan = planned(draft.state, &as_of(Actor::Credential(proposal.maker.clone())), draft.now(), true).map_err(|rejection| {
         let by = &proposal.meta.created_by;
         // A credential is revoked when somebody else may have it, so what it proposed isn't taken for its holder's word.
@@ -251,7 +316,12 @@ pub(super) fn approve(draft: &mut Draft<'_>, envelope: &Envelope, org: &OrgCode,
 }
 
 /// Declines another person's proposal. The reason is shown to the proposer.
-pub(super) fn decline(draft: &mut Draft<'_>, envelope: &Envelope, org: &OrgCode, id: RequestId) -> Result<(), Rejection> {
+pub(super) fn decline(
+    draft: &mut Draft<'_>,
+    envelope: &Envelope,
+    org: &OrgCode,
+    id: RequestId,
+) -> Result<(), Rejection> {
     let (proposal, checker) = found(draft.state, &envelope.actor, org, id)?;
     if proposal.is_by(&checker.kind) {
         return Err(own(&proposal, "withdraw it instead"));
@@ -260,19 +330,33 @@ pub(super) fn decline(draft: &mut Draft<'_>, envelope: &Envelope, org: &OrgCode,
     authorize::authorize(draft.state, &as_of(envelope.actor.clone()))?;
     // Whoever couldn't make the change has no say in it, unless its maker couldn't make it any more either.
     if let Err(no) = planned(draft.state, &as_of(envelope.actor.clone()), draft.now(), true)
-        && planned(draft.state, &as_of(Actor::Credential(proposal.maker.clone())), draft.now(), true).is_ok()
+        && planned(
+            draft.state,
+            &as_of(Actor::Credential(proposal.maker.clone())),
+            draft.now(),
+            true,
+        )
+        .is_ok()
     {
         return Err(no);
     }
     if envelope.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
-        return Err(Rejection::new(RejectionCode::ReasonRequired, "its maker is to know why: say so with `--reason`"));
+        return Err(Rejection::new(
+            RejectionCode::ReasonRequired,
+            "its maker is to know why: say so with `--reason`",
+        ));
     }
     draft.remove(&ObjectId::Proposal(org.clone(), id));
     Ok(())
 }
 
 /// Withdraws a proposal of the actor's own. The actor may use another credential than the one that proposed it.
-pub(super) fn withdraw(draft: &mut Draft<'_>, envelope: &Envelope, org: &OrgCode, id: RequestId) -> Result<(), Rejection> {
+pub(super) fn withdraw(
+    draft: &mut Draft<'_>,
+    envelope: &Envelope,
+    org: &OrgCode,
+    id: RequestId,
+) -> Result<(), Rejection> {
     let (proposal, person) = found(draft.state, &envelope.actor, org, id)?;
     if !proposal.is_by(&person.kind) {
         let message = format!("`{}` proposed it: decline it instead", proposal.meta.created_by);
@@ -295,16 +379,28 @@ fn proposed_by(proposal: &Proposal, actor: Actor, proposed_at: Tick) -> Envelope
 }
 
 /// Returns a proposal, if it exists and the actor sees it.
-fn found(state: &State, actor: &Actor, org: &OrgCode, id: RequestId) -> Result<(Arc<Proposal>, Viewer), Rejection> {
+fn found(
+    state: &State,
+    actor: &Actor,
+    org: &OrgCode,
+    id: RequestId,
+) -> Result<(Arc<Proposal>, Viewer), Rejection> {
     let proposal = org_of(state, org)?.proposals.get(&id).cloned();
-    let viewer = Viewer::of_actor(state, actor).filter(|viewer| visible(viewer, state, &ObjectId::Proposal(org.clone(), id)));
+    let viewer = Viewer::of_actor(state, actor)
+        .filter(|viewer| visible(viewer, state, &ObjectId::Proposal(org.clone(), id)));
     proposal.zip(viewer).ok_or_else(|| not_found::proposal(id))
 }
 
 fn own(proposal: &Proposal, remedy: &str) -> Rejection {
     if proposal.user.is_none() {
-        let message = format!("a platform operator proposed `{}`, and operators count as one person: an owner of the org decides, or an operator withdraws it; {KEYS_LOST}", proposal.id);
+        let message = format!(
+            "a platform operator proposed `{}`, and operators count as one person: an owner of the org decides, or an operator withdraws it; {KEYS_LOST}",
+            proposal.id
+        );
         return Rejection::new(RejectionCode::SelfApproval, message);
     }
-    Rejection::new(RejectionCode::SelfApproval, format!("you proposed `{}` yourself: {remedy}", proposal.id))
+    Rejection::new(
+        RejectionCode::SelfApproval,
+        format!("you proposed `{}` yourself: {remedy}", proposal.id),
+    )
 }

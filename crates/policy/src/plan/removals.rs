@@ -14,12 +14,19 @@ use crate::model::place::Place;
 use crate::model::state::OrgState;
 
 /// Removes an object, if its kind can be removed.
-pub(super) fn remove(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> Result<(), Rejection> {
+pub(super) fn remove(
+    draft: &mut Draft<'_>,
+    target: &ObjectId,
+    force: bool,
+) -> Result<(), Rejection> {
     match target {
         ObjectId::Zone(org, code) => {
             let org = org_of(draft.state, org)?;
             if !org.zones.contains_key(code) {
-                return Err(Rejection::new(RejectionCode::ZoneUnknown, format!("there is no zone `{code}`")));
+                return Err(Rejection::new(
+                    RejectionCode::ZoneUnknown,
+                    format!("there is no zone `{code}`"),
+                ));
             }
             forget(draft, org, &Place::Zone(code.clone()), force);
             retire(draft, target);
@@ -27,7 +34,10 @@ pub(super) fn remove(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> R
         ObjectId::Concept(org, code) => {
             let org = org_of(draft.state, org)?;
             if !org.concepts.contains_key(code) {
-                return Err(Rejection::new(RejectionCode::ConceptUnknown, format!("there is no concept `{code}`")));
+                return Err(Rejection::new(
+                    RejectionCode::ConceptUnknown,
+                    format!("there is no concept `{code}`"),
+                ));
             }
             forget(draft, org, &Place::Concept(code.clone()), force);
             retire(draft, target);
@@ -46,7 +56,10 @@ pub(super) fn remove(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> R
         }
         ObjectId::Endpoint(org, id) => {
             if !org_of(draft.state, org)?.endpoints.contains_key(id) {
-                return Err(Rejection::new(RejectionCode::EndpointUnknown, format!("there is no endpoint `{id}`")));
+                return Err(Rejection::new(
+                    RejectionCode::EndpointUnknown,
+                    format!("there is no endpoint `{id}`"),
+                ));
             }
         }
         ObjectId::Role(org, id) => {
@@ -93,7 +106,9 @@ pub(super) fn remove(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> R
         | ObjectId::Retired(..) => {
             return Err(Rejection::new(
                 RejectionCode::WrongKind,
-                format!("`{target}` can't be removed: it can be suspended, deactivated or revoked, if anything"),
+                format!(
+                    "`{target}` can't be removed: it can be suspended, deactivated or revoked, if anything"
+                ),
             ));
         }
     }
@@ -102,7 +117,12 @@ pub(super) fn remove(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> R
 }
 
 /// Removes a store. A store with tills needs `force`, which removes the tills in the same entry (AG-37).
-fn remove_store(draft: &mut Draft<'_>, org: &OrgCode, code: &StoreCode, force: bool) -> Result<(), Rejection> {
+fn remove_store(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    code: &StoreCode,
+    force: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !state.stores.contains_key(code) {
         return Err(not_found::store(code));
@@ -135,20 +155,33 @@ fn forget(draft: &mut Draft<'_>, org: &OrgState, place: &Place, force: bool) {
     }
     for group in groups {
         let without = |grant: &ControlGrant| {
-            let places: Vec<Place> = grant.places.iter().filter(|other| *other != place).cloned().collect();
-            (grant.places.is_empty() || !places.is_empty()).then(|| ControlGrant { places, ..grant.clone() })
+            let places: Vec<Place> =
+                grant.places.iter().filter(|other| *other != place).cloned().collect();
+            (grant.places.is_empty() || !places.is_empty())
+                .then(|| ControlGrant { places, ..grant.clone() })
         };
         let controls = group.controls.iter().filter_map(without).collect();
-        draft.put(Object::UserGroup(Arc::new(UserGroup { controls: Arc::new(controls), ..(**group).clone() })));
+        draft.put(Object::UserGroup(Arc::new(UserGroup {
+            controls: Arc::new(controls),
+            ..(**group).clone()
+        })));
     }
 }
 
 /// Returns the users and user groups whose assignments name one of these places.
-fn naming<'a>(org: &'a OrgState, places: &BTreeSet<Place>) -> (Vec<&'a Arc<User>>, Vec<&'a Arc<UserGroup>>) {
+fn naming<'a>(
+    org: &'a OrgState,
+    places: &BTreeSet<Place>,
+) -> (Vec<&'a Arc<User>>, Vec<&'a Arc<UserGroup>>) {
     let any = |named: &[Place]| named.iter().any(|place| places.contains(place));
-    let named = |more: &UserMore| any(&more.places) || more.sets.iter().any(|grant| any(&grant.places));
+    let named =
+        |more: &UserMore| any(&more.places) || more.sets.iter().any(|grant| any(&grant.places));
     let users = org.users.values().filter(|user| named(user.more())).collect();
-    let groups = org.user_groups.values().filter(|group| group.controls.iter().any(|grant| any(&grant.places))).collect();
+    let groups = org
+        .user_groups
+        .values()
+        .filter(|group| group.controls.iter().any(|grant| any(&grant.places)))
+        .collect();
     (users, groups)
 }
 
@@ -156,46 +189,88 @@ fn naming<'a>(org: &'a OrgState, places: &BTreeSet<Place>) -> (Vec<&'a Arc<User>
 pub(super) fn unnamed(org: &OrgState, places: &BTreeSet<Place>) -> Result<(), Rejection> {
     let Some(place) = places.first() else { return Ok(()) };
     let (users, groups) = naming(org, places);
-    let by = users.iter().map(|user| format!("user:{}", user.id)).chain(groups.iter().map(|group| format!("user-group:{}", group.id)));
+    let by = users
+        .iter()
+        .map(|user| format!("user:{}", user.id))
+        .chain(groups.iter().map(|group| format!("user-group:{}", group.id)));
     let code = match place {
         Place::Zone(_) => RejectionCode::ZoneInUse,
         Place::Concept(_) => RejectionCode::ConceptInUse,
         Place::Store(_) | Place::Org => RejectionCode::StoreInUse,
     };
-    let where_to = if places.len() == 1 { format!("`{place}`") } else { "places that this removes".to_owned() };
-    unused(code, format!("assignments lie at {where_to}: take them away first, or force its removal, which drops it from them"), by)
+    let where_to = if places.len() == 1 {
+        format!("`{place}`")
+    } else {
+        "places that this removes".to_owned()
+    };
+    unused(
+        code,
+        format!(
+            "assignments lie at {where_to}: take them away first, or force its removal, which drops it from them"
+        ),
+        by,
+    )
 }
 
 pub(super) fn zone_unused(org: &OrgState, code: &ZoneCode) -> Result<(), Rejection> {
-    let children = org.zones.values().filter(|z| z.parent.as_ref() == Some(code)).map(|z| format!("zone:{}", z.code));
+    let children = org
+        .zones
+        .values()
+        .filter(|z| z.parent.as_ref() == Some(code))
+        .map(|z| format!("zone:{}", z.code));
     let stores = org.zone_stores.get(code).into_iter().flatten().map(|s| format!("store:{s}"));
-    unused(RejectionCode::ZoneInUse, format!("zone `{code}` has stores or zones below it: move them first"), children.chain(stores))
+    unused(
+        RejectionCode::ZoneInUse,
+        format!("zone `{code}` has stores or zones below it: move them first"),
+        children.chain(stores),
+    )
 }
 
 pub(super) fn concept_unused(org: &OrgState, code: &ConceptCode) -> Result<(), Rejection> {
-    let children = org.concepts.values().filter(|c| c.parent.as_ref() == Some(code)).map(|c| format!("concept:{}", c.code));
+    let children = org
+        .concepts
+        .values()
+        .filter(|c| c.parent.as_ref() == Some(code))
+        .map(|c| format!("concept:{}", c.code));
     let stores = org.concept_stores.get(code).into_iter().flatten().map(|s| format!("store:{s}"));
-    unused(RejectionCode::ConceptInUse, format!("concept `{code}` has stores or concepts below it: move them first"), children.chain(stores))
+    unused(
+        RejectionCode::ConceptInUse,
+        format!("concept `{code}` has stores or concepts below it: move them first"),
+        children.chain(stores),
+    )
 }
 
 pub(super) fn store_unused(org: &OrgState, code: &StoreCode) -> Result<(), Rejection> {
     let tills = org.tills_of(code).map(|t| format!("till:{code}/{}", t.code));
-    unused(RejectionCode::StoreInUse, format!("store `{code}` has tills: move them first, or force their removal with it"), tills)
+    unused(
+        RejectionCode::StoreInUse,
+        format!("store `{code}` has tills: move them first, or force their removal with it"),
+        tills,
+    )
 }
 
 pub(super) fn resource_unused(org: &OrgState, id: &ResourceId) -> Result<(), Rejection> {
     let endpoints = org.resource_endpoints.get(id).into_iter().flatten();
-    unused(RejectionCode::ResourceInUse, format!("endpoints belong to resource `{id}`: move or remove them first"), endpoints)
+    unused(
+        RejectionCode::ResourceInUse,
+        format!("endpoints belong to resource `{id}`: move or remove them first"),
+        endpoints,
+    )
 }
 
-fn unused(code: RejectionCode, message: String, users: impl Iterator<Item = impl ToString>) -> Result<(), Rejection> {
+fn unused(
+    code: RejectionCode,
+    message: String,
+    users: impl Iterator<Item = impl ToString>,
+) -> Result<(), Rejection> {
     Rejection::new(code, message).if_any(users)
 }
 
 /// Notes that an id is never given again.
 pub(super) fn retire(draft: &mut Draft<'_>, id: &ObjectId) {
     if let Some(org) = id.org() {
-        let retired = Retired { org: org.clone(), what: id.to_string().into(), meta: draft.new_meta() };
+        let retired =
+            Retired { org: org.clone(), what: id.to_string().into(), meta: draft.new_meta() };
         draft.put(Object::Retired(Arc::new(retired)));
     }
 }
@@ -209,14 +284,29 @@ pub(super) fn not_retired(org: &OrgState, id: &ObjectId) -> Result<(), Rejection
 }
 
 pub(super) fn retired_text(id: &ObjectId) -> String {
-    let or_undo = matches!(id, ObjectId::Zone(..) | ObjectId::Concept(..) | ObjectId::Store(..) | ObjectId::Till(..));
-    format!("`{id}` was removed, and its id is never given again: choose another{}", if or_undo { ", or undo its removal" } else { "" })
+    let or_undo = matches!(
+        id,
+        ObjectId::Zone(..) | ObjectId::Concept(..) | ObjectId::Store(..) | ObjectId::Till(..)
+    );
+    format!(
+        "`{id}` was removed, and its id is never given again: choose another{}",
+        if or_undo { ", or undo its removal" } else { "" }
+    )
 }
 
 /// Moves a till. From the next check on, the new store's group applies to it. Its old id can be used again (AG-25).
-pub(super) fn move_till(draft: &mut Draft<'_>, org: &OrgCode, store: &StoreCode, till: &TillCode, to: &StoreCode) -> Result<(), Rejection> {
+pub(super) fn move_till(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    store: &StoreCode,
+    till: &TillCode,
+    to: &StoreCode,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let record = state.tills.get(&(store.clone(), till.clone())).ok_or_else(|| not_found::till(store, till))?;
+    let record = state
+        .tills
+        .get(&(store.clone(), till.clone()))
+        .ok_or_else(|| not_found::till(store, till))?;
     if !state.stores.contains_key(to) {
         return Err(not_found::store(to));
     }
@@ -225,11 +315,17 @@ pub(super) fn move_till(draft: &mut Draft<'_>, org: &OrgCode, store: &StoreCode,
     }
     if state.tills.contains_key(&(to.clone(), till.clone())) {
         // Removing that one doesn't help: its id would never be given again.
-        let message = format!("store `{to}` has a till `{till}`: move that one to another store first, or create a till with another code in `{to}`");
+        let message = format!(
+            "store `{to}` has a till `{till}`: move that one to another store first, or create a till with another code in `{to}`"
+        );
         return Err(Rejection::new(RejectionCode::TillExists, message));
     }
     draft.read(ObjectId::Store(org.clone(), to.clone()));
     draft.remove(&ObjectId::Till(org.clone(), store.clone(), till.clone()));
-    draft.put(Object::Till(Arc::new(Till { store: to.clone(), meta: draft.new_meta(), ..(**record).clone() })));
+    draft.put(Object::Till(Arc::new(Till {
+        store: to.clone(),
+        meta: draft.new_meta(),
+        ..(**record).clone()
+    })));
     Ok(())
 }

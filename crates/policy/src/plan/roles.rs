@@ -6,11 +6,11 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::law::Transition;
 use super::org as org_of;
+use crate::limits::HELD_MAX;
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::*;
-use crate::limits::HELD_MAX;
-use crate::model::not_found;
 use crate::model::name::{Name, fold};
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::platform::{Platform, PlatformRole, PrivilegeKind};
@@ -31,26 +31,42 @@ impl Known<'_> {
             Self::Predefined(role) => &role.id,
         }
     }
-
 }
 
 /// Finds a role by id, or by name if none has that id.
-pub(super) fn find<'a>(platform: &'a Platform, org: &'a OrgState, reference: &Reference) -> Result<Known<'a>, Rejection> {
+pub(super) fn find<'a>(
+    platform: &'a Platform,
+    org: &'a OrgState,
+    reference: &Reference,
+) -> Result<Known<'a>, Rejection> {
     let text = &*reference.0;
     let named = || {
         let own = org.named(ROLE, text).and_then(|id| org.roles.get(&**id)).map(Known::Own);
         let folded = fold(text);
-        own.or_else(|| platform.roles.iter().find(|role| *role.name.folded() == *folded).map(Known::Predefined))
+        own.or_else(|| {
+            platform.roles.iter().find(|role| *role.name.folded() == *folded).map(Known::Predefined)
+        })
     };
-    let by_id = org.roles.get(text).map(Known::Own).or_else(|| platform.role(text).map(Known::Predefined));
+    let by_id =
+        org.roles.get(text).map(Known::Own).or_else(|| platform.role(text).map(Known::Predefined));
     by_id.or_else(named).ok_or_else(|| not_found::role(text))
 }
 
 /// Returns the id of a role that exists, or that is held although it no longer exists.
-pub(super) fn held_or_found(platform: &Platform, org: &OrgState, held: &[RoleGrant], reference: &Reference) -> Result<RoleId, Rejection> {
+pub(super) fn held_or_found(
+    platform: &Platform,
+    org: &OrgState,
+    held: &[RoleGrant],
+    reference: &Reference,
+) -> Result<RoleId, Rejection> {
     match find(platform, org, reference) {
         Ok(known) => Ok(known.id().clone()),
-        Err(no) => held.iter().map(|grant| &grant.role).find(|id| id.as_str() == &*reference.0).cloned().ok_or(no),
+        Err(no) => held
+            .iter()
+            .map(|grant| &grant.role)
+            .find(|id| id.as_str() == &*reference.0)
+            .cloned()
+            .ok_or(no),
     }
 }
 
@@ -63,7 +79,10 @@ pub(super) fn assigned(
     roles: &[Assign],
 ) -> Result<Vec<RoleGrant>, Rejection> {
     if roles.is_empty() && verb != Verb::Set {
-        return Err(Rejection::new(RejectionCode::NothingNamed, format!("no roles are named to {verb}")));
+        return Err(Rejection::new(
+            RejectionCode::NothingNamed,
+            format!("no roles are named to {verb}"),
+        ));
     }
     few("roles", roles.len())?;
     let platform = &draft.state.platform;
@@ -94,14 +113,29 @@ pub(super) fn assigned(
 }
 
 pub(super) fn few(what: &str, count: usize) -> Result<(), Rejection> {
-    if count <= HELD_MAX { Ok(()) } else { Err(Rejection::new(RejectionCode::TooMany, format!("{count} {what}: there are at most {HELD_MAX}"))) }
+    if count <= HELD_MAX {
+        Ok(())
+    } else {
+        Err(Rejection::new(
+            RejectionCode::TooMany,
+            format!("{count} {what}: there are at most {HELD_MAX}"),
+        ))
+    }
 }
 
 /// Changes the internal roles of a user. Roles for applications are refused: custom roles, the default role, and roles of
 /// endpoint privileges (APP-5).
-pub(super) fn assign_to_user(draft: &mut Draft<'_>, org: &OrgCode, user: &UserId, verb: Verb, roles: &[Assign]) -> Result<(), Rejection> {
+pub(super) fn assign_to_user(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    user: &UserId,
+    verb: Verb,
+    roles: &[Assign],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let record = state.users.get(user).ok_or_else(|| Rejection::new(RejectionCode::UserUnknown, format!("there is no user `{user}`")))?;
+    let record = state.users.get(user).ok_or_else(|| {
+        Rejection::new(RejectionCode::UserUnknown, format!("there is no user `{user}`"))
+    })?;
     let more = record.more();
     let grants = assigned(draft, state, &more.roles, verb, roles)?;
     let user = record.with_more(UserMore { roles: grants, ..more.clone() });
@@ -110,11 +144,21 @@ pub(super) fn assign_to_user(draft: &mut Draft<'_>, org: &OrgCode, user: &UserId
 }
 
 /// A custom role (APP-10).
-pub(super) fn create(draft: &mut Draft<'_>, org: &OrgCode, id: &RoleId, name: &Name, description: &Arc<str>, rights: &[PrivilegeId]) -> Result<(), Rejection> {
+pub(super) fn create(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &RoleId,
+    name: &Name,
+    description: &Arc<str>,
+    rights: &[PrivilegeId],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let platform = &draft.state.platform;
     if state.roles.contains_key(id) || platform.role(id.as_str()).is_some() {
-        return Err(Rejection::new(RejectionCode::RoleExists, format!("there is a role `{id}`: choose another id")));
+        return Err(Rejection::new(
+            RejectionCode::RoleExists,
+            format!("there is a role `{id}`: choose another id"),
+        ));
     }
     let role = Role {
         org: org.clone(),
@@ -161,24 +205,40 @@ pub(super) fn edit(
 }
 
 /// Finds a role of the org. Refuses predefined ones, which can't be changed (APP-20).
-pub(super) fn own<'a>(platform: &'a Platform, org: &'a OrgState, reference: &Reference) -> Result<&'a Arc<Role>, Rejection> {
+pub(super) fn own<'a>(
+    platform: &'a Platform,
+    org: &'a OrgState,
+    reference: &Reference,
+) -> Result<&'a Arc<Role>, Rejection> {
     match find(platform, org, reference)? {
         Known::Own(role) => Ok(role),
         Known::Predefined(role) => {
-            let message = format!("role `{}` is predefined and stays as it is: create a custom one", role.id);
+            let message =
+                format!("role `{}` is predefined and stays as it is: create a custom one", role.id);
             Err(Rejection::new(RejectionCode::BuiltinImmutable, message))
         }
     }
 }
 
 /// Returns the refusal to create an endpoint privilege: they are predefined (APP-6).
-pub(super) fn no_endpoint_privilege(draft: &Draft<'_>, org: &OrgCode, id: &PrivilegeId) -> Rejection {
+pub(super) fn no_endpoint_privilege(
+    draft: &Draft<'_>,
+    org: &OrgCode,
+    id: &PrivilegeId,
+) -> Rejection {
     if let Err(no) = org_of(draft.state, org) {
         return no;
     }
-    let known = draft.state.platform.privileges.iter().filter(|privilege| privilege.kind == PrivilegeKind::Endpoint);
-    let message = format!("`{id}` can't be made: endpoint privileges are predefined, give an existing one");
-    Rejection::new(RejectionCode::EndpointPrivilegeReadonly, message).with_examples(known.map(|privilege| &privilege.id))
+    let known = draft
+        .state
+        .platform
+        .privileges
+        .iter()
+        .filter(|privilege| privilege.kind == PrivilegeKind::Endpoint);
+    let message =
+        format!("`{id}` can't be made: endpoint privileges are predefined, give an existing one");
+    Rejection::new(RejectionCode::EndpointPrivilegeReadonly, message)
+        .with_examples(known.map(|privilege| &privilege.id))
 }
 
 fn in_order(rights: &[PrivilegeId]) -> Vec<PrivilegeId> {
@@ -188,18 +248,39 @@ fn in_order(rights: &[PrivilegeId]) -> Vec<PrivilegeId> {
 
 /// Checks that rights exist and are for applications: functional privileges and endpoint privileges, but not those of people
 /// (APP-11).
-fn rights_known<'a>(platform: &Platform, rights: impl Iterator<Item = &'a PrivilegeId> + Clone) -> Result<(), Rejection> {
-    let unknown: Vec<&PrivilegeId> = rights.clone().filter(|right| platform.privilege(right.as_str()).is_none()).collect();
+fn rights_known<'a>(
+    platform: &Platform,
+    rights: impl Iterator<Item = &'a PrivilegeId> + Clone,
+) -> Result<(), Rejection> {
+    let unknown: Vec<&PrivilegeId> =
+        rights.clone().filter(|right| platform.privilege(right.as_str()).is_none()).collect();
     match unknown.as_slice() {
         [] => {}
-        [one] => return Err(Rejection::new(RejectionCode::RightUnknown, format!("there is no privilege `{one}`: `role list` shows those that roles hold"))),
-        several => return Err(Rejection::new(RejectionCode::RightUnknown, format!("{} privileges are unknown", several.len())).with_examples(several)),
+        [one] => {
+            return Err(Rejection::new(
+                RejectionCode::RightUnknown,
+                format!("there is no privilege `{one}`: `role list` shows those that roles hold"),
+            ));
+        }
+        several => {
+            return Err(Rejection::new(
+                RejectionCode::RightUnknown,
+                format!("{} privileges are unknown", several.len()),
+            )
+            .with_examples(several));
+        }
     }
-    let internal = |right: &&PrivilegeId| platform.privilege(right.as_str()).is_some_and(|privilege| privilege.kind == PrivilegeKind::Internal);
+    let internal = |right: &&PrivilegeId| {
+        platform
+            .privilege(right.as_str())
+            .is_some_and(|privilege| privilege.kind == PrivilegeKind::Internal)
+    };
     match rights.clone().find(internal) {
         None => Ok(()),
         Some(right) => {
-            let message = format!("privilege `{right}` is for people: a custom role is for applications, and holds privileges of theirs");
+            let message = format!(
+                "privilege `{right}` is for people: a custom role is for applications, and holds privileges of theirs"
+            );
             Err(Rejection::new(RejectionCode::InternalOnlyRole, message))
         }
     }
@@ -213,34 +294,69 @@ pub(super) fn validate(org: Transition<'_>, role: &Role) -> Result<(), Rejection
         rights_known(&org.after.platform, role.rights.iter())?;
     }
     if *role.rights != in_order(&role.rights) {
-        return Err(Rejection::new(RejectionCode::RightUnknown, format!("the rights of role `{}` are not in order", role.id)));
+        return Err(Rejection::new(
+            RejectionCode::RightUnknown,
+            format!("the rights of role `{}` are not in order", role.id),
+        ));
     }
     if org.after.platform.role(role.id.as_str()).is_some() {
-        return Err(Rejection::new(RejectionCode::BuiltinImmutable, format!("role `{}` is predefined and stays as it is", role.id)));
+        return Err(Rejection::new(
+            RejectionCode::BuiltinImmutable,
+            format!("role `{}` is predefined and stays as it is", role.id),
+        ));
     }
     few("rights", role.rights.len())
 }
 
 /// Checks that neither an application nor a user has the role.
 pub(super) fn unassigned(org: &OrgState, id: &RoleId) -> Result<(), Rejection> {
-    let applications = org.role_applications.get(id).into_iter().flatten().map(|id| format!("application:{id}"));
+    let applications =
+        org.role_applications.get(id).into_iter().flatten().map(|id| format!("application:{id}"));
     let users = org.role_users.get(id).into_iter().flatten().map(|id| format!("user:{id}"));
-    let message = format!("role `{id}` is assigned: take it away first, or force its removal everywhere");
+    let message =
+        format!("role `{id}` is assigned: take it away first, or force its removal everywhere");
     Rejection::new(RejectionCode::RoleAssigned, message).if_any(applications.chain(users))
 }
 
 /// Removes a role. With `force`, it is also taken from everybody who has it, in the same entry.
-pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &RoleId, force: bool) -> Result<(), Rejection> {
+pub(super) fn remove(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &RoleId,
+    force: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     own(&draft.state.platform, state, &Reference(id.as_str().into()))?;
-    let without = |grants: &[RoleGrant]| -> Vec<RoleGrant> { grants.iter().filter(|grant| grant.role != *id).cloned().collect() };
-    for application in state.role_applications.get(id).into_iter().flatten().filter(|_| force).filter_map(|id| state.applications.get(id)) {
+    let without = |grants: &[RoleGrant]| -> Vec<RoleGrant> {
+        grants.iter().filter(|grant| grant.role != *id).cloned().collect()
+    };
+    for application in state
+        .role_applications
+        .get(id)
+        .into_iter()
+        .flatten()
+        .filter(|_| force)
+        .filter_map(|id| state.applications.get(id))
+    {
         let roles = Arc::new(without(&application.roles));
-        draft.put(Object::Application(Arc::new(Application { roles, inert_roles: Arc::default(), ..(**application).clone() })));
+        draft.put(Object::Application(Arc::new(Application {
+            roles,
+            inert_roles: Arc::default(),
+            ..(**application).clone()
+        })));
     }
-    for user in state.role_users.get(id).into_iter().flatten().filter(|_| force).filter_map(|id| state.users.get(id)) {
+    for user in state
+        .role_users
+        .get(id)
+        .into_iter()
+        .flatten()
+        .filter(|_| force)
+        .filter_map(|id| state.users.get(id))
+    {
         let more = user.more();
-        draft.put(Object::User(Arc::new(user.with_more(UserMore { roles: without(&more.roles), ..more.clone() }))));
+        draft.put(Object::User(Arc::new(
+            user.with_more(UserMore { roles: without(&more.roles), ..more.clone() }),
+        )));
     }
     Ok(())
 }

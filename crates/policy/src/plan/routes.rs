@@ -16,7 +16,9 @@ use crate::model::state::{OrgState, State};
 
 /// Whether a template is about one instance: it has a parameter, other than the tenant's.
 pub(crate) fn is_instance(template: &str) -> bool {
-    path::template(template).is_ok_and(|template| template.parameters.iter().any(|name| !name.eq_ignore_ascii_case("tenant")))
+    path::template(template).is_ok_and(|template| {
+        template.parameters.iter().any(|name| !name.eq_ignore_ascii_case("tenant"))
+    })
 }
 
 /// Returns an endpoint's routes after a row. `None` if everything is blank, except for what follows from the template. Most
@@ -45,13 +47,23 @@ pub(super) fn after(org: &OrgState, endpoint: &Endpoint, row: &EndpointRow) -> O
 }
 
 /// Returns the unknown scopes in a row. An import defines them, as it creates unknown resources.
-pub(super) fn unknown_scopes<'a>(state: &'a State, org: &'a OrgState, row: &'a EndpointRow) -> impl Iterator<Item = ScopeId> + 'a {
+pub(super) fn unknown_scopes<'a>(
+    state: &'a State,
+    org: &'a OrgState,
+    row: &'a EndpointRow,
+) -> impl Iterator<Item = ScopeId> + 'a {
     let named = row.scopes.value().into_iter().flatten().map(|id| canonical(org, id));
     named.filter(|id| find(&state.platform, org, id).is_none())
 }
 
 /// Returns what is wrong with the routes in a row: the column, the rejection code and the cause.
-pub(super) fn faults(state: &State, org: &OrgState, mode: PutMode, row: &EndpointRow, present: Option<&Endpoint>) -> Vec<(&'static str, RejectionCode, String)> {
+pub(super) fn faults(
+    state: &State,
+    org: &OrgState,
+    mode: PutMode,
+    row: &EndpointRow,
+    present: Option<&Endpoint>,
+) -> Vec<(&'static str, RejectionCode, String)> {
     let routes = present.and_then(|endpoint| endpoint.routes.as_deref());
     let mut found = Vec::new();
     for id in unknown_scopes(state, org, row) {
@@ -61,7 +73,11 @@ pub(super) fn faults(state: &State, org: &OrgState, mode: PutMode, row: &Endpoin
         }
         let key = ObjectId::Scope(org.org.org.clone(), id.clone());
         match mode {
-            PutMode::Create | PutMode::Edit => found.push(("scopes", RejectionCode::ScopeUnknown, format!("there is no scope `{id}`: define it first"))),
+            PutMode::Create | PutMode::Edit => found.push((
+                "scopes",
+                RejectionCode::ScopeUnknown,
+                format!("there is no scope `{id}`: define it first"),
+            )),
             PutMode::Import => {
                 if let Err(no) = super::removals::not_retired(org, &key) {
                     found.push(("scopes", no.code, no.message.to_string()));
@@ -69,16 +85,30 @@ pub(super) fn faults(state: &State, org: &OrgState, mode: PutMode, row: &Endpoin
             }
         }
     }
-    let had = |permission: &&Permission| routes.is_some_and(|routes| routes.permissions.contains(permission));
-    for permission in row.permissions.value().into_iter().flatten().filter(|permission| !had(permission)) {
+    let had = |permission: &&Permission| {
+        routes.is_some_and(|routes| routes.permissions.contains(permission))
+    };
+    for permission in
+        row.permissions.value().into_iter().flatten().filter(|permission| !had(permission))
+    {
         if state.platform.module(permission.module.as_str()).is_none() {
-            let cause = format!("the platform has no module `{}`: see `permission-set modules`", permission.module);
+            let cause = format!(
+                "the platform has no module `{}`: see `permission-set modules`",
+                permission.module
+            );
             found.push(("permissions", RejectionCode::PermissionUnavailable, cause));
         }
     }
-    let counts = [("scopes", row.scopes.value().map_or(0, Vec::len)), ("permissions", row.permissions.value().map_or(0, Vec::len))];
+    let counts = [
+        ("scopes", row.scopes.value().map_or(0, Vec::len)),
+        ("permissions", row.permissions.value().map_or(0, Vec::len)),
+    ];
     for (column, count) in counts.into_iter().filter(|(_, count)| *count > ENDPOINT_ROUTES_MAX) {
-        found.push((column, RejectionCode::TooMany, format!("{count} {column}: an endpoint has at most {ENDPOINT_ROUTES_MAX}")));
+        found.push((
+            column,
+            RejectionCode::TooMany,
+            format!("{count} {column}: an endpoint has at most {ENDPOINT_ROUTES_MAX}"),
+        ));
     }
     found
 }
@@ -99,11 +129,23 @@ pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), R
     match super::rows::endpoint_id(&endpoint.method, &endpoint.template) {
         Ok((id, template)) if id == endpoint.id && template.matchable == endpoint.matchable => {}
         // One that is older than these rules stays as it is.
-        Ok(_) | Err(_) if old.is_some_and(|old| (&old.template, &old.method, old.matchable) == (&endpoint.template, &endpoint.method, endpoint.matchable)) => {}
-        Ok(_) | Err(_) => return no(format!("`{}` is not the endpoint of its template", endpoint.id)),
+        Ok(_) | Err(_)
+            if old.is_some_and(|old| {
+                (&old.template, &old.method, old.matchable)
+                    == (&endpoint.template, &endpoint.method, endpoint.matchable)
+            }) => {}
+        Ok(_) | Err(_) => {
+            return no(format!("`{}` is not the endpoint of its template", endpoint.id));
+        }
     }
-    if old.is_none_or(|old| !old.matchable) && endpoint.matchable && never_for_applications(&org.after.platform, &endpoint.id) {
-        let message = format!("`{}` would take calls from an endpoint of the platform that no application may reach: it stays the platform's", endpoint.id);
+    if old.is_none_or(|old| !old.matchable)
+        && endpoint.matchable
+        && never_for_applications(&org.after.platform, &endpoint.id)
+    {
+        let message = format!(
+            "`{}` would take calls from an endpoint of the platform that no application may reach: it stays the platform's",
+            endpoint.id
+        );
         return Err(Rejection::new(RejectionCode::EndpointInvalid, message));
     }
     let Some(routes) = &endpoint.routes else { return Ok(()) };

@@ -6,9 +6,9 @@ pub(super) mod users;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
 use crate::model::command::*;
 use crate::model::ids::*;
-use crate::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
 use crate::model::name::{Name, check_text, is_visible, shown};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::path;
@@ -48,7 +48,9 @@ pub(super) fn refused(state: &State, command: &Command) -> Vec<RowFault> {
         Command::PutAllocations { rows, .. } => allocation_faults(org, rows),
         Command::PutUsers { mode, rows, .. } => users::faults(state, org, *mode, rows),
         // A proposal of a proposal is always refused.
-        Command::Propose { command, .. } if !matches!(**command, Command::Propose { .. }) => refused(state, command),
+        Command::Propose { command, .. } if !matches!(**command, Command::Propose { .. }) => {
+            refused(state, command)
+        }
         Command::InitCluster { .. }
         | Command::CreateOrg { .. }
         | Command::EditOrg { .. }
@@ -107,17 +109,26 @@ pub(super) fn refused(state: &State, command: &Command) -> Vec<RowFault> {
 /// Creates the rejection for faults. Its message gives the first fault and the number of faults.
 pub(super) fn reject(faults: &[RowFault]) -> Result<(), Rejection> {
     let Some(first) = faults.first() else { return Ok(()) };
-    let message = if faults.len() == 1 { first.cause.clone() } else { format!("{} rows can't be taken; the first: {}", faults.len(), first.cause) };
-    let examples = if faults.len() == 1 { Vec::new() } else { faults.iter().map(|f| format!("row {}: {}", f.row + 1, f.cause)).collect() };
+    let message = if faults.len() == 1 {
+        first.cause.clone()
+    } else {
+        format!("{} rows can't be taken; the first: {}", faults.len(), first.cause)
+    };
+    let examples = if faults.len() == 1 {
+        Vec::new()
+    } else {
+        faults.iter().map(|f| format!("row {}: {}", f.row + 1, f.cause)).collect()
+    };
     Err(Rejection::new(first.code, message).with_examples(examples))
 }
 
 pub(super) fn bounded(rows: usize) -> Result<(), Rejection> {
     match rows {
         0 => Err(Rejection::new(RejectionCode::NothingNamed, "no rows are given")),
-        n if n > IMPORT_ROWS_MAX => {
-            Err(Rejection::new(RejectionCode::TooMany, format!("{n} rows: one change has at most {IMPORT_ROWS_MAX}, send them in batches")))
-        }
+        n if n > IMPORT_ROWS_MAX => Err(Rejection::new(
+            RejectionCode::TooMany,
+            format!("{n} rows: one change has at most {IMPORT_ROWS_MAX}, send them in batches"),
+        )),
         _fits => Ok(()),
     }
 }
@@ -125,12 +136,25 @@ pub(super) fn bounded(rows: usize) -> Result<(), Rejection> {
 struct Faults(Vec<RowFault>);
 
 impl Faults {
-    fn add(&mut self, row: usize, column: &'static str, code: RejectionCode, cause: impl Into<String>) {
+    fn add(
+        &mut self,
+        row: usize,
+        column: &'static str,
+        code: RejectionCode,
+        cause: impl Into<String>,
+    ) {
         self.0.push(RowFault { row, column, code, cause: cause.into() });
     }
 
     /// Refuses a new key that a removed object had.
-    fn retired(&mut self, row: usize, column: &'static str, org: &OrgState, exists: bool, id: &ObjectId) {
+    fn retired(
+        &mut self,
+        row: usize,
+        column: &'static str,
+        org: &OrgState,
+        exists: bool,
+        id: &ObjectId,
+    ) {
         if !exists && !org.retired.is_empty() && org.retired.contains_key(id.to_string().as_str()) {
             self.add(row, column, RejectionCode::IdRetired, super::removals::retired_text(id));
         }
@@ -139,9 +163,19 @@ impl Faults {
     /// Checks that a new object has a name, and that a new name is visible (AG-9).
     fn name(&mut self, row: usize, what: &str, given: Option<&Name>, present: Option<&Name>) {
         match given {
-            None if present.is_none() => self.add(row, "name", RejectionCode::NameRequired, format!("{what} is new and needs a name")),
+            None if present.is_none() => self.add(
+                row,
+                "name",
+                RejectionCode::NameRequired,
+                format!("{what} is new and needs a name"),
+            ),
             Some(name) if present != given && !is_visible(name.as_str()) => {
-                self.add(row, "name", RejectionCode::NameRequired, format!("the name of {what} can't be blank: it shows nothing"));
+                self.add(
+                    row,
+                    "name",
+                    RejectionCode::NameRequired,
+                    format!("the name of {what} can't be blank: it shows nothing"),
+                );
             }
             Some(_) | None => {}
         }
@@ -163,14 +197,29 @@ impl Faults {
                     at,
                     words.column,
                     RejectionCode::KeyRepeated,
-                    format!("{} `{}` stands in row {} with other values", words.noun, key.to_string(), first + 1),
+                    format!(
+                        "{} `{}` stands in row {} with other values",
+                        words.noun,
+                        key.to_string(),
+                        first + 1
+                    ),
                 );
             }
             return false;
         }
         match (mode, exists) {
-            (PutMode::Create, true) => self.add(at, words.column, words.exists, format!("there is a {} `{}`", words.noun, key.to_string())),
-            (PutMode::Edit, false) => self.add(at, words.column, words.unknown, format!("there is no {} `{}`", words.noun, key.to_string())),
+            (PutMode::Create, true) => self.add(
+                at,
+                words.column,
+                words.exists,
+                format!("there is a {} `{}`", words.noun, key.to_string()),
+            ),
+            (PutMode::Edit, false) => self.add(
+                at,
+                words.column,
+                words.unknown,
+                format!("there is no {} `{}`", words.noun, key.to_string()),
+            ),
             (PutMode::Create, false) | (PutMode::Edit, true) | (PutMode::Import, _) => {}
         }
         seen.insert(key, (at, row.clone()));
@@ -186,14 +235,31 @@ struct Words {
 }
 
 fn zone_faults(org: &OrgState, mode: PutMode, rows: &[ZoneRow]) -> Vec<RowFault> {
-    let words = Words { noun: "zone", column: "code", exists: RejectionCode::ZoneExists, unknown: RejectionCode::ZoneUnknown };
+    let words = Words {
+        noun: "zone",
+        column: "code",
+        exists: RejectionCode::ZoneExists,
+        unknown: RejectionCode::ZoneUnknown,
+    };
     let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
-    let mut tree: Tree<ZoneCode> = Tree { parents: org.zones.values().map(|z| (z.code.clone(), z.parent.clone())).collect() };
+    let mut tree: Tree<ZoneCode> =
+        Tree { parents: org.zones.values().map(|z| (z.code.clone(), z.parent.clone())).collect() };
     for (at, row) in rows.iter().enumerate() {
         let exists = org.zones.contains_key(&row.code);
         if faults.key((at, row, row.code.clone()), &mut seen, exists, mode, &words) {
-            faults.retired(at, "code", org, exists, &ObjectId::Zone(org.org.org.clone(), row.code.clone()));
-            faults.name(at, &format!("zone `{}`", row.code), row.name.as_ref(), org.zones.get(&row.code).map(|zone| &zone.name));
+            faults.retired(
+                at,
+                "code",
+                org,
+                exists,
+                &ObjectId::Zone(org.org.org.clone(), row.code.clone()),
+            );
+            faults.name(
+                at,
+                &format!("zone `{}`", row.code),
+                row.name.as_ref(),
+                org.zones.get(&row.code).map(|zone| &zone.name),
+            );
             row.parent.clone().apply(tree.parents.entry(row.code.clone()).or_default());
         }
     }
@@ -204,7 +270,12 @@ fn zone_faults(org: &OrgState, mode: PutMode, rows: &[ZoneRow]) -> Vec<RowFault>
             && !tree.parents.contains_key(parent)
             && present != Some(parent)
         {
-            faults.add(at, "parent", RejectionCode::ZoneUnknown, format!("there is no zone `{parent}`"));
+            faults.add(
+                at,
+                "parent",
+                RejectionCode::ZoneUnknown,
+                format!("there is no zone `{parent}`"),
+            );
         }
     }
     tree.check(rows.iter().map(|r| &r.code), "zone", &mut faults);
@@ -212,14 +283,32 @@ fn zone_faults(org: &OrgState, mode: PutMode, rows: &[ZoneRow]) -> Vec<RowFault>
 }
 
 fn concept_faults(org: &OrgState, mode: PutMode, rows: &[ConceptRow]) -> Vec<RowFault> {
-    let words = Words { noun: "concept", column: "code", exists: RejectionCode::ConceptExists, unknown: RejectionCode::ConceptUnknown };
+    let words = Words {
+        noun: "concept",
+        column: "code",
+        exists: RejectionCode::ConceptExists,
+        unknown: RejectionCode::ConceptUnknown,
+    };
     let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
-    let mut tree: Tree<ConceptCode> = Tree { parents: org.concepts.values().map(|z| (z.code.clone(), z.parent.clone())).collect() };
+    let mut tree: Tree<ConceptCode> = Tree {
+        parents: org.concepts.values().map(|z| (z.code.clone(), z.parent.clone())).collect(),
+    };
     for (at, row) in rows.iter().enumerate() {
         let exists = org.concepts.contains_key(&row.code);
         if faults.key((at, row, row.code.clone()), &mut seen, exists, mode, &words) {
-            faults.retired(at, "code", org, exists, &ObjectId::Concept(org.org.org.clone(), row.code.clone()));
-            faults.name(at, &format!("concept `{}`", row.code), row.name.as_ref(), org.concepts.get(&row.code).map(|concept| &concept.name));
+            faults.retired(
+                at,
+                "code",
+                org,
+                exists,
+                &ObjectId::Concept(org.org.org.clone(), row.code.clone()),
+            );
+            faults.name(
+                at,
+                &format!("concept `{}`", row.code),
+                row.name.as_ref(),
+                org.concepts.get(&row.code).map(|concept| &concept.name),
+            );
             row.parent.clone().apply(tree.parents.entry(row.code.clone()).or_default());
         }
     }
@@ -230,7 +319,12 @@ fn concept_faults(org: &OrgState, mode: PutMode, rows: &[ConceptRow]) -> Vec<Row
             && !tree.parents.contains_key(parent)
             && present != Some(parent)
         {
-            faults.add(at, "parent", RejectionCode::ConceptUnknown, format!("there is no concept `{parent}`"));
+            faults.add(
+                at,
+                "parent",
+                RejectionCode::ConceptUnknown,
+                format!("there is no concept `{parent}`"),
+            );
         }
     }
     tree.check(rows.iter().map(|r| &r.code), "concept", &mut faults);
@@ -258,7 +352,12 @@ impl<K: Ord + Clone + std::fmt::Display> Tree<K> {
                 let row = || path.iter().filter_map(|code| first.get(code)).min().copied();
                 if path.contains(parent) {
                     if let Some(row) = row() {
-                        faults.add(row, "parent", RejectionCode::TreeCycle, format!("{noun} `{code}` would lie below itself"));
+                        faults.add(
+                            row,
+                            "parent",
+                            RejectionCode::TreeCycle,
+                            format!("{noun} `{code}` would lie below itself"),
+                        );
                     }
                     break;
                 }
@@ -277,39 +376,80 @@ impl<K: Ord + Clone + std::fmt::Display> Tree<K> {
 }
 
 fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFault> {
-    let words = Words { noun: "store", column: "code", exists: RejectionCode::StoreExists, unknown: RejectionCode::StoreUnknown };
+    let words = Words {
+        noun: "store",
+        column: "code",
+        exists: RejectionCode::StoreExists,
+        unknown: RejectionCode::StoreUnknown,
+    };
     let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
     for (at, row) in rows.iter().enumerate() {
         let exists = org.stores.contains_key(&row.code);
         if !faults.key((at, row, row.code.clone()), &mut seen, exists, mode, &words) {
             continue;
         }
-        faults.retired(at, "code", org, exists, &ObjectId::Store(org.org.org.clone(), row.code.clone()));
-        faults.name(at, &format!("store `{}`", row.code), row.name.as_ref(), org.stores.get(&row.code).map(|store| &store.name));
+        faults.retired(
+            at,
+            "code",
+            org,
+            exists,
+            &ObjectId::Store(org.org.org.clone(), row.code.clone()),
+        );
+        faults.name(
+            at,
+            &format!("store `{}`", row.code),
+            row.name.as_ref(),
+            org.stores.get(&row.code).map(|store| &store.name),
+        );
         // Whoever sees only a part of the org may see a store and not its zone or concept, and leaves them as they are.
         let present = org.stores.get(&row.code);
         if let Some(zone) = row.zone.value()
             && !org.zones.contains_key(zone)
             && present.and_then(|store| store.zone.as_ref()) != Some(zone)
         {
-            faults.add(at, "zone", RejectionCode::ZoneUnknown, format!("there is no zone `{zone}`"));
+            faults.add(
+                at,
+                "zone",
+                RejectionCode::ZoneUnknown,
+                format!("there is no zone `{zone}`"),
+            );
         }
         if let Some(concept) = row.concept.value()
             && !org.concepts.contains_key(concept)
             && present.and_then(|store| store.concept.as_ref()) != Some(concept)
         {
-            faults.add(at, "concept", RejectionCode::ConceptUnknown, format!("there is no concept `{concept}`"));
+            faults.add(
+                at,
+                "concept",
+                RejectionCode::ConceptUnknown,
+                format!("there is no concept `{concept}`"),
+            );
         }
-        for (column, degrees, limit) in [("latitude", &row.latitude_e7, 900_000_000), ("longitude", &row.longitude_e7, 1_800_000_000)] {
+        for (column, degrees, limit) in [
+            ("latitude", &row.latitude_e7, 900_000_000),
+            ("longitude", &row.longitude_e7, 1_800_000_000),
+        ] {
             if let Some(value) = degrees.value()
                 && !(-limit..=limit).contains(value)
             {
-                faults.add(at, column, RejectionCode::TextInvalid, format!("{column} lies beyond ±{} degrees", limit / 10_000_000));
+                faults.add(
+                    at,
+                    column,
+                    RejectionCode::TextInvalid,
+                    format!("{column} lies beyond ±{} degrees", limit / 10_000_000),
+                );
             }
         }
-        let ids: Vec<&Arc<str>> = row.external_ids.value().map(|ids| ids.iter().collect()).unwrap_or_default();
-        let texts = [("time_zone", row.time_zone.value()), ("language", row.language.value()), ("currency", row.currency.value())];
-        for (column, text) in texts.into_iter().chain(ids.into_iter().map(|id| ("external_ids", Some(id)))) {
+        let ids: Vec<&Arc<str>> =
+            row.external_ids.value().map(|ids| ids.iter().collect()).unwrap_or_default();
+        let texts = [
+            ("time_zone", row.time_zone.value()),
+            ("language", row.language.value()),
+            ("currency", row.currency.value()),
+        ];
+        for (column, text) in
+            texts.into_iter().chain(ids.into_iter().map(|id| ("external_ids", Some(id))))
+        {
             if let Some(text) = text
                 && let Err(why) = short_text(text)
             {
@@ -321,7 +461,12 @@ fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFaul
 }
 
 fn allocation_faults(org: &OrgState, rows: &[AllocationRow]) -> Vec<RowFault> {
-    let words = Words { noun: "store", column: "store", exists: RejectionCode::StoreExists, unknown: RejectionCode::StoreUnknown };
+    let words = Words {
+        noun: "store",
+        column: "store",
+        exists: RejectionCode::StoreExists,
+        unknown: RejectionCode::StoreUnknown,
+    };
     let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
     for (at, row) in rows.iter().enumerate() {
         let exists = org.stores.contains_key(&row.store);
@@ -348,11 +493,23 @@ pub(super) fn trees_hold(org: &OrgState) -> Result<(), Rejection> {
         parent: c.parent.clone().map_or(Field::Clear, Field::To),
     });
     // The faults of rows don't tell of a parent that the state already has, though it isn't there.
-    if let Some(zone) = org.zones.values().find(|zone| zone.parent.as_ref().is_some_and(|parent| !org.zones.contains_key(parent))) {
-        return Err(Rejection::new(RejectionCode::ZoneUnknown, format!("zone `{}`: its parent isn't there", zone.code)));
+    if let Some(zone) = org
+        .zones
+        .values()
+        .find(|zone| zone.parent.as_ref().is_some_and(|parent| !org.zones.contains_key(parent)))
+    {
+        return Err(Rejection::new(
+            RejectionCode::ZoneUnknown,
+            format!("zone `{}`: its parent isn't there", zone.code),
+        ));
     }
-    if let Some(concept) = org.concepts.values().find(|concept| concept.parent.as_ref().is_some_and(|parent| !org.concepts.contains_key(parent))) {
-        return Err(Rejection::new(RejectionCode::ConceptUnknown, format!("concept `{}`: its parent isn't there", concept.code)));
+    if let Some(concept) = org.concepts.values().find(|concept| {
+        concept.parent.as_ref().is_some_and(|parent| !org.concepts.contains_key(parent))
+    }) {
+        return Err(Rejection::new(
+            RejectionCode::ConceptUnknown,
+            format!("concept `{}`: its parent isn't there", concept.code),
+        ));
     }
     reject(&zone_faults(org, PutMode::Import, &zones.collect::<Vec<_>>()))?;
     reject(&concept_faults(org, PutMode::Import, &concepts.collect::<Vec<_>>()))
@@ -361,9 +518,14 @@ pub(super) fn trees_hold(org: &OrgState) -> Result<(), Rejection> {
 /// Checks the texts in a store's details.
 pub(super) fn details_fit(store: &crate::model::object::Store) -> Result<(), Rejection> {
     let Some(details) = &store.details else { return Ok(()) };
-    let texts = [&details.time_zone, &details.language, &details.currency].into_iter().flatten().chain(&details.external_ids);
+    let texts = [&details.time_zone, &details.language, &details.currency]
+        .into_iter()
+        .flatten()
+        .chain(&details.external_ids);
     for text in texts {
-        short_text(text).map_err(|why| Rejection::new(RejectionCode::TextInvalid, format!("store `{}`: {why}", store.code)))?;
+        short_text(text).map_err(|why| {
+            Rejection::new(RejectionCode::TextInvalid, format!("store `{}`: {why}", store.code))
+        })?;
     }
     Ok(())
 }
@@ -377,18 +539,39 @@ fn short_text(text: &str) -> Result<(), String> {
 }
 
 fn till_faults(org: &OrgState, mode: PutMode, rows: &[TillRow]) -> Vec<RowFault> {
-    let words = Words { noun: "till", column: "code", exists: RejectionCode::TillExists, unknown: RejectionCode::TillUnknown };
+    let words = Words {
+        noun: "till",
+        column: "code",
+        exists: RejectionCode::TillExists,
+        unknown: RejectionCode::TillUnknown,
+    };
     let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
     for (at, row) in rows.iter().enumerate() {
         let exists = org.tills.contains_key(&(row.store.clone(), row.code.clone()));
         let key = TillKey(row.store.clone(), row.code.clone());
         if let Some(name) = row.name.value() {
-            let present = org.tills.get(&(row.store.clone(), row.code.clone())).and_then(|till| till.name.as_ref());
+            let present = org
+                .tills
+                .get(&(row.store.clone(), row.code.clone()))
+                .and_then(|till| till.name.as_ref());
             faults.name(at, &format!("till `{key}`"), Some(name), present);
         }
-        faults.retired(at, "code", org, exists, &ObjectId::Till(org.org.org.clone(), row.store.clone(), row.code.clone()));
-        if faults.key((at, row, key), &mut seen, exists, mode, &words) && !org.stores.contains_key(&row.store) {
-            faults.add(at, "store", RejectionCode::StoreUnknown, format!("there is no store `{}`", row.store));
+        faults.retired(
+            at,
+            "code",
+            org,
+            exists,
+            &ObjectId::Till(org.org.org.clone(), row.store.clone(), row.code.clone()),
+        );
+        if faults.key((at, row, key), &mut seen, exists, mode, &words)
+            && !org.stores.contains_key(&row.store)
+        {
+            faults.add(
+                at,
+                "store",
+                RejectionCode::StoreUnknown,
+                format!("there is no store `{}`", row.store),
+            );
         }
     }
     faults.0
@@ -403,9 +586,20 @@ impl std::fmt::Display for TillKey {
     }
 }
 
-fn endpoint_faults(state: &State, org: &OrgState, mode: PutMode, rows: &[EndpointRow]) -> Vec<RowFault> {
-    let words = Words { noun: "endpoint", column: "path", exists: RejectionCode::EndpointExists, unknown: RejectionCode::EndpointUnknown };
-    let (mut faults, mut seen): (_, BTreeMap<EndpointId, (usize, EndpointRow)>) = (Faults(Vec::new()), BTreeMap::new());
+fn endpoint_faults(
+    state: &State,
+    org: &OrgState,
+    mode: PutMode,
+    rows: &[EndpointRow],
+) -> Vec<RowFault> {
+    let words = Words {
+        noun: "endpoint",
+        column: "path",
+        exists: RejectionCode::EndpointExists,
+        unknown: RejectionCode::EndpointUnknown,
+    };
+    let (mut faults, mut seen): (_, BTreeMap<EndpointId, (usize, EndpointRow)>) =
+        (Faults(Vec::new()), BTreeMap::new());
     for (at, row) in rows.iter().enumerate() {
         let (id, _template) = match endpoint_id_in(Some(org), &row.method, &row.path) {
             Ok(found) => found,
@@ -416,19 +610,30 @@ fn endpoint_faults(state: &State, org: &OrgState, mode: PutMode, rows: &[Endpoin
         };
         let exists = org.endpoints.contains_key(&id);
         // Two rows for one endpoint may differ in name and spelling, but not in anything else.
-        let values = EndpointRow { method: "".into(), path: "".into(), name: Field::Keep, ..row.clone() };
+        let values =
+            EndpointRow { method: "".into(), path: "".into(), name: Field::Keep, ..row.clone() };
         let present = org.endpoints.get(&id).map(|endpoint| &**endpoint);
         if !faults.key((at, &values, id), &mut seen, exists, mode, &words) {
             continue;
         }
         if let Some(name) = row.name.value() {
-            faults.name(at, "an endpoint", Some(name), present.and_then(|endpoint| endpoint.name.as_ref()));
+            faults.name(
+                at,
+                "an endpoint",
+                Some(name),
+                present.and_then(|endpoint| endpoint.name.as_ref()),
+            );
         }
         if mode != PutMode::Import
             && let Some(resource) = row.resource.value()
             && !org.resources.contains_key(resource)
         {
-            faults.add(at, "resource", RejectionCode::ResourceUnknown, format!("there is no resource `{resource}`"));
+            faults.add(
+                at,
+                "resource",
+                RejectionCode::ResourceUnknown,
+                format!("there is no resource `{resource}`"),
+            );
         }
         for (column, code, cause) in super::routes::faults(state, org, mode, row, present) {
             faults.add(at, column, code, cause);
@@ -441,21 +646,38 @@ fn endpoint_faults(state: &State, org: &OrgState, mode: PutMode, rows: &[Endpoin
 const NO_METHODS: [&str; 6] = ["ANY", "ALL", "PARAMETERS", "SERVERS", "SUMMARY", "DESCRIPTION"];
 
 /// Returns the id of an endpoint and its normalised template, or the column that can't be read and the reason.
-pub fn endpoint_id(method: &str, path: &str) -> Result<(EndpointId, path::Template), (&'static str, String)> {
+pub fn endpoint_id(
+    method: &str,
+    path: &str,
+) -> Result<(EndpointId, path::Template), (&'static str, String)> {
     endpoint_id_in(None, method, path)
 }
 
 /// Like [`endpoint_id`], but also reads the older endpoints of an org that have such a word as their method.
-pub(super) fn endpoint_id_in(org: Option<&OrgState>, method: &str, path: &str) -> Result<(EndpointId, path::Template), (&'static str, String)> {
+pub(super) fn endpoint_id_in(
+    org: Option<&OrgState>,
+    method: &str,
+    path: &str,
+) -> Result<(EndpointId, path::Template), (&'static str, String)> {
     let upper = method.trim().to_ascii_uppercase();
     let token = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'-' || b == b'_';
     if upper.is_empty() || upper.len() > 20 || !upper.bytes().all(token) {
-        return Err(("method", format!("`{}` is no method: it is a word such as GET or POST", shown(method))));
+        return Err((
+            "method",
+            format!("`{}` is no method: it is a word such as GET or POST", shown(method)),
+        ));
     }
     let template = path::template(path).map_err(|why| ("path", why.to_owned()))?;
-    let id: EndpointId = format!("{upper} {}", template.canonical).parse().map_err(|e: BadId| ("path", e.to_string()))?;
-    if NO_METHODS.contains(&upper.as_str()) && !org.is_some_and(|org| org.endpoints.contains_key(&id)) {
-        return Err(("method", format!("`{upper}` is no method: write one row per method, such as GET and POST")));
+    let id: EndpointId = format!("{upper} {}", template.canonical)
+        .parse()
+        .map_err(|e: BadId| ("path", e.to_string()))?;
+    if NO_METHODS.contains(&upper.as_str())
+        && !org.is_some_and(|org| org.endpoints.contains_key(&id))
+    {
+        return Err((
+            "method",
+            format!("`{upper}` is no method: write one row per method, such as GET and POST"),
+        ));
     }
     Ok((id, template))
 }

@@ -19,10 +19,22 @@ use crate::model::state::{OrgState, State};
 const ALIASES: [&str; 2] = ["_read_own", "_manage_own"];
 
 /// Defines a scope of the org. A name that exists in any tier, under either spelling, is refused.
-pub(super) fn create(draft: &mut Draft<'_>, org: &OrgCode, id: &ScopeId, description: &Arc<str>, own: bool) -> Result<(), Rejection> {
+pub(super) fn create(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &ScopeId,
+    description: &Arc<str>,
+    own: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     is_new(&draft.state.platform, state, id)?;
-    let scope = Scope { org: org.clone(), id: id.clone(), description: description.clone(), own, meta: draft.new_meta() };
+    let scope = Scope {
+        org: org.clone(),
+        id: id.clone(),
+        description: description.clone(),
+        own,
+        meta: draft.new_meta(),
+    };
     draft.put(Object::Scope(Arc::new(scope)));
     Ok(())
 }
@@ -30,18 +42,34 @@ pub(super) fn create(draft: &mut Draft<'_>, org: &OrgCode, id: &ScopeId, descrip
 fn is_new(platform: &Platform, org: &OrgState, id: &ScopeId) -> Result<(), Rejection> {
     match find(platform, org, &canonical(org, id)) {
         None => Ok(()),
-        Some(_) => Err(Rejection::new(RejectionCode::ScopeExists, format!("there is a scope `{id}`: use it, or choose another name"))),
+        Some(_) => Err(Rejection::new(
+            RejectionCode::ScopeExists,
+            format!("there is a scope `{id}`: use it, or choose another name"),
+        )),
     }
 }
 
 /// Creates a custom entity. Refused if the entity or one of its scopes exists, or if the platform has a domain with that
 /// name.
-pub(super) fn create_entity(draft: &mut Draft<'_>, org: &OrgCode, id: &EntityId, name: &Name) -> Result<(), Rejection> {
+pub(super) fn create_entity(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &EntityId,
+    name: &Name,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if state.entities.contains_key(id) {
-        return Err(Rejection::new(RejectionCode::ScopeExists, format!("there is an entity `{id}`, with its scopes")));
+        return Err(Rejection::new(
+            RejectionCode::ScopeExists,
+            format!("there is an entity `{id}`, with its scopes"),
+        ));
     }
-    draft.put(Object::Entity(Arc::new(Entity { org: org.clone(), id: id.clone(), name: name.clone(), meta: draft.new_meta() })));
+    draft.put(Object::Entity(Arc::new(Entity {
+        org: org.clone(),
+        id: id.clone(),
+        name: name.clone(),
+        meta: draft.new_meta(),
+    })));
     Ok(())
 }
 
@@ -49,21 +77,34 @@ pub(super) fn create_entity(draft: &mut Draft<'_>, org: &OrgCode, id: &EntityId,
 /// first dot must not be a domain of the platform (AC-13).
 fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
     let domain = id.as_str().split('.').next().unwrap_or_default();
-    if platform.domains.iter().any(|other| other.id.as_str() == id.as_str() || other.id.as_str() == domain) {
-        let message = format!("`{domain}` is a domain of the platform's, and no entity takes its name: choose another");
+    if platform
+        .domains
+        .iter()
+        .any(|other| other.id.as_str() == id.as_str() || other.id.as_str() == domain)
+    {
+        let message = format!(
+            "`{domain}` is a domain of the platform's, and no entity takes its name: choose another"
+        );
         return Err(Rejection::new(RejectionCode::ScopeExists, message));
     }
     if let Some(scope) = platform.scopes.iter().find(|scope| scope.entity == *id) {
-        let message = format!("`{id}` is an entity of the platform's, which scope `{}` opens: choose another id", scope.id);
+        let message = format!(
+            "`{id}` is an entity of the platform's, which scope `{}` opens: choose another id",
+            scope.id
+        );
         return Err(Rejection::new(RejectionCode::ScopeExists, message));
     }
     if ScopeLevel::ALL.iter().any(|level| generated(id, *level).is_none()) {
-        let message = format!("the scopes of entity `{id}` would have names that are too long: choose a shorter id");
+        let message = format!(
+            "the scopes of entity `{id}` would have names that are too long: choose a shorter id"
+        );
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
     let spellings = ScopeLevel::ALL.iter().map(|level| level.suffix()).chain(ALIASES);
     let taken = spellings.filter_map(|end| format!("{id}.{id}{end}").parse::<ScopeId>().ok());
-    let taken: Vec<ScopeId> = taken.filter(|scope| org.scopes.contains_key(scope) || platform.scope(scope.as_str()).is_some()).collect();
+    let taken: Vec<ScopeId> = taken
+        .filter(|scope| org.scopes.contains_key(scope) || platform.scope(scope.as_str()).is_some())
+        .collect();
     let message = format!("entity `{id}` would bring scopes that exist: choose another id");
     Rejection::new(RejectionCode::ScopeExists, message).if_any(taken)
 }
@@ -78,14 +119,28 @@ pub(super) fn validate_use(org: Transition<'_>, changes: &[Change]) -> Result<()
         Some(Object::Entity(entity)) => of_entity(&entity.id),
         _ => Vec::new(),
     };
-    let gone: BTreeSet<_> = changes.iter().filter(|change| change.after.is_none()).flat_map(|change| scopes_of(&change.before)).collect();
-    let come: BTreeSet<_> = changes.iter().filter(|change| change.before.is_none()).flat_map(|change| scopes_of(&change.after)).collect();
+    let gone: BTreeSet<_> = changes
+        .iter()
+        .filter(|change| change.after.is_none())
+        .flat_map(|change| scopes_of(&change.before))
+        .collect();
+    let come: BTreeSet<_> = changes
+        .iter()
+        .filter(|change| change.before.is_none())
+        .flat_map(|change| scopes_of(&change.after))
+        .collect();
     // So it is for nearly every change, and the rest reads all endpoints.
     if gone.is_empty() && come.is_empty() {
         return Ok(());
     }
-    named_by(org.new, &gone, "this removes scopes that are in use: take them out of these first".to_owned())?;
-    let message = "these have a scope of the same name, which was dropped: take it out of them first".to_owned();
+    named_by(
+        org.new,
+        &gone,
+        "this removes scopes that are in use: take them out of these first".to_owned(),
+    )?;
+    let message =
+        "these have a scope of the same name, which was dropped: take it out of them first"
+            .to_owned();
     Rejection::new(RejectionCode::ScopeInUse, message).if_any(holders(org.old, &come))
 }
 
@@ -97,22 +152,42 @@ fn of_entity(id: &EntityId) -> Vec<ScopeId> {
 /// The controls and the applications that name any of these scopes.
 fn holders(org: &OrgState, scopes: &BTreeSet<ScopeId>) -> impl Iterator<Item = String> {
     let names = |list: &[ScopeId]| list.iter().any(|id| scopes.contains(id));
-    let controls = org.controls.values().filter(move |control| names(&control.scopes)).map(|control| format!("access-control:{}", control.id));
-    let applications = org.applications.values().filter(move |application| names(&application.scopes)).map(|application| format!("application:{}", application.id));
+    let controls = org
+        .controls
+        .values()
+        .filter(move |control| names(&control.scopes))
+        .map(|control| format!("access-control:{}", control.id));
+    let applications = org
+        .applications
+        .values()
+        .filter(move |application| names(&application.scopes))
+        .map(|application| format!("application:{}", application.id));
     controls.chain(applications)
 }
 
 /// Returns scopes by their canonical names, sorted and without duplicates. Fails if one is unknown (AC-11, AC-13). Scopes in
 /// `present` may no longer exist: they stay until they are removed.
-pub(super) fn known(state: &State, org: &OrgState, named: &[ScopeId], present: &[ScopeId]) -> Result<Vec<ScopeId>, Rejection> {
+pub(super) fn known(
+    state: &State,
+    org: &OrgState,
+    named: &[ScopeId],
+    present: &[ScopeId],
+) -> Result<Vec<ScopeId>, Rejection> {
     let all: BTreeSet<ScopeId> = named.iter().map(|id| canonical(org, id)).collect();
-    let unknown = all.iter().filter(|id| find(&state.platform, org, id).is_none() && !present.contains(id));
+    let unknown =
+        all.iter().filter(|id| find(&state.platform, org, id).is_none() && !present.contains(id));
     let unknown: Vec<&ScopeId> = unknown.collect();
     match unknown.as_slice() {
         [] => Ok(all.into_iter().collect()),
-        [one] => Err(Rejection::new(RejectionCode::ScopeUnknown, format!("there is no scope `{one}`: define it first, or see `scope list`"))),
+        [one] => Err(Rejection::new(
+            RejectionCode::ScopeUnknown,
+            format!("there is no scope `{one}`: define it first, or see `scope list`"),
+        )),
         several => {
-            let message = format!("{} scopes are unknown: define them first, or see `scope list`", several.len());
+            let message = format!(
+                "{} scopes are unknown: define them first, or see `scope list`",
+                several.len()
+            );
             Err(Rejection::new(RejectionCode::ScopeUnknown, message).with_examples(several))
         }
     }
@@ -126,8 +201,15 @@ pub(super) fn remove(draft: &Draft<'_>, org: &OrgCode, id: &ScopeId) -> Result<(
     let state = org_of(draft.state, org)?;
     if !state.scopes.contains_key(id) {
         return Err(match find(&draft.state.platform, state, &canonical(state, id)) {
-            Some(_) => Rejection::new(RejectionCode::BuiltinImmutable, format!("scope `{id}` is the platform's, or an entity's, and stays as long as that")),
-            None => Rejection::new(RejectionCode::ScopeUnknown, format!("there is no scope `{id}`")),
+            Some(_) => Rejection::new(
+                RejectionCode::BuiltinImmutable,
+                format!(
+                    "scope `{id}` is the platform's, or an entity's, and stays as long as that"
+                ),
+            ),
+            None => {
+                Rejection::new(RejectionCode::ScopeUnknown, format!("there is no scope `{id}`"))
+            }
         });
     }
     unused(state, id)
@@ -135,28 +217,47 @@ pub(super) fn remove(draft: &Draft<'_>, org: &OrgCode, id: &ScopeId) -> Result<(
 
 /// Removes a custom entity with its four scopes, if nothing refers to these. There is no `force`, for the same reasons as in
 /// `remove`.
-pub(super) fn remove_entity(draft: &Draft<'_>, org: &OrgCode, id: &EntityId) -> Result<(), Rejection> {
+pub(super) fn remove_entity(
+    draft: &Draft<'_>,
+    org: &OrgCode,
+    id: &EntityId,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !state.entities.contains_key(id) {
-        return Err(Rejection::new(RejectionCode::EntityUnknown, format!("there is no entity `{id}`")));
+        return Err(Rejection::new(
+            RejectionCode::EntityUnknown,
+            format!("there is no entity `{id}`"),
+        ));
     }
     entity_unused(state, id)
 }
 
 /// No control, application or endpoint names a scope.
 fn unused(org: &OrgState, id: &ScopeId) -> Result<(), Rejection> {
-    named_by(org, &BTreeSet::from([id.clone()]), format!("scope `{id}` is in use: take it out of these first"))
+    named_by(
+        org,
+        &BTreeSet::from([id.clone()]),
+        format!("scope `{id}` is in use: take it out of these first"),
+    )
 }
 
 /// No control, application or endpoint names a scope of an entity.
 fn entity_unused(org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
-    named_by(org, &of_entity(id).into_iter().collect(), format!("scopes of entity `{id}` are in use: take them out of these first"))
+    named_by(
+        org,
+        &of_entity(id).into_iter().collect(),
+        format!("scopes of entity `{id}` are in use: take them out of these first"),
+    )
 }
 
 fn named_by(org: &OrgState, scopes: &BTreeSet<ScopeId>, message: String) -> Result<(), Rejection> {
     let names = |list: &[ScopeId]| list.iter().any(|id| scopes.contains(id));
-    let endpoints = org.endpoints.values().filter(|endpoint| endpoint.routes.as_ref().is_some_and(|routes| names(&routes.scopes)));
-    let all = holders(org, scopes).chain(endpoints.map(|endpoint| format!("endpoint:{}", endpoint.id)));
+    let endpoints = org
+        .endpoints
+        .values()
+        .filter(|endpoint| endpoint.routes.as_ref().is_some_and(|routes| names(&routes.scopes)));
+    let all =
+        holders(org, scopes).chain(endpoints.map(|endpoint| format!("endpoint:{}", endpoint.id)));
     Rejection::new(RejectionCode::ScopeInUse, message).if_any(all)
 }
 
@@ -165,12 +266,19 @@ fn named_by(org: &OrgState, scopes: &BTreeSet<ScopeId>, message: String) -> Resu
 pub(super) fn validate(org: Transition<'_>, scope: &Scope) -> Result<(), Rejection> {
     match org.old.scopes.get(&scope.id) {
         Some(old) if old.own == scope.own => Ok(()),
-        Some(_) => Err(Rejection::new(RejectionCode::ScopeExists, format!("scope `{}` stays what it was defined as", scope.id))),
+        Some(_) => Err(Rejection::new(
+            RejectionCode::ScopeExists,
+            format!("scope `{}` stays what it was defined as", scope.id),
+        )),
         None => is_new(&org.after.platform, org.old, &scope.id),
     }
 }
 
 /// Checks that the scopes of a new entity don't exist in any tier.
 pub(super) fn validate_entity(org: Transition<'_>, entity: &Entity) -> Result<(), Rejection> {
-    if org.old.entities.contains_key(&entity.id) { Ok(()) } else { brings_new_scopes(&org.after.platform, org.old, &entity.id) }
+    if org.old.entities.contains_key(&entity.id) {
+        Ok(())
+    } else {
+        brings_new_scopes(&org.after.platform, org.old, &entity.id)
+    }
 }

@@ -8,30 +8,45 @@ use super::law::Transition;
 use super::names::Bundles;
 use super::objects::few;
 use super::{org as org_of, user_groups, users};
+use crate::authority::rights;
+use crate::limits::ALLOCATE_STORES_MAX;
 use crate::model::bundles::grants_of_set;
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::*;
-use crate::limits::ALLOCATE_STORES_MAX;
-use crate::model::not_found;
 use crate::model::name::Name;
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::permission::{Actions, ModuleGrant, Permission};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
-use crate::authority::rights;
 use crate::model::state::{OrgState, SET, State};
 
 /// The set that a reference means: the org's own or a standard one.
-pub(super) fn find(state: &State, org: &OrgState, reference: &Reference) -> Result<SetId, Rejection> {
-    let unknown = || Rejection::new(RejectionCode::SetUnknown, format!("there is no permission set `{reference}`"));
-    Bundles::of(state, org, SET).find(&reference.0).and_then(|id| id.parse().ok()).ok_or_else(unknown)
+pub(super) fn find(
+    state: &State,
+    org: &OrgState,
+    reference: &Reference,
+) -> Result<SetId, Rejection> {
+    let unknown = || {
+        Rejection::new(
+            RejectionCode::SetUnknown,
+            format!("there is no permission set `{reference}`"),
+        )
+    };
+    Bundles::of(state, org, SET)
+        .find(&reference.0)
+        .and_then(|id| id.parse().ok())
+        .ok_or_else(unknown)
 }
 
 fn immutable(state: &State, org: &OrgState, id: &SetId) -> Result<(), Rejection> {
     match (org.sets.get(id), state.platform.set(id.as_str())) {
         (None, Some(standard)) => {
-            let message = format!("permission set `{}` is a standard one and stays as it is: clone it", standard.name);
+            let message = format!(
+                "permission set `{}` is a standard one and stays as it is: clone it",
+                standard.name
+            );
             Err(Rejection::new(RejectionCode::BuiltinImmutable, message))
         }
         (Some(_), _) | (None, None) => Ok(()),
@@ -53,12 +68,22 @@ pub(super) fn create(
     if let Some(reference) = clone_of {
         let source = find(draft.state, state, reference)?;
         for grant in grants_of_set(draft.state, state, &source) {
-            let offered = draft.state.platform.module(grant.module.as_str()).map_or(Actions::empty(), |module| module.offered);
+            let offered = draft
+                .state
+                .platform
+                .module(grant.module.as_str())
+                .map_or(Actions::empty(), |module| module.offered);
             let dropped = grant.actions - offered;
             if !dropped.is_empty() {
-                draft.warn(format!("`{}` {dropped} is left out: the catalogue doesn't offer it to custom sets", grant.module));
+                draft.warn(format!(
+                    "`{}` {dropped} is left out: the catalogue doesn't offer it to custom sets",
+                    grant.module
+                ));
             }
-            base.push(ModuleGrant { module: grant.module.clone(), actions: grant.actions & offered });
+            base.push(ModuleGrant {
+                module: grant.module.clone(),
+                actions: grant.actions & offered,
+            });
         }
     }
     let set = PermissionSet {
@@ -100,46 +125,85 @@ fn merged(present: &[ModuleGrant], grants: &[ModuleGrant]) -> Vec<ModuleGrant> {
     for grant in grants {
         *named.entry(grant.module.clone()).or_default() |= grant.actions;
     }
-    let mut all: BTreeMap<ModuleId, Actions> = present.iter().map(|grant| (grant.module.clone(), grant.actions)).collect();
+    let mut all: BTreeMap<ModuleId, Actions> =
+        present.iter().map(|grant| (grant.module.clone(), grant.actions)).collect();
     all.extend(named);
-    all.into_iter().filter(|(_, actions)| !actions.is_empty()).map(|(module, actions)| ModuleGrant { module, actions }).collect()
+    all.into_iter()
+        .filter(|(_, actions)| !actions.is_empty())
+        .map(|(module, actions)| ModuleGrant { module, actions })
+        .collect()
 }
 
 /// Checks that a custom set only grants what the catalogue offers (UM-13), and nothing that its users may not hold.
 pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), Rejection> {
     let old = org.old.sets.get(&set.id);
     if org.after.platform.set(set.id.as_str()).is_some() {
-        return Err(Rejection::new(RejectionCode::BuiltinImmutable, format!("permission set `{}` is a standard one and stays as it is", set.id)));
+        return Err(Rejection::new(
+            RejectionCode::BuiltinImmutable,
+            format!("permission set `{}` is a standard one and stays as it is", set.id),
+        ));
     }
     let new = set.grants.iter().filter(|grant| !old.is_some_and(|old| old.grants.contains(grant)));
     let missing = |grant: &ModuleGrant| {
-        let missing = grant.actions - org.after.platform.module(grant.module.as_str()).map_or(Actions::empty(), |module| module.offered);
+        let missing = grant.actions
+            - org
+                .after
+                .platform
+                .module(grant.module.as_str())
+                .map_or(Actions::empty(), |module| module.offered);
         (!missing.is_empty()).then(|| format!("{} {missing}", grant.module))
     };
     let message = "the catalogue doesn't offer this to custom sets: see `permission-set modules`";
-    Rejection::new(RejectionCode::PermissionUnavailable, message).if_any(new.filter_map(missing))?;
-    if !set.grants.iter().all(|grant| !grant.actions.is_empty()) || !set.grants.is_sorted_by(|a, b| a.module < b.module) {
-        return Err(Rejection::new(RejectionCode::PermissionUnavailable, format!("what permission set `{}` holds is not in order", set.name)));
+    Rejection::new(RejectionCode::PermissionUnavailable, message)
+        .if_any(new.filter_map(missing))?;
+    if !set.grants.iter().all(|grant| !grant.actions.is_empty())
+        || !set.grants.is_sorted_by(|a, b| a.module < b.module)
+    {
+        return Err(Rejection::new(
+            RejectionCode::PermissionUnavailable,
+            format!("what permission set `{}` holds is not in order", set.name),
+        ));
     }
-    let mut users = org.new.set_users.get(&set.id).into_iter().flatten().filter_map(|user| org.new.users.get(user));
+    let mut users = org
+        .new
+        .set_users
+        .get(&set.id)
+        .into_iter()
+        .flatten()
+        .filter_map(|user| org.new.users.get(user));
     users.try_for_each(|user| may_hold(org.after, org.new, user.user_type, &set.id))
 }
 
 /// Checks that no user has a set that is removed by undoing its creation.
 pub(super) fn unassigned(org: &OrgState, set: &PermissionSet) -> Result<(), Rejection> {
     let users = org.set_users.get(&set.id).into_iter().flatten();
-    let message = format!("permission set `{}` is assigned: take it from its users first, or force its removal", set.name);
+    let message = format!(
+        "permission set `{}` is assigned: take it from its users first, or force its removal",
+        set.name
+    );
     Rejection::new(RejectionCode::SetAssigned, message).if_any(users)
 }
 
 /// Removes a custom set. An assigned set needs `force`, which also takes it from all users (UM-22).
-pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &SetId, force: bool) -> Result<(), Rejection> {
+pub(super) fn remove(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &SetId,
+    force: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     immutable(draft.state, state, id)?;
     if !state.sets.contains_key(id) {
         return Err(not_found::set(id));
     }
-    for user in state.set_users.get(id).into_iter().flatten().filter(|_| force).filter_map(|user| state.users.get(user)) {
+    for user in state
+        .set_users
+        .get(id)
+        .into_iter()
+        .flatten()
+        .filter(|_| force)
+        .filter_map(|user| state.users.get(user))
+    {
         let mut more = user.more().clone();
         more.sets.retain(|grant| grant.set != *id);
         draft.put(Object::User(Arc::new(user.with_more(more))));
@@ -159,15 +223,20 @@ pub(super) fn assign(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !permissions.is_empty() {
-        let message = "no permission goes to a user directly: put it into a permission set, and assign that";
-        return Err(Rejection::new(RejectionCode::DirectPermissionForbidden, message).with_examples(permissions));
+        let message =
+            "no permission goes to a user directly: put it into a permission set, and assign that";
+        return Err(Rejection::new(RejectionCode::DirectPermissionForbidden, message)
+            .with_examples(permissions));
     }
     let record = state.users.get(user).ok_or_else(|| not_found::user(user))?;
     if sets.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no permission set is named"));
     }
     if sets.iter().map(|assign| assign.places.len()).sum::<usize>() > ALLOCATE_STORES_MAX {
-        return Err(Rejection::new(RejectionCode::TooMany, format!("one change has at most {ALLOCATE_STORES_MAX} places: name zones or concepts")));
+        return Err(Rejection::new(
+            RejectionCode::TooMany,
+            format!("one change has at most {ALLOCATE_STORES_MAX} places: name zones or concepts"),
+        ));
     }
     let mut more = record.more().clone();
     let present = match verb {
@@ -184,7 +253,9 @@ pub(super) fn assign(
         let id = match (verb, held) {
             // A set that no longer exists can still be taken away.
             (Verb::Remove, Some(held)) => held.set.clone(),
-            (Verb::Remove, None) | (Verb::Set | Verb::Add, _) => find(draft.state, state, &assign.bundle)?,
+            (Verb::Remove, None) | (Verb::Set | Verb::Add, _) => {
+                find(draft.state, state, &assign.bundle)?
+            }
         };
         users::places_known(state, &assign.places)?;
         let named = PlaceSet::new(state, &assign.places);
@@ -208,7 +279,9 @@ pub(super) fn assign(
         }
     }
     for (id, places) in taken {
-        let left = all.iter().filter(|((set, bounds), _)| *set == id && bounds.not_after.is_none_or(|until| draft.later(0) < until));
+        let left = all.iter().filter(|((set, bounds), _)| {
+            *set == id && bounds.not_after.is_none_or(|until| draft.later(0) < until)
+        });
         let left: Vec<Place> = left.flat_map(|(_, places)| places).cloned().collect();
         warn_of_wider(draft, state, user, &id, places, &left);
     }
@@ -227,10 +300,18 @@ pub(super) fn assign(
 }
 
 /// Tells where a user still has a permission set that was taken away, if that may reach a place where it was.
-fn warn_of_wider(draft: &mut Draft<'_>, org: &OrgState, user: &UserId, id: &SetId, taken: &[Place], left: &[Place]) {
+fn warn_of_wider(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &UserId,
+    id: &SetId,
+    taken: &[Place],
+    left: &[Place],
+) {
     let meeting = |places: &[Place], others: &[Place]| {
         let others = PlaceSet::new(org, others);
-        let names: Vec<String> = places.iter().filter(|place| others.may_meet(place)).map(Place::to_string).collect();
+        let names: Vec<String> =
+            places.iter().filter(|place| others.may_meet(place)).map(Place::to_string).collect();
         few(&names.iter().map(String::as_str).collect::<Vec<_>>())
     };
     let (there, here) = (meeting(left, taken), meeting(taken, left));
@@ -240,16 +321,29 @@ fn warn_of_wider(draft: &mut Draft<'_>, org: &OrgState, user: &UserId, id: &SetI
 }
 
 /// Checks a single assignment. It needs a place; one outside the user's own places causes a warning.
-fn assignable(draft: &mut Draft<'_>, org: &OrgState, user: &User, id: &SetId, assign: &Assign) -> Result<(), Rejection> {
+fn assignable(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &User,
+    id: &SetId,
+    assign: &Assign,
+) -> Result<(), Rejection> {
     if assign.places.is_empty() {
-        let message = format!("permission set `{id}` needs a place to be assigned at: `org`, a zone, a concept or a store");
+        let message = format!(
+            "permission set `{id}` needs a place to be assigned at: `org`, a zone, a concept or a store"
+        );
         return Err(Rejection::new(RejectionCode::PlaceRequired, message));
     }
     let own = PlaceSet::new(org, &user.more().places);
-    let outside: Vec<String> = assign.places.iter().filter(|place| !own.may_meet(place)).map(Place::to_string).collect();
+    let outside: Vec<String> =
+        assign.places.iter().filter(|place| !own.may_meet(place)).map(Place::to_string).collect();
     let named: Vec<&str> = outside.iter().map(String::as_str).collect();
     if user.user_type != UserType::Owner && !outside.is_empty() {
-        draft.warn(format!("`user:{}` reaches nothing of {}: it lies outside their own places", user.id, few(&named)));
+        draft.warn(format!(
+            "`user:{}` reaches nothing of {}: it lies outside their own places",
+            user.id,
+            few(&named)
+        ));
     }
     if user.user_type == UserType::Owner {
         draft.warn(format!("`user:{}` is an owner and holds everything without it", user.id));
@@ -258,10 +352,17 @@ fn assignable(draft: &mut Draft<'_>, org: &OrgState, user: &User, id: &SetId, as
 }
 
 /// Checks whether a user of this type may have a set. Sub-modules that manage people are for admins and owners only.
-pub(super) fn may_hold(state: &State, org: &OrgState, user_type: UserType, id: &SetId) -> Result<(), Rejection> {
+pub(super) fn may_hold(
+    state: &State,
+    org: &OrgState,
+    user_type: UserType,
+    id: &SetId,
+) -> Result<(), Rejection> {
     match (user_type, rights::reserved(grants_of_set(state, org, id))) {
         (UserType::Standard, Some(reserved)) => {
-            let message = format!("permission set `{id}` holds `{reserved}`, which is for admins and owners only");
+            let message = format!(
+                "permission set `{id}` holds `{reserved}`, which is for admins and owners only"
+            );
             Err(Rejection::new(RejectionCode::PermissionUnavailable, message))
         }
         (UserType::Standard, None) | (UserType::Admin | UserType::Owner, _) => Ok(()),

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::{groups, org as org_of};
+use crate::limits::{BREAK_GLASS_MS_MAX, REQUEST_AHEAD_MS};
 use crate::model::command::GroupRef;
 use crate::model::ids::*;
-use crate::limits::{BREAK_GLASS_MS_MAX, REQUEST_AHEAD_MS};
 use crate::model::moment::moment;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
@@ -51,7 +51,11 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
 /// Restores the allocation that a store had before break-glass, unless another group has been allocated since.
 fn put_back(draft: &mut Draft<'_>, ended: &Override) {
     let Some(org) = draft.state.orgs.get(&ended.org) else { return };
-    let Some(store) = org.stores.get(&ended.store).filter(|store| store.group.as_ref() == Some(&ended.group)) else { return };
+    let Some(store) =
+        org.stores.get(&ended.store).filter(|store| store.group.as_ref() == Some(&ended.group))
+    else {
+        return;
+    };
     let (group, observe) = org.group_after_break_glass(store);
     draft.put(Object::Store(Arc::new(Store { group, observe, ..(**store).clone() })));
 }
@@ -69,32 +73,61 @@ pub(super) fn break_glass(
     groups::named(state, stores)?;
     let group = groups::allocatable(state, group)?.id.clone();
     if lasts_ms == 0 || lasts_ms > BREAK_GLASS_MS_MAX {
-        return Err(Rejection::new(RejectionCode::LifetimeInvalid, format!("{lasts_ms} ms: break-glass lasts for some time, and at most a week")));
+        return Err(Rejection::new(
+            RejectionCode::LifetimeInvalid,
+            format!("{lasts_ms} ms: break-glass lasts for some time, and at most a week"),
+        ));
     }
     if reason.is_none_or(|reason| reason.trim().is_empty()) {
-        return Err(Rejection::new(RejectionCode::ReasonRequired, "break-glass needs a reason: say why with `--reason`"));
+        return Err(Rejection::new(
+            RejectionCode::ReasonRequired,
+            "break-glass needs a reason: say why with `--reason`",
+        ));
     }
     draft.read(ObjectId::Group(org.clone(), group.clone()));
     let until = draft.later(lasts_ms);
     let named: BTreeSet<&StoreCode> = stores.iter().collect();
     for store in named.into_iter().filter_map(|code| state.stores.get(code)) {
         // If break-glass runs already, the allocation before the first one is restored at the end.
-        let running = state.overrides.get(&store.code).filter(|running| store.group.as_ref() == Some(&running.group));
+        let running = state
+            .overrides
+            .get(&store.code)
+            .filter(|running| store.group.as_ref() == Some(&running.group));
         let before = match running {
             Some(running) => running.before.clone(),
             None => store.group.clone().map(|group| (group, store.observe)),
         };
         // It needs no approval, so it ends after a week: to lend the group again is a new entry of the audit, with its own reason.
-        let latest = running.map(|running| Tick(running.meta.created_at.0.saturating_add(BREAK_GLASS_MS_MAX)).max(running.until));
+        let latest = running.map(|running| {
+            Tick(running.meta.created_at.0.saturating_add(BREAK_GLASS_MS_MAX)).max(running.until)
+        });
         if let Some(latest) = latest.filter(|latest| *latest < until) {
-            let message = format!("break-glass runs at store `{}` already, and lasts at most a week in all: until {} at the latest", store.code, moment(latest));
+            let message = format!(
+                "break-glass runs at store `{}` already, and lasts at most a week in all: until {} at the latest",
+                store.code,
+                moment(latest)
+            );
             return Err(Rejection::new(RejectionCode::LifetimeInvalid, message));
         }
-        let record = Override { org: org.clone(), store: store.code.clone(), group: group.clone(), before, until, meta: draft.new_meta() };
-        draft.put(Object::Store(Arc::new(Store { group: Some(group.clone()), observe: false, ..(**store).clone() })));
+        let record = Override {
+            org: org.clone(),
+            store: store.code.clone(),
+            group: group.clone(),
+            before,
+            until,
+            meta: draft.new_meta(),
+        };
+        draft.put(Object::Store(Arc::new(Store {
+            group: Some(group.clone()),
+            observe: false,
+            ..(**store).clone()
+        })));
         draft.put(Object::Override(Arc::new(record)));
     }
-    draft.warn(format!("access group `{group}` goes back by itself after {} minutes", (until.0 - draft.now().0).div_ceil(60_000)));
+    draft.warn(format!(
+        "access group `{group}` goes back by itself after {} minutes",
+        (until.0 - draft.now().0).div_ceil(60_000)
+    ));
     Ok(())
 }
 

@@ -8,11 +8,14 @@ use super::law::Transition;
 use super::names::Bundles;
 use super::objects::few;
 use super::{controls, org as org_of, users};
+use crate::limits::{
+    ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
+    MEMBER_SCOPES_MAX, MEMBERS_MAX,
+};
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::*;
-use crate::limits::{ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX, MEMBER_SCOPES_MAX, MEMBERS_MAX};
-use crate::model::not_found;
 use crate::model::name::Name;
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
@@ -21,10 +24,19 @@ use crate::model::state::{OrgState, State, USER_GROUP};
 
 fn known<'a>(org: &'a OrgState, reference: &Reference) -> Result<&'a Arc<UserGroup>, Rejection> {
     let named = || org.named(USER_GROUP, &reference.0).and_then(|id| org.user_groups.get(&**id));
-    org.user_groups.get(&*reference.0).or_else(named).ok_or_else(|| not_found::user_group(&reference.0))
+    org.user_groups
+        .get(&*reference.0)
+        .or_else(named)
+        .ok_or_else(|| not_found::user_group(&reference.0))
 }
 
-pub(super) fn create(draft: &mut Draft<'_>, org: &OrgCode, name: &Name, description: &Arc<str>, audience: Audience) -> Result<(), Rejection> {
+pub(super) fn create(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    name: &Name,
+    description: &Arc<str>,
+    audience: Audience,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let group = UserGroup {
         org: org.clone(),
@@ -39,7 +51,13 @@ pub(super) fn create(draft: &mut Draft<'_>, org: &OrgCode, name: &Name, descript
     Ok(())
 }
 
-pub(super) fn edit(draft: &mut Draft<'_>, org: &OrgCode, reference: &Reference, name: Option<&Name>, description: Option<&Arc<str>>) -> Result<(), Rejection> {
+pub(super) fn edit(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    reference: &Reference,
+    name: Option<&Name>,
+    description: Option<&Arc<str>>,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let mut group = (**known(state, reference)?).clone();
     group.name = name.unwrap_or(&group.name).clone();
@@ -61,14 +79,19 @@ pub(super) fn assign_controls(
     let state = org_of(draft.state, org)?;
     if !direct.is_empty() {
         let message = "an access control goes to user groups, never to a user: make the user a member of a group that has it";
-        return Err(Rejection::new(RejectionCode::DirectControlForbidden, message).with_examples(direct));
+        return Err(
+            Rejection::new(RejectionCode::DirectControlForbidden, message).with_examples(direct)
+        );
     }
     let group = known(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no access control is named"));
     }
     if named.iter().map(|assign| assign.places.len()).sum::<usize>() > ALLOCATE_STORES_MAX {
-        return Err(Rejection::new(RejectionCode::TooMany, format!("one change has at most {ALLOCATE_STORES_MAX} places: name zones or concepts")));
+        return Err(Rejection::new(
+            RejectionCode::TooMany,
+            format!("one change has at most {ALLOCATE_STORES_MAX} places: name zones or concepts"),
+        ));
     }
     let present = group.controls.iter().map(|grant| (grant.control.clone(), grant.clone()));
     let mut all: BTreeMap<ControlId, ControlGrant> = match verb {
@@ -82,7 +105,10 @@ pub(super) fn assign_controls(
             Verb::Remove => taken(draft.state, state, group, assign)?,
         };
         if given.get(&grant.control).is_some_and(|other| *other != grant) {
-            let message = format!("access control `{}` is named twice, at other places or times: a group has it once", grant.control);
+            let message = format!(
+                "access control `{}` is named twice, at other places or times: a group has it once",
+                grant.control
+            );
             return Err(Rejection::new(RejectionCode::KeyRepeated, message));
         }
         given.insert(grant.control.clone(), grant);
@@ -100,13 +126,21 @@ pub(super) fn assign_controls(
         }
         Verb::Remove => all.retain(|control, _| !given.contains_key(control)),
     }
-    draft.put(Object::UserGroup(Arc::new(UserGroup { controls: Arc::new(all.into_values().collect()), ..(**group).clone() })));
+    draft.put(Object::UserGroup(Arc::new(UserGroup {
+        controls: Arc::new(all.into_values().collect()),
+        ..(**group).clone()
+    })));
     Ok(())
 }
 
 /// Returns a control with the places that it holds at already, and others. A group has a control once, so all have one time limit,
 /// which a new one at the same places replaces.
-fn added_to(org: &OrgState, had: &ControlGrant, grant: ControlGrant, now: Tick) -> Result<ControlGrant, Rejection> {
+fn added_to(
+    org: &OrgState,
+    had: &ControlGrant,
+    grant: ControlGrant,
+    now: Tick,
+) -> Result<ControlGrant, Rejection> {
     let stays = match (had.places.is_empty(), grant.places.is_empty()) {
         (true, is_whole) => is_whole,
         // With the whole org, the present places would end too, so it must last as long.
@@ -117,21 +151,36 @@ fn added_to(org: &OrgState, had: &ControlGrant, grant: ControlGrant, now: Tick) 
         return Ok(grant);
     }
     if had.bounds != grant.bounds {
-        let places: Vec<String> = if had.places.is_empty() { vec!["org".to_owned()] } else { had.places.iter().map(Place::to_string).collect() };
+        let places: Vec<String> = if had.places.is_empty() {
+            vec!["org".to_owned()]
+        } else {
+            had.places.iter().map(Place::to_string).collect()
+        };
         let places = few(&places.iter().map(String::as_str).collect::<Vec<_>>());
         let way_out = if grant.places.is_empty() { "" } else { "name these places too, or " };
-        let message = format!("the group has access control `{}` at {places} for another time, and a group has it once: {way_out}take it away first", grant.control);
+        let message = format!(
+            "the group has access control `{}` at {places} for another time, and a group has it once: {way_out}take it away first",
+            grant.control
+        );
         return Err(Rejection::new(RejectionCode::KeyRepeated, message));
     }
     if had.places.is_empty() {
         users::places_known(org, &grant.places)?;
         return Ok(had.clone());
     }
-    Ok(ControlGrant { places: whole_or_sorted(&[&had.places[..], &grant.places].concat()), ..grant })
+    Ok(ControlGrant {
+        places: whole_or_sorted(&[&had.places[..], &grant.places].concat()),
+        ..grant
+    })
 }
 
 /// Returns the control to assign. Its time limit must not have ended yet.
-fn granted(draft: &mut Draft<'_>, org: &OrgState, group: &UserGroup, assign: &Assign) -> Result<ControlGrant, Rejection> {
+fn granted(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    group: &UserGroup,
+    assign: &Assign,
+) -> Result<ControlGrant, Rejection> {
     let control = controls::find(draft.state, org, &assign.bundle)?;
     to_come(draft, assign.bounds)?;
     if org.controls.contains_key(&control) {
@@ -141,9 +190,17 @@ fn granted(draft: &mut Draft<'_>, org: &OrgState, group: &UserGroup, assign: &As
 }
 
 /// Returns the control to remove. It may be one that the catalogue has dropped.
-fn taken(state: &State, org: &OrgState, group: &UserGroup, assign: &Assign) -> Result<ControlGrant, Rejection> {
+fn taken(
+    state: &State,
+    org: &OrgState,
+    group: &UserGroup,
+    assign: &Assign,
+) -> Result<ControlGrant, Rejection> {
     if !assign.places.is_empty() || !assign.bounds.is_always() {
-        let message = format!("access control `{}` is taken away altogether: name no places and no time, or assign it anew with others", assign.bundle);
+        let message = format!(
+            "access control `{}` is taken away altogether: name no places and no time, or assign it anew with others",
+            assign.bundle
+        );
         return Err(Rejection::new(RejectionCode::PlaceForbidden, message));
     }
     let held = group.controls.iter().find(|grant| grant.control.as_str() == &*assign.bundle.0);
@@ -164,10 +221,18 @@ fn whole_or_sorted(places: &[Place]) -> Vec<Place> {
 }
 
 /// A control for one audience doesn't go to a group of the other (AC-5).
-fn for_audience(state: &State, org: &OrgState, group: &UserGroup, control: &ControlId) -> Result<(), Rejection> {
+fn for_audience(
+    state: &State,
+    org: &OrgState,
+    group: &UserGroup,
+    control: &ControlId,
+) -> Result<(), Rejection> {
     match controls::audience_of(state, org, control) {
         Some(audience) if audience != group.audience => {
-            let message = format!("access control `{control}` is for the {audience} audience, and user group `{}` for the {}", group.name, group.audience);
+            let message = format!(
+                "access control `{control}` is for the {audience} audience, and user group `{}` for the {}",
+                group.name, group.audience
+            );
             Err(Rejection::new(RejectionCode::AudienceMismatch, message))
         }
         Some(_) | None => Ok(()),
@@ -180,11 +245,16 @@ pub(super) fn to_come(draft: &Draft<'_>, bounds: Bounds) -> Result<(), Rejection
     users::bounds_fit(bounds)?;
     let (now, clock) = (draft.now(), draft.later(0));
     if bounds.not_after.is_some_and(|until| until <= now) {
-        return Err(Rejection::new(RejectionCode::BoundsInvalid, "it would have ended already: give an end that is to come"));
+        return Err(Rejection::new(
+            RejectionCode::BoundsInvalid,
+            "it would have ended already: give an end that is to come",
+        ));
     }
     if bounds.moments().any(|moment| now < moment && moment <= clock) {
         let minutes = (clock.0 - now.0).div_ceil(60_000);
-        let message = format!("time limits are judged by a clock that is {minutes} minutes ahead, since the nodes' clocks were wrong: name a time after that");
+        let message = format!(
+            "time limits are judged by a clock that is {minutes} minutes ahead, since the nodes' clocks were wrong: name a time after that"
+        );
         return Err(Rejection::new(RejectionCode::BoundsInvalid, message));
     }
     Ok(())
@@ -195,7 +265,12 @@ pub(super) fn for_good(what: &str, bounds: Bounds) -> Result<(), Rejection> {
     if bounds.is_always() {
         return Ok(());
     }
-    Err(Rejection::new(RejectionCode::BoundsInvalid, format!("{what} are taken away at once and for good: name no time, or add them again with an end")))
+    Err(Rejection::new(
+        RejectionCode::BoundsInvalid,
+        format!(
+            "{what} are taken away at once and for good: name no time, or add them again with an end"
+        ),
+    ))
 }
 
 /// Changes the members of a group. A member who is added again gets the new time limits, so adding twice is the same as once
@@ -211,15 +286,19 @@ pub(super) fn assign_members(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !applications.is_empty() {
-        let message = "an application is never a member of a user group: give its credential the scopes";
-        return Err(Rejection::new(RejectionCode::MemberForbidden, message).with_examples(applications));
+        let message =
+            "an application is never a member of a user group: give its credential the scopes";
+        return Err(
+            Rejection::new(RejectionCode::MemberForbidden, message).with_examples(applications)
+        );
     }
     let group = known(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no user is named"));
     }
     let named: BTreeSet<&UserId> = named.iter().collect();
-    let unknown: Vec<&UserId> = named.iter().copied().filter(|id| !state.users.contains_key(*id)).collect();
+    let unknown: Vec<&UserId> =
+        named.iter().copied().filter(|id| !state.users.contains_key(*id)).collect();
     if !unknown.is_empty() {
         return Err(not_found::users(&unknown));
     }
@@ -230,18 +309,27 @@ pub(super) fn assign_members(
         Verb::Remove => present().filter(|user| named.contains(user)).collect(),
     };
     if named.len() + leave.len() > MEMBERS_MAX {
-        let message = format!("{} users: one change has at most {MEMBERS_MAX}, send them in batches", named.len() + leave.len());
+        let message = format!(
+            "{} users: one change has at most {MEMBERS_MAX}, send them in batches",
+            named.len() + leave.len()
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     match verb {
         Verb::Set | Verb::Add => {
             to_come(draft, bounds)?;
             draft.read(ObjectId::UserGroup(org.clone(), group.id.clone()));
-            named.iter().filter_map(|id| state.users.get(*id)).for_each(|user| join(draft, user, &group.id, bounds));
+            named
+                .iter()
+                .filter_map(|id| state.users.get(*id))
+                .for_each(|user| join(draft, user, &group.id, bounds));
         }
         Verb::Remove => for_good("members", bounds)?,
     }
-    leave.into_iter().filter_map(|id| state.users.get(id)).for_each(|user| drop_out(draft, user, &group.id));
+    leave
+        .into_iter()
+        .filter_map(|id| state.users.get(id))
+        .for_each(|user| drop_out(draft, user, &group.id));
     Ok(())
 }
 
@@ -260,7 +348,12 @@ fn drop_out(draft: &mut Draft<'_>, user: &User, group: &UserGroupId) {
 }
 
 /// Removes a group. A group with members needs `force`, which also ends the memberships in the same entry (AC-21).
-pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserGroupId, force: bool) -> Result<(), Rejection> {
+pub(super) fn remove(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    id: &UserGroupId,
+    force: bool,
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !state.user_groups.contains_key(id) {
         return Err(not_found::user_group(id.as_str()));
@@ -268,7 +361,10 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserGroupId, for
     let members = state.group_users.get(id).into_iter().flatten().filter(|_| force);
     let members: Vec<&Arc<User>> = members.filter_map(|user| state.users.get(user)).collect();
     if members.len() > MEMBERS_MAX {
-        let message = format!("user group `{id}` has {} members: one change has at most {MEMBERS_MAX}, take members away in batches first", members.len());
+        let message = format!(
+            "user group `{id}` has {} members: one change has at most {MEMBERS_MAX}, take members away in batches first",
+            members.len()
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     members.into_iter().for_each(|user| drop_out(draft, user, id));
@@ -278,26 +374,38 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserGroupId, for
 /// A group has no members.
 pub(super) fn unused(org: &OrgState, id: &UserGroupId) -> Result<(), Rejection> {
     let members = org.group_users.get(id).into_iter().flatten();
-    let message = format!("user group `{id}` has members: take them away first, or force its removal");
+    let message =
+        format!("user group `{id}` has members: take them away first, or force its removal");
     Rejection::new(RejectionCode::UserGroupInUse, message).if_any(members)
 }
 
 /// The scopes that the access controls of a group have together.
 fn scopes_of(platform: &Platform, org: &OrgState, group: &UserGroup) -> usize {
-    group.controls.iter().filter_map(|grant| crate::model::scopes::of_control(platform, org, &grant.control)).map(<[ScopeId]>::len).sum()
+    group
+        .controls
+        .iter()
+        .filter_map(|grant| crate::model::scopes::of_control(platform, org, &grant.control))
+        .map(<[ScopeId]>::len)
+        .sum()
 }
 
 /// Checks that the members of all groups don't have too many scopes by these together, nor the groups too many access controls, unless they
 /// had as many already.
 pub(super) fn members_fit(org: Transition<'_>) -> Result<(), Rejection> {
-    let assigned = |of: &OrgState| -> usize { of.user_groups.values().map(|group| group.controls.len()).sum() };
+    let assigned = |of: &OrgState| -> usize {
+        of.user_groups.values().map(|group| group.controls.len()).sum()
+    };
     let controls = assigned(org.new);
     if controls > CONTROLS_ASSIGNED_MAX && controls > assigned(org.old) {
-        let message = format!("all user groups would have {controls} access controls together: at most {CONTROLS_ASSIGNED_MAX}, put scopes that go together into one");
+        let message = format!(
+            "all user groups would have {controls} access controls together: at most {CONTROLS_ASSIGNED_MAX}, put scopes that go together into one"
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     let all = |of: &OrgState| -> usize {
-        let each = of.group_users.iter().filter_map(|(id, users)| Some(users.len() * scopes_of(&org.after.platform, of, of.user_groups.get(id)?)));
+        let each = of.group_users.iter().filter_map(|(id, users)| {
+            Some(users.len() * scopes_of(&org.after.platform, of, of.user_groups.get(id)?))
+        });
         each.sum()
     };
     let scopes = all(org.new);
@@ -315,8 +423,13 @@ pub(super) fn members_fit(org: Transition<'_>) -> Result<(), Rejection> {
 pub(super) fn scopes_fit(org: Transition<'_>, group: &UserGroup) -> Result<(), Rejection> {
     let all = |of: &OrgState, group: &UserGroup| scopes_of(&org.after.platform, of, group);
     let scopes = all(org.new, group);
-    if scopes > GROUP_SCOPES_MAX && scopes > org.old.user_groups.get(&group.id).map_or(0, |old| all(org.old, old)) {
-        let message = format!("the access controls of user group `{}` have {scopes} scopes together: at most {GROUP_SCOPES_MAX}, make several groups", group.id);
+    if scopes > GROUP_SCOPES_MAX
+        && scopes > org.old.user_groups.get(&group.id).map_or(0, |old| all(org.old, old))
+    {
+        let message = format!(
+            "the access controls of user group `{}` have {scopes} scopes together: at most {GROUP_SCOPES_MAX}, make several groups",
+            group.id
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     Ok(())
@@ -326,29 +439,53 @@ pub(super) fn scopes_fit(org: Transition<'_>, group: &UserGroup) -> Result<(), R
 pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rejection> {
     let old = org.old.user_groups.get(&group.id);
     if old.is_some_and(|old| old.audience != group.audience) {
-        return Err(Rejection::new(RejectionCode::AudienceImmutable, format!("whom user group `{}` is for never changes", group.name)));
+        return Err(Rejection::new(
+            RejectionCode::AudienceImmutable,
+            format!("whom user group `{}` is for never changes", group.name),
+        ));
     }
     if group.controls.len() > GROUP_CONTROLS_MAX {
-        let message = format!("{} access controls: a user group has at most {GROUP_CONTROLS_MAX}", group.controls.len());
+        let message = format!(
+            "{} access controls: a user group has at most {GROUP_CONTROLS_MAX}",
+            group.controls.len()
+        );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     scopes_fit(org, group)?;
     let ids: BTreeSet<&ControlId> = group.controls.iter().map(|grant| &grant.control).collect();
-    let in_order = group.controls.iter().map(|grant| &grant.control).eq(ids) && group.controls.iter().all(|grant| whole_or_sorted(&grant.places) == grant.places);
+    let in_order = group.controls.iter().map(|grant| &grant.control).eq(ids)
+        && group.controls.iter().all(|grant| whole_or_sorted(&grant.places) == grant.places);
     if !in_order {
-        return Err(Rejection::new(RejectionCode::KeyRepeated, format!("the access controls of user group `{}` are not in order", group.name)));
+        return Err(Rejection::new(
+            RejectionCode::KeyRepeated,
+            format!("the access controls of user group `{}` are not in order", group.name),
+        ));
     }
-    users::places_fit(&format!("user-group:{}", group.id), old.map_or(0, |old| old.places_named()), group.places_named())?;
+    users::places_fit(
+        &format!("user-group:{}", group.id),
+        old.map_or(0, |old| old.places_named()),
+        group.places_named(),
+    )?;
     for grant in group.controls.iter() {
-        let had = old.into_iter().flat_map(|old| old.controls.iter()).find(|had| had.control == grant.control);
+        let had = old
+            .into_iter()
+            .flat_map(|old| old.controls.iter())
+            .find(|had| had.control == grant.control);
         if had == Some(grant) {
             continue;
         }
-        if had.is_none() && crate::model::scopes::of_control(&org.after.platform, org.new, &grant.control).is_none() {
+        if had.is_none()
+            && crate::model::scopes::of_control(&org.after.platform, org.new, &grant.control)
+                .is_none()
+        {
             return Err(not_found::control(grant.control.as_str()));
         }
         for_audience(org.after, org.new, group, &grant.control)?;
-        users::new_places_known(org.new, had.into_iter().flat_map(|had| &had.places), &grant.places)?;
+        users::new_places_known(
+            org.new,
+            had.into_iter().flat_map(|had| &had.places),
+            &grant.places,
+        )?;
         users::bounds_fit(grant.bounds)?;
     }
     Ok(())

@@ -7,20 +7,28 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::law::Transition;
 use super::{credentials, org as org_of, rows};
+use crate::limits::{INVITATION_MS_MAX, PLACES_MAX};
 use crate::model::command::{Actor, Command, Field, PutMode, UserRow};
 use crate::model::ids::*;
-use crate::limits::{INVITATION_MS_MAX, PLACES_MAX};
-use crate::model::not_found;
 use crate::model::name::Name;
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
 use crate::model::state::{OrgState, State};
 
-pub(super) fn put(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, rows: &[UserRow]) -> Result<(), Rejection> {
+pub(super) fn put(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    mode: PutMode,
+    rows: &[UserRow],
+) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     rows::bounded(rows.len())?;
-    rows::reject(&rows::refused(draft.state, &Command::PutUsers { org: org.clone(), mode, rows: rows.to_vec() }))?;
+    rows::reject(&rows::refused(
+        draft.state,
+        &Command::PutUsers { org: org.clone(), mode, rows: rows.to_vec() },
+    ))?;
     let mut done = BTreeSet::new();
     for row in rows.iter().filter(|row| done.insert(row.id.clone())) {
         let present = state.users.get(&row.id);
@@ -32,7 +40,15 @@ pub(super) fn put(draft: &mut Draft<'_>, org: &OrgCode, mode: PutMode, rows: &[U
             (None, None) => continue,
         };
         let active = present.is_none_or(|user| user.active);
-        let blank = User { org: org.clone(), id: row.id.clone(), name, user_type, active, meta: draft.new_meta(), more: None };
+        let blank = User {
+            org: org.clone(),
+            id: row.id.clone(),
+            name,
+            user_type,
+            active,
+            meta: draft.new_meta(),
+            more: None,
+        };
         draft.put(Object::User(Arc::new(blank.with_more(more))));
     }
     Ok(())
@@ -43,7 +59,10 @@ pub(super) fn has_owner(org: &OrgState) -> Result<(), Rejection> {
     if org.users.values().any(|user| user.active && user.user_type == UserType::Owner) {
         return Ok(());
     }
-    let message = format!("org `{}` would have no active owner: make another user an owner first", org.org.org);
+    let message = format!(
+        "org `{}` would have no active owner: make another user an owner first",
+        org.org.org
+    );
     Err(Rejection::new(RejectionCode::LastOwner, message))
 }
 
@@ -54,19 +73,35 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserId) -> Resul
         return Err(not_found::user(id));
     }
     for credential in draft.state.credentials_of(ObjectId::User(org.clone(), id.clone())) {
-        draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**credential).clone() })));
+        draft.put(Object::Credential(Arc::new(Credential {
+            revoked: true,
+            ..(**credential).clone()
+        })));
     }
     Ok(())
 }
 
 /// Checks that users whose creation is undone have no valid credentials (UM-1).
-pub(super) fn shut_out(new: &State, org: &OrgCode, users: &BTreeSet<&UserId>) -> Result<(), Rejection> {
+pub(super) fn shut_out(
+    new: &State,
+    org: &OrgCode,
+    users: &BTreeSet<&UserId>,
+) -> Result<(), Rejection> {
     let Some(id) = users.first() else { return Ok(()) };
-    let theirs = users.iter().flat_map(|user| new.credentials_of(ObjectId::User(org.clone(), (*user).clone())));
-    let lets_in = theirs.filter(|credential| !credential.revoked && credential.bounds.not_after.is_none_or(|until| new.clock < until));
+    let theirs = users
+        .iter()
+        .flat_map(|user| new.credentials_of(ObjectId::User(org.clone(), (*user).clone())));
+    let lets_in = theirs.filter(|credential| {
+        !credential.revoked && credential.bounds.not_after.is_none_or(|until| new.clock < until)
+    });
     let lets_in: BTreeSet<&CredentialId> = lets_in.map(|credential| &credential.id).collect();
-    let whose = if users.len() == 1 { format!("`user:{id}` has") } else { "users that this removes have".to_owned() };
-    let message = format!("{whose} credentials: revoke them first, or remove the user, which revokes them");
+    let whose = if users.len() == 1 {
+        format!("`user:{id}` has")
+    } else {
+        "users that this removes have".to_owned()
+    };
+    let message =
+        format!("{whose} credentials: revoke them first, or remove the user, which revokes them");
     Rejection::new(RejectionCode::NotUndoable, message).if_any(lets_in)
 }
 
@@ -76,7 +111,11 @@ pub(super) fn place_known(org: &OrgState, place: &Place) -> Result<(), Rejection
 }
 
 /// Checks that new places exist. Those that were named before may have been removed since.
-pub(super) fn new_places_known<'a>(org: &OrgState, had: impl IntoIterator<Item = &'a Place>, named: &[Place]) -> Result<(), Rejection> {
+pub(super) fn new_places_known<'a>(
+    org: &OrgState,
+    had: impl IntoIterator<Item = &'a Place>,
+    named: &[Place],
+) -> Result<(), Rejection> {
     let had: BTreeSet<&Place> = had.into_iter().collect();
     places_known(org, named.iter().filter(|place| !had.contains(place)))
 }
@@ -86,16 +125,25 @@ pub(super) fn places_fit(whose: &str, had: usize, named: usize) -> Result<(), Re
     if named <= PLACES_MAX.max(had) {
         return Ok(());
     }
-    let message = format!("`{whose}` would name {named} places, and {PLACES_MAX} are the most: name zones or concepts");
+    let message = format!(
+        "`{whose}` would name {named} places, and {PLACES_MAX} are the most: name zones or concepts"
+    );
     Err(Rejection::new(RejectionCode::TooMany, message))
 }
 
-pub(super) fn places_known<'a>(org: &OrgState, places: impl IntoIterator<Item = &'a Place>) -> Result<(), Rejection> {
+pub(super) fn places_known<'a>(
+    org: &OrgState,
+    places: impl IntoIterator<Item = &'a Place>,
+) -> Result<(), Rejection> {
     places.into_iter().try_for_each(|place| place_known(org, place))
 }
 
 /// Checks that the places of a user's assignments are of the kind that the designation requires (UM-17).
-pub(super) fn levels_fit<'a>(designation: Option<&Designation>, user: &UserId, places: impl Iterator<Item = &'a Place>) -> Result<(), Rejection> {
+pub(super) fn levels_fit<'a>(
+    designation: Option<&Designation>,
+    user: &UserId,
+    places: impl Iterator<Item = &'a Place>,
+) -> Result<(), Rejection> {
     let Some(designation) = designation else { return Ok(()) };
     let others = places.filter(|place| place.level() != designation.level);
     let message = format!(
@@ -108,9 +156,10 @@ pub(super) fn levels_fit<'a>(designation: Option<&Designation>, user: &UserId, p
 /// Checks that time limits end after they begin.
 pub(super) fn bounds_fit(bounds: Bounds) -> Result<(), Rejection> {
     match (bounds.not_before, bounds.not_after) {
-        (Some(from), Some(until)) if until <= from => {
-            Err(Rejection::new(RejectionCode::BoundsInvalid, "it would end before it begins: give an end after the beginning"))
-        }
+        (Some(from), Some(until)) if until <= from => Err(Rejection::new(
+            RejectionCode::BoundsInvalid,
+            "it would end before it begins: give an end after the beginning",
+        )),
         (Some(_) | None, Some(_) | None) => Ok(()),
     }
 }
@@ -122,17 +171,30 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
     let old = org.old.users.get(&user.id);
     let blank = UserMore::default();
     let (had, more) = (old.map_or(&blank, |old| old.more()), user.more());
-    rows::users::texts_fit(user).map_err(|(code, why)| Rejection::new(code, format!("`user:{}`: {why}", user.id)))?;
+    rows::users::texts_fit(user)
+        .map_err(|(code, why)| Rejection::new(code, format!("`user:{}`: {why}", user.id)))?;
     if old.is_some_and(|old| old.audience() != more.audience) {
-        return no(RejectionCode::AudienceImmutable, format!("the audience of `user:{}` never changes: make another user", user.id));
+        return no(
+            RejectionCode::AudienceImmutable,
+            format!("the audience of `user:{}` never changes: make another user", user.id),
+        );
     }
     new_places_known(new, &had.places, &more.places)?;
     places_fit(&format!("user:{}", user.id), had.places_named(), more.places_named())?;
-    if more.audience == Audience::Customer && (user.user_type != UserType::Standard || !more.sets.is_empty() || !more.roles.is_empty()) {
-        let message = format!("`user:{}` is a customer: permission sets, roles and administration are for the org's own people", user.id);
+    if more.audience == Audience::Customer
+        && (user.user_type != UserType::Standard || !more.sets.is_empty() || !more.roles.is_empty())
+    {
+        let message = format!(
+            "`user:{}` is a customer: permission sets, roles and administration are for the org's own people",
+            user.id
+        );
         return no(RejectionCode::AudienceMismatch, message);
     }
-    levels_fit(more.designation.as_ref(), &user.id, more.sets.iter().flat_map(|grant| &grant.places))?;
+    levels_fit(
+        more.designation.as_ref(),
+        &user.id,
+        more.sets.iter().flat_map(|grant| &grant.places),
+    )?;
     for grant in &more.sets {
         let stays = had.sets.contains(grant);
         // The platform may have put more into a set that somebody had.
@@ -142,13 +204,23 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         if stays {
             continue;
         }
-        if !new.sets.contains_key(&grant.set) && state.platform.set(grant.set.as_str()).is_none() && !had.sets.iter().any(|had| had.set == grant.set) {
+        if !new.sets.contains_key(&grant.set)
+            && state.platform.set(grant.set.as_str()).is_none()
+            && !had.sets.iter().any(|had| had.set == grant.set)
+        {
             return Err(not_found::set(&grant.set));
         }
         if grant.places.is_empty() {
-            return no(RejectionCode::PlaceRequired, format!("permission set `{}` needs a place to be assigned at", grant.set));
+            return no(
+                RejectionCode::PlaceRequired,
+                format!("permission set `{}` needs a place to be assigned at", grant.set),
+            );
         }
-        new_places_known(new, had.sets.iter().filter(|had| had.set == grant.set).flat_map(|had| &had.places), &grant.places)?;
+        new_places_known(
+            new,
+            had.sets.iter().filter(|had| had.set == grant.set).flat_map(|had| &had.places),
+            &grant.places,
+        )?;
         bounds_fit(grant.bounds)?;
     }
     // Whoever has more already may go on with fewer.
@@ -159,19 +231,33 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         super::roles::few("user groups", more.groups.len())?;
     }
     if !more.groups.is_sorted_by(|a, b| a.group < b.group) {
-        return no(RejectionCode::KeyRepeated, format!("the user groups of `user:{}` are not in order", user.id));
+        return no(
+            RejectionCode::KeyRepeated,
+            format!("the user groups of `user:{}` are not in order", user.id),
+        );
     }
-    for membership in more.groups.iter().filter(|membership| had.groups.binary_search(membership).is_err()) {
-        let group = new.user_groups.get(&membership.group).ok_or_else(|| not_found::user_group(membership.group.as_str()))?;
+    for membership in
+        more.groups.iter().filter(|membership| had.groups.binary_search(membership).is_err())
+    {
+        let group = new
+            .user_groups
+            .get(&membership.group)
+            .ok_or_else(|| not_found::user_group(membership.group.as_str()))?;
         if group.audience != more.audience {
-            let message = format!("user group `{}` is for the {} audience, and `user:{}` is of the other", group.name, group.audience, user.id);
+            let message = format!(
+                "user group `{}` is for the {} audience, and `user:{}` is of the other",
+                group.name, group.audience, user.id
+            );
             return no(RejectionCode::AudienceMismatch, message);
         }
         bounds_fit(membership.bounds)?;
     }
     for grant in more.roles.iter().filter(|grant| !had.roles.contains(grant)) {
         if !state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
-            let message = format!("role `{}` is for applications: a user holds predefined internal roles only, such as `csAgent`", grant.role);
+            let message = format!(
+                "role `{}` is for applications: a user holds predefined internal roles only, such as `csAgent`",
+                grant.role
+            );
             return no(RejectionCode::ApplicationOnlyPrivilege, message);
         }
         bounds_fit(grant.bounds)?;
@@ -195,7 +281,8 @@ pub(super) fn edit_settings(
 ) -> Result<(), Rejection> {
     let mut settings = settings_of(draft, org)?;
     contact.clone().apply(&mut settings.contact);
-    settings.least_privilege_registration = least_privilege_registration.unwrap_or(settings.least_privilege_registration);
+    settings.least_privilege_registration =
+        least_privilege_registration.unwrap_or(settings.least_privilege_registration);
     settings.approval_required = approval_required.unwrap_or(settings.approval_required);
     draft.put(Object::Settings(Arc::new(settings)));
     Ok(())
@@ -216,10 +303,15 @@ pub(super) fn invite(
     signs_in(record)?;
     if lasts_ms == 0 || lasts_ms > INVITATION_MS_MAX {
         let days = INVITATION_MS_MAX / (24 * 60 * 60 * 1_000);
-        return Err(Rejection::new(RejectionCode::LifetimeInvalid, format!("an invitation lasts for some time, at most {days} days")));
+        return Err(Rejection::new(
+            RejectionCode::LifetimeInvalid,
+            format!("an invitation lasts for some time, at most {days} days"),
+        ));
     }
     if !record.active {
-        draft.warn(format!("`user:{user}` is suspended: the invitation lets in once they are resumed"));
+        draft.warn(format!(
+            "`user:{user}` is suspended: the invitation lets in once they are resumed"
+        ));
     }
     if state.settings.as_ref().is_none_or(|settings| settings.contact.is_none()) {
         draft.warn("the org has no contact: whoever is invited has nobody to turn to; set one with `org settings`");
@@ -228,8 +320,11 @@ pub(super) fn invite(
     let bounds = Bounds { not_before: None, not_after: Some(draft.later(lasts_ms)) };
     let kind = CredentialKind::Invitation { org: org.clone(), user: user.clone() };
     credentials::warn_of_credentials(draft, BTreeSet::from([kind.holder()]));
-    for earlier in draft.state.credentials_of(kind.holder()).filter(|one| credentials::is_open_invitation(one)) {
-        draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**earlier).clone() })));
+    for earlier in
+        draft.state.credentials_of(kind.holder()).filter(|one| credentials::is_open_invitation(one))
+    {
+        draft
+            .put(Object::Credential(Arc::new(Credential { revoked: true, ..(**earlier).clone() })));
     }
     credentials::put(draft, id, &record.name, &kind, secret, bounds)
 }
@@ -247,12 +342,23 @@ pub(super) fn signs_in(user: &User) -> Result<(), Rejection> {
 
 /// Exchanges the one-time code with which the actor is authenticated for a credential. The code is revoked in the same
 /// entry.
-pub(super) fn redeem(draft: &mut Draft<'_>, id: &CredentialId, label: &Name, secret: &Secret, actor: &Actor) -> Result<(), Rejection> {
+pub(super) fn redeem(
+    draft: &mut Draft<'_>,
+    id: &CredentialId,
+    label: &Name,
+    secret: &Secret,
+    actor: &Actor,
+) -> Result<(), Rejection> {
     let invitation = match actor {
         Actor::System => None,
         Actor::Credential(id) => draft.state.credentials.get(id),
     };
-    let not_one = || Rejection::new(RejectionCode::Forbidden, "only an invitation can be turned into a credential");
+    let not_one = || {
+        Rejection::new(
+            RejectionCode::Forbidden,
+            "only an invitation can be turned into a credential",
+        )
+    };
     let invitation = invitation.ok_or_else(not_one)?;
     let CredentialKind::Invitation { org, user } = &invitation.kind else { return Err(not_one()) };
     let kind = CredentialKind::User { org: org.clone(), user: user.clone() };

@@ -28,15 +28,24 @@ pub fn who(state: &State, actor: &Actor, label: &Arc<str>) -> Who {
         Actor::Credential(id) => state.credentials.get(id),
         Actor::System => None,
     };
-    let Some((org, id)) = credential.and_then(|credential| holder(&credential.kind)) else { return Who { name: label.clone(), user: None } };
+    let Some((org, id)) = credential.and_then(|credential| holder(&credential.kind)) else {
+        return Who { name: label.clone(), user: None };
+    };
     let user = state.orgs.get(org).and_then(|org| org.users.get(id));
-    Who { name: user.map_or_else(|| format!("user:{id}").into(), |user| user.name.as_str().into()), user: Some(id.clone()) }
+    Who {
+        name: user.map_or_else(|| format!("user:{id}").into(), |user| user.name.as_str().into()),
+        user: Some(id.clone()),
+    }
 }
 
 fn holder(kind: &CredentialKind) -> Option<(&OrgCode, &UserId)> {
     match kind {
-        CredentialKind::User { org, user } | CredentialKind::Invitation { org, user } => Some((org, user)),
-        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } | CredentialKind::Application { .. } => None,
+        CredentialKind::User { org, user } | CredentialKind::Invitation { org, user } => {
+            Some((org, user))
+        }
+        CredentialKind::Operator
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Application { .. } => None,
     }
 }
 
@@ -46,11 +55,21 @@ pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec
     let wanted = fold(person);
     let is_meant = |of: &OrgCode, id: &UserId| {
         let user = state.orgs.get(of).and_then(|org| org.users.get(id));
-        let called = |user: &crate::model::object::User| fold(user.name.as_str()) == wanted || user.more().email.as_deref().is_some_and(|email| fold(email) == wanted);
-        let labelled = || state.credentials_of(ObjectId::User(of.clone(), id.clone())).any(|one| fold(one.label.as_str()) == wanted);
+        let called = |user: &crate::model::object::User| {
+            fold(user.name.as_str()) == wanted
+                || user.more().email.as_deref().is_some_and(|email| fold(email) == wanted)
+        };
+        let labelled = || {
+            state
+                .credentials_of(ObjectId::User(of.clone(), id.clone()))
+                .any(|one| fold(one.label.as_str()) == wanted)
+        };
         id.as_str() == person || user.map_or_else(labelled, |user| called(user))
     };
-    let theirs = state.credentials.values().filter(|one| holder(&one.kind).is_some_and(|(of, id)| org.is_none_or(|org| org == of) && is_meant(of, id)));
+    let theirs = state.credentials.values().filter(|one| {
+        holder(&one.kind)
+            .is_some_and(|(of, id)| org.is_none_or(|org| org == of) && is_meant(of, id))
+    });
     theirs.map(|credential| credential.id.clone()).collect()
 }
 
@@ -69,7 +88,8 @@ pub fn restores(by: &AuditRow, of: &AuditRow) -> bool {
     }
     let is_restored = |change: &Change| {
         let (id, wanted) = (change.id(), content(change.after.as_ref()));
-        id.and_then(|id| made.get(&id)).is_some_and(|made| made.iter().any(|made| content(made.after.as_ref()) == wanted))
+        id.and_then(|id| made.get(&id))
+            .is_some_and(|made| made.iter().any(|made| content(made.after.as_ref()) == wanted))
     };
     matches!(inverse(of), Command::Revert { changes, .. } if changes.iter().all(is_restored))
 }
@@ -87,10 +107,16 @@ mod tests {
 
     #[test]
     fn an_undo_that_is_undone_undoes_nothing() {
-        let undoing = |all: &[(u64, u64)]| all.iter().map(|(by, of)| (Revision(*by), Revision(*of))).collect::<Vec<_>>();
+        let undoing = |all: &[(u64, u64)]| {
+            all.iter().map(|(by, of)| (Revision(*by), Revision(*of))).collect::<Vec<_>>()
+        };
         assert_eq!(undone_by(Revision(4), &undoing(&[])), None);
         assert_eq!(undone_by(Revision(4), &undoing(&[(5, 3), (6, 4)])), Some(Revision(6)));
-        assert_eq!(undone_by(Revision(4), &undoing(&[(6, 4), (7, 6)])), None, "it is in force again");
+        assert_eq!(
+            undone_by(Revision(4), &undoing(&[(6, 4), (7, 6)])),
+            None,
+            "it is in force again"
+        );
         assert_eq!(undone_by(Revision(4), &undoing(&[(6, 4), (7, 6), (8, 4)])), Some(Revision(8)));
         assert_eq!(undone_by(Revision(4), &undoing(&[(6, 4), (7, 6), (9, 7)])), Some(Revision(6)));
         assert_eq!(undone_by(Revision(4), &undoing(&[(4, 4)])), None);

@@ -86,13 +86,19 @@ type Rights = BTreeMap<(Kind, Arc<str>), BTreeSet<Terms>>;
 pub fn compare(first: &WhatCan, second: &WhatCan) -> Comparison {
     let (mine, theirs) = (rights(first), rights(second));
     let names: BTreeSet<_> = mine.keys().chain(theirs.keys()).collect();
-    let mut comparison = Comparison { closed: [first.closed, second.closed], ..Comparison::default() };
+    let mut comparison =
+        Comparison { closed: [first.closed, second.closed], ..Comparison::default() };
     for key in names {
         let [first, second] = [&mine, &theirs].map(|of| of.get(key).cloned().unwrap_or_default());
         if first == second {
             comparison.alike += 1;
         } else {
-            comparison.differences.push(Difference { kind: key.0, name: key.1.clone(), first, second });
+            comparison.differences.push(Difference {
+                kind: key.0,
+                name: key.1.clone(),
+                first,
+                second,
+            });
         }
     }
     comparison
@@ -103,21 +109,46 @@ fn rights(can: &WhatCan) -> Rights {
     let mut all = Rights::new();
     for row in endpoints {
         let observed = row.decision.would_deny.map(|_| "observed");
-        let words = row.decision.obligations.names().chain(observed).chain(row.extensions_only.then_some("extensions_only")).collect();
-        all.entry((Kind::Endpoint, row.endpoint.as_str().into())).or_default().insert(Terms { words, ..Terms::default() });
+        let words = row
+            .decision
+            .obligations
+            .names()
+            .chain(observed)
+            .chain(row.extensions_only.then_some("extensions_only"))
+            .collect();
+        all.entry((Kind::Endpoint, row.endpoint.as_str().into()))
+            .or_default()
+            .insert(Terms { words, ..Terms::default() });
     }
     for row in permissions {
         for action in row.actions.each() {
-            held(&mut all, Kind::Permission, format!("{}:{action}", row.module), &row.places, row.bounds);
+            held(
+                &mut all,
+                Kind::Permission,
+                format!("{}:{action}", row.module),
+                &row.places,
+                row.bounds,
+            );
         }
     }
     for row in scopes {
         let everywhere = [Place::Org];
-        held(&mut all, Kind::Scope, row.scope.to_string(), if row.places.is_empty() { &everywhere } else { &row.places }, row.bounds);
+        held(
+            &mut all,
+            Kind::Scope,
+            row.scope.to_string(),
+            if row.places.is_empty() { &everywhere } else { &row.places },
+            row.bounds,
+        );
     }
     for row in nodes {
-        let words = [if row.full { "full" } else { "empty" }].into_iter().chain(row.limited.then_some("only_at_places")).collect();
-        all.entry((Kind::Node, row.node.clone())).or_default().insert(Terms { words, ..Terms::default() });
+        let words = [if row.full { "full" } else { "empty" }]
+            .into_iter()
+            .chain(row.limited.then_some("only_at_places"))
+            .collect();
+        all.entry((Kind::Node, row.node.clone()))
+            .or_default()
+            .insert(Terms { words, ..Terms::default() });
     }
     for row in privileges {
         held(&mut all, Kind::Privilege, row.privilege.to_string(), &[], row.bounds);
@@ -128,7 +159,11 @@ fn rights(can: &WhatCan) -> Rights {
 /// Adds an access at places. Places with the same time limits form one set, and the whole org replaces all others in it.
 fn held(all: &mut Rights, kind: Kind, name: String, places: &[Place], bounds: Bounds) {
     let ways = all.entry((kind, name.into())).or_default();
-    let mut terms = ways.iter().find(|terms| terms.bounds == bounds).cloned().unwrap_or(Terms { bounds, ..Terms::default() });
+    let mut terms = ways
+        .iter()
+        .find(|terms| terms.bounds == bounds)
+        .cloned()
+        .unwrap_or(Terms { bounds, ..Terms::default() });
     ways.remove(&terms);
     terms.places.extend(places.iter().cloned());
     if terms.places.contains(&Place::Org) {
@@ -146,31 +181,75 @@ mod tests {
     fn permission(set: &str, actions: &str, places: &[&str]) -> PermissionCan {
         let places = places.iter().map(|place| place.parse().expect("a place")).collect();
         let actions: Actions = actions.parse().expect("actions");
-        PermissionCan { module: "Loyalty+/Basic".parse().expect("a module"), actions, set: Some(set.parse().expect("a set")), places, bounds: Bounds::ALWAYS }
+        PermissionCan {
+            module: "Loyalty+/Basic".parse().expect("a module"),
+            actions,
+            set: Some(set.parse().expect("a set")),
+            places,
+            bounds: Bounds::ALWAYS,
+        }
     }
 
     #[test]
     fn the_same_right_by_another_way_is_no_difference() {
-        let first = WhatCan { permissions: vec![permission("desk", "V", &["store:a"]), permission("care", "V", &["store:b"])], ..WhatCan::default() };
-        let second = WhatCan { permissions: vec![permission("both", "V", &["store:b", "store:a"])], ..WhatCan::default() };
+        let first = WhatCan {
+            permissions: vec![
+                permission("desk", "V", &["store:a"]),
+                permission("care", "V", &["store:b"]),
+            ],
+            ..WhatCan::default()
+        };
+        let second = WhatCan {
+            permissions: vec![permission("both", "V", &["store:b", "store:a"])],
+            ..WhatCan::default()
+        };
         assert_eq!(compare(&first, &second), Comparison { alike: 1, ..Comparison::default() });
-        let everywhere = WhatCan { permissions: vec![permission("all", "V", &["org"]), permission("care", "V", &["store:b"])], ..WhatCan::default() };
-        let places: Vec<String> = compare(&first, &everywhere).differences.iter().flat_map(|one| &one.second).flat_map(|terms| &terms.places).map(Place::to_string).collect();
+        let everywhere = WhatCan {
+            permissions: vec![
+                permission("all", "V", &["org"]),
+                permission("care", "V", &["store:b"]),
+            ],
+            ..WhatCan::default()
+        };
+        let places: Vec<String> = compare(&first, &everywhere)
+            .differences
+            .iter()
+            .flat_map(|one| &one.second)
+            .flat_map(|terms| &terms.places)
+            .map(Place::to_string)
+            .collect();
         assert_eq!(places, ["org"]);
     }
 
     #[test]
     fn what_one_alone_may_do_and_what_both_may_on_other_terms_differ() {
         let node = |full| NodeCan { node: "order".into(), full, limited: false };
-        let first = WhatCan { permissions: vec![permission("desk", "VE", &["org"])], nodes: vec![node(true)], ..WhatCan::default() };
-        let second = WhatCan { permissions: vec![permission("desk", "V", &["org"])], nodes: vec![node(false)], ..WhatCan::default() };
+        let first = WhatCan {
+            permissions: vec![permission("desk", "VE", &["org"])],
+            nodes: vec![node(true)],
+            ..WhatCan::default()
+        };
+        let second = WhatCan {
+            permissions: vec![permission("desk", "V", &["org"])],
+            nodes: vec![node(false)],
+            ..WhatCan::default()
+        };
         let found = compare(&first, &second);
-        let told: Vec<(&str, &str, usize, usize)> =
-            found.differences.iter().map(|one| (one.kind.as_str(), &*one.name, one.first.len(), one.second.len())).collect();
+        let told: Vec<(&str, &str, usize, usize)> = found
+            .differences
+            .iter()
+            .map(|one| (one.kind.as_str(), &*one.name, one.first.len(), one.second.len()))
+            .collect();
         assert_eq!(told, [("permission", "Loyalty+/Basic:edit", 1, 0), ("node", "order", 1, 1)]);
         assert_eq!(found.alike, 1, "viewing");
         // With the subjects exchanged, only the two sides are swapped.
         let turned = compare(&second, &first);
-        assert!(found.differences.iter().zip(&turned.differences).all(|(one, other)| (&one.first, &one.second) == (&other.second, &other.first)));
+        assert!(found.differences.iter().zip(&turned.differences).all(|(one, other)| (
+            &one.first,
+            &one.second
+        ) == (
+            &other.second,
+            &other.first
+        )));
     }
 }

@@ -61,28 +61,46 @@ impl Document {
             org: Some(org_part(org)),
             zones: parts(org.zones.values(), |one| (one.code.clone(), zone_part(one))),
             concepts: parts(org.concepts.values(), |one| (one.code.clone(), concept_part(one))),
-            resources: parts(org.resources.values(), |one| (one.id.clone(), one.description.clone())),
+            resources: parts(org.resources.values(), |one| {
+                (one.id.clone(), one.description.clone())
+            }),
             endpoints: parts(org.endpoints.values(), |one| (shown(one), endpoint_part(one))),
-            access_groups: parts(org.groups.values().filter(|one| one.kind == GroupKind::Custom), |one| (one.id.clone(), group_part(one))),
-            scopes: parts(org.scopes.values(), |one| (one.id.clone(), ScopePart { description: one.description.clone(), own: one.own })),
+            access_groups: parts(
+                org.groups.values().filter(|one| one.kind == GroupKind::Custom),
+                |one| (one.id.clone(), group_part(one)),
+            ),
+            scopes: parts(org.scopes.values(), |one| {
+                (one.id.clone(), ScopePart { description: one.description.clone(), own: one.own })
+            }),
             entities: parts(org.entities.values(), |one| (one.id.clone(), one.name.clone())),
-            access_controls: parts(org.controls.values(), |one| (one.id.clone(), control_part(one))),
-            user_groups: parts(org.user_groups.values(), |one| (one.id.clone(), user_group_part(one))),
+            access_controls: parts(org.controls.values(), |one| {
+                (one.id.clone(), control_part(one))
+            }),
+            user_groups: parts(org.user_groups.values(), |one| {
+                (one.id.clone(), user_group_part(one))
+            }),
             permission_sets: parts(org.sets.values(), |one| (one.id.clone(), set_part(one))),
             roles: parts(org.roles.values(), |one| (one.id.clone(), role_part(one))),
             stores: parts(org.stores.values(), |one| (one.code.clone(), store_part(org, one))),
             users: parts(org.users.values(), |one| (one.id.clone(), user_part(one))),
-            applications: parts(org.applications.values(), |one| (one.id.clone(), application_part(one))),
+            applications: parts(org.applications.values(), |one| {
+                (one.id.clone(), application_part(one))
+            }),
         }
     }
 
     /// Completes the objects in a file. Fields that the file leaves out are taken from the org. With `prune`, so are whole sections: then
     /// [`changes`](Self::changes) only removes what a section of the file lacks.
-    pub fn from_file(mut file: PolicyFile, org: &OrgState, prune: bool) -> Result<Self, BadDocument> {
+    pub fn from_file(
+        mut file: PolicyFile,
+        org: &OrgState,
+        prune: bool,
+    ) -> Result<Self, BadDocument> {
         // New owners and customers may act in the whole org, unless the file names places.
         for (id, user) in file.users.iter_mut().flatten().flatten() {
             if let Some(user) = user.as_mut().filter(|_| !org.users.contains_key(id))
-                && (user.user_type == Some(UserType::Owner) || user.audience == Some(Audience::Customer))
+                && (user.user_type == Some(UserType::Owner)
+                    || user.audience == Some(Audience::Customer))
             {
                 user.places.get_or_insert_with(|| vec![Place::Org]);
             }
@@ -90,7 +108,9 @@ impl Document {
         let mut present = Self::of(org);
         // `get /v2/orders/{x}` is the endpoint that is shown as `GET /v2/orders/{id}`.
         for key in file.endpoints.iter().flatten().flat_map(BTreeMap::keys) {
-            if let Some(endpoint) = key.parse().ok().and_then(|key| org.endpoints.get(&unnamed(&key))) {
+            if let Some(endpoint) =
+                key.parse().ok().and_then(|key| org.endpoints.get(&unnamed(&key)))
+            {
                 present.endpoints.entry(key.clone()).or_insert_with(|| endpoint_part(endpoint));
             }
         }
@@ -103,11 +123,17 @@ impl Document {
     /// Returns the changes that give an org the policy of this document. Their order allows cutting them into several
     /// entries. With `prune`, objects that the document doesn't have are removed, after all other changes, or just before the one that
     /// takes their name. That one fails if so many objects still refer to the removed one that their changes come in later entries.
-    pub fn changes(&self, state: &State, org: &OrgState, prune: bool) -> Result<Vec<Change>, BadDocument> {
+    pub fn changes(
+        &self,
+        state: &State,
+        org: &OrgState,
+        prune: bool,
+    ) -> Result<Vec<Change>, BadDocument> {
         let mut made = Difference::new(state, &org.org.org);
         self.put(org, &mut made)?;
         // A group can be deactivated only once nothing has it.
-        let (ended, mut changes): (Vec<_>, Vec<_>) = made.changes.into_iter().partition(deactivates);
+        let (ended, mut changes): (Vec<_>, Vec<_>) =
+            made.changes.into_iter().partition(deactivates);
         changes.extend(ended);
         made.changes = changes;
         if prune {
@@ -116,14 +142,24 @@ impl Document {
             let lacking = there.named.into_iter().filter(|(id, _)| !made.named.contains_key(id));
             let mut gone: Vec<(usize, ObjectId)> = lacking.map(|(id, at)| (at, id)).collect();
             gone.sort();
-            let taken = made.changes.iter().enumerate().filter_map(|(at, change)| Some((taken_name(change)?, at)));
+            let taken = made
+                .changes
+                .iter()
+                .enumerate()
+                .filter_map(|(at, change)| Some((taken_name(change)?, at)));
             let taken: BTreeMap<_, usize> = taken.collect();
             let removal = |(_, id): &(usize, ObjectId)| {
                 let before = state.get(id);
-                let at = before.as_ref().and_then(unique).and_then(|name| taken.get(&name).copied());
+                let at =
+                    before.as_ref().and_then(unique).and_then(|name| taken.get(&name).copied());
                 (at.unwrap_or(usize::MAX), Change { before, after: None })
             };
-            let mut changes: Vec<(usize, Change)> = gone.iter().rev().map(removal).chain(made.changes.into_iter().enumerate()).collect();
+            let mut changes: Vec<(usize, Change)> = gone
+                .iter()
+                .rev()
+                .map(removal)
+                .chain(made.changes.into_iter().enumerate())
+                .collect();
             // A removal stays before the change with the same number.
             changes.sort_by_key(|(at, _)| *at);
             made.changes = changes.into_iter().map(|(_, change)| change).collect();
@@ -135,106 +171,201 @@ impl Document {
     fn put(&self, org: &OrgState, to: &mut Difference<'_>) -> Result<(), BadDocument> {
         let (code, meta) = (|| org.org.org.clone(), Meta::default);
         for (id, part) in parents_first(&self.zones, |zone| zone.parent.as_ref()) {
-            let (name, parent, suspended) = (part.name.clone(), part.parent.clone(), part.suspended);
-            to.put(Object::Zone, Zone { org: code(), code: id.clone(), name, parent, suspended, meta: meta() })?;
+            let (name, parent, suspended) =
+                (part.name.clone(), part.parent.clone(), part.suspended);
+            to.put(
+                Object::Zone,
+                Zone { org: code(), code: id.clone(), name, parent, suspended, meta: meta() },
+            )?;
         }
         for (id, part) in parents_first(&self.concepts, |concept| concept.parent.as_ref()) {
-            let (name, parent, suspended) = (part.name.clone(), part.parent.clone(), part.suspended);
-            to.put(Object::Concept, Concept { org: code(), code: id.clone(), name, parent, suspended, meta: meta() })?;
+            let (name, parent, suspended) =
+                (part.name.clone(), part.parent.clone(), part.suspended);
+            to.put(
+                Object::Concept,
+                Concept { org: code(), code: id.clone(), name, parent, suspended, meta: meta() },
+            )?;
         }
         for (id, description) in &self.resources {
-            to.put(Object::Resource, Resource { org: code(), id: id.clone(), description: description.clone(), meta: meta() })?;
+            to.put(
+                Object::Resource,
+                Resource {
+                    org: code(),
+                    id: id.clone(),
+                    description: description.clone(),
+                    meta: meta(),
+                },
+            )?;
         }
         for (id, part) in &self.scopes {
-            to.put(Object::Scope, Scope { org: code(), id: id.clone(), description: part.description.clone(), own: part.own, meta: meta() })?;
+            to.put(
+                Object::Scope,
+                Scope {
+                    org: code(),
+                    id: id.clone(),
+                    description: part.description.clone(),
+                    own: part.own,
+                    meta: meta(),
+                },
+            )?;
         }
         for (id, name) in &self.entities {
-            to.put(Object::Entity, Entity { org: code(), id: id.clone(), name: name.clone(), meta: meta() })?;
+            to.put(
+                Object::Entity,
+                Entity { org: code(), id: id.clone(), name: name.clone(), meta: meta() },
+            )?;
         }
         let there = org.endpoints.values().filter(|_| !self.endpoints.is_empty());
         let there: BTreeMap<_, _> = there.map(|endpoint| (shown(endpoint), endpoint)).collect();
         for (key, part) in &self.endpoints {
-            to.put(Object::Endpoint, endpoint(&code(), key, part, there.get(key).map(|endpoint| &***endpoint))?)?;
+            to.put(
+                Object::Endpoint,
+                endpoint(&code(), key, part, there.get(key).map(|endpoint| &***endpoint))?,
+            )?;
         }
         for (id, part) in &self.access_groups {
             to.put(Object::Group, group(&code(), id, part)?)?;
         }
         for (id, part) in &self.access_controls {
-            let (name, description, scopes) = (part.name.clone(), part.description.clone(), Arc::new(part.scopes.clone()));
-            to.put(Object::Control, Control { org: code(), id: id.clone(), name, description, audience: part.audience, scopes, meta: meta() })?;
+            let (name, description, scopes) =
+                (part.name.clone(), part.description.clone(), Arc::new(part.scopes.clone()));
+            to.put(
+                Object::Control,
+                Control {
+                    org: code(),
+                    id: id.clone(),
+                    name,
+                    description,
+                    audience: part.audience,
+                    scopes,
+                    meta: meta(),
+                },
+            )?;
         }
         for (id, part) in &self.permission_sets {
-            let (name, description, grants) = (part.name.clone(), part.description.clone(), set_grants(part));
-            to.put(Object::Set, PermissionSet { org: code(), id: id.clone(), name, description, grants, meta: meta() })?;
+            let (name, description, grants) =
+                (part.name.clone(), part.description.clone(), set_grants(part));
+            to.put(
+                Object::Set,
+                PermissionSet {
+                    org: code(),
+                    id: id.clone(),
+                    name,
+                    description,
+                    grants,
+                    meta: meta(),
+                },
+            )?;
         }
         for (id, part) in &self.roles {
-            let (name, description, rights) = (part.name.clone(), part.description.clone(), Arc::new(part.rights.clone()));
-            to.put(Object::Role, Role { org: code(), id: id.clone(), name, description, rights, meta: meta() })?;
+            let (name, description, rights) =
+                (part.name.clone(), part.description.clone(), Arc::new(part.rights.clone()));
+            to.put(
+                Object::Role,
+                Role { org: code(), id: id.clone(), name, description, rights, meta: meta() },
+            )?;
         }
         if let Some(part) = &self.org {
             let name = part.name.clone().unwrap_or_else(|| org.org.name.clone());
             let (active, default_group) = (!part.suspended, to.group(&part.default_group));
             let default_observe = part.default_observe && default_group.is_some();
-            to.put(Object::Org, Org { org: code(), name, active, default_group, default_observe, meta: meta() })?;
-            to.put(Object::Settings, Settings {
-                org: code(),
-                contact: part.contact.clone(),
-                least_privilege_registration: part.least_privilege_registration,
-                approval_required: part.approval_required,
-                issuers: part.issuers.clone(),
-                meta: meta(),
-            })?;
+            to.put(
+                Object::Org,
+                Org { org: code(), name, active, default_group, default_observe, meta: meta() },
+            )?;
+            to.put(
+                Object::Settings,
+                Settings {
+                    org: code(),
+                    contact: part.contact.clone(),
+                    least_privilege_registration: part.least_privilege_registration,
+                    approval_required: part.approval_required,
+                    issuers: part.issuers.clone(),
+                    meta: meta(),
+                },
+            )?;
         }
         for (id, part) in &self.stores {
             let group = to.group(&part.group);
-            let (store, end) = under_break_glass(org, Store {
-                org: code(),
-                code: id.clone(),
-                name: part.name.clone(),
-                zone: part.zone.clone(),
-                concept: part.concept.clone(),
-                active: !part.suspended,
-                observe: part.observe && group.is_some(),
-                group,
-                details: part.details.clone().filter(|details| *details != StoreDetails::default()).map(Arc::new),
-                meta: meta(),
-            });
+            let (store, end) = under_break_glass(
+                org,
+                Store {
+                    org: code(),
+                    code: id.clone(),
+                    name: part.name.clone(),
+                    zone: part.zone.clone(),
+                    concept: part.concept.clone(),
+                    active: !part.suspended,
+                    observe: part.observe && group.is_some(),
+                    group,
+                    details: part
+                        .details
+                        .clone()
+                        .filter(|details| *details != StoreDetails::default())
+                        .map(Arc::new),
+                    meta: meta(),
+                },
+            );
             to.put(Object::Store, store)?;
             to.changes.extend(end);
         }
         for (store, part) in &self.stores {
             for (id, part) in &part.tills {
                 let (store, name, active) = (store.clone(), part.name.clone(), !part.suspended);
-                to.put(Object::Till, Till { org: code(), store, code: id.clone(), name, active, meta: meta() })?;
+                to.put(
+                    Object::Till,
+                    Till { org: code(), store, code: id.clone(), name, active, meta: meta() },
+                )?;
             }
         }
         // User groups may refer to stores, so they come after them.
         for (id, part) in &self.user_groups {
-            let (name, description, audience) = (part.name.clone(), part.description.clone(), part.audience);
-            let controls = Arc::new(controls(id, part, org.user_groups.get(id).map(|group| &**group))?);
-            to.put(Object::UserGroup, UserGroup { org: code(), id: id.clone(), name, description, audience, controls, meta: meta() })?;
+            let (name, description, audience) =
+                (part.name.clone(), part.description.clone(), part.audience);
+            let controls =
+                Arc::new(controls(id, part, org.user_groups.get(id).map(|group| &**group))?);
+            to.put(
+                Object::UserGroup,
+                UserGroup {
+                    org: code(),
+                    id: id.clone(),
+                    name,
+                    description,
+                    audience,
+                    controls,
+                    meta: meta(),
+                },
+            )?;
         }
         // Owners come first, so that the org has a new owner before it loses the old one.
         let owns = |part: &UserPart| part.user_type == UserType::Owner && !part.suspended;
-        let (owners, others): (Vec<_>, Vec<_>) = self.users.iter().partition(|(_, part)| owns(part));
+        let (owners, others): (Vec<_>, Vec<_>) =
+            self.users.iter().partition(|(_, part)| owns(part));
         for (id, part) in owners.into_iter().chain(others) {
             to.put(Object::User, user(&code(), id, part)?)?;
         }
         for (id, part) in &self.applications {
-            to.put(Object::Application, Application {
-                org: code(),
-                id: id.clone(),
-                name: part.name.clone(),
-                kind: part.kind,
-                active: !part.suspended,
-                roles: Arc::new(placeless(&part.roles, format!("applications.{id}.roles"), |role, one| RoleGrant { role, bounds: one.bounds() })?),
-                inert_roles: Arc::new(part.inert_roles.clone()),
-                scopes: Arc::new(part.scopes.clone()),
-                group: to.group(&part.access_group),
-                source: part.source.clone(),
-                external: part.external,
-                meta: meta(),
-            })?;
+            to.put(
+                Object::Application,
+                Application {
+                    org: code(),
+                    id: id.clone(),
+                    name: part.name.clone(),
+                    kind: part.kind,
+                    active: !part.suspended,
+                    roles: Arc::new(placeless(
+                        &part.roles,
+                        format!("applications.{id}.roles"),
+                        |role, one| RoleGrant { role, bounds: one.bounds() },
+                    )?),
+                    inert_roles: Arc::new(part.inert_roles.clone()),
+                    scopes: Arc::new(part.scopes.clone()),
+                    group: to.group(&part.access_group),
+                    source: part.source.clone(),
+                    external: part.external,
+                    meta: meta(),
+                },
+            )?;
         }
         Ok(())
     }
@@ -261,13 +392,23 @@ fn deactivates(change: &Change) -> bool {
 }
 
 /// Converts objects to parts of a document, by their keys.
-fn parts<'a, O: 'a, K: Ord, P>(objects: impl Iterator<Item = &'a Arc<O>>, part: impl Fn(&O) -> (K, P)) -> BTreeMap<K, P> {
+fn parts<'a, O: 'a, K: Ord, P>(
+    objects: impl Iterator<Item = &'a Arc<O>>,
+    part: impl Fn(&O) -> (K, P),
+) -> BTreeMap<K, P> {
     objects.map(|object| part(object)).collect()
 }
 
 /// Returns codes with their parts, parents first. Codes in a cycle come last; planning refuses them.
-fn parents_first<C: Ord, P>(parts: &BTreeMap<C, P>, parent: impl Fn(&P) -> Option<&C>) -> Vec<(&C, &P)> {
-    let depth = |code: &C| std::iter::successors(parts.get(code), |part| parts.get(parent(part)?)).take(parts.len() + 1).count();
+fn parents_first<C: Ord, P>(
+    parts: &BTreeMap<C, P>,
+    parent: impl Fn(&P) -> Option<&C>,
+) -> Vec<(&C, &P)> {
+    let depth = |code: &C| {
+        std::iter::successors(parts.get(code), |part| parts.get(parent(part)?))
+            .take(parts.len() + 1)
+            .count()
+    };
     let mut all: Vec<(&C, &P)> = parts.iter().collect();
     all.sort_by_cached_key(|(code, _)| depth(code));
     all

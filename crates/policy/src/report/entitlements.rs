@@ -47,7 +47,8 @@ pub enum What {
 impl What {
     /// Returns whether one includes the other. A scope with an entity includes the same scope without it.
     fn includes(&self, other: &Self) -> bool {
-        self == other || matches!((self, other), (Self::Scope(one, ..), Self::Scope(same, None, _)) if one == same)
+        self == other
+            || matches!((self, other), (Self::Scope(one, ..), Self::Scope(same, None, _)) if one == same)
     }
 }
 
@@ -86,7 +87,10 @@ impl fmt::Display for Entitlement {
             (Obligations::OMIT_PCI, "without card data"),
             (Obligations::EMPTY, "empty"),
         ];
-        words.iter().filter(|(flag, _)| self.obligations.contains(*flag)).try_for_each(|(_, word)| write!(f, ", {word}"))?;
+        words
+            .iter()
+            .filter(|(flag, _)| self.obligations.contains(*flag))
+            .try_for_each(|(_, word)| write!(f, ", {word}"))?;
         if self.open { f.write_str(", open to everybody") } else { Ok(()) }
     }
 }
@@ -98,7 +102,9 @@ pub fn entitlements(state: &State, org: &OrgState, subject: Subject<'_>) -> BTre
         return BTreeSet::from([Entitlement::everything()]);
     }
     let mut all = held.facts();
-    all.extend(endpoints(&state.platform, org).flat_map(|called| held.endpoint(called.id(), &called)));
+    all.extend(
+        endpoints(&state.platform, org).flat_map(|called| held.endpoint(called.id(), &called)),
+    );
     all
 }
 
@@ -123,7 +129,8 @@ impl Entitlement {
 
 /// Whether a group grants a call of an endpoint with a resource (AG-1 to AG-6).
 pub fn group_grants(group: &Group, (endpoint, resource): (&Endpoint, &ResourceId)) -> bool {
-    group.levels(resource, endpoint.class).intersects(endpoint.needed()) && group.admits(resource, endpoint.class, &endpoint.id)
+    group.levels(resource, endpoint.class).intersects(endpoint.needed())
+        && group.admits(resource, endpoint.class, &endpoint.id)
 }
 
 /// A place where something is held, and the obligations of a permit there.
@@ -146,18 +153,32 @@ pub struct Held<'a> {
 impl<'a> Held<'a> {
     /// Returns what a subject holds; `None` if every check of it is denied.
     pub fn of(state: &'a State, org: &'a OrgState, subject: Subject<'_>) -> Option<Self> {
-        let is_let_in = |holder: &Principal<'_>| org.org.active && holder.check_active(state, org.tokens_name_applications()).is_ok();
+        let is_let_in = |holder: &Principal<'_>| {
+            org.org.active && holder.check_active(state, org.tokens_name_applications()).is_ok()
+        };
         let holder = Principal::find(org, subject).ok().filter(is_let_in)?;
         let (is_owner, is_application) = (false, false);
-        let mut held = Self { state, org, is_owner, is_application, extents: BTreeMap::new(), privileges: BTreeSet::new(), own_places: vec![Place::Org], group: None };
+        let mut held = Self {
+            state,
+            org,
+            is_owner,
+            is_application,
+            extents: BTreeMap::new(),
+            privileges: BTreeSet::new(),
+            own_places: vec![Place::Org],
+            group: None,
+        };
         match holder {
             Principal::Place => return None,
             Principal::User(user) if user.user_type == UserType::Owner => held.add_everything(),
             Principal::User(user) => held.add_user(user),
             Principal::Application(application) => {
                 held.is_application = true;
-                scopes::of_application(state, org, application).iter().for_each(|way| held.add_scope(&way.scope, &[Place::Org]));
-                held.privileges = rights_of(state, org, &application.roles).map(|(_, right)| right).collect();
+                scopes::of_application(state, org, application)
+                    .iter()
+                    .for_each(|way| held.add_scope(&way.scope, &[Place::Org]));
+                held.privileges =
+                    rights_of(state, org, &application.roles).map(|(_, right)| right).collect();
                 held.group = own_group(org, application);
             }
         }
@@ -166,27 +187,59 @@ impl<'a> Held<'a> {
     }
 
     fn add(&mut self, what: What, places: &[Place], obligations: Obligations) {
-        self.extents.entry(what).or_default().extend(places.iter().map(|place| (place.clone(), obligations)));
+        self.extents
+            .entry(what)
+            .or_default()
+            .extend(places.iter().map(|place| (place.clone(), obligations)));
     }
 
     fn add_everything(&mut self) {
         let (platform, org, everywhere) = (&self.state.platform, self.org, [Place::Org]);
         self.is_owner = true;
-        let generated = org.entities.keys().flat_map(|entity| ScopeLevel::ALL.into_iter().filter_map(|level| scopes::generated(entity, level)));
-        for scope in platform.scopes.iter().map(|scope| scope.id.clone()).chain(org.scopes.keys().cloned()).chain(generated) {
+        let generated = org.entities.keys().flat_map(|entity| {
+            ScopeLevel::ALL.into_iter().filter_map(|level| scopes::generated(entity, level))
+        });
+        for scope in platform
+            .scopes
+            .iter()
+            .map(|scope| scope.id.clone())
+            .chain(org.scopes.keys().cloned())
+            .chain(generated)
+        {
             self.add_scope(&scope, &everywhere);
         }
-        for (module, action) in platform.modules.iter().flat_map(|module| Action::ALL.map(|action| (module.id.clone(), action))) {
-            self.add(What::Permission(Permission { module, action }), &everywhere, Obligations::empty());
+        for (module, action) in platform
+            .modules
+            .iter()
+            .flat_map(|module| Action::ALL.map(|action| (module.id.clone(), action)))
+        {
+            self.add(
+                What::Permission(Permission { module, action }),
+                &everywhere,
+                Obligations::empty(),
+            );
         }
-        let nodes = platform.domains.iter().map(|domain| domain.id.as_str()).chain(org.entities.keys().map(EntityId::as_str));
+        let nodes = platform
+            .domains
+            .iter()
+            .map(|domain| domain.id.as_str())
+            .chain(org.entities.keys().map(EntityId::as_str));
         nodes.for_each(|node| self.add(What::Node(node.into()), &everywhere, Obligations::empty()));
-        self.extents.values_mut().flatten().for_each(|(_, obligations)| *obligations = Obligations::empty());
+        self.extents
+            .values_mut()
+            .flatten()
+            .for_each(|(_, obligations)| *obligations = Obligations::empty());
     }
 
     fn add_user(&mut self, user: &'a User) {
         let (state, org) = (self.state, self.org);
-        let within = |places: &[Place]| intersection(org, if places.is_empty() { &[Place::Org] } else { places }, &user.more().places);
+        let within = |places: &[Place]| {
+            intersection(
+                org,
+                if places.is_empty() { &[Place::Org] } else { places },
+                &user.more().places,
+            )
+        };
         let mut entities_at = BTreeSet::new();
         for way in scopes::of_user(state, org, user) {
             let places = within(&way.places);
@@ -195,15 +248,25 @@ impl<'a> Held<'a> {
                 entities_at.extend(places);
             }
         }
-        let entities_at: Vec<Place> = if entities_at.contains(&Place::Org) { vec![Place::Org] } else { entities_at.into_iter().collect() };
-        org.entities.keys().for_each(|entity| self.add(What::Node(entity.as_str().into()), &entities_at, Obligations::EMPTY));
+        let entities_at: Vec<Place> = if entities_at.contains(&Place::Org) {
+            vec![Place::Org]
+        } else {
+            entities_at.into_iter().collect()
+        };
+        org.entities.keys().for_each(|entity| {
+            self.add(What::Node(entity.as_str().into()), &entities_at, Obligations::EMPTY)
+        });
         for grant in user.more().sets.iter().filter(|grant| grant.bounds.hold(state.clock)) {
             let places = within(&grant.places);
             let listed = grants_of_set(state, org, &grant.set).iter();
-            let each = listed.flat_map(|one| one.actions.each().map(|action| Permission { module: one.module.clone(), action }));
-            each.filter(|one| set_grants(state, org, grant, one)).for_each(|one| self.add(What::Permission(one), &places, Obligations::empty()));
+            let each = listed.flat_map(|one| {
+                one.actions.each().map(|action| Permission { module: one.module.clone(), action })
+            });
+            each.filter(|one| set_grants(state, org, grant, one))
+                .for_each(|one| self.add(What::Permission(one), &places, Obligations::empty()));
         }
-        self.privileges = rights_of(state, org, &user.more().roles).map(|(_, right)| right).collect();
+        self.privileges =
+            rights_of(state, org, &user.more().roles).map(|(_, right)| right).collect();
         let own = within(&[]);
         if user.user_type == UserType::Admin {
             self.add(What::StandardUsers, &own, Obligations::empty());
@@ -217,10 +280,15 @@ impl<'a> Held<'a> {
         let Some(info) = scopes::find(&self.state.platform, self.org, scope) else { return };
         let own = if info.own { Obligations::OWN_ONLY } else { Obligations::empty() };
         // An entity of the org hides one of the platform with the same name.
-        let is_hidden = |entity: &EntityId| info.tier == Tier::Platform && self.org.entities.contains_key(entity);
+        let is_hidden = |entity: &EntityId| {
+            info.tier == Tier::Platform && self.org.entities.contains_key(entity)
+        };
         let opened = info.entity.filter(|entity| !is_hidden(entity));
         self.add(What::Scope(scope.clone(), opened, info.level), places, own);
-        let is_node = |domain: &str| self.org.entities.contains_key(domain) || self.state.platform.domains.iter().any(|node| node.id.as_str() == domain);
+        let is_node = |domain: &str| {
+            self.org.entities.contains_key(domain)
+                || self.state.platform.domains.iter().any(|node| node.id.as_str() == domain)
+        };
         if is_node(&info.domain) {
             self.add(What::Node(info.domain.into()), places, Obligations::empty());
         }
@@ -228,9 +296,16 @@ impl<'a> Held<'a> {
 
     /// Adds masking to customers' profiles wherever personal data isn't visible (UM-21).
     fn mask_profiles(&mut self) {
-        let permission = |module: &str, action| module.parse().ok().map(|module| What::Permission(Permission { module, action }));
-        let unmasked = permission(CUSTOMER_PII, Action::View).map(|seen| self.extents(&seen).to_vec()).unwrap_or_default();
-        for profile in [Action::View, Action::Edit].into_iter().filter_map(|action| permission(CUSTOMER_PROFILE, action)) {
+        let permission = |module: &str, action| {
+            module.parse().ok().map(|module| What::Permission(Permission { module, action }))
+        };
+        let unmasked = permission(CUSTOMER_PII, Action::View)
+            .map(|seen| self.extents(&seen).to_vec())
+            .unwrap_or_default();
+        for profile in [Action::View, Action::Edit]
+            .into_iter()
+            .filter_map(|action| permission(CUSTOMER_PROFILE, action))
+        {
             let Some(extents) = self.extents.get_mut(&profile) else { continue };
             let clear = within_both(self.org, extents, &unmasked);
             extents.iter_mut().for_each(|(_, obligations)| *obligations |= Obligations::MASK);
@@ -241,7 +316,11 @@ impl<'a> Held<'a> {
     /// Where a scope for all instances is held, the own scope that it includes covers all instances too (AC-17).
     fn lift_own_scopes(&mut self) {
         let lifted = |what: &What| match what {
-            What::Scope(scope, ..) => scopes::wider(&self.state.platform, self.org, scope).iter().flat_map(|wide| self.extents_of_scope(wide)).cloned().collect(),
+            What::Scope(scope, ..) => scopes::wider(&self.state.platform, self.org, scope)
+                .iter()
+                .flat_map(|wide| self.extents_of_scope(wide))
+                .cloned()
+                .collect(),
             _other => Vec::new(),
         };
         let all: Vec<Vec<Extent>> = self.extents.keys().map(lifted).collect();
@@ -254,12 +333,16 @@ impl<'a> Held<'a> {
 
     fn extents_of_scope(&self, scope: &ScopeId) -> &[Extent] {
         let first = self.extents.range(What::Scope(scope.clone(), None, None)..).next();
-        first.filter(|(what, _)| matches!(what, What::Scope(of, ..) if of == scope)).map_or(&[], |(_, extents)| extents)
+        first
+            .filter(|(what, _)| matches!(what, What::Scope(of, ..) if of == scope))
+            .map_or(&[], |(_, extents)| extents)
     }
 
     /// Returns everything that is held, apart from endpoints.
     pub fn facts(&self) -> BTreeSet<Entitlement> {
-        let of = |(what, extents): (&What, &Vec<Extent>)| self.told(what, extents.iter().map(|one| looking(one, is_look(what))).collect());
+        let of = |(what, extents): (&What, &Vec<Extent>)| {
+            self.told(what, extents.iter().map(|one| looking(one, is_look(what))).collect())
+        };
         self.extents.iter().flat_map(of).collect()
     }
 
@@ -271,18 +354,23 @@ impl<'a> Held<'a> {
 
     /// Returns what is held at a place, including what is held at places that cover it.
     pub fn facts_at(&self, place: &Place) -> impl Iterator<Item = Entitlement> {
-        self.extents.iter().filter(|(what, _)| self.is_open(what, place)).filter_map(move |(what, extents)| {
-            let covering = extents.iter().filter(|(of, _)| of.covers(self.org, place));
-            let obligations = covering.map(|(_, obligations)| *obligations).min()?;
-            Some(Entitlement::new(what.clone(), place.clone(), obligations))
-        })
+        self.extents.iter().filter(|(what, _)| self.is_open(what, place)).filter_map(
+            move |(what, extents)| {
+                let covering = extents.iter().filter(|(of, _)| of.covers(self.org, place));
+                let obligations = covering.map(|(_, obligations)| *obligations).min()?;
+                Some(Entitlement::new(what.clone(), place.clone(), obligations))
+            },
+        )
     }
 
     /// Returns the permitted calls of an endpoint, reported under the given id.
     pub fn endpoint(&self, id: &EndpointId, called: &MatchedEndpoint<'_>) -> Vec<Entitlement> {
         let has = |right: &PrivilegeId| self.privileges.contains(right);
-        let by_group = self.group.is_some_and(|group| called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint)));
-        let by_privilege = called.endpoint_privilege().is_some_and(has) || called.privileges().iter().any(has);
+        let by_group = self.group.is_some_and(|group| {
+            called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint))
+        });
+        let by_privilege =
+            called.endpoint_privilege().is_some_and(has) || called.privileges().iter().any(has);
         let is_open = called.routes().is_some_and(|routes| routes.open);
         let always = || {
             let omits = self.is_application && called.leaves_out_card_data(&self.state.platform);
@@ -294,7 +382,11 @@ impl<'a> Held<'a> {
             return vec![Entitlement { open: true, ..all.clone() }, all];
         }
         if by_privilege {
-            extents.extend(self.own_places.iter().map(|place| looking(&(place.clone(), Obligations::empty()), called.is_read())));
+            extents.extend(
+                self.own_places
+                    .iter()
+                    .map(|place| looking(&(place.clone(), Obligations::empty()), called.is_read())),
+            );
         }
         if by_group || (self.is_owner && !called.is_unmapped(self.org)) {
             extents.push((Place::Org, Obligations::empty()));
@@ -303,16 +395,35 @@ impl<'a> Held<'a> {
             let looks = endpoint.level == Level::Read;
             // Whoever creates an instance owns it, so the obligation doesn't apply (AC-18). A scope for reading creates none.
             let creates = &*endpoint.method == "POST" && !routes.instance && !looks;
-            let searches = |scope| scopes::find(&self.state.platform, self.org, scope).is_some_and(|info| info.level == Some(ScopeLevel::ReadOwn));
+            let searches = |scope| {
+                scopes::find(&self.state.platform, self.org, scope)
+                    .is_some_and(|info| info.level == Some(ScopeLevel::ReadOwn))
+            };
             let each = routes.scopes.iter().map(|scope| {
-                let dropped = if creates && !searches(scope) { Obligations::OWN_ONLY } else { Obligations::empty() };
-                self.extents_of_scope(scope).iter().map(|(place, obligations)| (place.clone(), *obligations - dropped)).collect::<Vec<_>>()
+                let dropped = if creates && !searches(scope) {
+                    Obligations::OWN_ONLY
+                } else {
+                    Obligations::empty()
+                };
+                self.extents_of_scope(scope)
+                    .iter()
+                    .map(|(place, obligations)| (place.clone(), *obligations - dropped))
+                    .collect::<Vec<_>>()
             });
-            let by_scopes = if routes.all_scopes { each.reduce(|a, b| within_both(self.org, &a, &b)).unwrap_or_default() } else { each.flatten().collect() };
-            extents.extend(by_scopes.into_iter().map(|(place, obligations)| looking(&(place, obligations), looks)));
+            let by_scopes = if routes.all_scopes {
+                each.reduce(|a, b| within_both(self.org, &a, &b)).unwrap_or_default()
+            } else {
+                each.flatten().collect()
+            };
+            extents.extend(
+                by_scopes
+                    .into_iter()
+                    .map(|(place, obligations)| looking(&(place, obligations), looks)),
+            );
             for permission in &routes.permissions {
                 let held = self.extents(&What::Permission(permission.clone()));
-                extents.extend(held.iter().map(|one| looking(one, permission.action == Action::View)));
+                extents
+                    .extend(held.iter().map(|one| looking(one, permission.action == Action::View)));
             }
         }
         if extents.is_empty() {
@@ -320,10 +431,13 @@ impl<'a> Held<'a> {
         }
         let always = always();
         extents.iter_mut().for_each(|(_, obligations)| *obligations |= always);
-        let by_type = self.is_application && matches!(called, MatchedEndpoint::Platform(endpoint) if endpoint.by_type);
+        let by_type = self.is_application
+            && matches!(called, MatchedEndpoint::Platform(endpoint) if endpoint.by_type);
         let instance = called.routes().is_some_and(|routes| routes.instance);
         let mut told = self.told(&What::Endpoint(id.clone()), extents);
-        told.iter_mut().for_each(|one| one.by_instance = by_type || instance && one.obligations.contains(Obligations::OWN_ONLY));
+        told.iter_mut().for_each(|one| {
+            one.by_instance = by_type || instance && one.obligations.contains(Obligations::OWN_ONLY)
+        });
         told
     }
 
@@ -337,9 +451,17 @@ impl<'a> Held<'a> {
             kept.1 |= if same { next.1 & looks } else { Obligations::empty() };
             same
         });
-        let wide: Vec<Extent> = extents.iter().filter(|(place, _)| !matches!(place, Place::Store(_))).cloned().collect();
-        let covered = |(place, obligations): &Extent, (by, less): &Extent| by != place && covers(self.org, (by, *less), (place, *obligations));
-        let counts = |(place, obligations): &Extent| self.is_open(what, place) || (administers(what) && obligations.contains(looks));
+        let wide: Vec<Extent> = extents
+            .iter()
+            .filter(|(place, _)| !matches!(place, Place::Store(_)))
+            .cloned()
+            .collect();
+        let covered = |(place, obligations): &Extent, (by, less): &Extent| {
+            by != place && covers(self.org, (by, *less), (place, *obligations))
+        };
+        let counts = |(place, obligations): &Extent| {
+            self.is_open(what, place) || (administers(what) && obligations.contains(looks))
+        };
         extents.retain(|one| counts(one) && !wide.iter().any(|by| covered(one, by)));
         let told = |(place, obligations)| Entitlement::new(what.clone(), place, obligations);
         extents.into_iter().map(told).collect()
@@ -355,9 +477,15 @@ fn administers(what: &What) -> bool {
 }
 
 /// Returns whether what is held at one place also holds at another, with no more obligations.
-fn covers(org: &OrgState, (by, less): (&Place, Obligations), (place, obligations): (&Place, Obligations)) -> bool {
+fn covers(
+    org: &OrgState,
+    (by, less): (&Place, Obligations),
+    (place, obligations): (&Place, Obligations),
+) -> bool {
     let looks = Obligations::PLACES;
-    less - looks <= obligations - looks && (*by == Place::Org || less.contains(looks) || !obligations.contains(looks)) && by.covers(org, place)
+    less - looks <= obligations - looks
+        && (*by == Place::Org || less.contains(looks) || !obligations.contains(looks))
+        && by.covers(org, place)
 }
 
 /// Returns whether it only reads. Such a request without a place is permitted for the places where it holds (AC-22).
@@ -371,7 +499,8 @@ fn is_look(what: &What) -> bool {
 }
 
 fn looking((place, obligations): &Extent, looks: bool) -> Extent {
-    let limited = if looks && *place != Place::Org { Obligations::PLACES } else { Obligations::empty() };
+    let limited =
+        if looks && *place != Place::Org { Obligations::PLACES } else { Obligations::empty() };
     (place.clone(), *obligations | limited)
 }
 
@@ -379,7 +508,10 @@ fn looking((place, obligations): &Extent, looks: bool) -> Extent {
 fn within_both(org: &OrgState, left: &[Extent], right: &[Extent]) -> Vec<Extent> {
     let pairs = left.iter().flat_map(|a| right.iter().map(move |b| (a, b)));
     let both = |((a, of_a), (b, of_b)): (&Extent, &Extent)| {
-        intersection(org, std::slice::from_ref(a), std::slice::from_ref(b)).into_iter().map(|place| (place, *of_a | *of_b)).collect::<Vec<_>>()
+        intersection(org, std::slice::from_ref(a), std::slice::from_ref(b))
+            .into_iter()
+            .map(|place| (place, *of_a | *of_b))
+            .collect::<Vec<_>>()
     };
     pairs.flat_map(both).collect()
 }

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::decide::evaluate::{Cell, MatchedEndpoint, Trace, evaluate};
 use crate::decide::evaluate::people::Principal;
+use crate::decide::evaluate::{Cell, MatchedEndpoint, Trace, evaluate};
 use crate::decide::request::{Decision, Obligations, Reason, Request, Verdict};
 use crate::model::access::{Class, Level, Levels, Narrow};
 use crate::model::command::Command;
@@ -270,7 +270,11 @@ pub fn explain(state: &State, request: &Request<'_>) -> Explanation {
     let (decision, trace) = evaluate(state, request);
     let Decision { reason, would_deny, obligations } = decision;
     let limited = obligations.contains(Obligations::PLACES);
-    let places = trace.org.zip(trace.outcomes.as_ref()).filter(|_| limited).map(|(org, outcomes)| outcomes.reach().places(org));
+    let places = trace
+        .org
+        .zip(trace.outcomes.as_ref())
+        .filter(|_| limited)
+        .map(|(org, outcomes)| outcomes.reach().places(org));
     let mut explanation = Explanation {
         org: request.org.into(),
         subject: request.subject.to_string().into(),
@@ -289,7 +293,8 @@ pub fn explain(state: &State, request: &Request<'_>) -> Explanation {
     explanation.miss = miss::nearest(state, request, &explanation);
     explanation.sentence = prose::sentence(&explanation);
     if reason == Reason::KeyExpired && trace.org.is_some_and(|org| org.tokens_name_applications()) {
-        explanation.sentence += ", or let the application call with a token of an identity provider";
+        explanation.sentence +=
+            ", or let the application call with a token of an identity provider";
     }
     if reason.verdict() == Verdict::Deny || would_deny.is_some() {
         explanation.remedies = remedy::remedies(state, request);
@@ -312,9 +317,15 @@ impl Explanation {
 /// Converts the trace of an evaluation to steps that can be sent and shown.
 fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> {
     let Some(org) = trace.org else { return Vec::new() };
-    let mut steps = vec![Step::Org { org: org.org.org.clone(), name: org.org.name.as_str().into(), active: org.org.active }];
+    let mut steps = vec![Step::Org {
+        org: org.org.org.clone(),
+        name: org.org.name.as_str().into(),
+        active: org.org.active,
+    }];
     steps.extend(trace.principal.and_then(|principal| subject(principal, reason)));
-    steps.extend(trace.path.map(|path| Step::Path { segments: path.segments().map(|segment| segment.decoded().into()).collect() }));
+    steps.extend(trace.path.map(|path| Step::Path {
+        segments: path.segments().map(|segment| segment.decoded().into()).collect(),
+    }));
     if let Some(found) = trace.endpoint {
         let mapped = found.mapped(org);
         let own = if let MatchedEndpoint::Own(endpoint) = found { Some(endpoint) } else { None };
@@ -332,22 +343,43 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
         });
     }
     steps.extend((reason == Reason::ForbiddenToApplications).then_some(Step::Forbidden {}));
-    steps.extend(trace.store.map(|store| Step::Store {
-        store: store.code.clone(),
-        name: store.name.as_str().into(),
-        zone: store.zone.clone(),
-        zone_name: store.zone.as_ref().and_then(|zone| org.zones.get(zone)).map(|zone| zone.name.as_str().into()),
-        active: org.is_open(store),
-        closed_by: org.closed_by(store),
+    steps.extend(trace.store.map(|store| {
+        Step::Store {
+            store: store.code.clone(),
+            name: store.name.as_str().into(),
+            zone: store.zone.clone(),
+            zone_name: store
+                .zone
+                .as_ref()
+                .and_then(|zone| org.zones.get(zone))
+                .map(|zone| zone.name.as_str().into()),
+            active: org.is_open(store),
+            closed_by: org.closed_by(store),
+        }
     }));
-    steps.extend(trace.till.map(|till| Step::Till { till: till.code.clone(), active: till.active }));
+    steps
+        .extend(trace.till.map(|till| Step::Till { till: till.code.clone(), active: till.active }));
     if let Some((group, via)) = trace.group {
         let observe = trace.store.is_some_and(|store| org.observes(store));
-        steps.push(Step::Group { group: group.id.clone(), name: group.name.as_str().into(), kind: group.kind, via, observe });
-        if let Some((endpoint, resource)) = trace.endpoint.and_then(|endpoint| endpoint.mapped(org)) {
+        steps.push(Step::Group {
+            group: group.id.clone(),
+            name: group.name.as_str().into(),
+            kind: group.kind,
+            via,
+            observe,
+        });
+        if let Some((endpoint, resource)) = trace.endpoint.and_then(|endpoint| endpoint.mapped(org))
+        {
             let Cell { held, needed, admitted } = Cell::of(group, (endpoint, resource));
             let narrow = group.cell(resource, endpoint.class).and_then(|cell| cell.narrow.clone());
-            steps.push(Step::Cell { resource: resource.clone(), class: endpoint.class, held, needed, narrow, left_out: !admitted });
+            steps.push(Step::Cell {
+                resource: resource.clone(),
+                class: endpoint.class,
+                held,
+                needed,
+                narrow,
+                left_out: !admitted,
+            });
         }
     }
     steps.extend(trace.place.as_ref().map(|place| {
@@ -367,9 +399,16 @@ fn subject(principal: Principal<'_>, reason: Reason) -> Option<Step> {
     match principal {
         Principal::Place => None,
         Principal::User(user) => {
-            let places = if let Reach::At(places) = Reach::of_user(user) { places } else { Vec::new() };
+            let places =
+                if let Reach::At(places) = Reach::of_user(user) { places } else { Vec::new() };
             let kind = format!("{} {}", user.user_type, user.audience()).into();
-            Some(Step::Subject { name: user.name.as_str().into(), kind, active: user.active, keyed_out: false, places })
+            Some(Step::Subject {
+                name: user.name.as_str().into(),
+                kind,
+                active: user.active,
+                keyed_out: false,
+                places,
+            })
         }
         Principal::Application(application) => Some(Step::Subject {
             name: application.name.as_str().into(),

@@ -107,7 +107,9 @@ impl Impact {
 
     /// Whether anybody may do less than before, now or later.
     pub fn takes_access(&self) -> bool {
-        self.lost > 0 || self.people.iter().any(|row| row.lost > 0) || self.places.iter().any(|row| !row.opens)
+        self.lost > 0
+            || self.people.iter().any(|row| row.lost > 0)
+            || self.places.iter().any(|row| !row.opens)
     }
 
     /// Sentences for people: "37 tills lose Write on Points (Data)".
@@ -130,11 +132,15 @@ impl Impact {
                 counted(row.endpoints_lost, "endpoint"),
             ));
             // A store can send requests itself, and may have no tills yet.
-            let (count, noun) = if row.tills > 0 { (row.tills, "till") } else { (row.stores, "store") };
+            let (count, noun) =
+                if row.tills > 0 { (row.tills, "till") } else { (row.stores, "store") };
             let s = if count == 1 { "s" } else { "" };
             for (word, cells) in [("lose", &row.cells_lost), ("gain", &row.cells_gained)] {
                 for (resource, class, levels) in cells {
-                    lines.push(format!("  {} {word}{s} {levels} on {resource} ({class})", counted(count, noun)));
+                    lines.push(format!(
+                        "  {} {word}{s} {levels} on {resource} ({class})",
+                        counted(count, noun)
+                    ));
                 }
             }
         }
@@ -142,7 +148,11 @@ impl Impact {
         for row in &self.places {
             let verb = if row.opens { "open" } else { "close" };
             let s = if row.places == 1 { "s" } else { "" };
-            lines.push(format!("{}{} {verb}{s} to users and applications", prefix(row.org.as_ref()), among(&row.examples, row.places)));
+            lines.push(format!(
+                "{}{} {verb}{s} to users and applications",
+                prefix(row.org.as_ref()),
+                among(&row.examples, row.places)
+            ));
         }
         lines
     }
@@ -175,7 +185,10 @@ struct Omitted(Option<Sha256>);
 
 impl Omitted {
     /// Returns the first ones as examples.
-    fn examples<'a, T: Clone + Debug + 'a>(&mut self, all: impl IntoIterator<Item = &'a T>) -> Vec<T> {
+    fn examples<'a, T: Clone + Debug + 'a>(
+        &mut self,
+        all: impl IntoIterator<Item = &'a T>,
+    ) -> Vec<T> {
         let mut all = all.into_iter();
         let examples = all.by_ref().take(EXAMPLES_MAX).cloned().collect();
         all.for_each(|other| self.0.get_or_insert_with(Sha256::new).update(format!("{other:?}\n")));
@@ -199,26 +212,41 @@ struct Side<'a> {
 /// Returns the impact of changes that lead from one state to another, on all orgs that they affect.
 pub fn impact(before: &State, after: &State, changes: &[Change]) -> Impact {
     // The platform's catalogue and the clock are about every org.
-    let about_all = changes.iter().any(|change| matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock)));
+    let about_all = changes
+        .iter()
+        .any(|change| matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock)));
     let all = after.orgs.keys().filter(|_| about_all);
     let (mut total, mut omitted) = (Impact::default(), Omitted::default());
     let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Change::org).chain(all).collect();
     let several = orgs.len() > 1;
     for org in orgs {
         let [old, new] = [before, after].map(|state| state.orgs.get(org).map(|org| &**org));
-        let Some(absent) = old.or(new).map(|org| OrgState::new(Arc::new(Org { active: false, ..(*org.org).clone() }))) else { continue };
+        let Some(absent) = old
+            .or(new)
+            .map(|org| OrgState::new(Arc::new(Org { active: false, ..(*org.org).clone() })))
+        else {
+            continue;
+        };
         let code = several.then_some(org);
         let before = Side { state: before, org: old.unwrap_or(&absent), code };
         let after = Side { state: after, org: new.unwrap_or(&absent), code };
-        let changes: Vec<&Change> = changes.iter().filter(|change| change.org().is_none_or(|of| of == org)).collect();
+        let changes: Vec<&Change> =
+            changes.iter().filter(|change| change.org().is_none_or(|of| of == org)).collect();
         let calls = calls::calls(&before, &after);
         let named = named_stores(before.org, after.org, &changes);
         total.rows.extend(stores::rows(&before, &after, &calls, &named, &mut omitted));
         total.people.extend(people::rows(&before, &after, &calls, &changes, &mut omitted));
-        total.places.extend([true, false].into_iter().filter_map(|opens| places(&before, &after, &changes, &named, opens, &mut omitted)));
+        total.places.extend(
+            [true, false]
+                .into_iter()
+                .filter_map(|opens| places(&before, &after, &changes, &named, opens, &mut omitted)),
+        );
     }
     total.omitted = omitted.hash();
-    total.rows.sort_by(|a, b| (b.tills, b.stores, &a.from, &a.to, a.later).cmp(&(a.tills, a.stores, &b.from, &b.to, b.later)));
+    total.rows.sort_by(|a, b| {
+        (b.tills, b.stores, &a.from, &a.to, a.later)
+            .cmp(&(a.tills, a.stores, &b.from, &b.to, b.later))
+    });
     for row in &total.rows {
         let subjects = row.stores + row.tills;
         total.stores += row.stores;
@@ -233,12 +261,14 @@ pub fn impact(before: &State, after: &State, changes: &[Change]) -> Impact {
 /// opens.
 fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Change]) -> BTreeSet<StoreCode> {
     let gates = old.suspended_places + new.suspended_places > 0;
-    let places = changes.iter().filter_map(|change| match change.after.as_ref().or(change.before.as_ref())? {
-        Object::Store(store) => Some(Place::Store(store.code.clone())),
-        Object::Till(till) => Some(Place::Store(till.store.clone())),
-        Object::Zone(zone) if gates => Some(Place::Zone(zone.code.clone())),
-        Object::Concept(concept) if gates => Some(Place::Concept(concept.code.clone())),
-        _other => None,
+    let places = changes.iter().filter_map(|change| {
+        match change.after.as_ref().or(change.before.as_ref())? {
+            Object::Store(store) => Some(Place::Store(store.code.clone())),
+            Object::Till(till) => Some(Place::Store(till.store.clone())),
+            Object::Zone(zone) if gates => Some(Place::Zone(zone.code.clone())),
+            Object::Concept(concept) if gates => Some(Place::Concept(concept.code.clone())),
+            _other => None,
+        }
     });
     places.flat_map(|place| [old, new].map(|org| org.stores_in(&place))).flatten().collect()
 }
@@ -258,7 +288,14 @@ fn places(
             ObjectId::Zone(_, code) => Place::Zone(code.clone()),
             ObjectId::Concept(_, code) => Place::Concept(code.clone()),
             ObjectId::Store(_, code) => Place::Store(code.clone()),
-            ObjectId::Till(_, store, till) if org.tills.get(&(store.clone(), till.clone())).is_some_and(|till| till.active) => Place::Store(store.clone()),
+            ObjectId::Till(_, store, till)
+                if org
+                    .tills
+                    .get(&(store.clone(), till.clone()))
+                    .is_some_and(|till| till.active) =>
+            {
+                Place::Store(store.clone())
+            }
             _no_place => return false,
         };
         place.is_known(org) && org.is_place_open(&place)
@@ -268,16 +305,29 @@ fn places(
     let below = |id: &ObjectId| -> Vec<ObjectId> {
         let trees = [old, new].into_iter().filter(|_| gates);
         match id {
-            ObjectId::Zone(of, code) => trees.flat_map(|org| org.zones_below(code)).map(|code| ObjectId::Zone(of.clone(), code)).collect(),
-            ObjectId::Concept(of, code) => trees.flat_map(|org| org.concepts_below(code)).map(|code| ObjectId::Concept(of.clone(), code)).collect(),
+            ObjectId::Zone(of, code) => trees
+                .flat_map(|org| org.zones_below(code))
+                .map(|code| ObjectId::Zone(of.clone(), code))
+                .collect(),
+            ObjectId::Concept(of, code) => trees
+                .flat_map(|org| org.concepts_below(code))
+                .map(|code| ObjectId::Concept(of.clone(), code))
+                .collect(),
             _no_tree => Vec::new(),
         }
     };
     let changed: Vec<ObjectId> = changes.iter().filter_map(|change| change.id()).collect();
     let stores = stores.iter().map(|code| ObjectId::Store(new.org.org.clone(), code.clone()));
     let ids = changed.iter().flat_map(below).chain(changed.iter().cloned()).chain(stores);
-    let flips = |id: &ObjectId| old.org.active && new.org.active && (is_open(old, id), is_open(new, id)) == (!opens, opens);
+    let flips = |id: &ObjectId| {
+        old.org.active && new.org.active && (is_open(old, id), is_open(new, id)) == (!opens, opens)
+    };
     let flipping: BTreeSet<ObjectId> = ids.filter(flips).collect();
     let examples = omitted.examples(&flipping).iter().map(|id| id.to_string().into()).collect();
-    (!flipping.is_empty()).then_some(PlacesRow { opens, places: flipping.len() as u64, examples, org: after.code.cloned() })
+    (!flipping.is_empty()).then_some(PlacesRow {
+        opens,
+        places: flipping.len() as u64,
+        examples,
+        org: after.code.cloned(),
+    })
 }

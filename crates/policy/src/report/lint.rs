@@ -13,16 +13,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{EndpointId, ResourceId};
 use crate::limits::EXAMPLES_MAX;
+use crate::model::ids::{EndpointId, ResourceId};
 use crate::model::name::fold;
 use crate::model::object::Endpoint;
 use crate::model::outcome::codes;
 use crate::model::path::{self, TemplateNote};
 use crate::model::place::Place;
+use crate::model::state::{OrgState, State};
 use crate::plan::{endpoint_id, unallocated};
 use crate::report::impact::counted;
-use crate::model::state::{OrgState, State};
 
 pub use applications::applications;
 pub use issuers::issuers;
@@ -160,7 +160,9 @@ fn finding(code: LintCode, place: impl Into<String>, text: impl Into<String>) ->
 
 /// Returns a text about references to what no longer exists; `None` if there are none.
 fn dropped(gone: &[&str], what: &str) -> Option<String> {
-    listed(gone.iter().copied()).map(|shown| format!("it names {what} that no catalogue knows any more, and that do nothing: {shown}"))
+    listed(gone.iter().copied()).map(|shown| {
+        format!("it names {what} that no catalogue knows any more, and that do nothing: {shown}")
+    })
 }
 
 /// Lists ids as `first_of` does; `None` if there are none.
@@ -195,7 +197,11 @@ pub fn gathered(found: &[Finding]) -> Vec<Gathered<'_>> {
         let at = *known.entry((&finding.code, &finding.text)).or_insert(next);
         match all.get_mut(at) {
             Some(one) => one.places.push(&finding.place),
-            None => all.push(Gathered { code: &finding.code, text: &finding.text, places: vec![&finding.place] }),
+            None => all.push(Gathered {
+                code: &finding.code,
+                text: &finding.text,
+                places: vec![&finding.place],
+            }),
         }
     }
     all
@@ -221,13 +227,25 @@ pub fn rows(rows: &[CatalogueRow]) -> Vec<Finding> {
         let line = format!("line {}", row.line);
         let shown = format!("{} {}", row.method.trim().to_ascii_uppercase(), row.path.trim());
         match endpoint_id(&row.method, &row.path) {
-            Err((_, why)) => found.push((row.line, finding(LintCode::EndpointUnreadable, line, why))),
+            Err((_, why)) => {
+                found.push((row.line, finding(LintCode::EndpointUnreadable, line, why)))
+            }
             Ok((id, template)) => {
                 for note in &template.notes {
-                    found.push((row.line, finding(code_of(*note), line.clone(), format!("{shown}: {}", note.text()))));
+                    found.push((
+                        row.line,
+                        finding(code_of(*note), line.clone(), format!("{shown}: {}", note.text())),
+                    ));
                 }
                 if row.resource.is_none() {
-                    found.push((row.line, finding(LintCode::EndpointUnmapped, line, format!("{shown} belongs to no resource"))));
+                    found.push((
+                        row.line,
+                        finding(
+                            LintCode::EndpointUnmapped,
+                            line,
+                            format!("{shown} belongs to no resource"),
+                        ),
+                    ));
                 }
                 seen.entry(id).or_default().push(row);
             }
@@ -273,7 +291,8 @@ pub fn repeats_in(rows: &[CatalogueRow]) -> Repeats {
 
 /// Returns findings about the rows of one endpoint: exact repetitions, and rows that are equal after normalising.
 fn repeats(id: &EndpointId, rows: &[&CatalogueRow]) -> Vec<(u64, Finding)> {
-    let raw = |row: &CatalogueRow| (row.method.trim().to_ascii_uppercase(), row.path.trim().to_owned());
+    let raw =
+        |row: &CatalogueRow| (row.method.trim().to_ascii_uppercase(), row.path.trim().to_owned());
     let mut found = Vec::new();
     for (place, row) in rows.iter().enumerate().skip(1) {
         let above = rows.get(..place).unwrap_or_default();
@@ -282,7 +301,8 @@ fn repeats(id: &EndpointId, rows: &[&CatalogueRow]) -> Vec<(u64, Finding)> {
             let text = format!("{id} stands on line {} too", same.line);
             found.push((row.line, finding(LintCode::EndpointRepeated, line, text)));
         } else if let Some(first) = above.first() {
-            let text = format!("{id} stands on line {} too, written `{}`", first.line, first.path.trim());
+            let text =
+                format!("{id} stands on line {} too, written `{}`", first.line, first.path.trim());
             found.push((row.line, finding(LintCode::EndpointRepeatedAlike, line, text)));
         }
     }
@@ -320,7 +340,11 @@ fn alike<'a>(names: impl Iterator<Item = &'a str>) -> Vec<Finding> {
         .map(|mut names| {
             names.sort_unstable();
             let all = names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
-            finding(LintCode::ResourcesAlike, format!("resource:{}", names.join(", ")), format!("{all} differ by case or number alone: one resource, or several?"))
+            finding(
+                LintCode::ResourcesAlike,
+                format!("resource:{}", names.join(", ")),
+                format!("{all} differ by case or number alone: one resource, or several?"),
+            )
         })
         .collect()
 }
@@ -332,7 +356,10 @@ fn stem(name: &str) -> String {
     let text = words.join(" ");
     match text.strip_suffix("ies") {
         Some(rest) if !rest.is_empty() => format!("{rest}y"),
-        Some(_) | None => text.strip_suffix('s').filter(|rest| rest.len() > 2 && !rest.ends_with('s')).map_or(text.clone(), str::to_owned),
+        Some(_) | None => text
+            .strip_suffix('s')
+            .filter(|rest| rest.len() > 2 && !rest.ends_with('s'))
+            .map_or(text.clone(), str::to_owned),
     }
 }
 
@@ -366,14 +393,27 @@ pub fn org(org: &OrgState) -> Vec<Finding> {
     found.extend(alike(org.resources.keys().map(ResourceId::as_str)));
     for resource in org.resources.keys() {
         if !org.resource_endpoints.contains_key(resource) {
-            found.push(finding(LintCode::ResourceEmpty, format!("resource:{resource}"), "it has no endpoints: a grant on it does nothing"));
+            found.push(finding(
+                LintCode::ResourceEmpty,
+                format!("resource:{resource}"),
+                "it has no endpoints: a grant on it does nothing",
+            ));
         }
     }
-    let zones = org.zones.values().filter(|zone| zone.suspended).map(|zone| Place::Zone(zone.code.clone()));
-    let concepts = org.concepts.values().filter(|concept| concept.suspended).map(|concept| Place::Concept(concept.code.clone()));
+    let zones =
+        org.zones.values().filter(|zone| zone.suspended).map(|zone| Place::Zone(zone.code.clone()));
+    let concepts = org
+        .concepts
+        .values()
+        .filter(|concept| concept.suspended)
+        .map(|concept| Place::Concept(concept.code.clone()));
     for place in zones.chain(concepts) {
         let closed = counted(org.stores_in(&place).len() as u64, "store");
-        found.push(finding(LintCode::PlaceSuspended, place.to_string(), format!("it is suspended, which closes {closed} in it and below")));
+        found.push(finding(
+            LintCode::PlaceSuspended,
+            place.to_string(),
+            format!("it is suspended, which closes {closed} in it and below"),
+        ));
     }
     found.extend(groups(org));
     found
@@ -387,7 +427,12 @@ fn template(endpoint: &Endpoint) -> Option<(LintCode, String)> {
         return Some((LintCode::EndpointUnreadable, format!("no call has its method: {why}")));
     }
     if !endpoint.matchable {
-        let why = today.notes.iter().find(|note| note.is_fatal()).copied().unwrap_or(TemplateNote::BracesUnbalanced);
+        let why = today
+            .notes
+            .iter()
+            .find(|note| note.is_fatal())
+            .copied()
+            .unwrap_or(TemplateNote::BracesUnbalanced);
         return Some((code_of(why), format!("its template matches nothing: {}", why.text())));
     }
     let (_method, read) = endpoint.id.as_str().split_once(' ')?;
@@ -402,42 +447,89 @@ fn groups(org: &OrgState) -> Vec<Finding> {
     for group in org.groups.values() {
         let place = format!("access-group:{}", group.id);
         let custom = group.kind == crate::model::object::GroupKind::Custom;
-        let inert = group.grants.iter().filter(|cell| !org.resources.contains_key(&cell.resource)).map(|cell| cell.resource.as_str());
+        let inert = group
+            .grants
+            .iter()
+            .filter(|cell| !org.resources.contains_key(&cell.resource))
+            .map(|cell| cell.resource.as_str());
         if let Some(shown) = listed(inert) {
-            found.push(finding(LintCode::GrantInert, place.clone(), format!("it grants on resources that the catalogue lacks: {shown}")));
+            found.push(finding(
+                LintCode::GrantInert,
+                place.clone(),
+                format!("it grants on resources that the catalogue lacks: {shown}"),
+            ));
         }
         for cell in group.grants.iter() {
-            let has = |id: &EndpointId| org.endpoints.get(id).is_some_and(|endpoint| endpoint.is_of(cell));
-            let gone = cell.narrow.as_ref().map_or(0, |narrow| narrow.endpoints().iter().filter(|id| !has(id)).count());
+            let has = |id: &EndpointId| {
+                org.endpoints.get(id).is_some_and(|endpoint| endpoint.is_of(cell))
+            };
+            let gone = cell
+                .narrow
+                .as_ref()
+                .map_or(0, |narrow| narrow.endpoints().iter().filter(|id| !has(id)).count());
             if gone > 0 {
-                let text = format!("{} ({}) is narrowed by {} that it no longer has", cell.resource, cell.class, counted(gone as u64, "endpoint"));
+                let text = format!(
+                    "{} ({}) is narrowed by {} that it no longer has",
+                    cell.resource,
+                    cell.class,
+                    counted(gone as u64, "endpoint")
+                );
                 found.push(finding(LintCode::NarrowInert, place.clone(), text));
             }
         }
         if custom && group.grants.is_empty() {
-            found.push(finding(LintCode::GroupEmpty, place.clone(), "it has no cell: whoever has it is denied everything"));
+            found.push(finding(
+                LintCode::GroupEmpty,
+                place.clone(),
+                "it has no cell: whoever has it is denied everything",
+            ));
         }
         if custom && group.active && unallocated(org, group).is_ok() {
-            found.push(finding(LintCode::GroupUnused, place, "no store has it: deactivate it, or allocate it"));
+            found.push(finding(
+                LintCode::GroupUnused,
+                place,
+                "no store has it: deactivate it, or allocate it",
+            ));
         }
     }
-    let observing: u64 = org.members.iter().filter(|(class, _)| class.as_ref().is_some_and(|(_, observe)| *observe)).map(|(_, m)| m.stores).sum();
+    let observing: u64 = org
+        .members
+        .iter()
+        .filter(|(class, _)| class.as_ref().is_some_and(|(_, observe)| *observe))
+        .map(|(_, m)| m.stores)
+        .sum();
     let place = format!("org:{}", org.org.org);
     if observing > 0 {
-        found.push(finding(LintCode::Observing, place.clone(), format!("{observing} stores only observe: what their group would deny is permitted")));
+        found.push(finding(
+            LintCode::Observing,
+            place.clone(),
+            format!("{observing} stores only observe: what their group would deny is permitted"),
+        ));
     }
     match org.org.default_group.as_ref().and_then(|id| org.groups.get(id)) {
         Some(default) if default.wildcard => {
-            found.push(finding(LintCode::DefaultOverbroad, place.clone(), format!("its default group `{}` grants everything", default.name)));
+            found.push(finding(
+                LintCode::DefaultOverbroad,
+                place.clone(),
+                format!("its default group `{}` grants everything", default.name),
+            ));
         }
         Some(_) => {}
         None if !org.stores.is_empty() => {
-            found.push(finding(LintCode::DefaultMissing, place.clone(), "it has no default group: a store without a group of its own is denied everything"));
+            found.push(finding(
+                LintCode::DefaultMissing,
+                place.clone(),
+                "it has no default group: a store without a group of its own is denied everything",
+            ));
         }
         None => {}
     }
     if org.org.default_observe {
-        found.push(finding(LintCode::Observing, place, "its default only observes: what it would deny is permitted"));
+        found.push(finding(
+            LintCode::Observing,
+            place,
+            "its default only observes: what it would deny is permitted",
+        ));
     }
     found
 }

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
+use crate::authority::visibility::{Sight, Viewer, visible};
+use crate::limits::PAGE_ROWS_MAX;
 use crate::model::access::Class;
 use crate::model::ids::*;
-use crate::limits::PAGE_ROWS_MAX;
 use crate::model::name::{fold, has_words, search_form};
 use crate::model::object::*;
 use crate::model::state::{OrgState, State};
-use crate::authority::visibility::{Sight, Viewer, visible};
 
 mod item;
 mod people;
@@ -229,14 +229,21 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
     let org = org_code.filter(|o| viewer.sees_org(o.as_str())).and_then(|o| state.orgs.get(o));
     match &query.list {
         List::Orgs => {
-            let rows = Rows { walk: |from, back| walk(&state.orgs, from, back), key: |o: &Arc<OrgState>| o.org.org.to_string() };
+            let rows = Rows {
+                walk: |from, back| walk(&state.orgs, from, back),
+                key: |o: &Arc<OrgState>| o.org.org.to_string(),
+            };
             let keep = |o: &Arc<OrgState>| {
-                visible(viewer, whole, &ObjectId::Org(o.org.org.clone())) && (hit(&text, o.org.org.as_str()) || hit(&text, o.org.name.as_str()))
+                visible(viewer, whole, &ObjectId::Org(o.org.org.clone()))
+                    && (hit(&text, o.org.org.as_str()) || hit(&text, o.org.name.as_str()))
             };
             rows.window(query, limit, keep, |org| org_item(&sight, org), None)
         }
         List::Credentials => {
-            let rows = Rows { walk: |from, back| walk(&state.credentials, from, back), key: |c: &Arc<Credential>| c.id.to_string() };
+            let rows = Rows {
+                walk: |from, back| walk(&state.credentials, from, back),
+                key: |c: &Arc<Credential>| c.id.to_string(),
+            };
             let keep = |c: &Arc<Credential>| {
                 visible(viewer, whole, &ObjectId::Credential(c.id.clone()))
                     && query.org.as_ref().is_none_or(|org| c.kind.org() == Some(org))
@@ -247,17 +254,32 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
         // `Only` can't be nested: each level would walk the whole list again.
         List::Only { list, .. } if matches!(**list, List::Only { .. }) => Window::default(),
         List::Only { list, active, kind } => only(whole, viewer, query, limit, list, |item| {
-            active.is_none_or(|active| item.is_active() == Some(active)) && kind.as_deref().is_none_or(|kind| item.is_of_kind(&fold(kind)))
+            active.is_none_or(|active| item.is_active() == Some(active))
+                && kind.as_deref().is_none_or(|kind| item.is_of_kind(&fold(kind)))
         }),
         _of_org => org.map_or_else(Window::default, |org| {
-            people::list(&sight, org, query, &text, limit).unwrap_or_else(|| list_of_org(&sight, org, query, &text, limit))
+            people::list(&sight, org, query, &text, limit)
+                .unwrap_or_else(|| list_of_org(&sight, org, query, &text, limit))
         }),
     }
 }
 
 /// Returns a window of the rows of another list that meet a condition.
-fn only(state: &State, viewer: &Viewer, query: &ListQuery, limit: usize, of: &List, wanted: impl Fn(&Item) -> bool) -> Window {
-    let page = |anchor: Anchor| list(state, viewer, &ListQuery { list: of.clone(), anchor, limit: PAGE_ROWS_MAX, ..query.clone() });
+fn only(
+    state: &State,
+    viewer: &Viewer,
+    query: &ListQuery,
+    limit: usize,
+    of: &List,
+    wanted: impl Fn(&Item) -> bool,
+) -> Window {
+    let page = |anchor: Anchor| {
+        list(
+            state,
+            viewer,
+            &ListQuery { list: of.clone(), anchor, limit: PAGE_ROWS_MAX, ..query.clone() },
+        )
+    };
     let walk = |from: Bound, back: bool| -> Walk<'_, Item> {
         let (mut next, at) = match (from, back) {
             (Bound::Open, false) => (Some(Anchor::Start), None),
@@ -266,14 +288,25 @@ fn only(state: &State, viewer: &Viewer, query: &ListQuery, limit: usize, of: &Li
             (Bound::At(key), false) => (Some(Anchor::From(key)), None),
             (Bound::Beyond(key), true) => (Some(Anchor::Before(key)), None),
             // When walking backwards, the row of the key itself comes first.
-            (Bound::At(key), true) => (Some(Anchor::Before(key.clone())), page(Anchor::From(key.clone())).items.into_iter().next().filter(|item| item.key() == key)),
+            (Bound::At(key), true) => (
+                Some(Anchor::Before(key.clone())),
+                page(Anchor::From(key.clone()))
+                    .items
+                    .into_iter()
+                    .next()
+                    .filter(|item| item.key() == key),
+            ),
         };
         let pages = std::iter::from_fn(move || {
             let Window { mut items, more_before, more_after, .. } = page(next.take()?);
             if back {
                 items.reverse();
             }
-            next = items.last().map(Item::key).filter(|_| if back { more_before } else { more_after }).map(|key| if back { Anchor::Before(key) } else { Anchor::After(key) });
+            next = items
+                .last()
+                .map(Item::key)
+                .filter(|_| if back { more_before } else { more_after })
+                .map(|key| if back { Anchor::Before(key) } else { Anchor::After(key) });
             Some(items)
         });
         Box::new(at.into_iter().chain(pages.flatten()))
@@ -281,22 +314,43 @@ fn only(state: &State, viewer: &Viewer, query: &ListQuery, limit: usize, of: &Li
     Rows { walk, key: Item::key }.window(query, limit, wanted, Item::clone, None)
 }
 
-fn list_of_org(sight: &Sight<'_>, org: &OrgState, query: &ListQuery, text: &str, limit: usize) -> Window {
+fn list_of_org(
+    sight: &Sight<'_>,
+    org: &OrgState,
+    query: &ListQuery,
+    text: &str,
+    limit: usize,
+) -> Window {
     let unfiltered = text.is_empty();
     let total = |n: usize| unfiltered.then_some(n as u64);
     match &query.list {
         List::Zones => {
-            let rows = Rows { walk: |from, back| walk(&org.zones, from, back), key: |z: &Arc<Zone>| z.code.to_string() };
+            let rows = Rows {
+                walk: |from, back| walk(&org.zones, from, back),
+                key: |z: &Arc<Zone>| z.code.to_string(),
+            };
             let keep = |z: &Arc<Zone>| hit(text, z.code.as_str()) || hit(text, z.name.as_str());
             rows.window(query, limit, keep, |z| zone_item(sight, org, z), total(org.zones.len()))
         }
         List::Concepts => {
-            let rows = Rows { walk: |from, back| walk(&org.concepts, from, back), key: |c: &Arc<Concept>| c.code.to_string() };
+            let rows = Rows {
+                walk: |from, back| walk(&org.concepts, from, back),
+                key: |c: &Arc<Concept>| c.code.to_string(),
+            };
             let keep = |c: &Arc<Concept>| hit(text, c.code.as_str()) || hit(text, c.name.as_str());
-            rows.window(query, limit, keep, |c| concept_item(sight, org, c), total(org.concepts.len()))
+            rows.window(
+                query,
+                limit,
+                keep,
+                |c| concept_item(sight, org, c),
+                total(org.concepts.len()),
+            )
         }
         List::Stores { zone, concept, group, active, below } => {
-            let places = Places { zones: zone.as_ref().map(|z| zones(org, z, *below)), concepts: concept.as_ref().map(|c| concepts(org, c, *below)) };
+            let places = Places {
+                zones: zone.as_ref().map(|z| zones(org, z, *below)),
+                concepts: concept.as_ref().map(|c| concepts(org, c, *below)),
+            };
             let group = group.as_ref().map(|group| match group {
                 GroupFilter::Effective(named) => GroupFilter::Effective(group_id(org, named)),
                 GroupFilter::Explicit(named) => GroupFilter::Explicit(group_id(org, named)),
@@ -313,31 +367,63 @@ fn list_of_org(sight: &Sight<'_>, org: &OrgState, query: &ListQuery, text: &str,
             match (store, sight.store_sets()) {
                 (Some(store), _) => {
                     let seen = sight.sees_store(store);
-                    let all: Vec<Arc<Till>> = org.tills_of(store).filter(|t| seen && keep(t)).cloned().collect();
+                    let all: Vec<Arc<Till>> =
+                        org.tills_of(store).filter(|t| seen && keep(t)).cloned().collect();
                     let count = all.len() as u64;
                     let rows = Rows { walk: |from, back| walk_vec(&all, from, back), key };
-                    rows.window(query, limit, |_| true, |till| till_item(sight, org, till), Some(count))
+                    rows.window(
+                        query,
+                        limit,
+                        |_| true,
+                        |till| till_item(sight, org, till),
+                        Some(count),
+                    )
                 }
                 (None, Some(sets)) => {
                     let walk = |from: Bound, back: bool| -> Walk<'_, Arc<Till>> {
-                        let tills_of = move |store| walk_vec(&org.tills_of(&store).cloned().collect::<Vec<_>>(), Bound::Open, back);
-                        let tills = merged(&sets, from.of_store(), back).filter(|store| sight.sees_store(store)).flat_map(tills_of);
+                        let tills_of = move |store| {
+                            walk_vec(
+                                &org.tills_of(&store).cloned().collect::<Vec<_>>(),
+                                Bound::Open,
+                                back,
+                            )
+                        };
+                        let tills = merged(&sets, from.of_store(), back)
+                            .filter(|store| sight.sees_store(store))
+                            .flat_map(tills_of);
                         Box::new(tills.filter(move |till| from.admits(till, back)))
                     };
-                    Rows { walk, key }.window(query, limit, keep, |till| till_item(sight, org, till), None)
+                    Rows { walk, key }.window(
+                        query,
+                        limit,
+                        keep,
+                        |till| till_item(sight, org, till),
+                        None,
+                    )
                 }
                 (None, None) => {
                     let rows = Rows { walk: |from, back| walk_tills(org, from, back), key };
-                    rows.window(query, limit, keep, |till| till_item(sight, org, till), total(org.tills.len()))
+                    rows.window(
+                        query,
+                        limit,
+                        keep,
+                        |till| till_item(sight, org, till),
+                        total(org.tills.len()),
+                    )
                 }
             }
         }
         List::Resources => {
-            let rows = Rows { walk: |from, back| walk(&org.resources, from, back), key: |r: &Arc<Resource>| r.id.to_string() };
+            let rows = Rows {
+                walk: |from, back| walk(&org.resources, from, back),
+                key: |r: &Arc<Resource>| r.id.to_string(),
+            };
             let keep = |r: &Arc<Resource>| {
                 hit(text, r.id.as_str())
                     || org.resource_endpoints.get(&r.id).is_some_and(|ids| {
-                        ids.iter().filter_map(|id| org.endpoints.get(id)).any(|e| endpoint_hit(text, e))
+                        ids.iter()
+                            .filter_map(|id| org.endpoints.get(id))
+                            .any(|e| endpoint_hit(text, e))
                     })
             };
             rows.window(query, limit, keep, |r| resource_item(org, r), total(org.resources.len()))
@@ -346,29 +432,52 @@ fn list_of_org(sight: &Sight<'_>, org: &OrgState, query: &ListQuery, text: &str,
             let keep = |e: &Arc<Endpoint>| {
                 resource.as_ref().is_none_or(|r| e.resource.as_ref() == Some(r))
                     && class.is_none_or(|c| e.class == c)
-                    && (endpoint_hit(text, e) || e.resource.as_ref().is_some_and(|r| hit(text, r.as_str())))
+                    && (endpoint_hit(text, e)
+                        || e.resource.as_ref().is_some_and(|r| hit(text, r.as_str())))
             };
-            let rows = Rows { walk: |from, back| walk(&org.endpoints, from, back), key: |e: &Arc<Endpoint>| e.id.to_string() };
+            let rows = Rows {
+                walk: |from, back| walk(&org.endpoints, from, back),
+                key: |e: &Arc<Endpoint>| e.id.to_string(),
+            };
             let total = (unfiltered && class.is_none())
                 .then(|| match resource {
                     None => Some(org.endpoints.len() as u64),
-                    Some(r) => Some(org.resource_endpoints.get(r).map_or(0, |ids| ids.len() as u64)),
+                    Some(r) => {
+                        Some(org.resource_endpoints.get(r).map_or(0, |ids| ids.len() as u64))
+                    }
                 })
                 .flatten();
-            rows.window(query, limit, keep, |endpoint| Item::Endpoint { endpoint: endpoint.clone() }, total)
+            rows.window(
+                query,
+                limit,
+                keep,
+                |endpoint| Item::Endpoint { endpoint: endpoint.clone() },
+                total,
+            )
         }
         List::Groups { active } => {
-            let rows = Rows { walk: |from, back| walk(&org.groups, from, back), key: |g: &Arc<Group>| g.id.to_string() };
+            let rows = Rows {
+                walk: |from, back| walk(&org.groups, from, back),
+                key: |g: &Arc<Group>| g.id.to_string(),
+            };
             let keep = |g: &Arc<Group>| {
-                active.is_none_or(|a| g.active == a) && (hit(text, g.id.as_str()) || hit(text, g.name.as_str()))
+                active.is_none_or(|a| g.active == a)
+                    && (hit(text, g.id.as_str()) || hit(text, g.name.as_str()))
             };
             let total = if active.is_none() { total(org.groups.len()) } else { None };
             rows.window(query, limit, keep, |g| group_item(sight, org, g), total)
         }
         List::Users => {
-            let rows = Rows { walk: |from, back| walk(&org.users, from, back), key: |u: &Arc<User>| u.id.to_string() };
-            let address = |u: &Arc<User>| u.more().email.as_deref().is_some_and(|email| hit(text, email));
-            let keep = |u: &Arc<User>| (hit(text, u.id.as_str()) || hit(text, u.name.as_str()) || address(u)) && sight.sees_user(&u.id);
+            let rows = Rows {
+                walk: |from, back| walk(&org.users, from, back),
+                key: |u: &Arc<User>| u.id.to_string(),
+            };
+            let address =
+                |u: &Arc<User>| u.more().email.as_deref().is_some_and(|email| hit(text, email));
+            let keep = |u: &Arc<User>| {
+                (hit(text, u.id.as_str()) || hit(text, u.name.as_str()) || address(u))
+                    && sight.sees_user(&u.id)
+            };
             let total = if sight.sees_all() { total(org.users.len()) } else { None };
             rows.window(query, limit, keep, |user| Item::User { user: user.clone() }, total)
         }
@@ -387,13 +496,21 @@ fn list_stores(
 ) -> Window {
     let keep = |s: &Arc<Store>| {
         sight.sees_store(&s.code)
-            && places.zones.as_ref().is_none_or(|zones| s.zone.as_ref().is_some_and(|z| zones.contains(z)))
-            && places.concepts.as_ref().is_none_or(|concepts| s.concept.as_ref().is_some_and(|c| concepts.contains(c)))
+            && places
+                .zones
+                .as_ref()
+                .is_none_or(|zones| s.zone.as_ref().is_some_and(|z| zones.contains(z)))
+            && places
+                .concepts
+                .as_ref()
+                .is_none_or(|concepts| s.concept.as_ref().is_some_and(|c| concepts.contains(c)))
             && active.is_none_or(|active| sight.closed_by(org, s).is_none() == active)
             && group.is_none_or(|g| match g {
                 GroupFilter::Explicit(id) => s.group.as_ref() == Some(id),
                 GroupFilter::Inheriting => s.group.is_none(),
-                GroupFilter::Effective(id) => s.group.as_ref().or(org.org.default_group.as_ref()) == Some(id),
+                GroupFilter::Effective(id) => {
+                    s.group.as_ref().or(org.org.default_group.as_ref()) == Some(id)
+                }
             })
             && (hit(text, s.code.as_str()) || hit(text, s.name.as_str()))
     };
@@ -403,41 +520,61 @@ fn list_stores(
     let owned = |sets: Vec<&OrdSet<StoreCode>>| sets.into_iter().cloned().collect::<Vec<_>>();
     let sets = match (&places.zones, &places.concepts, group) {
         (Some(zones), _, _) => Some(owned(OrgState::stores_of(zones, &org.zone_stores))),
-        (None, Some(concepts), _) => Some(owned(OrgState::stores_of(concepts, &org.concept_stores))),
-        (None, None, Some(GroupFilter::Explicit(id))) => Some(org.allocated.get(id).cloned().into_iter().collect()),
-        (None, None, Some(GroupFilter::Inheriting | GroupFilter::Effective(_)) | None) => sight.store_sets(),
+        (None, Some(concepts), _) => {
+            Some(owned(OrgState::stores_of(concepts, &org.concept_stores)))
+        }
+        (None, None, Some(GroupFilter::Explicit(id))) => {
+            Some(org.allocated.get(id).cloned().into_iter().collect())
+        }
+        (None, None, Some(GroupFilter::Inheriting | GroupFilter::Effective(_)) | None) => {
+            sight.store_sets()
+        }
     };
     // Rows that the viewer doesn't see must not be counted.
     let only_one = text.is_empty() && active.is_none() && sight.store_sets().is_none();
     match sets {
         Some(sets) => {
-            let conditions = usize::from(places.zones.is_some()) + usize::from(places.concepts.is_some()) + usize::from(group.is_some());
+            let conditions = usize::from(places.zones.is_some())
+                + usize::from(places.concepts.is_some())
+                + usize::from(group.is_some());
             let total = match conditions {
                 0 if text.is_empty() && active.is_none() => sight.store_total(),
                 1 if only_one => Some(sets.iter().map(|set| set.len() as u64).sum()),
                 _not_known => None,
             };
             let walk = |from: Bound, back: bool| -> Walk<'_, Arc<Store>> {
-                Box::new(merged(&sets, from, back).filter_map(|code| org.stores.get(&code).cloned()))
+                Box::new(
+                    merged(&sets, from, back).filter_map(|code| org.stores.get(&code).cloned()),
+                )
             };
             Rows { walk, key }.window(query, limit, keep, shown, total)
         }
         None => {
             let total = match group {
                 None => only_one.then_some(org.stores.len() as u64),
-                Some(GroupFilter::Inheriting) => only_one.then(|| org.members.get(&None).map_or(0, |m| m.stores)),
-                Some(GroupFilter::Effective(id)) => only_one.then(|| org.stores_explicit(id) + org.stores_inherited(id)),
+                Some(GroupFilter::Inheriting) => {
+                    only_one.then(|| org.members.get(&None).map_or(0, |m| m.stores))
+                }
+                Some(GroupFilter::Effective(id)) => {
+                    only_one.then(|| org.stores_explicit(id) + org.stores_inherited(id))
+                }
                 Some(GroupFilter::Explicit(_)) => None,
             };
-            Rows { walk: |from, back| walk(&org.stores, from, back), key }.window(query, limit, keep, shown, total)
+            Rows { walk: |from, back| walk(&org.stores, from, back), key }
+                .window(query, limit, keep, shown, total)
         }
     }
 }
 
 /// Finds a group by its id, or else by its name.
 fn group_id(org: &OrgState, named: &GroupId) -> GroupId {
-    let by_name = || org.groups.values().find(|group| fold(group.name.as_str()) == fold(named.as_str()));
-    if org.groups.contains_key(named) { named.clone() } else { by_name().map_or(named, |group| &group.id).clone() }
+    let by_name =
+        || org.groups.values().find(|group| fold(group.name.as_str()) == fold(named.as_str()));
+    if org.groups.contains_key(named) {
+        named.clone()
+    } else {
+        by_name().map_or(named, |group| &group.id).clone()
+    }
 }
 
 /// The places in which a store must lie.
@@ -460,7 +597,8 @@ fn merged<'a>(sets: &'a [OrdSet<StoreCode>], from: Bound, back: bool) -> Walk<'a
         .iter()
         .map(|set| {
             let codes = set.range::<Ends<'_>, str>(from.ends(back)).cloned();
-            let codes: Walk<'a, StoreCode> = if back { Box::new(codes.rev()) } else { Box::new(codes) };
+            let codes: Walk<'a, StoreCode> =
+                if back { Box::new(codes.rev()) } else { Box::new(codes) };
             codes.peekable()
         })
         .collect();
@@ -486,5 +624,7 @@ fn key_hit(text: &str, till: &Till) -> bool {
 }
 
 fn endpoint_hit(text: &str, endpoint: &Endpoint) -> bool {
-    hit(text, endpoint.id.as_str()) || hit(text, &endpoint.template) || endpoint.name.as_ref().is_some_and(|n| hit(text, n.as_str()))
+    hit(text, endpoint.id.as_str())
+        || hit(text, &endpoint.template)
+        || endpoint.name.as_ref().is_some_and(|n| hit(text, n.as_str()))
 }

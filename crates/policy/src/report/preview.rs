@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::{ObjectId, RequestId, Revision, Tick};
-use crate::report::impact::{Impact, impact};
 use crate::model::outcome::{Change, Rejection};
-use crate::plan::{Plan, outcome_of_proposal, plan};
 use crate::model::state::State;
+use crate::plan::{Plan, outcome_of_proposal, plan};
+use crate::report::impact::{Impact, impact};
 
 /// The result of a preview.
 #[derive(Clone, Debug, Default)]
@@ -30,16 +30,24 @@ pub struct Preview {
 pub fn effective_command<'a>(state: &State, command: &'a Command) -> Cow<'a, Command> {
     match command {
         Command::Propose { command, .. } => Cow::Borrowed(command),
-        Command::Approve { org, proposal } => match state.orgs.get(org).and_then(|org| org.proposals.get(proposal)) {
-            Some(proposal) => Cow::Owned(Arc::unwrap_or_clone(proposal.shown().command)),
-            None => Cow::Borrowed(command),
-        },
+        Command::Approve { org, proposal } => {
+            match state.orgs.get(org).and_then(|org| org.proposals.get(proposal)) {
+                Some(proposal) => Cow::Owned(Arc::unwrap_or_clone(proposal.shown().command)),
+                None => Cow::Borrowed(command),
+            }
+        }
         _other => Cow::Borrowed(command),
     }
 }
 
 /// Previews commands of an actor at a moment. `with_impact` is false where only validity is asked for.
-pub fn preview(state: &State, actor: &Actor, commands: &[Command], now: Tick, with_impact: bool) -> Preview {
+pub fn preview(
+    state: &State,
+    actor: &Actor,
+    commands: &[Command],
+    now: Tick,
+    with_impact: bool,
+) -> Preview {
     let mut after = state.clone();
     let mut result = Preview::default();
     for (place, command) in commands.iter().enumerate() {
@@ -56,7 +64,9 @@ pub fn preview(state: &State, actor: &Actor, commands: &[Command], now: Tick, wi
         let now = now.max(state.tick);
         // For a proposal, shows what the proposed command would do once it is approved.
         let shown = |plan: Plan| match command {
-            Command::Propose { command, .. } => outcome_of_proposal(&after, &envelope, command, now),
+            Command::Propose { command, .. } => {
+                outcome_of_proposal(&after, &envelope, command, now)
+            }
             _other => Ok(plan),
         };
         // Other proposals are still to be approved when this one is made.
@@ -81,7 +91,9 @@ pub fn preview(state: &State, actor: &Actor, commands: &[Command], now: Tick, wi
     }
     // Keeps only objects as they are in the state. Earlier commands of the batch may have created, changed or removed
     // others.
-    result.reads.retain(|(id, revision)| state.get(id).map_or(Revision(0), |o| o.meta().revision) == *revision);
+    result.reads.retain(|(id, revision)| {
+        state.get(id).map_or(Revision(0), |o| o.meta().revision) == *revision
+    });
     result.reads.sort();
     result.reads.dedup();
     if with_impact {

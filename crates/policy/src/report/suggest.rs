@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::model::access::{Class, Grant, Levels, Narrow};
-use crate::decide::request::Reason;
-use crate::model::ids::{EndpointId, ResourceId};
-use crate::limits::NARROW_ENDPOINTS_MAX;
-use crate::model::platform::Platform;
 use crate::decide::evaluate::MatchedEndpoint;
+use crate::decide::request::Reason;
+use crate::limits::NARROW_ENDPOINTS_MAX;
+use crate::model::access::{Class, Grant, Levels, Narrow};
+use crate::model::ids::{EndpointId, ResourceId};
+use crate::model::platform::Platform;
 use crate::model::state::OrgState;
 
 /// A suggested group, and the calls that it can't permit.
@@ -30,28 +30,43 @@ impl Called {
     /// Where either level would do, Read is chosen as the smaller one.
     fn levels(&self) -> Levels {
         let alone = [Levels::R, Levels::W];
-        let must: Levels = self.0.values().copied().filter(|needed| alone.contains(needed)).collect();
+        let must: Levels =
+            self.0.values().copied().filter(|needed| alone.contains(needed)).collect();
         if self.0.values().all(|needed| must.intersects(*needed)) { must } else { must | Levels::R }
     }
 }
 
 /// Returns the smallest group for calls, given as (method, path). With `narrow`, each cell is narrowed to the called
 /// endpoints, unless its levels permit no others, or there are too many to list.
-pub fn suggest<'a>(org: &OrgState, calls: impl Iterator<Item = (&'a str, &'a str)>, narrow: bool) -> Suggestion {
+pub fn suggest<'a>(
+    org: &OrgState,
+    calls: impl Iterator<Item = (&'a str, &'a str)>,
+    narrow: bool,
+) -> Suggestion {
     let mut cells: BTreeMap<(ResourceId, Class), Called> = BTreeMap::new();
     let mut known: BTreeMap<(Arc<str>, Arc<str>), Option<Reason>> = BTreeMap::new();
     let mut left = Vec::new();
     for (method, path) in calls {
         let key = (Arc::from(method.to_ascii_uppercase()), Arc::from(path));
-        let reason = *known.entry(key).or_insert_with_key(|(method, path)| note(org, &mut cells, method, path));
+        let reason = *known
+            .entry(key)
+            .or_insert_with_key(|(method, path)| note(org, &mut cells, method, path));
         left.push(reason);
     }
-    let grants = cells.into_iter().map(|((resource, class), called)| grant(org, resource, class, &called, narrow)).collect();
+    let grants = cells
+        .into_iter()
+        .map(|((resource, class), called)| grant(org, resource, class, &called, narrow))
+        .collect();
     Suggestion { grants, left }
 }
 
 /// Adds what a call needs to the cells. Returns the reason if no group could permit the call.
-fn note(org: &OrgState, cells: &mut BTreeMap<(ResourceId, Class), Called>, method: &str, path: &str) -> Option<Reason> {
+fn note(
+    org: &OrgState,
+    cells: &mut BTreeMap<(ResourceId, Class), Called>,
+    method: &str,
+    path: &str,
+) -> Option<Reason> {
     // Only the org's own endpoints matter: no access group grants access to the platform's.
     let reached = match MatchedEndpoint::find(Platform::blank(), org, method, path) {
         Ok(reached) => reached,
@@ -60,19 +75,35 @@ fn note(org: &OrgState, cells: &mut BTreeMap<(ResourceId, Class), Called>, metho
     if reached.routes().is_some_and(|routes| routes.open) {
         return None;
     }
-    let Some((endpoint, resource)) = reached.mapped(org) else { return Some(Reason::EndpointUnmapped) };
-    cells.entry((resource.clone(), endpoint.class)).or_default().0.insert(endpoint.id.clone(), endpoint.needed());
+    let Some((endpoint, resource)) = reached.mapped(org) else {
+        return Some(Reason::EndpointUnmapped);
+    };
+    cells
+        .entry((resource.clone(), endpoint.class))
+        .or_default()
+        .0
+        .insert(endpoint.id.clone(), endpoint.needed());
     None
 }
 
-fn grant(org: &OrgState, resource: ResourceId, class: Class, called: &Called, narrow: bool) -> Grant {
+fn grant(
+    org: &OrgState,
+    resource: ResourceId,
+    class: Class,
+    called: &Called,
+    narrow: bool,
+) -> Grant {
     let levels = called.levels();
     let opened: BTreeSet<&EndpointId> = org
         .resource_endpoints
         .get(&resource)
         .into_iter()
         .flatten()
-        .filter(|id| org.endpoints.get(*id).is_some_and(|e| e.class == class && levels.intersects(e.needed())))
+        .filter(|id| {
+            org.endpoints
+                .get(*id)
+                .is_some_and(|e| e.class == class && levels.intersects(e.needed()))
+        })
         .collect();
     let only = narrow && called.0.len() < opened.len() && called.0.len() <= NARROW_ENDPOINTS_MAX;
     let narrow = only.then(|| Narrow::Only(called.0.keys().cloned().collect()));

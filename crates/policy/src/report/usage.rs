@@ -129,19 +129,29 @@ impl Used {
         match self {
             Self::Allocation(group, store) => vec![group.to_string(), store.to_string()],
             Self::Default(group) | Self::Wildcard(group) => vec![group.to_string()],
-            Self::Cell(group, resource, class, level) => vec![group.to_string(), resource.to_string(), class.to_string(), level.to_string()],
+            Self::Cell(group, resource, class, level) => {
+                vec![group.to_string(), resource.to_string(), class.to_string(), level.to_string()]
+            }
             Self::Open(endpoint) => vec![endpoint.to_string()],
             Self::Owner(user) | Self::User(user) => vec![user.to_string()],
             Self::Membership(user, group) => vec![user.to_string(), group.to_string()],
             Self::Control(group, control) => vec![group.to_string(), control.to_string()],
             Self::Scope(control, scope) => vec![control.to_string(), scope.to_string()],
-            Self::Set(user, set, place) => vec![user.to_string(), set.to_string(), place.to_string()],
+            Self::Set(user, set, place) => {
+                vec![user.to_string(), set.to_string(), place.to_string()]
+            }
             Self::Permission(set, permission) => vec![set.to_string(), permission.to_string()],
             Self::UserRole(user, role) => vec![user.to_string(), role.to_string()],
             Self::Right(role, right) => vec![role.to_string(), right.to_string()],
-            Self::ApplicationRole(application, role) => vec![application.to_string(), role.to_string()],
-            Self::ApplicationScope(application, scope) => vec![application.to_string(), scope.to_string()],
-            Self::ApplicationGroup(application, group) => vec![application.to_string(), group.to_string()],
+            Self::ApplicationRole(application, role) => {
+                vec![application.to_string(), role.to_string()]
+            }
+            Self::ApplicationScope(application, scope) => {
+                vec![application.to_string(), scope.to_string()]
+            }
+            Self::ApplicationGroup(application, group) => {
+                vec![application.to_string(), group.to_string()]
+            }
             Self::Application(application) => vec![application.to_string()],
             Self::Credential(credential) => vec![credential.to_string()],
         }
@@ -153,16 +163,23 @@ impl Used {
         let org = org.clone();
         let holder = match self.clone() {
             Self::Allocation(_, store) => ObjectId::Store(org, store),
-            Self::Default(group) | Self::Wildcard(group) | Self::Cell(group, ..) => ObjectId::Group(org, group),
+            Self::Default(group) | Self::Wildcard(group) | Self::Cell(group, ..) => {
+                ObjectId::Group(org, group)
+            }
             Self::Open(endpoint) => ObjectId::Endpoint(org, endpoint),
-            Self::Owner(user) | Self::User(user) | Self::Membership(user, _) | Self::Set(user, ..) | Self::UserRole(user, _) => ObjectId::User(org, user),
+            Self::Owner(user)
+            | Self::User(user)
+            | Self::Membership(user, _)
+            | Self::Set(user, ..)
+            | Self::UserRole(user, _) => ObjectId::User(org, user),
             Self::Control(group, _) => ObjectId::UserGroup(org, group),
             Self::Scope(control, _) => ObjectId::Control(org, control),
             Self::Permission(set, _) => ObjectId::Set(org, set),
             Self::Right(role, _) => ObjectId::Role(org, role),
-            Self::Application(application) | Self::ApplicationRole(application, _) | Self::ApplicationScope(application, _) | Self::ApplicationGroup(application, _) => {
-                ObjectId::Application(org, application)
-            }
+            Self::Application(application)
+            | Self::ApplicationRole(application, _)
+            | Self::ApplicationScope(application, _)
+            | Self::ApplicationGroup(application, _) => ObjectId::Application(org, application),
             Self::Credential(credential) => ObjectId::Credential(credential),
         };
         state.get(&holder).map(|holder| holder.meta().created_at)
@@ -170,23 +187,49 @@ impl Used {
 
     /// Returns whether the grant involves an object, given as `kind:id`.
     pub fn touches(&self, object: &str) -> bool {
-        let is = |kind: &str, id: &str| object.strip_prefix(kind).and_then(|rest| rest.strip_prefix(':')) == Some(id);
+        let is = |kind: &str, id: &str| {
+            object.strip_prefix(kind).and_then(|rest| rest.strip_prefix(':')) == Some(id)
+        };
         match self {
-            Self::Allocation(group, store) => is("access-group", group.as_str()) || is("store", store.as_str()),
+            Self::Allocation(group, store) => {
+                is("access-group", group.as_str()) || is("store", store.as_str())
+            }
             Self::Default(group) | Self::Wildcard(group) => is("access-group", group.as_str()),
-            Self::Cell(group, resource, ..) => is("access-group", group.as_str()) || is("resource", resource.as_str()),
+            Self::Cell(group, resource, ..) => {
+                is("access-group", group.as_str()) || is("resource", resource.as_str())
+            }
             Self::Open(endpoint) => is("endpoint", endpoint.as_str()),
             Self::Owner(user) | Self::User(user) => is("user", user.as_str()),
-            Self::Membership(user, group) => is("user", user.as_str()) || is("user-group", group.as_str()),
-            Self::Control(group, control) => is("user-group", group.as_str()) || is("access-control", control.as_str()),
-            Self::Scope(control, scope) => is("access-control", control.as_str()) || is("scope", scope.as_str()),
-            Self::Set(user, set, place) => is("user", user.as_str()) || is("permission-set", set.as_str()) || object == place.to_string(),
-            Self::Permission(set, permission) => is("permission-set", set.as_str()) || is("module", permission.module.as_str()),
+            Self::Membership(user, group) => {
+                is("user", user.as_str()) || is("user-group", group.as_str())
+            }
+            Self::Control(group, control) => {
+                is("user-group", group.as_str()) || is("access-control", control.as_str())
+            }
+            Self::Scope(control, scope) => {
+                is("access-control", control.as_str()) || is("scope", scope.as_str())
+            }
+            Self::Set(user, set, place) => {
+                is("user", user.as_str())
+                    || is("permission-set", set.as_str())
+                    || object == place.to_string()
+            }
+            Self::Permission(set, permission) => {
+                is("permission-set", set.as_str()) || is("module", permission.module.as_str())
+            }
             Self::UserRole(user, role) => is("user", user.as_str()) || is("role", role.as_str()),
-            Self::Right(role, right) => is("role", role.as_str()) || is("privilege", right.as_str()),
-            Self::ApplicationRole(application, role) => is("application", application.as_str()) || is("role", role.as_str()),
-            Self::ApplicationScope(application, scope) => is("application", application.as_str()) || is("scope", scope.as_str()),
-            Self::ApplicationGroup(application, group) => is("application", application.as_str()) || is("access-group", group.as_str()),
+            Self::Right(role, right) => {
+                is("role", role.as_str()) || is("privilege", right.as_str())
+            }
+            Self::ApplicationRole(application, role) => {
+                is("application", application.as_str()) || is("role", role.as_str())
+            }
+            Self::ApplicationScope(application, scope) => {
+                is("application", application.as_str()) || is("scope", scope.as_str())
+            }
+            Self::ApplicationGroup(application, group) => {
+                is("application", application.as_str()) || is("access-group", group.as_str())
+            }
             Self::Application(application) => is("application", application.as_str()),
             Self::Credential(credential) => is("credential", credential.as_str()),
         }
@@ -198,20 +241,36 @@ impl fmt::Display for Used {
         match self {
             Self::Allocation(group, store) => write!(f, "group `{group}` of store `{store}`"),
             Self::Default(group) => write!(f, "group `{group}` as the default"),
-            Self::Cell(group, resource, class, level) => write!(f, "{level} on {resource} ({class}) in group `{group}`"),
+            Self::Cell(group, resource, class, level) => {
+                write!(f, "{level} on {resource} ({class}) in group `{group}`")
+            }
             Self::Wildcard(group) => write!(f, "everything in group `{group}`"),
             Self::Open(endpoint) => write!(f, "endpoint `{endpoint}`, open to everybody"),
             Self::Owner(user) => write!(f, "user `{user}` as owner"),
             Self::Membership(user, group) => write!(f, "user `{user}` in user group `{group}`"),
-            Self::Control(group, control) => write!(f, "access control `{control}` of user group `{group}`"),
-            Self::Scope(control, scope) => write!(f, "scope `{scope}` in access control `{control}`"),
-            Self::Set(user, set, place) => write!(f, "permission set `{set}` of user `{user}` at {place}"),
-            Self::Permission(set, permission) => write!(f, "`{permission}` in permission set `{set}`"),
+            Self::Control(group, control) => {
+                write!(f, "access control `{control}` of user group `{group}`")
+            }
+            Self::Scope(control, scope) => {
+                write!(f, "scope `{scope}` in access control `{control}`")
+            }
+            Self::Set(user, set, place) => {
+                write!(f, "permission set `{set}` of user `{user}` at {place}")
+            }
+            Self::Permission(set, permission) => {
+                write!(f, "`{permission}` in permission set `{set}`")
+            }
             Self::UserRole(user, role) => write!(f, "role `{role}` of user `{user}`"),
             Self::Right(role, right) => write!(f, "privilege `{right}` in role `{role}`"),
-            Self::ApplicationRole(application, role) => write!(f, "role `{role}` of application `{application}`"),
-            Self::ApplicationScope(application, scope) => write!(f, "scope `{scope}` of application `{application}`"),
-            Self::ApplicationGroup(application, group) => write!(f, "group `{group}` of application `{application}`"),
+            Self::ApplicationRole(application, role) => {
+                write!(f, "role `{role}` of application `{application}`")
+            }
+            Self::ApplicationScope(application, scope) => {
+                write!(f, "scope `{scope}` of application `{application}`")
+            }
+            Self::ApplicationGroup(application, group) => {
+                write!(f, "group `{group}` of application `{application}`")
+            }
             Self::User(user) => write!(f, "user `{user}`"),
             Self::Application(application) => write!(f, "application `{application}`"),
             Self::Credential(credential) => write!(f, "credential `{credential}`"),

@@ -10,13 +10,15 @@ use serde::{Deserialize, Serialize};
 use crate::decide::decide;
 use crate::decide::evaluate::people::{Principal, named_place};
 use crate::decide::index::Index;
-use crate::decide::request::{Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject, Verdict};
+use crate::decide::request::{
+    Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject, Verdict,
+};
+use crate::model::bundles::{grants_of_set, rights_of};
 use crate::model::ids::*;
 use crate::model::object::{RoleGrant, User, UserType};
 use crate::model::path::example;
 use crate::model::permission::{ADMINISTRATION, Actions};
 use crate::model::place::{Bounds, Place};
-use crate::model::bundles::{grants_of_set, rights_of};
 use crate::model::reach::Reach;
 use crate::model::scopes::{self, HeldScope};
 use crate::model::state::{OrgState, State};
@@ -96,8 +98,15 @@ pub struct PrivilegeCan {
 }
 
 /// Returns everything that a subject may do. If the context names a place, only what holds there.
-pub fn what_can(state: &State, index: &Index, org: &str, subject: Subject<'_>, context: Context<'_>) -> WhatCan {
-    let by_token = context.by_token || state.orgs.get(org).is_some_and(|org| org.tokens_name_applications());
+pub fn what_can(
+    state: &State,
+    index: &Index,
+    org: &str,
+    subject: Subject<'_>,
+    context: Context<'_>,
+) -> WhatCan {
+    let by_token =
+        context.by_token || state.orgs.get(org).is_some_and(|org| org.tokens_name_applications());
     let context = Context { by_token, ..context };
     let held = || {
         let of = state.orgs.get(org).ok_or(Reason::OrgUnknown)?;
@@ -137,19 +146,24 @@ pub fn what_can(state: &State, index: &Index, org: &str, subject: Subject<'_>, c
     }
     let me = subject.to_string();
     can.endpoints = endpoints(state, of, |method, path| {
-        let ask = |context| decide(index, &Request { org, subject, ask: Ask::Endpoint { method, path }, context });
+        let ask = |context| {
+            decide(index, &Request { org, subject, ask: Ask::Endpoint { method, path }, context })
+        };
         let decision = ask(context);
         match decision.reason {
             Reason::NotOwner => {
                 let own = ask(Context { created_by: Some(&me), ..context });
                 (Decision { obligations: own.obligations | Obligations::OWN_ONLY, ..own }, false)
             }
-            Reason::ForbiddenToApplications => (ask(Context { body_type: Some("extension"), ..context }), true),
+            Reason::ForbiddenToApplications => {
+                (ask(Context { body_type: Some("extension"), ..context }), true)
+            }
             _other => (decision, false),
         }
     });
     let custom = of.entities.keys().map(EntityId::as_str);
-    let mut nodes: Vec<&str> = state.platform.domains.iter().map(|domain| domain.id.as_str()).chain(custom).collect();
+    let mut nodes: Vec<&str> =
+        state.platform.domains.iter().map(|domain| domain.id.as_str()).chain(custom).collect();
     nodes.sort_unstable();
     nodes.dedup();
     can.nodes = nodes
@@ -158,8 +172,11 @@ pub fn what_can(state: &State, index: &Index, org: &str, subject: Subject<'_>, c
             let ask = Ask::Entity { entity: node, action: EntityAction::View };
             let decision = decide(index, &Request { org, subject, ask, context });
             let has = |obligation| decision.obligations.contains(obligation);
-            (decision.verdict() == Verdict::Permit)
-                .then(|| NodeCan { node: node.into(), full: !has(Obligations::EMPTY), limited: has(Obligations::PLACES) })
+            (decision.verdict() == Verdict::Permit).then(|| NodeCan {
+                node: node.into(),
+                full: !has(Obligations::EMPTY),
+                limited: has(Obligations::PLACES),
+            })
         })
         .collect();
     can
@@ -167,8 +184,13 @@ pub fn what_can(state: &State, index: &Index, org: &str, subject: Subject<'_>, c
 
 fn privileges(state: &State, org: &OrgState, roles: &[RoleGrant]) -> Vec<PrivilegeCan> {
     let held = rights_of(state, org, roles);
-    let mut all: Vec<_> =
-        held.map(|(grant, right)| PrivilegeCan { privilege: right.clone(), role: grant.role.clone(), bounds: grant.bounds }).collect();
+    let mut all: Vec<_> = held
+        .map(|(grant, right)| PrivilegeCan {
+            privilege: right.clone(),
+            role: grant.role.clone(),
+            bounds: grant.bounds,
+        })
+        .collect();
     all.sort();
     all
 }
@@ -185,8 +207,10 @@ fn permissions(state: &State, org: &OrgState, user: &User) -> Vec<PermissionCan>
         };
         return modules.iter().map(everywhere).collect();
     }
-    let offered: BTreeMap<&ModuleId, Actions> = modules.iter().map(|module| (&module.id, module.offered)).collect();
-    let (own, mut met): (_, BTreeMap<&[Place], [Vec<Place>; 2]>) = (Reach::of_user(user), BTreeMap::new());
+    let offered: BTreeMap<&ModuleId, Actions> =
+        modules.iter().map(|module| (&module.id, module.offered)).collect();
+    let (own, mut met): (_, BTreeMap<&[Place], [Vec<Place>; 2]>) =
+        (Reach::of_user(user), BTreeMap::new());
     let mut all = Vec::new();
     for grant in user.more().sets.iter().filter(|grant| grant.bounds.hold(state.clock)) {
         let [held, open] = &*met.entry(&grant.places).or_insert_with(|| {
@@ -197,10 +221,17 @@ fn permissions(state: &State, org: &OrgState, user: &User) -> Vec<PermissionCan>
         for granted in grants_of_set(state, org, &grant.set) {
             let Some(offered) = offered.get(&granted.module) else { continue };
             let actions = if is_custom { granted.actions & *offered } else { granted.actions };
-            let places = if granted.module.as_str().starts_with(ADMINISTRATION) { held } else { open };
+            let places =
+                if granted.module.as_str().starts_with(ADMINISTRATION) { held } else { open };
             if !actions.is_empty() && !places.is_empty() {
                 let (module, set) = (granted.module.clone(), Some(grant.set.clone()));
-                all.push(PermissionCan { module, actions, set, places: places.clone(), bounds: grant.bounds });
+                all.push(PermissionCan {
+                    module,
+                    actions,
+                    set,
+                    places: places.clone(),
+                    bounds: grant.bounds,
+                });
             }
         }
     }
@@ -209,17 +240,35 @@ fn permissions(state: &State, org: &OrgState, user: &User) -> Vec<PermissionCan>
 }
 
 /// Endpoints that may be called: each is asked about by a path that only it matches.
-fn endpoints(state: &State, org: &OrgState, mut ask: impl FnMut(&str, &str) -> (Decision, bool)) -> Vec<EndpointCan> {
-    let own = org.endpoints.values().filter(|endpoint| endpoint.matchable).map(|endpoint| (&endpoint.id, &endpoint.template));
-    let beneath = state.platform.endpoints.iter().filter(|endpoint| !org.endpoints.contains_key(&endpoint.id));
-    let all: Vec<_> = own.chain(beneath.map(|endpoint| (&endpoint.id, &endpoint.template))).collect();
+fn endpoints(
+    state: &State,
+    org: &OrgState,
+    mut ask: impl FnMut(&str, &str) -> (Decision, bool),
+) -> Vec<EndpointCan> {
+    let own = org
+        .endpoints
+        .values()
+        .filter(|endpoint| endpoint.matchable)
+        .map(|endpoint| (&endpoint.id, &endpoint.template));
+    let beneath = state
+        .platform
+        .endpoints
+        .iter()
+        .filter(|endpoint| !org.endpoints.contains_key(&endpoint.id));
+    let all: Vec<_> =
+        own.chain(beneath.map(|endpoint| (&endpoint.id, &endpoint.template))).collect();
     let unknown = unheard_of(all.iter().map(|(id, _)| id.as_str()));
     let mut open: Vec<EndpointCan> = all
         .into_iter()
         .filter_map(|(id, template)| {
             let (method, canonical) = id.as_str().split_once(' ')?;
             let (decision, extensions_only) = ask(method, &example(canonical, &unknown));
-            let can = || EndpointCan { endpoint: id.clone(), template: template.clone(), decision, extensions_only };
+            let can = || EndpointCan {
+                endpoint: id.clone(),
+                template: template.clone(),
+                decision,
+                extensions_only,
+            };
             (decision.verdict() == Verdict::Permit).then(can)
         })
         .collect();
@@ -230,6 +279,7 @@ fn endpoints(state: &State, org: &OrgState, mut ask: impl FnMut(&str, &str) -> (
 /// A segment that no template has as a literal.
 fn unheard_of<'a>(templates: impl Iterator<Item = &'a str>) -> String {
     let only = |literal: &str| literal.bytes().all(|byte| byte == b'~');
-    let longest = templates.flat_map(|id| id.split('/')).filter(|literal| only(literal)).map(str::len).max();
+    let longest =
+        templates.flat_map(|id| id.split('/')).filter(|literal| only(literal)).map(str::len).max();
     "~".repeat(longest.unwrap_or(0) + 1)
 }

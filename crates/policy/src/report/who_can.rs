@@ -91,24 +91,40 @@ pub struct WhoCan {
 
 /// Returns who may do something. If the context names a place, only stores and tills in that place are listed. Fails if the
 /// cursor can't be read, or if the place or the sub-module doesn't exist.
-pub fn who_can(state: &State, index: &Index, deed: &SubjectlessRequest<'_>, page: &PageOf) -> Result<WhoCan, String> {
+pub fn who_can(
+    state: &State,
+    index: &Index,
+    deed: &SubjectlessRequest<'_>,
+    page: &PageOf,
+) -> Result<WhoCan, String> {
     let Some(org) = state.orgs.get(deed.org) else { return Ok(WhoCan::default()) };
     let by_token = deed.context.by_token || org.tokens_name_applications();
     let deed = &SubjectlessRequest { context: Context { by_token, ..deed.context }, ..*deed };
     let after = page.after.as_deref().map(Cursor::parse).transpose()?;
     // Suspended stores can be named too, since they can still be administered.
-    let named = |text| named_place(org, text, true).map_err(|why| format!("{why}: there is no place `{text}` in org `{}`", deed.org));
+    let named = |text| {
+        named_place(org, text, true)
+            .map_err(|why| format!("{why}: there is no place `{text}` in org `{}`", deed.org))
+    };
     let place = deed.context.place.map(named).transpose()?;
     if let Ask::Module { module, .. } = deed.ask
         && state.platform.module(module).is_none()
     {
-        return Err(format!("{}: there is no sub-module `{module}` in the catalogue", Reason::ModuleUnknown));
+        return Err(format!(
+            "{}: there is no sub-module `{module}` in the catalogue",
+            Reason::ModuleUnknown
+        ));
     }
     let there = place.filter(|place| *place != Place::Org).map(|place| stores_in(org, &place));
     let search = Search { org, index, deed, classes: Classes::of(state, org, deed), there };
     let wanted = page.rows.clamp(1, PAGE_ROWS_MAX);
-    let kinds = SubjectKind::ALL.into_iter().filter(|kind| page.kind.is_none_or(|only| only == *kind));
-    let totals = if after.is_none() { kinds.clone().map(|kind| (kind, search.total(kind))).collect() } else { Vec::new() };
+    let kinds =
+        SubjectKind::ALL.into_iter().filter(|kind| page.kind.is_none_or(|only| only == *kind));
+    let totals = if after.is_none() {
+        kinds.clone().map(|kind| (kind, search.total(kind))).collect()
+    } else {
+        Vec::new()
+    };
     let mut rows = Vec::new();
     for kind in kinds {
         let from = match &after {
@@ -184,7 +200,8 @@ impl<'a> Classes<'a> {
                 None => (org.org.default_group.as_ref()?, Via::Default, org.org.default_observe),
             };
             let decision = check_group(org, org.groups.get(id)?, via, observes, endpoint);
-            (decision.verdict() == Verdict::Permit).then_some((class.as_ref().map(|(group, observes)| (group, *observes)), decision))
+            (decision.verdict() == Verdict::Permit)
+                .then_some((class.as_ref().map(|(group, observes)| (group, *observes)), decision))
         });
         let classes: BTreeMap<_, _> = judged.collect();
         if classes.is_empty() { Self::None } else { Self::Some(classes) }
@@ -205,7 +222,8 @@ type Rows<'a, T> = Box<dyn Iterator<Item = T> + 'a>;
 impl Search<'_> {
     fn able(&self, subject: Subject<'_>) -> Option<Able> {
         let decision = decide(self.index, &SubjectlessRequest { ..*self.deed }.by(subject));
-        (decision.verdict() == Verdict::Permit).then(|| Able { subject: subject.to_string().into(), decision })
+        (decision.verdict() == Verdict::Permit)
+            .then(|| Able { subject: subject.to_string().into(), decision })
     }
 
     fn users(&self, from: Option<&Cursor>) -> impl Iterator<Item = Able> {
@@ -214,7 +232,8 @@ impl Search<'_> {
     }
 
     fn applications(&self, from: Option<&Cursor>) -> impl Iterator<Item = Able> {
-        let applications = self.org.applications.range::<_, str>((Cursor::bound(from), Bound::Unbounded));
+        let applications =
+            self.org.applications.range::<_, str>((Cursor::bound(from), Bound::Unbounded));
         applications.filter_map(|(id, _)| self.able(Subject::Application(id.as_str())))
     }
 
@@ -239,16 +258,23 @@ impl Search<'_> {
             (_, Some(there)) => there.iter().collect(),
             // Explicit groups only: their lists are shorter than that of all stores.
             (Classes::Some(classes), None) if !classes.contains_key(&None) => {
-                let mut groups: Vec<&GroupId> = classes.keys().filter_map(|class| class.map(|(group, _)| group)).collect();
+                let mut groups: Vec<&GroupId> =
+                    classes.keys().filter_map(|class| class.map(|(group, _)| group)).collect();
                 groups.dedup();
                 groups.into_iter().filter_map(|group| self.org.allocated.get(group)).collect()
             }
             (Classes::All | Classes::Some(_), None) => {
-                return Box::new(self.org.stores.range::<_, str>(range).filter_map(move |(_, store)| judged(store)));
+                return Box::new(
+                    self.org
+                        .stores
+                        .range::<_, str>(range)
+                        .filter_map(move |(_, store)| judged(store)),
+                );
             }
         };
         // All sets are sorted, and merging them keeps the order.
-        let mut sets: Vec<_> = sets.into_iter().map(|set| set.range::<_, str>(range).peekable()).collect();
+        let mut sets: Vec<_> =
+            sets.into_iter().map(|set| set.range::<_, str>(range).peekable()).collect();
         let merged = std::iter::from_fn(move || {
             let first = sets.iter_mut().filter_map(|set| set.peek().copied()).min()?;
             sets.iter_mut().find_map(|set| set.next_if_eq(&first))
@@ -257,18 +283,31 @@ impl Search<'_> {
     }
 
     fn stores<'s>(&'s self, from: Option<&'s Cursor>) -> impl Iterator<Item = Able> + 's {
-        self.open_stores(Cursor::bound(from)).map(|(store, decision)| Able { subject: format!("store:{}", store.code).into(), decision })
+        self.open_stores(Cursor::bound(from)).map(|(store, decision)| Able {
+            subject: format!("store:{}", store.code).into(),
+            decision,
+        })
     }
 
     fn tills<'s>(&'s self, from: Option<&'s Cursor>) -> Rows<'s, Able> {
         let after = from.and_then(|cursor| cursor.id.rsplit_once('/'));
-        let passed = move |till: &Till| after.is_none_or(|last| (till.store.as_str(), till.code.as_str()) > last);
-        let able = |till: &Till, decision| Able { subject: format!("till:{}/{}", till.store, till.code).into(), decision };
+        let passed = move |till: &Till| {
+            after.is_none_or(|last| (till.store.as_str(), till.code.as_str()) > last)
+        };
+        let able = |till: &Till, decision| Able {
+            subject: format!("till:{}/{}", till.store, till.code).into(),
+            decision,
+        };
         let to_all = matches!(self.classes, Classes::All);
         if to_all && self.there.is_none() {
-            let from = after.and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)));
+            let from =
+                after.and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)));
             let from: Bound<(StoreCode, TillCode)> = from.map_or(Bound::Unbounded, Bound::Excluded);
-            let tills = self.org.tills.range((from, Bound::Unbounded)).filter(move |(_, till)| passed(till));
+            let tills = self
+                .org
+                .tills
+                .range((from, Bound::Unbounded))
+                .filter(move |(_, till)| passed(till));
             return Box::new(tills.map(move |(_, till)| able(till, Reason::PermitOpen.into())));
         }
         if self.there.is_none() && self.total(SubjectKind::Till) == 0 {
@@ -276,14 +315,21 @@ impl Search<'_> {
         }
         let bound = after.map_or(Bound::Unbounded, |(store, _)| Bound::Included(store));
         Box::new(self.open_stores(bound).flat_map(move |(store, decision)| {
-            let tills = self.org.tills_of(&store.code).filter(move |till| (till.active || to_all) && passed(till));
+            let tills = self
+                .org
+                .tills_of(&store.code)
+                .filter(move |till| (till.active || to_all) && passed(till));
             tills.map(move |till| able(till, decision))
         }))
     }
 
     fn total(&self, kind: SubjectKind) -> u64 {
-        let members = |classes: &BTreeMap<Option<(&GroupId, bool)>, Decision>, count: fn(&crate::model::state::Members) -> u64| -> u64 {
-            let of = |class: &Option<(&GroupId, bool)>| self.org.members.get(&class.map(|(group, observes)| (group.clone(), observes)));
+        let members = |classes: &BTreeMap<Option<(&GroupId, bool)>, Decision>,
+                       count: fn(&crate::model::state::Members) -> u64|
+         -> u64 {
+            let of = |class: &Option<(&GroupId, bool)>| {
+                self.org.members.get(&class.map(|(group, observes)| (group.clone(), observes)))
+            };
             classes.keys().filter_map(of).map(count).sum()
         };
         match (kind, &self.classes) {
@@ -294,8 +340,12 @@ impl Search<'_> {
             (SubjectKind::Till, _) if self.there.is_some() => self.tills(None).count() as u64,
             (SubjectKind::Store, Classes::All) => self.org.stores.len() as u64,
             (SubjectKind::Till, Classes::All) => self.org.tills.len() as u64,
-            (SubjectKind::Store, Classes::Some(classes)) => members(classes, |members| members.stores_active),
-            (SubjectKind::Till, Classes::Some(classes)) => members(classes, |members| members.tills_live),
+            (SubjectKind::Store, Classes::Some(classes)) => {
+                members(classes, |members| members.stores_active)
+            }
+            (SubjectKind::Till, Classes::Some(classes)) => {
+                members(classes, |members| members.tills_live)
+            }
         }
     }
 }

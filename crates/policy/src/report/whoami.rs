@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::Grant;
 use crate::decide::request::Subject;
+use crate::model::access::Grant;
 use crate::model::ids::*;
 use crate::model::name::Name;
-use crate::model::object::{Application, ApplicationType, Audience, Membership, RoleGrant, SetGrant, User, UserType};
+use crate::model::object::{
+    Application, ApplicationType, Audience, Membership, RoleGrant, SetGrant, User, UserType,
+};
 use crate::model::permission::{Actions, ModuleGrant};
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::PrivilegeKind;
@@ -160,16 +162,29 @@ pub fn whoami(state: &State, org: &OrgCode, subject: Subject<'_>) -> Option<WhoA
 
 fn of_user(state: &State, org: &OrgState, user: &User) -> WhoAmI {
     let (more, own) = (user.more(), Reach::of_user(user));
-    let credentials = state.valid_credentials_of(ObjectId::User(user.org.clone(), user.id.clone())).map(|one| one.id.clone()).collect();
+    let credentials = state
+        .valid_credentials_of(ObjectId::User(user.org.clone(), user.id.clone()))
+        .map(|one| one.id.clone())
+        .collect();
     WhoAmI {
         org: org.org.org.clone(),
-        who: Who::User { id: user.id.clone(), user_type: user.user_type, audience: more.audience, places: more.places.clone(), credentials },
+        who: Who::User {
+            id: user.id.clone(),
+            user_type: user.user_type,
+            audience: more.audience,
+            places: more.places.clone(),
+            credentials,
+        },
         name: user.name.clone(),
         active: user.active && org.org.active,
         revision: state.revision,
         groups: more.groups.clone(),
         // An owner may use every scope, so only those that a group grants are listed.
-        scopes: if user.user_type == UserType::Owner { scopes::granted_to(state, org, user) } else { scopes::of_user(state, org, user) },
+        scopes: if user.user_type == UserType::Owner {
+            scopes::granted_to(state, org, user)
+        } else {
+            scopes::of_user(state, org, user)
+        },
         sets: more.sets.iter().filter_map(|grant| set(state, org, grant, &own)).collect(),
         roles: more.roles.iter().map(|grant| role(state, org, grant, false)).collect(),
         access_group: None,
@@ -179,7 +194,10 @@ fn of_user(state: &State, org: &OrgState, user: &User) -> WhoAmI {
 
 fn of_application(state: &State, org: &OrgState, application: &Application) -> WhoAmI {
     let keys = state.keys_of(application).filter(|key| !key.revoked);
-    let inert = application.inert_roles.iter().map(|id| RoleGrant { role: id.clone(), bounds: Bounds::ALWAYS });
+    let inert = application
+        .inert_roles
+        .iter()
+        .map(|id| RoleGrant { role: id.clone(), bounds: Bounds::ALWAYS });
     let group = application.group.as_ref().map(|id| {
         let group = org.groups.get(id);
         HeldGroup {
@@ -194,7 +212,13 @@ fn of_application(state: &State, org: &OrgState, application: &Application) -> W
         who: Who::Application {
             id: application.id.clone(),
             kind: application.kind,
-            keys: keys.map(|key| HeldKey { id: key.id.clone(), bounds: key.bounds, in_force: key.bounds.hold(state.clock) }).collect(),
+            keys: keys
+                .map(|key| HeldKey {
+                    id: key.id.clone(),
+                    bounds: key.bounds,
+                    in_force: key.bounds.hold(state.clock),
+                })
+                .collect(),
         },
         name: application.name.clone(),
         active: application.active && org.org.active,
@@ -202,7 +226,12 @@ fn of_application(state: &State, org: &OrgState, application: &Application) -> W
         groups: Vec::new(),
         scopes: scopes::of_application(state, org, application),
         sets: Vec::new(),
-        roles: application.roles.iter().map(|grant| role(state, org, grant, false)).chain(inert.map(|grant| role(state, org, &grant, true))).collect(),
+        roles: application
+            .roles
+            .iter()
+            .map(|grant| role(state, org, grant, false))
+            .chain(inert.map(|grant| role(state, org, &grant, true)))
+            .collect(),
         access_group: group,
         contact: contact(org),
     }
@@ -214,16 +243,27 @@ fn contact(org: &OrgState) -> Option<Arc<str>> {
 
 fn role(state: &State, org: &OrgState, grant: &RoleGrant, inert: bool) -> HeldRole {
     let in_force = grant.bounds.hold(state.clock);
-    let (name, origin, rights) = match (org.roles.get(&grant.role), state.platform.role(grant.role.as_str())) {
-        (Some(own), _) => (Some(own.name.clone()), Origin::Custom, own.rights.as_slice()),
-        (None, Some(predefined)) => (Some(predefined.name.clone()), Origin::Predefined, predefined.rights.as_slice()),
-        (None, None) => (None, Origin::Gone, [].as_slice()),
-    };
+    let (name, origin, rights) =
+        match (org.roles.get(&grant.role), state.platform.role(grant.role.as_str())) {
+            (Some(own), _) => (Some(own.name.clone()), Origin::Custom, own.rights.as_slice()),
+            (None, Some(predefined)) => {
+                (Some(predefined.name.clone()), Origin::Predefined, predefined.rights.as_slice())
+            }
+            (None, None) => (None, Origin::Gone, [].as_slice()),
+        };
     let right = |right: &PrivilegeId| {
         let kind = state.platform.privilege(right.as_str()).map(|privilege| privilege.kind);
         HeldRight { right: right.clone(), kind, in_force: in_force && !inert && kind.is_some() }
     };
-    HeldRole { role: grant.role.clone(), name, origin, bounds: grant.bounds, in_force, inert, rights: rights.iter().map(right).collect() }
+    HeldRole {
+        role: grant.role.clone(),
+        name,
+        origin,
+        bounds: grant.bounds,
+        in_force,
+        inert,
+        rights: rights.iter().map(right).collect(),
+    }
 }
 
 /// Returns a permission set with those of its places that lie within the user's own; `None` if there are none.
@@ -235,7 +275,9 @@ fn set(state: &State, org: &OrgState, grant: &SetGrant, own: &Reach) -> Option<H
     let platform = &state.platform;
     let (name, origin, all) = match (org.sets.get(&grant.set), platform.set(grant.set.as_str())) {
         (Some(own), _) => (Some(own.name.clone()), Origin::Custom, own.grants.as_slice()),
-        (None, Some(standard)) => (Some(standard.name.clone()), Origin::Predefined, standard.grants.as_slice()),
+        (None, Some(standard)) => {
+            (Some(standard.name.clone()), Origin::Predefined, standard.grants.as_slice())
+        }
         (None, None) => (None, Origin::Gone, [].as_slice()),
     };
     // A standard set may grant actions that custom sets may not. Neither can grant anything on a sub-module that the
@@ -246,7 +288,9 @@ fn set(state: &State, org: &OrgState, grant: &SetGrant, own: &Reach) -> Option<H
         (Some(_), Origin::Predefined) => granted.actions,
     };
     let split = |of: &dyn Fn(&ModuleGrant) -> Actions| -> Vec<ModuleGrant> {
-        let grants = all.iter().map(|granted| ModuleGrant { module: granted.module.clone(), actions: of(granted) });
+        let grants = all
+            .iter()
+            .map(|granted| ModuleGrant { module: granted.module.clone(), actions: of(granted) });
         grants.filter(|granted| !granted.actions.is_empty()).collect()
     };
     Some(HeldSet {

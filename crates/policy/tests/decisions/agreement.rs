@@ -16,7 +16,7 @@ use bailiwick_policy::reference::people::places;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::whatcan::what_can;
 use bailiwick_policy::whoami::whoami;
-use bailiwick_policy::whocan::{SubjectlessRequest, PageOf, who_can};
+use bailiwick_policy::whocan::{PageOf, SubjectlessRequest, who_can};
 use bailiwick_policy::{reach::Reach, scopes};
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -25,7 +25,12 @@ use crate::support::*;
 
 /// The org, and its zones, concepts and stores that are open.
 fn all_places(org: &OrgState) -> Vec<Place> {
-    let trees = org.zones.keys().cloned().map(Place::Zone).chain(org.concepts.keys().cloned().map(Place::Concept));
+    let trees = org
+        .zones
+        .keys()
+        .cloned()
+        .map(Place::Zone)
+        .chain(org.concepts.keys().cloned().map(Place::Concept));
     let all = trees.chain(org.stores.keys().cloned().map(Place::Store)).chain([Place::Org]);
     all.filter(|place| org.is_place_open(place)).collect()
 }
@@ -34,12 +39,21 @@ fn everybody(org: &OrgState) -> Vec<String> {
     let stores = org.stores.keys().map(|code| format!("store:{code}"));
     let tills = org.tills.keys().map(|(store, till)| format!("till:{store}/{till}"));
     let users = org.users.keys().map(|id| format!("user:{id}"));
-    users.chain(org.applications.keys().map(|id| format!("application:{id}"))).chain(stores).chain(tills).collect()
+    users
+        .chain(org.applications.keys().map(|id| format!("application:{id}")))
+        .chain(stores)
+        .chain(tills)
+        .collect()
 }
 
 /// For one question, who-can lists exactly the subjects whose check permits, and each explanation agrees with its
 /// check.
-fn who_and_why(state: &State, index: &Index, deed: &SubjectlessRequest<'_>, place: Option<&Place>) -> Result<(), TestCaseError> {
+fn who_and_why(
+    state: &State,
+    index: &Index,
+    deed: &SubjectlessRequest<'_>,
+    place: Option<&Place>,
+) -> Result<(), TestCaseError> {
     let org = &state.orgs[deed.org];
     let listed = who_can(state, index, deed, &PageOf { rows: 1_000, ..PageOf::default() });
     let Ok(listed) = listed else { return Ok(()) };
@@ -48,12 +62,24 @@ fn who_and_why(state: &State, index: &Index, deed: &SubjectlessRequest<'_>, plac
         let subject = Subject::parse(subject).unwrap();
         let request = deed.by(subject);
         let decision = decide(index, &request);
-        let lies = |(store, _): (&str, _)| place.is_none_or(|place| place.covers(org, &Place::Store(store.parse().unwrap())));
+        let lies = |(store, _): (&str, _)| {
+            place.is_none_or(|place| place.covers(org, &Place::Store(store.parse().unwrap())))
+        };
         let there = codes(subject).is_none_or(lies);
-        prop_assert_eq!(listed.contains(&*subject.to_string()), there && decision.verdict() == Verdict::Permit, "{:?}: {:?}", request, decision);
+        prop_assert_eq!(
+            listed.contains(&*subject.to_string()),
+            there && decision.verdict() == Verdict::Permit,
+            "{:?}: {:?}",
+            request,
+            decision
+        );
         let explanation = explain(state, &request);
         prop_assert_eq!(explanation.decision(), decision);
-        let told = if decision.obligations.contains(Obligations::PLACES) { places(state, &request) } else { Vec::new() };
+        let told = if decision.obligations.contains(Obligations::PLACES) {
+            places(state, &request)
+        } else {
+            Vec::new()
+        };
         prop_assert_eq!(&explanation.places, &told);
         holds_where_it_says(state, index, &request, decision, &told)?;
     }
@@ -61,15 +87,25 @@ fn who_and_why(state: &State, index: &Index, deed: &SubjectlessRequest<'_>, plac
 }
 
 /// A permit that is limited to places holds there, and nowhere else on the same terms (AC-22).
-fn holds_where_it_says(state: &State, index: &Index, request: &Request<'_>, decision: Decision, told: &[Place]) -> Result<(), TestCaseError> {
+fn holds_where_it_says(
+    state: &State,
+    index: &Index,
+    request: &Request<'_>,
+    decision: Decision,
+    told: &[Place],
+) -> Result<(), TestCaseError> {
     if !decision.obligations.contains(Obligations::PLACES) {
         return Ok(());
     }
     let org = &state.orgs[request.org];
     for store in org.stores.values().filter(|store| org.is_open(store)) {
         let at = format!("store:{}", store.code);
-        let there = decide(index, &Request { context: Context { place: Some(&at), ..request.context }, ..*request });
-        let as_good = there.verdict() == Verdict::Permit && (decision.obligations - Obligations::PLACES).contains(there.obligations);
+        let there = decide(
+            index,
+            &Request { context: Context { place: Some(&at), ..request.context }, ..*request },
+        );
+        let as_good = there.verdict() == Verdict::Permit
+            && (decision.obligations - Obligations::PLACES).contains(there.obligations);
         let covered = Reach::of_places(told).covers(org, &Place::Store(store.code.clone()));
         prop_assert_eq!(covered, as_good, "{:?} at {}: {:?}, told {:?}", request, at, there, told);
     }
@@ -77,7 +113,12 @@ fn holds_where_it_says(state: &State, index: &Index, request: &Request<'_>, deci
 }
 
 /// Everything that is listed as held by a user is permitted by a check, at each place.
-fn what_is_held(state: &State, index: &Index, code: &str, user: &User) -> Result<(), TestCaseError> {
+fn what_is_held(
+    state: &State,
+    index: &Index,
+    code: &str,
+    user: &User,
+) -> Result<(), TestCaseError> {
     let org = &state.orgs[code];
     let subject = Subject::User(user.id.as_str());
     let permits = |ask, place: &str| {
@@ -90,23 +131,53 @@ fn what_is_held(state: &State, index: &Index, code: &str, user: &User) -> Result
     let held = whoami(state, &org.org.org, subject).unwrap();
     for place in all_places(org) {
         let at = place.to_string();
-        let there = what_can(state, index, code, subject, Context { place: Some(&at), ..Context::default() });
+        let there = what_can(
+            state,
+            index,
+            code,
+            subject,
+            Context { place: Some(&at), ..Context::default() },
+        );
         let covers = |places: &[Place]| Reach::of_grant(places).covers(org, &place);
         for scope in SCOPES {
             let canonical = scope.parse().map(|id| scopes::canonical(org, &id));
             let Ok(id) = canonical else { continue };
             let permitted = permits(Ask::Scope { scope }, &at);
-            prop_assert_eq!(of_user.iter().any(|held| held.scope == id && covers(&held.places)), permitted, "{} at {}", scope, at);
-            prop_assert_eq!(there.scopes.iter().any(|held| held.scope == id), permitted, "{} at {}", scope, at);
+            prop_assert_eq!(
+                of_user.iter().any(|held| held.scope == id && covers(&held.places)),
+                permitted,
+                "{} at {}",
+                scope,
+                at
+            );
+            prop_assert_eq!(
+                there.scopes.iter().any(|held| held.scope == id),
+                permitted,
+                "{} at {}",
+                scope,
+                at
+            );
         }
         for module in &state.platform.modules {
             for action in Action::ALL {
                 let permitted = permits(Ask::Module { module: module.id.as_str(), action }, &at);
-                let told = there.permissions.iter().any(|row| row.module == module.id && row.actions.has(action));
+                let told = there
+                    .permissions
+                    .iter()
+                    .any(|row| row.module == module.id && row.actions.has(action));
                 prop_assert_eq!(told, permitted, "{} {} at {}", action, module.id, at);
                 let by_set = held.sets.iter().filter(|set| set.in_force && covers(&set.places));
-                let by_set = by_set.flat_map(|set| &set.grants).any(|grant| grant.module == module.id && grant.actions.has(action));
-                prop_assert_eq!(by_set || user.user_type == UserType::Owner, permitted, "{} {} at {}", action, module.id, at);
+                let by_set = by_set
+                    .flat_map(|set| &set.grants)
+                    .any(|grant| grant.module == module.id && grant.actions.has(action));
+                prop_assert_eq!(
+                    by_set || user.user_type == UserType::Owner,
+                    permitted,
+                    "{} {} at {}",
+                    action,
+                    module.id,
+                    at
+                );
             }
         }
     }

@@ -14,14 +14,21 @@ use crate::support::*;
 type Questions = (Vec<Question>, Vec<Inquiry>);
 
 /// Compares the answers to all questions, and to the first paths for every subject, one by one and as a batch.
-fn same_answers(state: &State, index: &Index, (questions, inquiries): &Questions) -> Result<(), TestCaseError> {
+fn same_answers(
+    state: &State,
+    index: &Index,
+    (questions, inquiries): &Questions,
+) -> Result<(), TestCaseError> {
     let mut all = questions.clone();
     for question in questions.iter().take(2) {
         all.extend(subjects().into_iter().map(|subject| Question { subject, ..question.clone() }));
     }
     let mut any = inquiries.clone();
     for inquiry in inquiries.iter().take(4) {
-        any.extend(people().into_iter().map(|subject| Inquiry { call: Question { subject, ..inquiry.call.clone() }, ..inquiry.clone() }));
+        any.extend(people().into_iter().map(|subject| Inquiry {
+            call: Question { subject, ..inquiry.call.clone() },
+            ..inquiry.clone()
+        }));
     }
     // A batch may have only one kind of question at first, and others later.
     let mut requests: Vec<_> = all.iter().map(Question::request).collect();

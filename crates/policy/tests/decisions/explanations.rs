@@ -31,13 +31,22 @@ fn first<'a, T>(steps: &'a [Step], find: impl Fn(&'a Step) -> Option<T>) -> Opti
 
 fn steps(explanation: &Explanation) -> Result<Decision, Reason> {
     let steps = &explanation.steps;
-    let (call, subject) = (!explanation.method.is_empty(), Subject::parse(&explanation.subject).unwrap());
-    if !first(steps, |step| if let Step::Org { active, .. } = step { Some(*active) } else { None }).ok_or(Reason::OrgUnknown)? {
+    let (call, subject) =
+        (!explanation.method.is_empty(), Subject::parse(&explanation.subject).unwrap());
+    if !first(steps, |step| if let Step::Org { active, .. } = step { Some(*active) } else { None })
+        .ok_or(Reason::OrgUnknown)?
+    {
         return Err(Reason::OrgSuspended);
     }
     let is_place = matches!(subject, Subject::Store(_) | Subject::Till(_));
     if !is_place {
-        match first(steps, |step| if let Step::Subject { active, keyed_out, .. } = step { Some((*active, *keyed_out)) } else { None }) {
+        match first(steps, |step| {
+            if let Step::Subject { active, keyed_out, .. } = step {
+                Some((*active, *keyed_out))
+            } else {
+                None
+            }
+        }) {
             None => return Err(Reason::SubjectUnknown),
             Some((false, _)) => return Err(Reason::SubjectInactive),
             Some((true, true)) => return Err(Reason::KeyExpired),
@@ -45,11 +54,23 @@ fn steps(explanation: &Explanation) -> Result<Decision, Reason> {
         }
     }
     if call {
-        first(steps, |step| if let Step::Path { .. } = step { Some(()) } else { None }).ok_or(Reason::PathMalformed)?;
-        match first(steps, |step| if let Step::Endpoint { open, routed, .. } = step { Some((*open, *routed)) } else { None }) {
+        first(steps, |step| if let Step::Path { .. } = step { Some(()) } else { None })
+            .ok_or(Reason::PathMalformed)?;
+        match first(steps, |step| {
+            if let Step::Endpoint { open, routed, .. } = step {
+                Some((*open, *routed))
+            } else {
+                None
+            }
+        }) {
             None => return Err(Reason::EndpointUnknown),
             // No step says whether an application gets card data.
-            Some((true, _)) => return Ok(Decision { obligations: explanation.obligations & Obligations::OMIT_PCI, ..Reason::PermitOpen.into() }),
+            Some((true, _)) => {
+                return Ok(Decision {
+                    obligations: explanation.obligations & Obligations::OMIT_PCI,
+                    ..Reason::PermitOpen.into()
+                });
+            }
             Some((false, false)) => return Err(Reason::EndpointUnmapped),
             Some((false, true)) => {}
         }
@@ -57,42 +78,97 @@ fn steps(explanation: &Explanation) -> Result<Decision, Reason> {
     if steps.contains(&Step::Forbidden {}) {
         return Err(Reason::ForbiddenToApplications);
     }
-    if let Some(closed) = first(steps, |step| if let Step::Place { closed, .. } = step { *closed } else { None }) {
+    if let Some(closed) =
+        first(steps, |step| if let Step::Place { closed, .. } = step { *closed } else { None })
+    {
         return Err(closed);
     }
-    if let Some((ways, otherwise, always)) = first(steps, |step| if let Step::Ways { ways, otherwise, always } = step { Some((ways, *otherwise, *always)) } else { None }) {
-        let permits = ways.iter().filter(|way| way.reason.verdict() == Verdict::Permit).map(|way| (way.reason, way.obligations));
-        let nearest = ways.iter().map(|way| way.reason).reduce(|first, next| if nearness(next) > nearness(first) { next } else { first });
+    if let Some((ways, otherwise, always)) = first(steps, |step| {
+        if let Step::Ways { ways, otherwise, always } = step {
+            Some((ways, *otherwise, *always))
+        } else {
+            None
+        }
+    }) {
+        let permits = ways
+            .iter()
+            .filter(|way| way.reason.verdict() == Verdict::Permit)
+            .map(|way| (way.reason, way.obligations));
+        let nearest = ways
+            .iter()
+            .map(|way| way.reason)
+            .reduce(|first, next| if nearness(next) > nearness(first) { next } else { first });
         return match permits.reduce(|(first, all), (_, one)| (first, all.either(one))) {
-            Some((reason, obligations)) => Ok(Decision { reason, would_deny: None, obligations: obligations | always }),
+            Some((reason, obligations)) => {
+                Ok(Decision { reason, would_deny: None, obligations: obligations | always })
+            }
             None => Err(nearest.unwrap_or(otherwise)),
         };
     }
     if !call {
         // Either the module is unknown, or the place of the subject is.
-        return if explanation.reason == Reason::ModuleUnknown { Err(Reason::ModuleUnknown) } else { place(steps, subject).and(Err(Reason::PermissionMissing)) };
+        return if explanation.reason == Reason::ModuleUnknown {
+            Err(Reason::ModuleUnknown)
+        } else {
+            place(steps, subject).and(Err(Reason::PermissionMissing))
+        };
     }
     place(steps, subject)?;
-    let (via, observes) = first(steps, |step| if let Step::Group { via, observe, .. } = step { Some((*via, *observe)) } else { None }).ok_or(Reason::NoAccessGroup)?;
-    let permit = if via == Via::Explicit { Reason::PermitGroup } else { Reason::PermitDefaultGroup };
-    let cell = first(steps, |step| if let Step::Cell { held, needed, left_out, .. } = step { Some((*held, *needed, *left_out)) } else { None });
+    let (via, observes) = first(steps, |step| {
+        if let Step::Group { via, observe, .. } = step { Some((*via, *observe)) } else { None }
+    })
+    .ok_or(Reason::NoAccessGroup)?;
+    let permit =
+        if via == Via::Explicit { Reason::PermitGroup } else { Reason::PermitDefaultGroup };
+    let cell = first(steps, |step| {
+        if let Step::Cell { held, needed, left_out, .. } = step {
+            Some((*held, *needed, *left_out))
+        } else {
+            None
+        }
+    });
     // An endpoint without a resource can only be reached by other routes than access groups, and a till has none.
     let reason = match cell {
         None => Reason::ResourceNone,
-        Some((held, needed, left_out)) if held.intersects(needed) => if left_out { Reason::EndpointExcluded } else { permit },
+        Some((held, needed, left_out)) if held.intersects(needed) => {
+            if left_out {
+                Reason::EndpointExcluded
+            } else {
+                permit
+            }
+        }
         Some((held, ..)) if held.is_empty() => Reason::ResourceNone,
-        Some((_, needed, _)) => if needed == Levels::R { Reason::NeedsRead } else { Reason::NeedsWrite },
+        Some((_, needed, _)) => {
+            if needed == Levels::R {
+                Reason::NeedsRead
+            } else {
+                Reason::NeedsWrite
+            }
+        }
     };
     let denied = reason.verdict() == Verdict::Deny;
-    Ok(if observes && denied { Decision { would_deny: Some(reason), ..permit.into() } } else { reason.into() })
+    Ok(if observes && denied {
+        Decision { would_deny: Some(reason), ..permit.into() }
+    } else {
+        reason.into()
+    })
 }
 
 fn place(steps: &[Step], subject: Subject<'_>) -> Result<(), Reason> {
     let (_, till) = codes(subject).ok_or(Reason::TillUnknown)?;
-    if !first(steps, |step| if let Step::Store { active, .. } = step { Some(*active) } else { None }).ok_or(Reason::StoreUnknown)? {
+    if !first(
+        steps,
+        |step| if let Step::Store { active, .. } = step { Some(*active) } else { None },
+    )
+    .ok_or(Reason::StoreUnknown)?
+    {
         return Err(Reason::StoreInactive);
     }
-    let active = first(steps, |step| if let Step::Till { active, .. } = step { Some(*active) } else { None });
+    let active =
+        first(
+            steps,
+            |step| if let Step::Till { active, .. } = step { Some(*active) } else { None },
+        );
     match (till, active) {
         (None, _) | (Some(_), Some(true)) => Ok(()),
         (Some(_), None) => Err(Reason::TillUnknown),
@@ -155,11 +231,22 @@ fn what_is_offered_to_people_can_be_commanded_and_permits() {
                 let mut after = state.clone();
                 for command in &remedy.commands {
                     kinds.insert(command.name());
-                    let plan = plan(&after, &Envelope { proposed_at: after.tick, ..envelope(command.clone()) }, after.tick);
-                    let plan = plan.unwrap_or_else(|refused| panic!("{}: {command:?}: {refused:?}", remedy.text));
+                    let plan = plan(
+                        &after,
+                        &Envelope { proposed_at: after.tick, ..envelope(command.clone()) },
+                        after.tick,
+                    );
+                    let plan = plan.unwrap_or_else(|refused| {
+                        panic!("{}: {command:?}: {refused:?}", remedy.text)
+                    });
                     plan.changes.iter().for_each(|change| after.apply(change));
                 }
-                assert_eq!(reference::decide(&after, &request).verdict(), Verdict::Permit, "{}", remedy.text);
+                assert_eq!(
+                    reference::decide(&after, &request).verdict(),
+                    Verdict::Permit,
+                    "{}",
+                    remedy.text
+                );
                 followed += 1;
             }
         }
@@ -187,10 +274,17 @@ fn what_an_explanation_offers_can_be_commanded_and_permits() {
                 for command in &remedy.commands {
                     kinds.insert(command.name());
                     let plan = plan(&after, &envelope(command.clone()), Tick(0));
-                    let plan = plan.unwrap_or_else(|refused| panic!("{}: {command:?}: {refused:?}", remedy.text));
+                    let plan = plan.unwrap_or_else(|refused| {
+                        panic!("{}: {command:?}: {refused:?}", remedy.text)
+                    });
                     plan.changes.iter().for_each(|change| after.apply(change));
                 }
-                assert_eq!(reference::decide(&after, &request).verdict(), Verdict::Permit, "{}", remedy.text);
+                assert_eq!(
+                    reference::decide(&after, &request).verdict(),
+                    Verdict::Permit,
+                    "{}",
+                    remedy.text
+                );
                 followed += 1;
             }
         }
@@ -201,7 +295,13 @@ fn what_an_explanation_offers_can_be_commanded_and_permits() {
 }
 
 fn cluster() -> Object {
-    Object::Cluster(Arc::new(Cluster { id: "test".into(), incarnation: 1, catalogue: 1, meta: Meta::default(), retired_nodes: Vec::new() }))
+    Object::Cluster(Arc::new(Cluster {
+        id: "test".into(),
+        incarnation: 1,
+        catalogue: 1,
+        meta: Meta::default(),
+        retired_nodes: Vec::new(),
+    }))
 }
 
 fn operator() -> Object {

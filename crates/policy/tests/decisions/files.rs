@@ -1,7 +1,10 @@
 //! Policy files of random orgs with every kind of object. Applying an org's own export changes nothing, and a file of one
 //! field changes only that field.
 
-#![expect(clippy::indexing_slicing, reason = "a test that reaches beyond its own fixtures is to fail there")]
+#![expect(
+    clippy::indexing_slicing,
+    reason = "a test that reaches beyond its own fixtures is to fail there"
+)]
 
 use std::sync::Arc;
 
@@ -16,7 +19,10 @@ use crate::support::state;
 
 fn applied(state: &State, file: &Value, prune: bool) -> State {
     let mut after = state.clone();
-    changes(state, &state.orgs["acme"], file, prune).unwrap().iter().for_each(|change| after.apply(change));
+    changes(state, &state.orgs["acme"], file, prune)
+        .unwrap()
+        .iter()
+        .for_each(|change| after.apply(change));
     after
 }
 
@@ -24,11 +30,20 @@ fn applied(state: &State, file: &Value, prune: bool) -> State {
 /// store.
 fn orgs() -> impl Strategy<Value = State> {
     state().prop_map(|mut state| {
-        let groups: Vec<Arc<Group>> = state.orgs.values().flat_map(|org| org.groups.values()).cloned().collect();
-        for group in groups.into_iter().filter(|group| group.wildcard && group.kind == GroupKind::Custom) {
+        let groups: Vec<Arc<Group>> =
+            state.orgs.values().flat_map(|org| org.groups.values()).cloned().collect();
+        for group in
+            groups.into_iter().filter(|group| group.wildcard && group.kind == GroupKind::Custom)
+        {
             state.put(&Object::Group(Arc::new(Group { wildcard: false, ..(*group).clone() })));
         }
-        let tills: Vec<Object> = state.orgs.values().flat_map(|org| org.tills.values()).cloned().map(Object::Till).collect();
+        let tills: Vec<Object> = state
+            .orgs
+            .values()
+            .flat_map(|org| org.tills.values())
+            .cloned()
+            .map(Object::Till)
+            .collect();
         for till in tills {
             if let Object::Till(of) = &till
                 && !state.orgs[&of.org].stores.contains_key(&of.store)

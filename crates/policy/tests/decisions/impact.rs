@@ -11,9 +11,23 @@ use crate::support::*;
 
 /// An owner, as every org has one (UM-6), and something that an owner may do.
 fn owned(org: &str) -> [Object; 2] {
-    let (org, id, name) = (org.parse::<OrgCode>().unwrap(), "zoe".parse().unwrap(), "Zoe".parse().unwrap());
-    let owner = User { org: org.clone(), id, name, user_type: UserType::Owner, active: true, meta: Meta::default(), more: None };
-    let entity = Entity { org, id: "crate".parse().unwrap(), name: "Crate".parse().unwrap(), meta: Meta::default() };
+    let (org, id, name) =
+        (org.parse::<OrgCode>().unwrap(), "zoe".parse().unwrap(), "Zoe".parse().unwrap());
+    let owner = User {
+        org: org.clone(),
+        id,
+        name,
+        user_type: UserType::Owner,
+        active: true,
+        meta: Meta::default(),
+        more: None,
+    };
+    let entity = Entity {
+        org,
+        id: "crate".parse().unwrap(),
+        name: "Crate".parse().unwrap(),
+        meta: Meta::default(),
+    };
     [Object::User(owner.into()), Object::Entity(entity.into())]
 }
 
@@ -32,10 +46,19 @@ fn played(mut before: State, acts: Vec<Act>) -> (State, State, String, Impact) {
     };
     let org = acts.iter().find_map(of).map_or_else(|| ORGS[0].to_owned(), |org| org.to_string());
     // Zones and concepts are only removed when they are empty.
-    let stays = |act: &Act| matches!(act, Act::Remove(ObjectId::Org(_) | ObjectId::Zone(..) | ObjectId::Concept(..)));
-    let acts: Vec<Act> = acts.iter().filter(|act| of(act).is_none_or(|of| of.as_str() == org) && !stays(act)).cloned().collect();
-    ORGS.iter().filter(|other| **other != org).for_each(|other| before.remove(&ObjectId::Org(other.parse().unwrap())));
-    let missing = sites(&org).into_iter().filter(|site| before.get(&site.id()).is_none()).collect::<Vec<_>>();
+    let stays = |act: &Act| {
+        matches!(act, Act::Remove(ObjectId::Org(_) | ObjectId::Zone(..) | ObjectId::Concept(..)))
+    };
+    let acts: Vec<Act> = acts
+        .iter()
+        .filter(|act| of(act).is_none_or(|of| of.as_str() == org) && !stays(act))
+        .cloned()
+        .collect();
+    ORGS.iter()
+        .filter(|other| **other != org)
+        .for_each(|other| before.remove(&ObjectId::Org(other.parse().unwrap())));
+    let missing =
+        sites(&org).into_iter().filter(|site| before.get(&site.id()).is_none()).collect::<Vec<_>>();
     owned(&org).iter().chain(&missing).for_each(|object| before.put(object));
     let mut after = before.clone();
     let changes = play(&mut after, &acts);

@@ -1,7 +1,10 @@
 //! Tests of decisions: the rules by name, and comparisons of every two ways to the same answer.
 
 #![expect(clippy::unwrap_used, reason = "what makes a scene is right or the test is wrong")]
-#![expect(clippy::indexing_slicing, reason = "a test that reaches beyond its own fixtures is to fail there")]
+#![expect(
+    clippy::indexing_slicing,
+    reason = "a test that reaches beyond its own fixtures is to fail there"
+)]
 
 #[path = "../support/mod.rs"]
 mod support;
@@ -12,8 +15,8 @@ mod explanations;
 mod files;
 mod impact;
 mod million;
-mod peers;
 mod paths;
+mod peers;
 mod people;
 mod reasons;
 mod sizes;

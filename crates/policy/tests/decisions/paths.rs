@@ -22,9 +22,15 @@ fn scene(endpoints: &[(&str, &str, &str)]) -> State {
     let pos = [org("acme", true, Some("POS")), group("acme", "POS", true, false, &granted)];
     let north = [store("acme", "north-7", true, None), till("acme", "north-7", "t1", true)];
     let resources = ["Customer", "Transaction", "Staff", "Task"].map(|id| resource("acme", id));
-    let made = |(method, path, resource): &(&str, &str, &str)| endpoint("acme", method, path, Some(resource), Class::Data, Level::of_method(method));
+    let made = |(method, path, resource): &(&str, &str, &str)| {
+        endpoint("acme", method, path, Some(resource), Class::Data, Level::of_method(method))
+    };
     let endpoints = endpoints.iter().map(made);
-    pos.into_iter().chain(north).chain(resources).chain(endpoints).for_each(|object| state.put(&object));
+    pos.into_iter()
+        .chain(north)
+        .chain(resources)
+        .chain(endpoints)
+        .for_each(|object| state.put(&object));
     state
 }
 
@@ -43,7 +49,10 @@ const PERMIT: Reason = Reason::PermitDefaultGroup;
 /// keycloak #52836, istio #27409.
 #[test]
 fn case_keycloak_52836_semicolon_parameters_dont_reach_another_endpoint() {
-    let state = scene(&[("GET", "/v2/customers/{id}", "Customer"), ("GET", "/v2/customers/export", "Staff")]);
+    let state = scene(&[
+        ("GET", "/v2/customers/{id}", "Customer"),
+        ("GET", "/v2/customers/export", "Staff"),
+    ]);
     let all = [
         ("/v2/customers/export", Reason::ResourceNone),
         ("/v2/customers/export;v=1", Reason::PathMalformed),
@@ -62,41 +71,70 @@ fn case_keycloak_52836_semicolon_parameters_dont_reach_another_endpoint() {
 /// fastify #5050: up to version 4, all that follows a `;` is taken for the query.
 #[test]
 fn case_fastify_5050_a_semicolon_hides_no_segments() {
-    let state = scene(&[("GET", "/customers/{id}", "Staff"), ("GET", "/customers/{id}/notes", "Customer")]);
-    answers(&state, "GET", &[
-        ("/customers/42/notes", PERMIT),
-        ("/customers/42;/notes", Reason::PathMalformed),
-        ("/customers/42%3B/notes", Reason::PathMalformed),
-    ]);
+    let state =
+        scene(&[("GET", "/customers/{id}", "Staff"), ("GET", "/customers/{id}/notes", "Customer")]);
+    answers(
+        &state,
+        "GET",
+        &[
+            ("/customers/42/notes", PERMIT),
+            ("/customers/42;/notes", Reason::PathMalformed),
+            ("/customers/42%3B/notes", Reason::PathMalformed),
+        ],
+    );
 }
 
 /// istio #38139: some servers that ignore case do so for other alphabets than ASCII too.
 #[test]
 fn case_istio_38139_a_letter_that_is_another_in_capitals_reaches_no_other_endpoint() {
-    let state = scene(&[("GET", "/files/{rest+}", "Customer"), ("GET", "/files/list", "Staff"), ("GET", "/files/kind", "Staff"), ("GET", "/{shop}/fırsat", "Staff"), ("GET", "/{shop}/{page}", "Customer")]);
-    answers(&state, "GET", &[
-        ("/files/li%C5%BFt", Reason::PathMalformed),
-        ("/files/%E2%84%AAind", Reason::PathMalformed),
-        ("/files/k%C4%B1nd", Reason::PathMalformed),
-        ("/files/k%C4%B0nd", Reason::PathMalformed),
-        ("/files/%C3%A9t%C3%A9", PERMIT),
-        ("/north/firsat", Reason::PathMalformed),
-        ("/north/other", PERMIT),
+    let state = scene(&[
+        ("GET", "/files/{rest+}", "Customer"),
+        ("GET", "/files/list", "Staff"),
+        ("GET", "/files/kind", "Staff"),
+        ("GET", "/{shop}/fırsat", "Staff"),
+        ("GET", "/{shop}/{page}", "Customer"),
     ]);
+    answers(
+        &state,
+        "GET",
+        &[
+            ("/files/li%C5%BFt", Reason::PathMalformed),
+            ("/files/%E2%84%AAind", Reason::PathMalformed),
+            ("/files/k%C4%B1nd", Reason::PathMalformed),
+            ("/files/k%C4%B0nd", Reason::PathMalformed),
+            ("/files/%C3%A9t%C3%A9", PERMIT),
+            ("/north/firsat", Reason::PathMalformed),
+            ("/north/other", PERMIT),
+        ],
+    );
 }
 
 /// authelia #939.
 #[test]
 fn case_authelia_939_a_query_may_be_longer_than_a_path() {
     let state = scene(&[("GET", "/orders", "Customer")]);
-    answers(&state, "GET", &[(&format!("/orders?ids={}", "1,".repeat(4_000)), PERMIT), (&format!("/orders/{}", "1,".repeat(4_000)), Reason::PathMalformed)]);
+    answers(
+        &state,
+        "GET",
+        &[
+            (&format!("/orders?ids={}", "1,".repeat(4_000)), PERMIT),
+            (&format!("/orders/{}", "1,".repeat(4_000)), Reason::PathMalformed),
+        ],
+    );
 }
 
 /// istio.io #10254, and an Envoy CVE of 2021.
 #[test]
 fn case_istio_10254_a_fragment_is_no_part_of_an_id() {
-    let state = scene(&[("GET", "/v2/customers/{id}", "Customer"), ("GET", "/v2/customers/export", "Staff")]);
-    let all = [("/v2/customers/export#x", Reason::PathMalformed), ("/v2/customers/7#x", Reason::PathMalformed), ("/v2/customers/export%23x", PERMIT)];
+    let state = scene(&[
+        ("GET", "/v2/customers/{id}", "Customer"),
+        ("GET", "/v2/customers/export", "Staff"),
+    ]);
+    let all = [
+        ("/v2/customers/export#x", Reason::PathMalformed),
+        ("/v2/customers/7#x", Reason::PathMalformed),
+        ("/v2/customers/export%23x", PERMIT),
+    ];
     answers(&state, "GET", &all);
 }
 
@@ -114,13 +152,29 @@ fn case_casbin_175_templates_of_other_products_match_what_their_authors_meant() 
     ]);
     for one in ["parcels", "labels", "notes", "orders"] {
         let [none, one, two] = ["", "/7", "/7/8"].map(|rest| format!("/v3/{one}{rest}"));
-        answers(&state, "GET", &[(&none, Reason::EndpointUnknown), (&one, PERMIT), (&two, Reason::EndpointUnknown)]);
+        answers(
+            &state,
+            "GET",
+            &[(&none, Reason::EndpointUnknown), (&one, PERMIT), (&two, Reason::EndpointUnknown)],
+        );
     }
     for all in ["files", "assets"] {
         let [none, one, more] = ["", "/7", "/7/8/9.pdf"].map(|rest| format!("/v3/{all}{rest}"));
-        answers(&state, "GET", &[(&none, Reason::EndpointUnknown), (&one, PERMIT), (&more, PERMIT)]);
+        answers(
+            &state,
+            "GET",
+            &[(&none, Reason::EndpointUnknown), (&one, PERMIT), (&more, PERMIT)],
+        );
     }
-    answers(&state, "GET", &[("/v3/files/secret", Reason::ResourceNone), ("/v3/files/secret/x", PERMIT), ("/v3/files/secret/", Reason::PathMalformed)]);
+    answers(
+        &state,
+        "GET",
+        &[
+            ("/v3/files/secret", Reason::ResourceNone),
+            ("/v3/files/secret/x", PERMIT),
+            ("/v3/files/secret/", Reason::PathMalformed),
+        ],
+    );
 }
 
 /// grpc-gateway #224, esp-v2 #639; matchit #61 for verbs of which one ends in the other.
@@ -133,31 +187,42 @@ fn case_grpc_gateway_224_text_around_a_parameter_makes_an_endpoint_of_its_own() 
         ("POST", "/v3/notes/{id}", "Customer"),
         ("POST", "/v3/notes/{id}:erase", "Staff"),
     ]);
-    answers(&state, "POST", &[
-        ("/v3/orders/7:cancel", PERMIT),
-        ("/v3/orders/7:refund", Reason::ResourceNone),
-        ("/v3/orders/7:and:refund", PERMIT),
-        ("/v3/orders/7", Reason::EndpointUnknown),
-        ("/v3/orders/7:erase", Reason::EndpointUnknown),
-        ("/v3/notes/7", PERMIT),
-        ("/v3/notes/urn:7", PERMIT),
-        ("/v3/notes/7:erase", Reason::ResourceNone),
-        // Some servers read an escaped colon as part of the note's id, and some read `ERASE` as the verb.
-        ("/v3/notes/7%3Aerase", Reason::PathMalformed),
-        ("/v3/notes/7:ERASE", Reason::PathMalformed),
-    ]);
+    answers(
+        &state,
+        "POST",
+        &[
+            ("/v3/orders/7:cancel", PERMIT),
+            ("/v3/orders/7:refund", Reason::ResourceNone),
+            ("/v3/orders/7:and:refund", PERMIT),
+            ("/v3/orders/7", Reason::EndpointUnknown),
+            ("/v3/orders/7:erase", Reason::EndpointUnknown),
+            ("/v3/notes/7", PERMIT),
+            ("/v3/notes/urn:7", PERMIT),
+            ("/v3/notes/7:erase", Reason::ResourceNone),
+            // Some servers read an escaped colon as part of the note's id, and some read `ERASE` as the verb.
+            ("/v3/notes/7%3Aerase", Reason::PathMalformed),
+            ("/v3/notes/7:ERASE", Reason::PathMalformed),
+        ],
+    );
 }
 
 /// dream #423, bun #37615.
 #[test]
 fn case_dream_423_escapes_in_templates_are_decoded_once() {
-    let state = scene(&[("GET", "/v3/gift%20cards/{id}", "Customer"), ("GET", "/v3/caf%C3%A9s/{id}", "Customer")]);
-    answers(&state, "GET", &[
-        ("/v3/gift%20cards/7", PERMIT),
-        ("/v3/gift%2520cards/7", Reason::EndpointUnknown),
-        ("/v3/caf%c3%a9s/7", PERMIT),
-        ("/v3/cafés/7", PERMIT),
+    let state = scene(&[
+        ("GET", "/v3/gift%20cards/{id}", "Customer"),
+        ("GET", "/v3/caf%C3%A9s/{id}", "Customer"),
     ]);
+    answers(
+        &state,
+        "GET",
+        &[
+            ("/v3/gift%20cards/7", PERMIT),
+            ("/v3/gift%2520cards/7", Reason::EndpointUnknown),
+            ("/v3/caf%c3%a9s/7", PERMIT),
+            ("/v3/cafés/7", PERMIT),
+        ],
+    );
 }
 
 /// Variants of these cases, each from a report of its own. The comments name the sources.
@@ -172,32 +237,36 @@ fn other_disguises_are_none() {
         ("GET", "/{tenant}/reports", "Customer"),
         ("GET", "/admin/reports", "Staff"),
     ]);
-    answers(&state, "GET", &[
-        // Malcolm #1055, aspnetcore #56118: upper and lower case, also in small letters where the catalogue has
-        // capitals.
-        ("/v2/customers/exportall", Reason::PathMalformed),
-        ("/v2/customers/EXPORTALL", Reason::PathMalformed),
-        ("/v2/customers/exportAl", PERMIT),
-        ("/ADMIN/reports", Reason::PathMalformed),
-        // quarkus #53930, PCPanel #146: parameters of a segment in the middle.
-        ("/v2/customers/vip;x/notes", Reason::PathMalformed),
-        ("/admin;x=1/reports", Reason::PathMalformed),
-        // axum #2678, Malcolm #1055: escapes of characters that need none.
-        ("/%61dmin/reports", Reason::PathMalformed),
-        // vArmor #388, calico #12531: encoded separators, once and twice.
-        ("/v2/customers/vip%2Fnotes", Reason::PathMalformed),
-        ("/v2/customers/vip%252Fnotes", Reason::PathMalformed),
-        ("/v2/customers/vip%5Cnotes", Reason::PathMalformed),
-        ("/v2/customers/7%5C..%5CexportAll", Reason::PathMalformed),
-        // haacked.com on segments that end in a dot; spring-framework before 5.3 on what follows one.
-        ("/admin./reports", Reason::PathMalformed),
-        ("/v2/customers/exportAll.json", Reason::PathMalformed),
-        ("/v2/customers/exportAll.tar.gz", Reason::PathMalformed),
-        ("/v2/customers/exportAll.json/", Reason::PathMalformed),
-        ("/v2/customers/export.json", PERMIT),
-        // Several disguises together.
-        ("/v2/customers/EXPORT%2541LL.%253Bx", Reason::PathMalformed),
-    ]);
+    answers(
+        &state,
+        "GET",
+        &[
+            // Malcolm #1055, aspnetcore #56118: upper and lower case, also in small letters where the catalogue has
+            // capitals.
+            ("/v2/customers/exportall", Reason::PathMalformed),
+            ("/v2/customers/EXPORTALL", Reason::PathMalformed),
+            ("/v2/customers/exportAl", PERMIT),
+            ("/ADMIN/reports", Reason::PathMalformed),
+            // quarkus #53930, PCPanel #146: parameters of a segment in the middle.
+            ("/v2/customers/vip;x/notes", Reason::PathMalformed),
+            ("/admin;x=1/reports", Reason::PathMalformed),
+            // axum #2678, Malcolm #1055: escapes of characters that need none.
+            ("/%61dmin/reports", Reason::PathMalformed),
+            // vArmor #388, calico #12531: encoded separators, once and twice.
+            ("/v2/customers/vip%2Fnotes", Reason::PathMalformed),
+            ("/v2/customers/vip%252Fnotes", Reason::PathMalformed),
+            ("/v2/customers/vip%5Cnotes", Reason::PathMalformed),
+            ("/v2/customers/7%5C..%5CexportAll", Reason::PathMalformed),
+            // haacked.com on segments that end in a dot; spring-framework before 5.3 on what follows one.
+            ("/admin./reports", Reason::PathMalformed),
+            ("/v2/customers/exportAll.json", Reason::PathMalformed),
+            ("/v2/customers/exportAll.tar.gz", Reason::PathMalformed),
+            ("/v2/customers/exportAll.json/", Reason::PathMalformed),
+            ("/v2/customers/export.json", PERMIT),
+            // Several disguises together.
+            ("/v2/customers/EXPORT%2541LL.%253Bx", Reason::PathMalformed),
+        ],
+    );
 }
 
 /// SparkDevNetwork/Rock #3204: endpoints whose names differ only by case, or by what follows a dot, can all be reached.
@@ -211,21 +280,26 @@ fn a_sound_catalogue_is_reached_whatever_its_names() {
         ("GET", "/v1/orders.json", "Customer"),
         ("GET", "/v1.1/{id}", "Customer"),
     ]);
-    answers(&state, "GET", &[
-        ("/v2/Groups", PERMIT),
-        ("/v2/groups", Reason::ResourceNone),
-        ("/v2/GROUPS", Reason::PathMalformed),
-        ("/v1/orders.json", PERMIT),
-        ("/v1.1/7", PERMIT),
-        ("/v1.1/7.5", PERMIT),
-    ]);
+    answers(
+        &state,
+        "GET",
+        &[
+            ("/v2/Groups", PERMIT),
+            ("/v2/groups", Reason::ResourceNone),
+            ("/v2/GROUPS", Reason::PathMalformed),
+            ("/v1/orders.json", PERMIT),
+            ("/v1.1/7", PERMIT),
+            ("/v1.1/7.5", PERMIT),
+        ],
+    );
 }
 
 /// Endpoints that were stored before text beside a parameter had a meaning still work as before.
 #[test]
 fn endpoints_of_older_versions_go_on() {
     let mut state = scene(&[]);
-    let old = endpoint("acme", "POST", "/v2/returns/{id}", Some("Customer"), Class::Data, Level::Write);
+    let old =
+        endpoint("acme", "POST", "/v2/returns/{id}", Some("Customer"), Class::Data, Level::Write);
     let Object::Endpoint(mut old) = old else { unreachable!("an endpoint") };
     Arc::make_mut(&mut old).template = "/v2/returns/{id}:cancel".into();
     state.put(&Object::Endpoint(old));
@@ -235,23 +309,35 @@ fn endpoints_of_older_versions_go_on() {
 #[test]
 fn the_table_of_paths_holds() {
     let table = include_str!("../../../../docs/PATHS.md");
-    let catalogue = ["/v2/customers", "/v2/customers/{id}", "/v2/customers/export", "/v2/files/list", "/v2/files/{rest+}"];
+    let catalogue = [
+        "/v2/customers",
+        "/v2/customers/{id}",
+        "/v2/customers/export",
+        "/v2/files/list",
+        "/v2/files/{rest+}",
+    ];
     let state = scene(&catalogue.map(|path| ("GET", path, "Customer")));
     let (acme, index) = (&state.orgs["acme"], Index::build(&state));
     let rows = table.lines().filter(|line| line.starts_with("| `/v2/"));
     let mut seen = 0;
     for row in rows {
         let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
-        let (path, servers, ours) = (cells[0].trim_matches('`'), &cells[1..cells.len() - 1], cells[cells.len() - 1]);
+        let (path, servers, ours) =
+            (cells[0].trim_matches('`'), &cells[1..cells.len() - 1], cells[cells.len() - 1]);
         assert_eq!(cells.len(), 14, "{row}");
         let found = match MatchedEndpoint::find(&state.platform, acme, "GET", path) {
             Ok(endpoint) => endpoint.template().rsplit('/').next().unwrap_or_default(),
             Err(reason) => reason.as_str().trim_start_matches("path_"),
         };
         assert_eq!(found, ours, "{path}");
-        let is_permitted = decide(&index, &Request::call("acme", Subject::Till("north-7/t1"), "GET", path)).reason == PERMIT;
+        let is_permitted =
+            decide(&index, &Request::call("acme", Subject::Till("north-7/t1"), "GET", path)).reason
+                == PERMIT;
         assert_eq!(is_permitted, ours != "malformed", "{path}");
-        assert!(ours == "malformed" || servers.iter().all(|server| [ours, "–"].contains(server)), "{path} reaches another endpoint at some server");
+        assert!(
+            ours == "malformed" || servers.iter().all(|server| [ours, "–"].contains(server)),
+            "{path} reaches another endpoint at some server"
+        );
         seen += 1;
     }
     assert!(seen > 20, "the table is in docs/PATHS.md");

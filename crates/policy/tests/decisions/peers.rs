@@ -24,7 +24,9 @@ fn folder() -> PathBuf {
 
 /// All stored scenes, with their names.
 fn scenes() -> Vec<(String, Scene)> {
-    let names = std::fs::read_dir(folder()).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let names = std::fs::read_dir(folder())
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let names: BTreeSet<String> = names.filter(|name| name.starts_with("scene-")).collect();
     let read = |name: String| {
         let text = std::fs::read_to_string(folder().join(&name)).unwrap();
@@ -36,38 +38,69 @@ fn scenes() -> Vec<(String, Scene)> {
 
 #[test]
 fn cedar_gave_these_answers() {
-    let catalogue: Platform = serde_json::from_str(&std::fs::read_to_string(folder().join("catalogue.json")).unwrap()).unwrap();
+    let catalogue: Platform =
+        serde_json::from_str(&std::fs::read_to_string(folder().join("catalogue.json")).unwrap())
+            .unwrap();
     let (mut asked, mut reasons, mut differing) = (0, BTreeSet::new(), Vec::new());
     for (name, scene) in scenes() {
-        let cluster = Cluster::of(&scene, &catalogue).unwrap_or_else(|why| unreachable!("{name}: {why}"));
+        let cluster =
+            Cluster::of(&scene, &catalogue).unwrap_or_else(|why| unreachable!("{name}: {why}"));
         let index = Index::build(&cluster.state);
-        for (question, permit) in scene.questions().unwrap_or_else(|why| unreachable!("{name}: {why}")) {
-            let request = question.request(ORG).unwrap_or_else(|why| unreachable!("{name}: {question}: {why}"));
+        for (question, permit) in
+            scene.questions().unwrap_or_else(|why| unreachable!("{name}: {why}"))
+        {
+            let request = question
+                .request(ORG)
+                .unwrap_or_else(|why| unreachable!("{name}: {question}: {why}"));
             let by_rules = reference::decide(&cluster.state, &request);
-            let told = || format!("{name}: {question}: Cedar says {}, the rules {}", if permit { "permit" } else { "deny" }, by_rules.reason);
+            let told = || {
+                format!(
+                    "{name}: {question}: Cedar says {}, the rules {}",
+                    if permit { "permit" } else { "deny" },
+                    by_rules.reason
+                )
+            };
             if (by_rules.verdict() == Verdict::Permit) != permit {
                 differing.push(told());
             }
             assert_eq!(decide(&index, &request), by_rules, "{}", told());
             asked += 1;
-            reasons.insert((question.subject.split(':').next().unwrap_or_default().to_owned(), by_rules.reason));
+            reasons.insert((
+                question.subject.split(':').next().unwrap_or_default().to_owned(),
+                by_rules.reason,
+            ));
         }
     }
     assert!(differing.is_empty(), "{}", differing.join("\n"));
     assert!(asked >= QUESTIONS_MIN, "only {asked} questions are on file");
     for kind in ["till", "store", "user", "application"] {
-        let of_kind = || reasons.iter().filter(|(of, _)| of == kind).map(|(_, reason)| reason.verdict());
-        assert!(of_kind().any(|verdict| verdict == Verdict::Permit) && of_kind().any(|verdict| verdict == Verdict::Deny), "{kind}: {reasons:?}");
+        let of_kind =
+            || reasons.iter().filter(|(of, _)| of == kind).map(|(_, reason)| reason.verdict());
+        assert!(
+            of_kind().any(|verdict| verdict == Verdict::Permit)
+                && of_kind().any(|verdict| verdict == Verdict::Deny),
+            "{kind}: {reasons:?}"
+        );
     }
-    let missing = Reason::ALL.iter().filter(|reason| reason.verdict() != Verdict::Indeterminate && !reasons.iter().any(|(_, seen)| seen == *reason));
-    assert_eq!(missing.collect::<Vec<_>>(), Vec::<&Reason>::new(), "no question on file comes to these");
+    let missing = Reason::ALL.iter().filter(|reason| {
+        reason.verdict() != Verdict::Indeterminate
+            && !reasons.iter().any(|(_, seen)| seen == *reason)
+    });
+    assert_eq!(
+        missing.collect::<Vec<_>>(),
+        Vec::<&Reason>::new(),
+        "no question on file comes to these"
+    );
 }
 
 #[test]
 fn a_scene_is_what_its_document_says() {
-    let catalogue: Platform = serde_json::from_str(&std::fs::read_to_string(folder().join("catalogue.json")).unwrap()).unwrap();
+    let catalogue: Platform =
+        serde_json::from_str(&std::fs::read_to_string(folder().join("catalogue.json")).unwrap())
+            .unwrap();
     for (name, scene) in scenes() {
-        let cluster = Cluster::of(&scene, &catalogue).unwrap_or_else(|why| unreachable!("{name}: {why}"));
+        let cluster =
+            Cluster::of(&scene, &catalogue).unwrap_or_else(|why| unreachable!("{name}: {why}"));
         let org = cluster.state.orgs.get(ORG).unwrap();
         assert_eq!(scene.document.changes(&cluster.state, org, true), Ok(Vec::new()), "{name}");
     }
@@ -77,10 +110,19 @@ fn a_scene_is_what_its_document_says() {
 fn a_question_reads_as_the_line_it_writes() {
     for (name, scene) in scenes() {
         for (question, permit) in scene.questions().unwrap() {
-            assert_eq!(Question::read(&question.subject, &question.line(permit)), Ok((question.clone(), permit)), "{name}");
+            assert_eq!(
+                Question::read(&question.subject, &question.line(permit)),
+                Ok((question.clone(), permit)),
+                "{name}"
+            );
         }
     }
-    for wrong in ["GET /customers", "maybe GET /customers", "permit GET", "permit GET /customers | at=store:s1"] {
+    for wrong in [
+        "GET /customers",
+        "maybe GET /customers",
+        "permit GET",
+        "permit GET /customers | at=store:s1",
+    ] {
         assert!(Question::read("till:s1/t1", wrong).is_err(), "{wrong}");
     }
 }

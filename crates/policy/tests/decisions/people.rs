@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject};
+use bailiwick_policy::decision::{
+    Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject,
+};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
@@ -37,12 +39,31 @@ impl Scene {
         scene.put(org("acme", true, None));
         for (code, parent) in [("north", None), ("south", None), ("far-north", Some("north"))] {
             let parent = parent.map(id);
-            scene.put(Object::Zone(Arc::new(Zone { org: id("acme"), code: id(code), name: id(code), parent, meta: Meta::default(), suspended: false })));
+            scene.put(Object::Zone(Arc::new(Zone {
+                org: id("acme"),
+                code: id(code),
+                name: id(code),
+                parent,
+                meta: Meta::default(),
+                suspended: false,
+            })));
             scene.put(store_in(&format!("{code}-1"), code));
         }
-        scene.put(Object::Entity(Arc::new(Entity { org: id("acme"), id: id("gift"), name: id("Gift"), meta: Meta::default() })));
+        scene.put(Object::Entity(Arc::new(Entity {
+            org: id("acme"),
+            id: id("gift"),
+            name: id("Gift"),
+            meta: Meta::default(),
+        })));
         scene.put(resource("acme", "Customer"));
-        scene.put(endpoint("acme", "GET", "/v2/customers", Some("Customer"), Class::Data, Level::Read));
+        scene.put(endpoint(
+            "acme",
+            "GET",
+            "/v2/customers",
+            Some("Customer"),
+            Class::Data,
+            Level::Read,
+        ));
         scene.put(group("acme", "POS", true, false, &[("Customer", Class::Data, Levels::R)]));
         scene
     }
@@ -53,7 +74,14 @@ impl Scene {
 
     /// Suspends a zone, and puts it at the top.
     fn suspend(&mut self, code: &str) {
-        self.put(Object::Zone(Arc::new(Zone { org: id("acme"), code: id(code), name: id(code), parent: None, meta: Meta::default(), suspended: true })));
+        self.put(Object::Zone(Arc::new(Zone {
+            org: id("acme"),
+            code: id(code),
+            name: id(code),
+            parent: None,
+            meta: Meta::default(),
+            suspended: true,
+        })));
     }
 
     /// Creates a user with permission sets at places, and with user groups. Each group has an access control with these
@@ -61,16 +89,35 @@ impl Scene {
     fn user(&mut self, name: &str, sets: &[(&str, &[&str])], controls: &[(&[&str], &[&str])]) {
         let places = |places: &[&str]| places.iter().map(|place| id(place)).collect::<Vec<Place>>();
         let mut more = UserMore { places: vec![Place::Org], ..UserMore::default() };
-        more.sets = sets.iter().map(|(set, at)| SetGrant { set: id(set), places: places(at), bounds: Bounds::ALWAYS }).collect();
+        more.sets = sets
+            .iter()
+            .map(|(set, at)| SetGrant { set: id(set), places: places(at), bounds: Bounds::ALWAYS })
+            .collect();
         for (number, (scopes, at)) in controls.iter().enumerate() {
             let made = format!("{name}-{number}");
             let description = Arc::from("");
             self.put(Object::Control(Arc::new(Control {
-                org: id("acme"), id: id(&made), name: id(&made), description, audience: None, scopes: Arc::new(ids(scopes)), meta: Meta::default(),
+                org: id("acme"),
+                id: id(&made),
+                name: id(&made),
+                description,
+                audience: None,
+                scopes: Arc::new(ids(scopes)),
+                meta: Meta::default(),
             })));
-            let controls = Arc::new(vec![ControlGrant { control: id(&made), places: places(at), bounds: Bounds::ALWAYS }]);
+            let controls = Arc::new(vec![ControlGrant {
+                control: id(&made),
+                places: places(at),
+                bounds: Bounds::ALWAYS,
+            }]);
             self.put(Object::UserGroup(Arc::new(UserGroup {
-                org: id("acme"), id: id(&made), name: id(&made), description: "".into(), audience: Audience::Employee, controls, meta: Meta::default(),
+                org: id("acme"),
+                id: id(&made),
+                name: id(&made),
+                description: "".into(),
+                audience: Audience::Employee,
+                controls,
+                meta: Meta::default(),
             })));
             more.groups.push(Membership { group: id(&made), bounds: Bounds::ALWAYS });
         }
@@ -78,21 +125,48 @@ impl Scene {
     }
 
     fn someone(&mut self, name: &str, user_type: UserType, more: UserMore) {
-        let blank = User { org: id("acme"), id: id(name), name: id(name), user_type, active: true, meta: Meta::default(), more: None };
+        let blank = User {
+            org: id("acme"),
+            id: id(name),
+            name: id(name),
+            user_type,
+            active: true,
+            meta: Meta::default(),
+            more: None,
+        };
         self.put(Object::User(Arc::new(blank.with_more(more))));
     }
 
-    fn application(&mut self, name: &str, kind: ApplicationType, roles: &[&str], scopes: &[&str], group: Option<&str>) {
-        let roles = roles.iter().map(|role| RoleGrant { role: id(role), bounds: Bounds::ALWAYS }).collect();
+    fn application(
+        &mut self,
+        name: &str,
+        kind: ApplicationType,
+        roles: &[&str],
+        scopes: &[&str],
+        group: Option<&str>,
+    ) {
+        let roles =
+            roles.iter().map(|role| RoleGrant { role: id(role), bounds: Bounds::ALWAYS }).collect();
         self.put(Object::Application(Arc::new(Application {
-            org: id("acme"), id: id(name), name: id(name), kind, active: true, roles: Arc::new(roles), inert_roles: Arc::default(),
-            scopes: Arc::new(ids(scopes)), group: group.map(id), source: None, external: false, meta: Meta::default(),
+            org: id("acme"),
+            id: id(name),
+            name: id(name),
+            kind,
+            active: true,
+            roles: Arc::new(roles),
+            inert_roles: Arc::default(),
+            scopes: Arc::new(ids(scopes)),
+            group: group.map(id),
+            source: None,
+            external: false,
+            meta: Meta::default(),
         })));
     }
 
     #[track_caller]
     fn decide(&self, subject: &str, ask: Ask<'_>, context: Context<'_>) -> Decision {
-        let request = Request { org: "acme", subject: Subject::parse(subject).unwrap(), ask, context };
+        let request =
+            Request { org: "acme", subject: Subject::parse(subject).unwrap(), ask, context };
         let decision = reference::decide(&self.0, &request);
         assert_eq!(decide(&Index::build(&self.0), &request), decision, "{request:?}");
         decision
@@ -141,31 +215,48 @@ fn catalogue() -> Platform {
         id: id(name),
         name: id(name),
         description: "".into(),
-        grants: grants.iter().map(|(module, actions)| ModuleGrant { module: id(module), actions: *actions }).collect(),
+        grants: grants
+            .iter()
+            .map(|(module, actions)| ModuleGrant { module: id(module), actions: *actions })
+            .collect(),
     };
-    let endpoint = |method: &str, path: &str, alone: Option<&str>, privileges: &[&str], by_type: bool| {
-        let shape = template(path).unwrap();
-        PlatformEndpoint {
-            id: id(&format!("{method} {}", shape.canonical)),
-            template: shape.shown.into(),
-            endpoint_privilege: alone.map(id),
-            privileges: ids(privileges),
-            by_type,
-        }
+    let endpoint =
+        |method: &str, path: &str, alone: Option<&str>, privileges: &[&str], by_type: bool| {
+            let shape = template(path).unwrap();
+            PlatformEndpoint {
+                id: id(&format!("{method} {}", shape.canonical)),
+                template: shape.shown.into(),
+                endpoint_privilege: alone.map(id),
+                privileges: ids(privileges),
+                by_type,
+            }
+        };
+    let role = |name: &str, rights: &[&str]| PlatformRole {
+        id: id(name),
+        name: id(name),
+        description: "".into(),
+        rights: ids(rights),
+        internal: name == "agent",
     };
-    let role = |name: &str, rights: &[&str]| PlatformRole { id: id(name), name: id(name), description: "".into(), rights: ids(rights), internal: name == "agent" };
-    let privilege = |name: &str, kind: PrivilegeKind| Privilege { id: id(name), description: "".into(), kind };
+    let privilege =
+        |name: &str, kind: PrivilegeKind| Privilege { id: id(name), description: "".into(), kind };
     let (profile, pii) = ("Member Care/Customer Profile", "Member Care/Customer PII");
     let mut scopes: Vec<_> = ScopeLevel::ALL.map(scope).into();
     scopes.sort_by(|left, right| left.id.cmp(&right.id));
     Platform {
         version: 1,
         modules: vec![module("Administration/Stores"), module(pii), module(profile)],
-        sets: vec![set("see", &[(profile, Actions::V)]), set("see-all", &[(profile, Actions::V), (pii, Actions::V)])],
+        sets: vec![
+            set("see", &[(profile, Actions::V)]),
+            set("see-all", &[(profile, Actions::V), (pii, Actions::V)]),
+        ],
         scopes,
         domains: vec![Domain { id: id("sales"), name: id("Sales") }],
         default_scopes: vec![(Audience::Employee, ids(&["sales.order_readOwn"]))],
-        privileges: vec![privilege("advanced", PrivilegeKind::Application), privilege("endpoint.getSites", PrivilegeKind::Endpoint)],
+        privileges: vec![
+            privilege("advanced", PrivilegeKind::Application),
+            privilege("endpoint.getSites", PrivilegeKind::Endpoint),
+        ],
         roles: vec![role("advanced", &["advanced"]), role("sites", &["endpoint.getSites"])],
         endpoints: vec![
             endpoint("GET", "/ccadmin/v1/sites", Some("endpoint.getSites"), &["advanced"], false),
@@ -210,7 +301,11 @@ fn ac_14_a_node_opens_empty_without_a_scope_of_its_own() {
     scene.user("ann", &[], &[(&["sales.order_read"], &[])]);
     scene.user("none", &[], &[]);
     let view = |who: &str, entity| {
-        let decision = scene.decide(who, Ask::Entity { entity, action: EntityAction::View }, Context::default());
+        let decision = scene.decide(
+            who,
+            Ask::Entity { entity, action: EntityAction::View },
+            Context::default(),
+        );
         (decision.reason, decision.obligations)
     };
     assert_eq!(view("user:ann", "sales"), (Reason::PermitScope, Obligations::empty()));
@@ -236,10 +331,19 @@ fn ac_15_ac_16_ac_17_ac_18_own_scopes_reach_what_is_ones_own_and_global_ones_all
     assert_eq!(ask("user:own", EntityAction::Manage, mine), (Reason::PermitOwn, none));
     assert_eq!(ask("user:own", EntityAction::Manage, anothers), (Reason::NotOwner, none));
     assert_eq!(ask("user:own", EntityAction::Manage, instance), (Reason::NotOwner, none));
-    assert_eq!(ask("user:own", EntityAction::Create, Context::default()), (Reason::PermitOwn, none));
-    assert_eq!(ask("user:own", EntityAction::Read, Context::default()), (Reason::PermitOwn, Obligations::OWN_ONLY));
+    assert_eq!(
+        ask("user:own", EntityAction::Create, Context::default()),
+        (Reason::PermitOwn, none)
+    );
+    assert_eq!(
+        ask("user:own", EntityAction::Read, Context::default()),
+        (Reason::PermitOwn, Obligations::OWN_ONLY)
+    );
     assert_eq!(ask("user:both", EntityAction::Manage, instance), (Reason::PermitScope, none));
-    assert_eq!(ask("user:both", EntityAction::Read, Context::default()), (Reason::PermitScope, none));
+    assert_eq!(
+        ask("user:both", EntityAction::Read, Context::default()),
+        (Reason::PermitScope, none)
+    );
 }
 
 #[test]
@@ -247,17 +351,28 @@ fn ac_22_um_9_places_cover_what_is_below_them() {
     let mut scene = Scene::new();
     scene.user("ann", &[], &[(&["gift.gift_manage"], &["zone:north"])]);
     for place in ["zone:north", "zone:far-north", "store:north-1", "store:far-north-1"] {
-        assert_eq!(scene.scope("user:ann", "gift.gift_manage", at(place)), Reason::PermitScope, "{place}");
+        assert_eq!(
+            scene.scope("user:ann", "gift.gift_manage", at(place)),
+            Reason::PermitScope,
+            "{place}"
+        );
     }
     for place in ["org", "zone:south", "store:south-1"] {
-        assert_eq!(scene.scope("user:ann", "gift.gift_manage", at(place)), Reason::OutOfScope, "{place}");
+        assert_eq!(
+            scene.scope("user:ann", "gift.gift_manage", at(place)),
+            Reason::OutOfScope,
+            "{place}"
+        );
     }
     let read = scene.decide("user:ann", Ask::Scope { scope: "gift.gift_read" }, Context::default());
     assert_eq!((read.reason, read.obligations), (Reason::PermitScope, Obligations::PLACES));
     assert_eq!(scene.scope("user:ann", "gift.gift_manage", Context::default()), Reason::OutOfScope);
     // A store that moves in later is covered from then on.
     scene.put(store_in("south-1", "far-north"));
-    assert_eq!(scene.scope("user:ann", "gift.gift_manage", at("store:south-1")), Reason::PermitScope);
+    assert_eq!(
+        scene.scope("user:ann", "gift.gift_manage", at("store:south-1")),
+        Reason::PermitScope
+    );
 }
 
 /// A permit for a zone and a concept holds at the stores that are in both. There may be very many: comparing them in
@@ -265,22 +380,40 @@ fn ac_22_um_9_places_cover_what_is_below_them() {
 #[test]
 fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     let mut scene = Scene::new();
-    scene.put(Object::Concept(Arc::new(Concept { org: id("acme"), code: id("kiosk"), name: id("kiosk"), parent: None, suspended: false, meta: Meta::default() })));
+    scene.put(Object::Concept(Arc::new(Concept {
+        org: id("acme"),
+        code: id("kiosk"),
+        name: id("kiosk"),
+        parent: None,
+        suspended: false,
+        meta: Meta::default(),
+    })));
     scene.user("ann", &[], &[(&["gift.gift_read"], &["zone:north"])]);
     let user = scene.0.orgs["acme"].users["ann"].clone();
-    scene.put(Object::User(Arc::new(user.with_more(UserMore { places: ids(&["concept:kiosk"]), ..user.more().clone() }))));
-    let asked = Request { org: "acme", subject: Subject::User("ann"), ask: Ask::Scope { scope: "gift.gift_read" }, context: Context::default() };
+    scene.put(Object::User(Arc::new(
+        user.with_more(UserMore { places: ids(&["concept:kiosk"]), ..user.more().clone() }),
+    )));
+    let asked = Request {
+        org: "acme",
+        subject: Subject::User("ann"),
+        ask: Ask::Scope { scope: "gift.gift_read" },
+        context: Context::default(),
+    };
     let told = |scene: &Scene| reference::people::places(&scene.0, &asked);
     assert_eq!(told(&scene), [], "nowhere, and not everywhere");
     for number in 0..20_000 {
-        let mut object = store_in(&format!("s{number:05}"), if number % 2 == 0 { "far-north" } else { "south" });
+        let mut object =
+            store_in(&format!("s{number:05}"), if number % 2 == 0 { "far-north" } else { "south" });
         if let (Object::Store(store), false) = (&mut object, number % 10 == 0) {
             Arc::make_mut(store).concept = Some(id("kiosk"));
         }
         scene.put(object);
     }
     let told = told(&scene);
-    assert_eq!((told.len(), told.first().map(Place::to_string)), (8_000, Some("store:s00002".to_owned())));
+    assert_eq!(
+        (told.len(), told.first().map(Place::to_string)),
+        (8_000, Some("store:s00002".to_owned()))
+    );
 }
 
 /// An endpoint that requires all of its scopes is permitted where each of them is held. If that is nowhere, the permit
@@ -290,45 +423,73 @@ fn ac_22_all_of_several_scopes_hold_where_each_does() {
     let mut scene = Scene::new();
     let mut needs_both = endpoint("acme", "GET", "/both", None, Class::Data, Level::Read);
     if let Object::Endpoint(endpoint) = &mut needs_both {
-        let routes = Routes { scopes: ids(&["gift.gift_read", "sales.order_read"]), all_scopes: true, ..Routes::default() };
+        let routes = Routes {
+            scopes: ids(&["gift.gift_read", "sales.order_read"]),
+            all_scopes: true,
+            ..Routes::default()
+        };
         Arc::make_mut(endpoint).routes = Some(Arc::new(routes));
     }
     scene.put(needs_both);
-    for (at, expected) in [(["zone:north", "zone:far-north"], &["zone:far-north"][..]), (["zone:north", "zone:south"], &[])] {
+    for (at, expected) in [
+        (["zone:north", "zone:far-north"], &["zone:far-north"][..]),
+        (["zone:north", "zone:south"], &[]),
+    ] {
         let [one, other] = at;
         scene.user("ann", &[], &[(&["gift.gift_read"], &[one]), (&["sales.order_read"], &[other])]);
         let request = Request::call("acme", Subject::User("ann"), "GET", "/both");
-        assert_eq!(scene.call("user:ann", "GET", "/both"), (Reason::PermitScope, Obligations::PLACES));
+        assert_eq!(
+            scene.call("user:ann", "GET", "/both"),
+            (Reason::PermitScope, Obligations::PLACES)
+        );
         assert_eq!(reference::people::places(&scene.0, &request), ids::<Place>(expected), "{at:?}");
     }
     // One of them is held at a suspended place alone.
     scene.user("ann", &[], &[(&["gift.gift_read"], &[]), (&["sales.order_read"], &["zone:south"])]);
     scene.suspend("south");
     assert_eq!(scene.call("user:ann", "GET", "/both").0, Reason::StoreInactive);
-    let remedies = explain(&scene.0, &Request::call("acme", Subject::User("ann"), "GET", "/both")).remedies;
-    assert_eq!(remedies.iter().map(|remedy| remedy.text.as_str()).collect::<Vec<_>>(), ["resume zone `south`"]);
+    let remedies =
+        explain(&scene.0, &Request::call("acme", Subject::User("ann"), "GET", "/both")).remedies;
+    assert_eq!(
+        remedies.iter().map(|remedy| remedy.text.as_str()).collect::<Vec<_>>(),
+        ["resume zone `south`"]
+    );
 }
 
 #[test]
 fn um_8_sets_apply_at_their_places_and_um_21_mask_what_they_do_not_unmask_there() {
     let profile = "Member Care/Customer Profile";
     let mut scene = Scene::new();
-    scene.user("ann", &[("see", &["store:north-1", "store:south-1"]), ("see-all", &["zone:north"])], &[]);
+    scene.user(
+        "ann",
+        &[("see", &["store:north-1", "store:south-1"]), ("see-all", &["zone:north"])],
+        &[],
+    );
     let view = |place: &str| {
-        let decision = scene.decide("user:ann", Ask::Module { module: profile, action: Action::View }, at(place));
+        let decision = scene.decide(
+            "user:ann",
+            Ask::Module { module: profile, action: Action::View },
+            at(place),
+        );
         (decision.reason, decision.obligations)
     };
     assert_eq!(view("store:north-1"), (Reason::PermitSet, Obligations::empty()));
     assert_eq!(view("store:south-1"), (Reason::PermitSet, Obligations::MASK));
     assert_eq!(view("zone:south"), (Reason::OutOfScope, Obligations::empty()));
-    assert_eq!(scene.module("user:ann", profile, Action::Edit, "store:north-1"), Reason::PermissionMissing);
+    assert_eq!(
+        scene.module("user:ann", profile, Action::Edit, "store:north-1"),
+        Reason::PermissionMissing
+    );
 }
 
 #[test]
 fn um_5_an_owner_may_do_everything_that_there_is() {
     let mut scene = Scene::new();
     scene.someone("boss", UserType::Owner, UserMore::default());
-    assert_eq!(scene.module("user:boss", "Member Care/Customer PII", Action::Approval, "store:south-1"), Reason::PermitOwner);
+    assert_eq!(
+        scene.module("user:boss", "Member Care/Customer PII", Action::Approval, "store:south-1"),
+        Reason::PermitOwner
+    );
     assert_eq!(scene.module("user:boss", "No/Module", Action::View, "org"), Reason::ModuleUnknown);
     assert_eq!(scene.call("user:boss", "GET", "/v2/customers").0, Reason::PermitOwner);
 }
@@ -350,10 +511,27 @@ fn ac_22_um_13_places_and_modules_that_are_not_there_are_named() {
         ] {
             assert_eq!(scene.scope(who, "gift.gift_manage", at(place)), reason, "{who} {place}");
         }
-        assert_eq!(scene.module(who, "Administration/Stores", Action::View, "store:nowhere"), Reason::StoreUnknown, "{who}");
-        assert_eq!(scene.module(who, "Member Care/Nonsense", Action::View, "org"), Reason::ModuleUnknown, "{who}");
+        assert_eq!(
+            scene.module(who, "Administration/Stores", Action::View, "store:nowhere"),
+            Reason::StoreUnknown,
+            "{who}"
+        );
+        assert_eq!(
+            scene.module(who, "Member Care/Nonsense", Action::View, "org"),
+            Reason::ModuleUnknown,
+            "{who}"
+        );
     }
-    assert_eq!(scene.decide("store:north-1", Ask::Module { module: "No/Module", action: Action::View }, Context::default()).reason, Reason::ModuleUnknown);
+    assert_eq!(
+        scene
+            .decide(
+                "store:north-1",
+                Ask::Module { module: "No/Module", action: Action::View },
+                Context::default()
+            )
+            .reason,
+        Reason::ModuleUnknown
+    );
 }
 
 #[test]
@@ -362,8 +540,16 @@ fn places_must_be_open_but_for_administration_in_any_spelling() {
     scene.user("ann", &[("see", &["org"])], &[]);
     scene.put(store("acme", "south-1", false, None));
     for place in ["store:south-1", "STORE:south-1", " Store :south-1", "till:south-1/t1"] {
-        assert_eq!(scene.module("user:ann", "Member Care/Customer Profile", Action::View, place), Reason::StoreInactive, "{place}");
-        assert_eq!(scene.module("user:ann", "Administration/Stores", Action::View, place), Reason::PermissionMissing, "{place}");
+        assert_eq!(
+            scene.module("user:ann", "Member Care/Customer Profile", Action::View, place),
+            Reason::StoreInactive,
+            "{place}"
+        );
+        assert_eq!(
+            scene.module("user:ann", "Administration/Stores", Action::View, place),
+            Reason::PermissionMissing,
+            "{place}"
+        );
     }
 }
 
@@ -373,20 +559,35 @@ fn ag_37_suspended_places_are_closed_to_users() {
     let mut scene = Scene::new();
     scene.user("ann", &[("see", &["store:north-1", "zone:south"])], &[]);
     let ask = Ask::Module { module: "Member Care/Customer Profile", action: Action::View };
-    let request = Request { org: "acme", subject: Subject::User("ann"), ask, context: Context::default() };
-    let anywhere = |scene: &Scene| (scene.decide("user:ann", ask, Context::default()).reason, reference::people::places(&scene.0, &request));
+    let request =
+        Request { org: "acme", subject: Subject::User("ann"), ask, context: Context::default() };
+    let anywhere = |scene: &Scene| {
+        (
+            scene.decide("user:ann", ask, Context::default()).reason,
+            reference::people::places(&scene.0, &request),
+        )
+    };
     assert_eq!(anywhere(&scene), (Reason::PermitSet, ids(&["zone:south", "store:north-1"])));
     scene.suspend("south");
     assert_eq!(anywhere(&scene), (Reason::PermitSet, ids(&["store:north-1"])));
     for place in ["zone:south", "store:south-1"] {
-        assert_eq!(scene.decide("user:ann", ask, at(place)).reason, Reason::StoreInactive, "{place}");
-        assert_eq!(scene.module("user:ann", "Administration/Stores", Action::View, place), Reason::PermissionMissing, "{place}");
+        assert_eq!(
+            scene.decide("user:ann", ask, at(place)).reason,
+            Reason::StoreInactive,
+            "{place}"
+        );
+        assert_eq!(
+            scene.module("user:ann", "Administration/Stores", Action::View, place),
+            Reason::PermissionMissing,
+            "{place}"
+        );
     }
     let sentence = explain(&scene.0, &Request { context: at("zone:south"), ..request }).sentence;
     assert!(sentence.starts_with("zone `south` is suspended"), "{sentence}");
     scene.suspend("north");
     assert_eq!(anywhere(&scene), (Reason::StoreInactive, Vec::new()));
-    let remedies: Vec<String> = explain(&scene.0, &request).remedies.into_iter().map(|remedy| remedy.text).collect();
+    let remedies: Vec<String> =
+        explain(&scene.0, &request).remedies.into_iter().map(|remedy| remedy.text).collect();
     assert_eq!(remedies, ["resume zone `south`"]);
 }
 
@@ -396,9 +597,21 @@ fn ag_37_what_a_user_can_do_names_no_closed_place() {
     let at: &[&str] = &["store:north-1", "zone:south"];
     scene.user("ann", &[("see", at)], &[(&["gift.gift_read"], at)]);
     scene.suspend("south");
-    let can = what_can(&scene.0, &Index::build(&scene.0), "acme", Subject::User("ann"), Context::default());
+    let can = what_can(
+        &scene.0,
+        &Index::build(&scene.0),
+        "acme",
+        Subject::User("ann"),
+        Context::default(),
+    );
     let scopes = can.scopes.iter().flat_map(|held| held.places.iter());
-    let mut told: Vec<String> = can.permissions.iter().flat_map(|row| &row.places).chain(scopes).map(Place::to_string).collect();
+    let mut told: Vec<String> = can
+        .permissions
+        .iter()
+        .flat_map(|row| &row.places)
+        .chain(scopes)
+        .map(Place::to_string)
+        .collect();
     told.dedup();
     assert_eq!(told, ["store:north-1"]);
 }
@@ -415,8 +628,10 @@ fn ag_37_a_remedy_resumes_as_few_places_as_will_do() {
     scene.user("ann", &[("see", &["store:north-0", "store:north-1"])], &[]);
     scene.suspend("north");
     let ask = Ask::Module { module: "Member Care/Customer Profile", action: Action::View };
-    let request = Request { org: "acme", subject: Subject::User("ann"), ask, context: Context::default() };
-    let remedies: Vec<String> = explain(&scene.0, &request).remedies.into_iter().map(|remedy| remedy.text).collect();
+    let request =
+        Request { org: "acme", subject: Subject::User("ann"), ask, context: Context::default() };
+    let remedies: Vec<String> =
+        explain(&scene.0, &request).remedies.into_iter().map(|remedy| remedy.text).collect();
     assert_eq!(remedies, ["resume zone `north`"]);
 }
 
@@ -429,7 +644,10 @@ fn app_3_app_4_registrations_are_for_extensions_only() {
         ("/ccadmin/v1/applicationIds?type=extension", Reason::PermitPrivilege),
         ("/ccadmin/v1/applicationIds?type=application", Reason::ForbiddenToApplications),
         ("/ccadmin/v1/applicationIds", Reason::ForbiddenToApplications),
-        ("/ccadmin/v1/applicationIds?type=extension&type=extension", Reason::ForbiddenToApplications),
+        (
+            "/ccadmin/v1/applicationIds?type=extension&type=extension",
+            Reason::ForbiddenToApplications,
+        ),
         ("/ccadmin/v1/applicationIds/widget?type=application", Reason::PermitPrivilege),
         ("/ccadmin/v1/applicationIds/sync?type=extension", Reason::ForbiddenToApplications),
     ] {
@@ -443,7 +661,12 @@ fn app_3_app_4_registrations_are_for_extensions_only() {
 #[test]
 fn app_7_app_8_app_9_an_endpoints_privilege_or_a_functional_one_without_card_data() {
     let mut scene = Scene::new();
-    for (name, roles) in [("alone", &["sites"][..]), ("advanced", &["advanced"]), ("both", &["advanced", "sites"]), ("none", &[])] {
+    for (name, roles) in [
+        ("alone", &["sites"][..]),
+        ("advanced", &["advanced"]),
+        ("both", &["advanced", "sites"]),
+        ("none", &[]),
+    ] {
         scene.application(name, ApplicationType::Application, roles, &[], None);
     }
     let call = |name: &str| scene.call(&format!("application:{name}"), "GET", "/ccadmin/v1/sites");
@@ -462,7 +685,10 @@ fn ag_36_an_applications_group_is_its_own() {
     assert_eq!(scene.call("application:bare", "GET", "/v2/customers").0, Reason::NoAccessGroup);
     // Whether the store has a group makes no difference to an application that calls for it.
     let ask = Ask::Endpoint { method: "GET", path: "/v2/customers" };
-    assert_eq!(scene.decide("application:grouped", ask, at("store:south-1")).reason, Reason::PermitGroup);
+    assert_eq!(
+        scene.decide("application:grouped", ask, at("store:south-1")).reason,
+        Reason::PermitGroup
+    );
     assert_eq!(scene.call("store:south-1", "GET", "/v2/customers").0, Reason::NoAccessGroup);
 }
 
@@ -472,7 +698,11 @@ fn a_path_is_known_with_the_methods_of_the_platforms_catalogue_too() {
     scene.put(Object::Platform(Arc::new(catalogue())));
     scene.put(org("acme", true, None));
     scene.put(endpoint("acme", "DELETE", "/ccadmin/v1/sites", None, Class::Data, Level::Write));
-    let sentence = explain(&scene.0, &Request::call("acme", Subject::Store("s"), "PATCH", "/ccadmin/v1/sites")).sentence;
+    let sentence = explain(
+        &scene.0,
+        &Request::call("acme", Subject::Store("s"), "PATCH", "/ccadmin/v1/sites"),
+    )
+    .sentence;
     assert!(sentence.ends_with("known with DELETE, GET"), "{sentence}");
 }
 
@@ -480,7 +710,13 @@ fn a_path_is_known_with_the_methods_of_the_platforms_catalogue_too() {
 fn app_6_an_orgs_endpoint_hides_the_platforms_of_the_same_id() {
     let mut scene = Scene::new();
     scene.application("advanced", ApplicationType::Application, &["advanced"], &[], None);
-    assert_eq!(scene.call("application:advanced", "GET", "/ccadmin/v1/sites").0, Reason::PermitPrivilege);
+    assert_eq!(
+        scene.call("application:advanced", "GET", "/ccadmin/v1/sites").0,
+        Reason::PermitPrivilege
+    );
     scene.put(endpoint("acme", "GET", "/ccadmin/v1/sites", None, Class::Data, Level::Read));
-    assert_eq!(scene.call("application:advanced", "GET", "/ccadmin/v1/sites").0, Reason::EndpointUnmapped);
+    assert_eq!(
+        scene.call("application:advanced", "GET", "/ccadmin/v1/sites").0,
+        Reason::EndpointUnmapped
+    );
 }

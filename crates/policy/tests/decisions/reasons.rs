@@ -38,7 +38,13 @@ fn scene() -> State {
         endpoint("acme", "GET", "/v2/broken/{id", Some("Customer"), Data, Read),
         endpoint("acme", "GET", "/", Some("Customer"), Data, Read),
         group("acme", "reader", true, false, &[("Customer", Data, Levels::R)]),
-        group("acme", "writer", true, false, &[("Customer", Data, Levels::W), ("Nowhere", Data, RW)]),
+        group(
+            "acme",
+            "writer",
+            true,
+            false,
+            &[("Customer", Data, Levels::W), ("Nowhere", Data, RW)],
+        ),
         group("acme", "both", true, false, &[("Customer", Data, RW)]),
         group("acme", "all", true, true, &[]),
         store("acme", "inherits", true, None),
@@ -67,9 +73,17 @@ fn check(rule: &str, org: &str, subject: &str, call: &str, expect: Reason) {
     let (method, path) = call.split_once(' ').expect("a method and a path");
     let request = Request::call(org, Subject::parse(subject).expect("a subject"), method, path);
     assert_eq!(reference::decide(&state, &request).reason, expect, "{rule}: {subject} {call}");
-    assert_eq!(decide(&Index::build(&state), &request).reason, expect, "{rule}, by the index: {subject} {call}");
+    assert_eq!(
+        decide(&Index::build(&state), &request).reason,
+        expect,
+        "{rule}, by the index: {subject} {call}"
+    );
     let explanation = explain(&state, &request);
-    assert_eq!((explanation.reason, crate::explanations::replay(&explanation).reason), (expect, expect), "{rule}, explained: {subject} {call}");
+    assert_eq!(
+        (explanation.reason, crate::explanations::replay(&explanation).reason),
+        (expect, expect),
+        "{rule}, explained: {subject} {call}"
+    );
 }
 
 #[test]
@@ -81,23 +95,78 @@ fn the_rules_give_their_reasons() {
         ("AG-4 write opens POST", "till:writes/t1", "POST /v2/customers", PermitGroup),
         ("AG-4 write opens PUT", "till:writes/t1", "PUT /v2/customers/7", PermitGroup),
         ("AG-5 write implies no read", "till:writes/t1", "GET /v2/customers", NeedsRead),
-        ("AG-4 a search by POST takes read", "till:inherits/t1", "POST /v2/customers/search", PermitDefaultGroup),
-        ("AG-4 a search by POST takes write", "till:writes/t1", "POST /v2/customers/search", PermitGroup),
-        ("AG-4 HEAD is judged as GET", "till:inherits/t1", "HEAD /v2/customers", PermitDefaultGroup),
-        ("AG-4 HEAD by its own row first", "till:inherits/t1", "HEAD /v2/points", PermitDefaultGroup),
+        (
+            "AG-4 a search by POST takes read",
+            "till:inherits/t1",
+            "POST /v2/customers/search",
+            PermitDefaultGroup,
+        ),
+        (
+            "AG-4 a search by POST takes write",
+            "till:writes/t1",
+            "POST /v2/customers/search",
+            PermitGroup,
+        ),
+        (
+            "AG-4 HEAD is judged as GET",
+            "till:inherits/t1",
+            "HEAD /v2/customers",
+            PermitDefaultGroup,
+        ),
+        (
+            "AG-4 HEAD by its own row first",
+            "till:inherits/t1",
+            "HEAD /v2/points",
+            PermitDefaultGroup,
+        ),
         ("AG-2 none opens nothing", "till:inherits/t1", "GET /v2/points", ResourceNone),
         ("AG-4 OPTIONS by its own row", "till:writes/t1", "OPTIONS /v2/customers", PermitGroup),
         ("AG-4 OPTIONS without a row", "till:all/t1", "OPTIONS /v2/points", EndpointUnknown),
-        ("AG-4 any other method by its own row", "till:all/t1", "PURGE /v2/customers", EndpointUnknown),
-        ("AG-4 methods are upper-cased at the door", "till:all/t1", "get /v2/customers", EndpointUnknown),
-        ("AG-7 classes are judged apart", "till:inherits/t1", "GET /v2/customers/schema", ResourceNone),
-        ("AG-7 no resource is unmapped", "till:all/t1", "GET /v2/customers/lookup", EndpointUnmapped),
-        ("AG-7 the winner stays, though unmapped", "till:inherits/t1", "GET /v2/customers/lookup", EndpointUnmapped),
+        (
+            "AG-4 any other method by its own row",
+            "till:all/t1",
+            "PURGE /v2/customers",
+            EndpointUnknown,
+        ),
+        (
+            "AG-4 methods are upper-cased at the door",
+            "till:all/t1",
+            "get /v2/customers",
+            EndpointUnknown,
+        ),
+        (
+            "AG-7 classes are judged apart",
+            "till:inherits/t1",
+            "GET /v2/customers/schema",
+            ResourceNone,
+        ),
+        (
+            "AG-7 no resource is unmapped",
+            "till:all/t1",
+            "GET /v2/customers/lookup",
+            EndpointUnmapped,
+        ),
+        (
+            "AG-7 the winner stays, though unmapped",
+            "till:inherits/t1",
+            "GET /v2/customers/lookup",
+            EndpointUnmapped,
+        ),
         ("AG-7 a resource that is gone", "till:all/t1", "GET /v2/gone", EndpointUnmapped),
         ("AG-10 the wildcard opens all", "till:all/t1", "GET /v2/customers/schema", PermitGroup),
-        ("AG-40 unbalanced braces match nothing", "till:all/t1", "GET /v2/broken/{id", EndpointUnknown),
+        (
+            "AG-40 unbalanced braces match nothing",
+            "till:all/t1",
+            "GET /v2/broken/{id",
+            EndpointUnknown,
+        ),
         ("AG-16 the explicit group", "store:both", "GET /v2/customers", PermitGroup),
-        ("AG-19 the default is inherited", "store:inherits", "GET /v2/customers", PermitDefaultGroup),
+        (
+            "AG-19 the default is inherited",
+            "store:inherits",
+            "GET /v2/customers",
+            PermitDefaultGroup,
+        ),
         ("AG-23 a group that isn't there", "store:lost", "GET /v2/customers", NoAccessGroup),
         ("AG-24 a till has its store's group", "till:writes/t1", "GET /v2/customers/7", NeedsRead),
         ("gates: the store first", "till:nobody/t1", "GET /v2/customers", StoreUnknown),
@@ -106,16 +175,37 @@ fn the_rules_give_their_reasons() {
         ("gates: no such till", "till:inherits/nobody", "GET /v2/customers", TillUnknown),
         ("gates: a suspended till", "till:inherits/t2", "GET /v2/customers", TillSuspended),
         ("gates: a till's id has a slash", "till:inherits", "GET /v2/customers", TillUnknown),
-        ("gates: split at the last slash", "till:inherits/t1/t1", "GET /v2/customers", StoreUnknown),
+        (
+            "gates: split at the last slash",
+            "till:inherits/t1/t1",
+            "GET /v2/customers",
+            StoreUnknown,
+        ),
         ("gates: codes are case-sensitive", "till:INHERITS/t1", "GET /v2/customers", StoreUnknown),
         ("gates: a store has no slash", "store:inherits/t1", "GET /v2/customers", StoreUnknown),
-        ("order: the endpoint before the place", "till:nobody/t1", "GET /v2/nothing", EndpointUnknown),
-        ("order: the path before the endpoint", "till:nobody/t1", "GET /v2//nothing", PathMalformed),
+        (
+            "order: the endpoint before the place",
+            "till:nobody/t1",
+            "GET /v2/nothing",
+            EndpointUnknown,
+        ),
+        (
+            "order: the path before the endpoint",
+            "till:nobody/t1",
+            "GET /v2//nothing",
+            PathMalformed,
+        ),
         ("order: unmapped before the place", "till:nobody/t1", "GET /v2/gone", EndpointUnmapped),
     ] {
         check(rule, "acme", subject, call, expect);
     }
-    check("AG-23 neither default nor explicit", "bare", "store:s", "GET /v2/customers", NoAccessGroup);
+    check(
+        "AG-23 neither default nor explicit",
+        "bare",
+        "store:s",
+        "GET /v2/customers",
+        NoAccessGroup,
+    );
     check("order: an unknown org", "nobody", "store:s", "GET //", OrgUnknown);
     check("order: a suspended org", "shut", "store:s", "GET //", OrgSuspended);
 }
@@ -192,16 +282,25 @@ fn ag_17_ag_20_the_default_reaches_those_without_a_group_of_their_own() {
     let ask = |index: &Index, store: &str| {
         decide(index, &Request::call("acme", Subject::Store(store), "POST", "/v2/customers")).reason
     };
-    assert_eq!((ask(&index, "inherits"), ask(&index, "both")), (Reason::NeedsWrite, Reason::PermitGroup));
+    assert_eq!(
+        (ask(&index, "inherits"), ask(&index, "both")),
+        (Reason::NeedsWrite, Reason::PermitGroup)
+    );
     let changes = play(&mut state, &[Act::Put(org("acme", true, Some("writer")))]);
     index.apply(&state, &changes);
-    assert_eq!((ask(&index, "inherits"), ask(&index, "both")), (Reason::PermitDefaultGroup, Reason::PermitGroup));
+    assert_eq!(
+        (ask(&index, "inherits"), ask(&index, "both")),
+        (Reason::PermitDefaultGroup, Reason::PermitGroup)
+    );
     let changes = play(&mut state, &[Act::Put(store("acme", "both", true, None))]);
     index.apply(&state, &changes);
     assert_eq!(ask(&index, "both"), Reason::PermitDefaultGroup);
     let changes = play(&mut state, &[Act::Put(org("acme", true, None))]);
     index.apply(&state, &changes);
-    assert_eq!((ask(&index, "inherits"), ask(&index, "both")), (Reason::NoAccessGroup, Reason::NoAccessGroup));
+    assert_eq!(
+        (ask(&index, "inherits"), ask(&index, "both")),
+        (Reason::NoAccessGroup, Reason::NoAccessGroup)
+    );
 }
 
 /// Shows that the random questions are good enough: the property tests would prove little if most of them failed early.
@@ -218,7 +317,9 @@ fn random_questions_reach_every_reason() {
             seen.insert(reference::decide(&state, &question.request()).reason);
         }
     }
-    let missing: Vec<_> =
-        Reason::ALL.iter().filter(|r| r.verdict() != Verdict::Indeterminate && !seen.contains(r)).collect();
+    let missing: Vec<_> = Reason::ALL
+        .iter()
+        .filter(|r| r.verdict() != Verdict::Indeterminate && !seen.contains(r))
+        .collect();
     assert!(missing.is_empty(), "never seen: {missing:?}");
 }

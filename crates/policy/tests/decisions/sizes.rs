@@ -68,12 +68,18 @@ fn buckets_split_one_by_one_as_stores_come_in() {
         let reason = same(&state, &index, Subject::Store(&store));
         assert_eq!(reason, same(&state, &built, Subject::Store(&store)));
         assert_eq!(reason == Reason::StoreUnknown, at >= 6_000);
-        assert_eq!(same(&state, &index, Subject::Till(&till)), same(&state, &built, Subject::Till(&till)));
+        assert_eq!(
+            same(&state, &index, Subject::Till(&till)),
+            same(&state, &built, Subject::Till(&till))
+        );
     }
     // After all objects are removed, nothing is left in the index.
     let acts: Vec<Act> = (0..6_000)
         .flat_map(|at| {
-            [Act::Remove(till("acme", &code(at), "t1", true).id()), Act::Remove(store("acme", &code(at), true, None).id())]
+            [
+                Act::Remove(till("acme", &code(at), "t1", true).id()),
+                Act::Remove(store("acme", &code(at), true, None).id()),
+            ]
         })
         .collect();
     let changes = play(&mut state, &acts);
@@ -92,7 +98,10 @@ fn a_store_with_very_many_tills_keeps_a_table_of_them() {
         let built = Index::build(state);
         for at in 0..count + 2 {
             let id = format!("hyper/{}", code(at));
-            assert_eq!(same(state, index, Subject::Till(&id)), same(state, &built, Subject::Till(&id)));
+            assert_eq!(
+                same(state, index, Subject::Till(&id)),
+                same(state, &built, Subject::Till(&id))
+            );
         }
     };
     for at in 0..150 {
@@ -124,7 +133,14 @@ fn more_resources_and_groups_than_fit_in_a_row_or_a_block() {
     for at in 0..150 {
         acts.push(Act::Put(resource("acme", &name(at))));
         let class = Class::ALL[at % 2];
-        acts.push(Act::Put(endpoint("acme", "GET", &format!("/r/{at}"), Some(&name(at)), class, Level::Read)));
+        acts.push(Act::Put(endpoint(
+            "acme",
+            "GET",
+            &format!("/r/{at}"),
+            Some(&name(at)),
+            class,
+            Level::Read,
+        )));
         let id = format!("g{at}");
         acts.push(Act::Put(group("acme", &id, true, at == 149, &[(&name(at), class, Levels::R)])));
         acts.push(Act::Put(store("acme", &id, true, Some(&id))));
@@ -137,7 +153,11 @@ fn more_resources_and_groups_than_fit_in_a_row_or_a_block() {
             let (code, path) = (format!("g{of}"), format!("/r/{at}"));
             let request = Request::call("acme", Subject::Store(&code), "GET", &path);
             let expect = reference::decide(&state, &request);
-            assert_eq!((decide(&index, &request), decide(&built, &request)), (expect, expect), "{request:?}");
+            assert_eq!(
+                (decide(&index, &request), decide(&built, &request)),
+                (expect, expect),
+                "{request:?}"
+            );
             assert_eq!(expect.reason == Reason::PermitGroup, of == at || of == 149);
         }
     }
@@ -151,10 +171,14 @@ fn an_org_made_again_has_none_of_its_old_stores() {
     let mut index = Index::build(&state);
     assert_eq!(same(&state, &index, Subject::Till("s/t1")), Reason::PermitDefaultGroup);
     let again: Vec<Act> = scene().objects().map(Act::Put).collect();
-    let acts: Vec<Act> = [Act::Remove(org("acme", true, None).id())].into_iter().chain(again).collect();
+    let acts: Vec<Act> =
+        [Act::Remove(org("acme", true, None).id())].into_iter().chain(again).collect();
     let changes = play(&mut state, &acts);
     index.apply(&state, &changes);
-    assert_eq!((same(&state, &index, Subject::Till("s/t1")), index.stores()), (Reason::StoreUnknown, 0));
+    assert_eq!(
+        (same(&state, &index, Subject::Till("s/t1")), index.stores()),
+        (Reason::StoreUnknown, 0)
+    );
 }
 
 /// Lists of places that are merged for each key, and lists that are too long for that.
@@ -167,31 +191,75 @@ fn a_permission_may_be_held_at_very_many_places() {
     (0..100).for_each(|at| state.put(&store("acme", &code(at), true, None)));
     let (org, name): (OrgCode, Name) = ("acme".parse().unwrap(), "desk".parse().unwrap());
     for id in ["one", "two"] {
-        let grants = Arc::new(vec![ModuleGrant { module: "Desk/Notes".parse().unwrap(), actions: Actions::from(Action::Edit) }]);
-        let set = PermissionSet { org: org.clone(), id: id.parse().unwrap(), name: name.clone(), description: "".into(), grants, meta: Meta::default() };
+        let grants = Arc::new(vec![ModuleGrant {
+            module: "Desk/Notes".parse().unwrap(),
+            actions: Actions::from(Action::Edit),
+        }]);
+        let set = PermissionSet {
+            org: org.clone(),
+            id: id.parse().unwrap(),
+            name: name.clone(),
+            description: "".into(),
+            grants,
+            meta: Meta::default(),
+        };
         state.put(&Object::Set(Arc::new(set)));
     }
     let mut index = Index::build(&state);
-    for (first, second) in [(0..1, 0..0), (0..1, 1..2), (0..3, 2..6), (0..20, 20..32), (0..20, 20..33), (0..20, 1..21), (0..40, 0..0), (0..40, 30..31), (0..50, 50..100)] {
-        let at = |stores: &Range<usize>| stores.clone().map(|at| Place::Store(code(at).parse().unwrap())).collect::<Vec<_>>();
-        let grant = |set: &str, stores| SetGrant { set: set.parse().unwrap(), places: at(stores), bounds: Bounds::ALWAYS };
+    for (first, second) in [
+        (0..1, 0..0),
+        (0..1, 1..2),
+        (0..3, 2..6),
+        (0..20, 20..32),
+        (0..20, 20..33),
+        (0..20, 1..21),
+        (0..40, 0..0),
+        (0..40, 30..31),
+        (0..50, 50..100),
+    ] {
+        let at = |stores: &Range<usize>| {
+            stores.clone().map(|at| Place::Store(code(at).parse().unwrap())).collect::<Vec<_>>()
+        };
+        let grant = |set: &str, stores| SetGrant {
+            set: set.parse().unwrap(),
+            places: at(stores),
+            bounds: Bounds::ALWAYS,
+        };
         let mut sets = vec![grant("one", &first), grant("two", &second)];
         sets.retain(|grant| !grant.places.is_empty());
-        let user = User { org: org.clone(), id: "bob".parse().unwrap(), name: name.clone(), user_type: UserType::Standard, active: true, meta: Meta::default(), more: None };
-        let user = user.with_more(UserMore { places: vec![Place::Org], sets, ..UserMore::default() });
+        let user = User {
+            org: org.clone(),
+            id: "bob".parse().unwrap(),
+            name: name.clone(),
+            user_type: UserType::Standard,
+            active: true,
+            meta: Meta::default(),
+            more: None,
+        };
+        let user =
+            user.with_more(UserMore { places: vec![Place::Org], sets, ..UserMore::default() });
         let changes = play(&mut state, &[Act::Put(Object::User(Arc::new(user)))]);
         index.apply(&state, &changes);
         let sieve = RecentUses::new(3);
         for at in 0..101 {
             let place = format!("store:{}", code(at));
             let ask = Ask::Module { module: "Desk/Notes", action: Action::Edit };
-            let request = Request { org: "acme", subject: Subject::User("bob"), ask, context: Context { place: Some(&place), ..Context::default() } };
+            let request = Request {
+                org: "acme",
+                subject: Subject::User("bob"),
+                ask,
+                context: Context { place: Some(&place), ..Context::default() },
+            };
             let permitted = first.contains(&at) || second.contains(&at);
             let expect = reference::decide(&state, &request);
             assert_eq!(expect.verdict() == Verdict::Permit, permitted, "{place}");
             assert_eq!(decide(&index, &request), expect, "{place} of {first:?} and {second:?}");
             let noted = [(); 2].map(|()| decide_noting(&index, &request, &sieve));
-            assert_eq!(noted, [(expect, permitted), (expect, false)], "{place} of {first:?} and {second:?}");
+            assert_eq!(
+                noted,
+                [(expect, permitted), (expect, false)],
+                "{place} of {first:?} and {second:?}"
+            );
         }
     }
 }

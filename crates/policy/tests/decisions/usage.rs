@@ -9,8 +9,8 @@ use bailiwick_policy::decide::{decide, decide_noting};
 use bailiwick_policy::decision::{Ask, Context, Decision, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
-use bailiwick_policy::object::*;
 use bailiwick_policy::name::Name;
+use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::{Module, Platform, PlatformEndpoint, Privilege, PrivilegeKind};
@@ -25,7 +25,11 @@ use proptest::test_runner::TestRunner;
 use crate::support::*;
 
 fn all(state: &State, org: &str) -> Vec<Used> {
-    state.orgs.get(org).map(|org| listed(state, org, None, None, usize::MAX).grants).unwrap_or_default()
+    state
+        .orgs
+        .get(org)
+        .map(|org| listed(state, org, None, None, usize::MAX).grants)
+        .unwrap_or_default()
 }
 
 proptest! {
@@ -95,23 +99,44 @@ proptest! {
 fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
     let org: &OrgState = state.orgs.get(code)?;
     let object = match grant {
-        Used::Allocation(_, store) => Object::Store(Arc::new(Store { group: None, observe: false, ..(**org.stores.get(store)?).clone() })),
-        Used::Default(_) => Object::Org(Arc::new(Org { default_group: None, default_observe: false, ..(*org.org).clone() })),
+        Used::Allocation(_, store) => Object::Store(Arc::new(Store {
+            group: None,
+            observe: false,
+            ..(**org.stores.get(store)?).clone()
+        })),
+        Used::Default(_) => Object::Org(Arc::new(Org {
+            default_group: None,
+            default_observe: false,
+            ..(*org.org).clone()
+        })),
         Used::Cell(group, resource, class, level) => {
             let mut group = (**org.groups.get(group)?).clone();
-            for cell in Arc::make_mut(&mut group.grants).iter_mut().filter(|cell| cell.resource == *resource && cell.class == *class) {
+            for cell in Arc::make_mut(&mut group.grants)
+                .iter_mut()
+                .filter(|cell| cell.resource == *resource && cell.class == *class)
+            {
                 cell.levels -= if *level == Level::Read { Levels::R } else { Levels::W };
             }
             Arc::make_mut(&mut group.grants).retain(|cell| !cell.levels.is_empty());
             Object::Group(Arc::new(group))
         }
-        Used::Wildcard(group) => Object::Group(Arc::new(Group { wildcard: false, grants: Arc::default(), ..(**org.groups.get(group)?).clone() })),
+        Used::Wildcard(group) => Object::Group(Arc::new(Group {
+            wildcard: false,
+            grants: Arc::default(),
+            ..(**org.groups.get(group)?).clone()
+        })),
         Used::Open(endpoint) => {
             let endpoint = (**org.endpoints.get(endpoint)?).clone();
             Object::Endpoint(Arc::new(Endpoint { routes: None, resource: None, ..endpoint }))
         }
-        Used::Owner(user) => Object::User(Arc::new(User { user_type: UserType::Standard, more: None, ..(**org.users.get(user)?).clone() })),
-        Used::Membership(user, group) => edit_user(org, user, |more| more.groups.retain(|of| of.group != *group))?,
+        Used::Owner(user) => Object::User(Arc::new(User {
+            user_type: UserType::Standard,
+            more: None,
+            ..(**org.users.get(user)?).clone()
+        })),
+        Used::Membership(user, group) => {
+            edit_user(org, user, |more| more.groups.retain(|of| of.group != *group))?
+        }
         Used::Control(group, control) => {
             let mut group = (**org.user_groups.get(group)?).clone();
             Arc::make_mut(&mut group.controls).retain(|grant| grant.control != *control);
@@ -124,23 +149,33 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
             Object::Control(Arc::new(control))
         }
         Used::Set(user, set, place) => edit_user(org, user, |more| {
-            for grant in more.sets.iter_mut().filter(|grant| grant.set == *set && !grant.places.is_empty()) {
+            for grant in
+                more.sets.iter_mut().filter(|grant| grant.set == *set && !grant.places.is_empty())
+            {
                 grant.places.retain(|at| at != place);
                 // An assignment without places would hold everywhere, so it is removed.
                 if grant.places.is_empty() {
                     grant.set = "taken-away".parse().unwrap();
                 }
             }
-            more.sets.retain(|grant| grant.set.as_str() != "taken-away" && !(grant.set == *set && grant.places.is_empty() && *place == Place::Org));
+            more.sets.retain(|grant| {
+                grant.set.as_str() != "taken-away"
+                    && !(grant.set == *set && grant.places.is_empty() && *place == Place::Org)
+            });
         })?,
         Used::Permission(set, permission) => {
             let mut set = (**org.sets.get(set)?).clone();
-            for grant in Arc::make_mut(&mut set.grants).iter_mut().filter(|grant| grant.module == permission.module) {
+            for grant in Arc::make_mut(&mut set.grants)
+                .iter_mut()
+                .filter(|grant| grant.module == permission.module)
+            {
                 grant.actions -= Actions::from(permission.action);
             }
             Object::Set(Arc::new(set))
         }
-        Used::UserRole(user, role) => edit_user(org, user, |more| more.roles.retain(|of| of.role != *role))?,
+        Used::UserRole(user, role) => {
+            edit_user(org, user, |more| more.roles.retain(|of| of.role != *role))?
+        }
         Used::Right(role, right) => {
             let mut role = (**org.roles.get(role)?).clone();
             Arc::make_mut(&mut role.rights).retain(|of| of != right);
@@ -157,9 +192,17 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
             Arc::make_mut(&mut application.scopes).retain(|listed| canonical(listed) != *scope);
             Object::Application(Arc::new(application))
         }
-        Used::ApplicationGroup(application, _) => Object::Application(Arc::new(Application { group: None, ..(**org.applications.get(application)?).clone() })),
-        Used::User(user) => Object::User(Arc::new(User { active: false, ..(**org.users.get(user)?).clone() })),
-        Used::Application(application) => Object::Application(Arc::new(Application { active: false, ..(**org.applications.get(application)?).clone() })),
+        Used::ApplicationGroup(application, _) => Object::Application(Arc::new(Application {
+            group: None,
+            ..(**org.applications.get(application)?).clone()
+        })),
+        Used::User(user) => {
+            Object::User(Arc::new(User { active: false, ..(**org.users.get(user)?).clone() }))
+        }
+        Used::Application(application) => Object::Application(Arc::new(Application {
+            active: false,
+            ..(**org.applications.get(application)?).clone()
+        })),
         Used::Credential(_) => return None,
     };
     let mut after = state.clone();
@@ -185,7 +228,8 @@ fn way_in(kind: &str, subject: Subject<'_>) -> Option<&'static str> {
 /// Returns whether a permit falls without the grants of a kind, because every route that permits needs one of them. A
 /// control without scopes may still open an empty node, and a store without a group inherits the default.
 fn falls(used: &BTreeSet<Used>, kind: &str, subject: Subject<'_>) -> bool {
-    let ways: BTreeSet<&str> = used.iter().filter_map(|used| way_in(used.kind(), subject)).collect();
+    let ways: BTreeSet<&str> =
+        used.iter().filter_map(|used| way_in(used.kind(), subject)).collect();
     match kind {
         "user" | "application" => true,
         "control-scope" | "allocation" => false,
@@ -209,22 +253,35 @@ fn what_rests_on_one_grant_falls_with_it() {
     for _ in 0..500 {
         let state = state().new_tree(&mut runner).expect("a state").current();
         for _ in 0..60 {
-            let (question, inquiry) = (question().new_tree(&mut runner).expect("a question").current(), inquiry().new_tree(&mut runner).expect("an inquiry").current());
+            let (question, inquiry) = (
+                question().new_tree(&mut runner).expect("a question").current(),
+                inquiry().new_tree(&mut runner).expect("an inquiry").current(),
+            );
             for request in [question.request(), inquiry.request()] {
                 let used = of(&state, &request);
                 for kind in used.iter().map(Used::kind).collect::<BTreeSet<_>>() {
-                    let of_kind: Vec<&Used> = used.iter().filter(|used| used.kind() == kind).collect();
-                    let revoked = of_kind.iter().try_fold(state.clone(), |state, grant| without(&state, request.org, grant));
+                    let of_kind: Vec<&Used> =
+                        used.iter().filter(|used| used.kind() == kind).collect();
+                    let revoked = of_kind.iter().try_fold(state.clone(), |state, grant| {
+                        without(&state, request.org, grant)
+                    });
                     let Some(after) = revoked else { continue };
                     taken.insert(kind);
                     let left = of(&after, &request);
-                    assert!(of_kind.iter().all(|grant| !left.contains(*grant)), "{request:?} still uses {kind}: {left:?}");
+                    assert!(
+                        of_kind.iter().all(|grant| !left.contains(*grant)),
+                        "{request:?} still uses {kind}: {left:?}"
+                    );
                     let before: Decision = reference::decide(&state, &request);
                     let now = reference::decide(&after, &request);
                     let observed = before.would_deny.is_some();
                     let observes = now.would_deny.is_some();
                     if falls(&used, kind, request.subject) && !observes && !observed {
-                        assert_eq!(now.verdict(), Verdict::Deny, "{request:?} without {of_kind:?}: {now:?}");
+                        assert_eq!(
+                            now.verdict(),
+                            Verdict::Deny,
+                            "{request:?} without {of_kind:?}: {now:?}"
+                        );
                     }
                     if now.verdict() == Verdict::Deny {
                         fell.insert(kind);
@@ -234,8 +291,24 @@ fn what_rests_on_one_grant_falls_with_it() {
         }
     }
     let kinds = [
-        "allocation", "application", "application-group", "application-role", "application-scope", "cell", "control-scope", "default-group",
-        "group-control", "membership", "open-endpoint", "owner", "role-right", "set-permission", "user", "user-role", "user-set", "wildcard",
+        "allocation",
+        "application",
+        "application-group",
+        "application-role",
+        "application-scope",
+        "cell",
+        "control-scope",
+        "default-group",
+        "group-control",
+        "membership",
+        "open-endpoint",
+        "owner",
+        "role-right",
+        "set-permission",
+        "user",
+        "user-role",
+        "user-set",
+        "wildcard",
     ];
     assert!(taken.iter().copied().eq(kinds), "taken away: {taken:?}");
     assert!(fell.iter().copied().eq(kinds), "fell: {fell:?}");
@@ -263,15 +336,27 @@ fn acme() -> State {
 }
 
 fn keys(state: &State, subject: Subject<'_>, method: &str) -> Vec<String> {
-    of(state, &Request::call("acme", subject, method, "/v2/points/1")).iter().map(ToString::to_string).collect()
+    of(state, &Request::call("acme", subject, method, "/v2/points/1"))
+        .iter()
+        .map(ToString::to_string)
+        .collect()
 }
 
 #[test]
 fn a_store_uses_its_group_and_the_level_of_the_cell_that_was_needed() {
     let state = acme();
-    assert_eq!(keys(&state, Subject::Store("s"), "POST"), ["group `POS` as the default", "Write on Points (Data) in group `POS`"]);
-    assert_eq!(keys(&state, Subject::Store("north-1"), "GET"), ["group `custom` of store `north-1`", "Read on Points (Data) in group `custom`"]);
-    assert!(keys(&state, Subject::Store("north-1"), "POST").is_empty(), "what is denied uses nothing");
+    assert_eq!(
+        keys(&state, Subject::Store("s"), "POST"),
+        ["group `POS` as the default", "Write on Points (Data) in group `POS`"]
+    );
+    assert_eq!(
+        keys(&state, Subject::Store("north-1"), "GET"),
+        ["group `custom` of store `north-1`", "Read on Points (Data) in group `custom`"]
+    );
+    assert!(
+        keys(&state, Subject::Store("north-1"), "POST").is_empty(),
+        "what is denied uses nothing"
+    );
     let listed: Vec<String> = all(&state, "acme").iter().map(ToString::to_string).collect();
     assert_eq!(
         listed,
@@ -292,26 +377,53 @@ fn a_way_into_another_path_of_the_same_endpoint_is_nothing_new() {
     let state = acme();
     let (index, recent_uses) = (Index::build(&state), RecentUses::new(1));
     let ask = |subject: &str, method: &str, path: &str, context: Context<'_>| {
-        let request = Request { context, ..Request::call("acme", Subject::parse(subject).unwrap(), method, path) };
+        let request = Request {
+            context,
+            ..Request::call("acme", Subject::parse(subject).unwrap(), method, path)
+        };
         let (decision, new) = decide_noting(&index, &request, &recent_uses);
         assert_eq!(decision.verdict(), Verdict::Permit);
         new
     };
     assert!(ask("store:s", "GET", "/v2/points/1", Context::default()));
     assert!(!ask("store:s", "GET", "/v2/points/2", Context::default()), "the same endpoint");
-    assert!(!ask("store:s", "GET", "/v2/points/2", Context { place: Some("org"), ..Context::default() }), "no context changes what permits a store");
-    assert!(ask("store:s", "POST", "/v2/points/1", Context::default()), "another level of the cell");
+    assert!(
+        !ask(
+            "store:s",
+            "GET",
+            "/v2/points/2",
+            Context { place: Some("org"), ..Context::default() }
+        ),
+        "no context changes what permits a store"
+    );
+    assert!(
+        ask("store:s", "POST", "/v2/points/1", Context::default()),
+        "another level of the cell"
+    );
     assert!(ask("store:north-1", "GET", "/v2/points/1", Context::default()), "another store");
-    assert!(!ask("till:north-1/t1", "GET", "/v2/points/1", Context::default()), "a till uses what its store has");
-    assert!(ask("store:north-2", "GET", "/v2/points/1", Context::default()), "the same cell, another allocation");
-    assert!(!ask("store:s2", "GET", "/v2/points/1", Context::default()), "what inherits the default uses no allocation");
+    assert!(
+        !ask("till:north-1/t1", "GET", "/v2/points/1", Context::default()),
+        "a till uses what its store has"
+    );
+    assert!(
+        ask("store:north-2", "GET", "/v2/points/1", Context::default()),
+        "the same cell, another allocation"
+    );
+    assert!(
+        !ask("store:s2", "GET", "/v2/points/1", Context::default()),
+        "what inherits the default uses no allocation"
+    );
 }
 
 /// If something is held at several places or by several rights, each of them is recorded separately.
 #[test]
 fn another_place_and_another_right_of_the_same_person_are_new() {
     let mut state = acme();
-    let privilege = |text: &str| Privilege { id: text.parse().unwrap(), description: "".into(), kind: PrivilegeKind::Application };
+    let privilege = |text: &str| Privilege {
+        id: text.parse().unwrap(),
+        description: "".into(),
+        kind: PrivilegeKind::Application,
+    };
     let way = |path: &str, privileges: &[&str]| PlatformEndpoint {
         id: format!("GET {path}").parse().unwrap(),
         template: path.into(),
@@ -320,23 +432,67 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         by_type: false,
     };
     let modules = vec![Module { id: "Desk/Notes".parse().unwrap(), offered: Actions::all() }];
-    let (privileges, endpoints) = (vec![privilege("p1"), privilege("p2")], vec![way("/one", &["p1"]), way("/any", &["p1", "p2"]), way("/two", &["p2"])]);
-    state.put(&Object::Platform(Arc::new(Platform { version: 1, modules, privileges, endpoints, ..Platform::default() })));
-    let grants = Arc::new(vec![ModuleGrant { module: "Desk/Notes".parse().unwrap(), actions: Actions::all() }]);
+    let (privileges, endpoints) = (
+        vec![privilege("p1"), privilege("p2")],
+        vec![way("/one", &["p1"]), way("/any", &["p1", "p2"]), way("/two", &["p2"])],
+    );
+    state.put(&Object::Platform(Arc::new(Platform {
+        version: 1,
+        modules,
+        privileges,
+        endpoints,
+        ..Platform::default()
+    })));
+    let grants = Arc::new(vec![ModuleGrant {
+        module: "Desk/Notes".parse().unwrap(),
+        actions: Actions::all(),
+    }]);
     let (org, meta): (OrgCode, _) = ("acme".parse().unwrap(), Meta::default());
     let name: Name = "desk".parse().unwrap();
-    state.put(&Object::Set(Arc::new(PermissionSet { org: org.clone(), id: "desk".parse().unwrap(), name: name.clone(), description: "".into(), grants, meta: meta.clone() })));
+    state.put(&Object::Set(Arc::new(PermissionSet {
+        org: org.clone(),
+        id: "desk".parse().unwrap(),
+        name: name.clone(),
+        description: "".into(),
+        grants,
+        meta: meta.clone(),
+    })));
     let places = vec!["store:s".parse().unwrap(), "store:s2".parse().unwrap()];
     let sets = vec![SetGrant { set: "desk".parse().unwrap(), places, bounds: Bounds::ALWAYS }];
     let more = UserMore { places: vec![Place::Org], sets, ..UserMore::default() };
-    let bob = User { org: org.clone(), id: "bob".parse().unwrap(), name: name.clone(), user_type: UserType::Standard, active: true, meta: meta.clone(), more: None };
+    let bob = User {
+        org: org.clone(),
+        id: "bob".parse().unwrap(),
+        name: name.clone(),
+        user_type: UserType::Standard,
+        active: true,
+        meta: meta.clone(),
+        more: None,
+    };
     state.put(&Object::User(Arc::new(bob.with_more(more))));
     let rights = Arc::new(vec!["p1".parse().unwrap(), "p2".parse().unwrap()]);
-    state.put(&Object::Role(Arc::new(Role { org: org.clone(), id: "both".parse().unwrap(), name: name.clone(), description: "".into(), rights, meta: meta.clone() })));
+    state.put(&Object::Role(Arc::new(Role {
+        org: org.clone(),
+        id: "both".parse().unwrap(),
+        name: name.clone(),
+        description: "".into(),
+        rights,
+        meta: meta.clone(),
+    })));
     let roles = Arc::new(vec![RoleGrant { role: "both".parse().unwrap(), bounds: Bounds::ALWAYS }]);
     state.put(&Object::Application(Arc::new(Application {
-        org, id: "erp".parse().unwrap(), name, kind: ApplicationType::Application, active: true, roles, inert_roles: Arc::default(),
-        scopes: Arc::default(), group: None, source: None, external: false, meta,
+        org,
+        id: "erp".parse().unwrap(),
+        name,
+        kind: ApplicationType::Application,
+        active: true,
+        roles,
+        inert_roles: Arc::default(),
+        scopes: Arc::default(),
+        group: None,
+        source: None,
+        external: false,
+        meta,
     })));
 
     let (index, recent_uses) = (Index::build(&state), RecentUses::new(1));
@@ -347,16 +503,40 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
     };
     let at = |place| {
         let call = Request::call("acme", Subject::User("bob"), "", "");
-        ask(Request { ask: Ask::Module { module: "Desk/Notes", action: Action::View }, context: Context { place, ..Context::default() }, ..call })
+        ask(Request {
+            ask: Ask::Module { module: "Desk/Notes", action: Action::View },
+            context: Context { place, ..Context::default() },
+            ..call
+        })
     };
-    assert_eq!([at(Some("store:s")), at(Some("store:s")), at(Some("store:s2")), at(Some("store:s2")), at(None)], [true, false, true, false, false]);
+    assert_eq!(
+        [
+            at(Some("store:s")),
+            at(Some("store:s")),
+            at(Some("store:s2")),
+            at(Some("store:s2")),
+            at(None)
+        ],
+        [true, false, true, false, false]
+    );
     index.forget_use();
-    assert_eq!([at(Some("store:s")), at(None), at(Some("store:s2"))], [true, true, false], "to look everywhere is to look at each");
+    assert_eq!(
+        [at(Some("store:s")), at(None), at(Some("store:s2"))],
+        [true, true, false],
+        "to look everywhere is to look at each"
+    );
     index.forget_use();
     let call = |path| ask(Request::call("acme", Subject::Application("erp"), "GET", path));
-    assert_eq!([call("/one"), call("/one"), call("/any"), call("/two")], [true, false, true, false]);
+    assert_eq!(
+        [call("/one"), call("/one"), call("/any"), call("/two")],
+        [true, false, true, false]
+    );
     index.forget_use();
-    assert_eq!([call("/two"), call("/any"), at(Some("store:s"))], [true, true, true], "all is forgotten");
+    assert_eq!(
+        [call("/two"), call("/any"), at(Some("store:s"))],
+        [true, true, true],
+        "all is forgotten"
+    );
     assert!(ask(Request::call("acme", Subject::Store("s"), "GET", "/v2/points/1")));
     index.forget_use();
     assert!(ask(Request::call("acme", Subject::Store("s"), "GET", "/v2/points/1")));
@@ -366,36 +546,79 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
 #[test]
 fn a_key_is_used_by_the_calls_that_need_one() {
     let mut state = acme();
-    let (org, name, meta): (OrgCode, Name, _) = ("acme".parse().unwrap(), "erp".parse().unwrap(), Meta::default());
-    let (erp, scope): (ApplicationId, ScopeId) = ("erp".parse().unwrap(), "order.export".parse().unwrap());
-    state.put(&Object::Scope(Arc::new(Scope { org: org.clone(), id: scope.clone(), description: "".into(), own: false, meta: meta.clone() })));
-    state.put(&Object::Application(Arc::new(Application {
-        org: org.clone(), id: erp.clone(), name: name.clone(), kind: ApplicationType::Application, active: true, roles: Arc::default(),
-        inert_roles: Arc::default(), scopes: Arc::new(vec![scope]), group: None, source: None, external: false, meta: meta.clone(),
+    let (org, name, meta): (OrgCode, Name, _) =
+        ("acme".parse().unwrap(), "erp".parse().unwrap(), Meta::default());
+    let (erp, scope): (ApplicationId, ScopeId) =
+        ("erp".parse().unwrap(), "order.export".parse().unwrap());
+    state.put(&Object::Scope(Arc::new(Scope {
+        org: org.clone(),
+        id: scope.clone(),
+        description: "".into(),
+        own: false,
+        meta: meta.clone(),
     })));
-    let (id, kind) = ("erp-key".parse().unwrap(), CredentialKind::Application { org, application: erp });
-    let key = Credential { id, label: name, kind, secret: Secret::TokenHash([1; 32]), revoked: false, meta, bounds: Bounds::ALWAYS };
+    state.put(&Object::Application(Arc::new(Application {
+        org: org.clone(),
+        id: erp.clone(),
+        name: name.clone(),
+        kind: ApplicationType::Application,
+        active: true,
+        roles: Arc::default(),
+        inert_roles: Arc::default(),
+        scopes: Arc::new(vec![scope]),
+        group: None,
+        source: None,
+        external: false,
+        meta: meta.clone(),
+    })));
+    let (id, kind) =
+        ("erp-key".parse().unwrap(), CredentialKind::Application { org, application: erp });
+    let key = Credential {
+        id,
+        label: name,
+        kind,
+        secret: Secret::TokenHash([1; 32]),
+        revoked: false,
+        meta,
+        bounds: Bounds::ALWAYS,
+    };
     state.put(&Object::Credential(Arc::new(key)));
     let (index, recent_uses) = (Index::build(&state), RecentUses::new(1));
     let ask = |by_token| {
         let call = Request::call("acme", Subject::Application("erp"), "", "");
-        let request = Request { ask: Ask::Scope { scope: "order.export" }, context: Context { by_token, ..Context::default() }, ..call };
+        let request = Request {
+            ask: Ask::Scope { scope: "order.export" },
+            context: Context { by_token, ..Context::default() },
+            ..call
+        };
         let (decision, new) = decide_noting(&index, &request, &recent_uses);
         assert_eq!(decision.verdict(), Verdict::Permit);
         (new, of(&state, &request).iter().any(|used| matches!(used, Used::Credential(_))))
     };
-    assert_eq!([ask(true), ask(true), ask(false), ask(false)], [(true, false), (false, false), (true, true), (false, true)]);
+    assert_eq!(
+        [ask(true), ask(true), ask(false), ask(false)],
+        [(true, false), (false, false), (true, true), (false, true)]
+    );
 }
 
 #[test]
 fn an_object_to_narrow_by_has_a_kind() {
-    for known in ["user:bob", "endpoint:GET /v2/points/{}", "module:Member Care/Customer PII", "zone:North"] {
+    for known in
+        ["user:bob", "endpoint:GET /v2/points/{}", "module:Member Care/Customer PII", "zone:North"]
+    {
         assert_eq!(unknown_kind(known), None, "{known}");
     }
     for unknown in ["bob", "user:", "planet:mars", ""] {
         assert!(unknown_kind(unknown).is_some_and(|why| why.contains("user-group")), "{unknown}");
     }
-    let bob = Used::Set("bob".parse().unwrap(), "desk".parse().unwrap(), "zone:North".parse().unwrap());
-    assert!(["user:bob", "permission-set:desk", "zone:North"].iter().all(|object| bob.touches(object)));
-    assert!(["user:bo", "user:bobby", "user-group:bob", "zone:Nort"].iter().all(|object| !bob.touches(object)));
+    let bob =
+        Used::Set("bob".parse().unwrap(), "desk".parse().unwrap(), "zone:North".parse().unwrap());
+    assert!(
+        ["user:bob", "permission-set:desk", "zone:North"].iter().all(|object| bob.touches(object))
+    );
+    assert!(
+        ["user:bo", "user:bobby", "user-group:bob", "zone:Nort"]
+            .iter()
+            .all(|object| !bob.touches(object))
+    );
 }

@@ -1,6 +1,8 @@
 //! What-can lists exactly what checks permit.
 
-use bailiwick_policy::decision::{Ask, Context, EntityAction, Obligations, Request, Subject, Verdict};
+use bailiwick_policy::decision::{
+    Ask, Context, EntityAction, Obligations, Request, Subject, Verdict,
+};
 use bailiwick_policy::ids::ModuleId;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::path::example;
@@ -18,14 +20,21 @@ use crate::support::*;
 /// Ids of the endpoints for which a call is permitted. The path of the call matches no other endpoint.
 fn endpoints(state: &State, of: &str, subject: Subject<'_>, context: Context<'_>) -> Vec<String> {
     let org = state.orgs.get(of).unwrap();
-    let own = org.endpoints.values().filter(|endpoint| endpoint.matchable).map(|endpoint| &endpoint.id);
-    let beneath = state.platform.endpoints.iter().map(|endpoint| &endpoint.id).filter(|id| !org.endpoints.contains_key(*id));
+    let own =
+        org.endpoints.values().filter(|endpoint| endpoint.matchable).map(|endpoint| &endpoint.id);
+    let beneath = state
+        .platform
+        .endpoints
+        .iter()
+        .map(|endpoint| &endpoint.id)
+        .filter(|id| !org.endpoints.contains_key(*id));
     let mut open: Vec<String> = own
         .chain(beneath)
         .filter(|id| {
             let (method, template) = id.as_str().split_once(' ').unwrap();
             let path = example(template, "fresh");
-            let request = Request { org: of, subject, ask: Ask::Endpoint { method, path: &path }, context };
+            let request =
+                Request { org: of, subject, ask: Ask::Endpoint { method, path: &path }, context };
             reference::decide(state, &request).verdict() == Verdict::Permit
         })
         .map(ToString::to_string)

@@ -7,7 +7,7 @@ use bailiwick_policy::index::Index;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::reference::{self, codes, people::named_place};
 use bailiwick_policy::state::State;
-use bailiwick_policy::whocan::{Able, SubjectlessRequest, PageOf, SubjectKind, who_can};
+use bailiwick_policy::whocan::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -18,28 +18,46 @@ use crate::support::*;
 fn everybody(state: &State, org: &str) -> Vec<(SubjectKind, String)> {
     let Some(org) = state.orgs.get(org) else { return Vec::new() };
     let users = org.users.keys().map(|id| (SubjectKind::User, format!("user:{id}")));
-    let applications = org.applications.keys().map(|id| (SubjectKind::Application, format!("application:{id}")));
+    let applications =
+        org.applications.keys().map(|id| (SubjectKind::Application, format!("application:{id}")));
     let stores = org.stores.keys().map(|code| (SubjectKind::Store, format!("store:{code}")));
-    let tills = org.tills.keys().map(|(store, till)| (SubjectKind::Till, format!("till:{store}/{till}")));
+    let tills =
+        org.tills.keys().map(|(store, till)| (SubjectKind::Till, format!("till:{store}/{till}")));
     users.chain(applications).chain(stores).chain(tills).collect()
 }
 
 /// Returns whether a subject is at the place in question. Users and applications always are.
 fn lies_there(state: &State, deed: &SubjectlessRequest<'_>, subject: &str) -> bool {
     let org = &state.orgs[deed.org];
-    let Some(place) = deed.context.place.map(|text| named_place(org, text, true).unwrap()) else { return true };
+    let Some(place) = deed.context.place.map(|text| named_place(org, text, true).unwrap()) else {
+        return true;
+    };
     let codes = codes(Subject::parse(subject).unwrap());
-    codes.is_none_or(|(store, _)| place == Place::Org || place.covers(org, &Place::Store(store.parse().unwrap())))
+    codes.is_none_or(|(store, _)| {
+        place == Place::Org || place.covers(org, &Place::Store(store.parse().unwrap()))
+    })
 }
 
-fn brute_force(state: &State, deed: &SubjectlessRequest<'_>, only: Option<SubjectKind>) -> Vec<(SubjectKind, Able)> {
-    let asked = everybody(state, deed.org).into_iter().filter(|(kind, _)| only.is_none_or(|only| only == *kind));
+fn brute_force(
+    state: &State,
+    deed: &SubjectlessRequest<'_>,
+    only: Option<SubjectKind>,
+) -> Vec<(SubjectKind, Able)> {
+    let asked = everybody(state, deed.org)
+        .into_iter()
+        .filter(|(kind, _)| only.is_none_or(|only| only == *kind));
     asked
         .filter(|(_, subject)| lies_there(state, deed, subject))
         .filter_map(|(kind, subject)| {
-            let request = Request { org: deed.org, subject: Subject::parse(&subject).unwrap(), ask: deed.ask, context: deed.context };
+            let request = Request {
+                org: deed.org,
+                subject: Subject::parse(&subject).unwrap(),
+                ask: deed.ask,
+                context: deed.context,
+            };
             let decision: Decision = reference::decide(state, &request);
-            (decision.verdict() == Verdict::Permit).then(|| (kind, Able { subject: subject.as_str().into(), decision }))
+            (decision.verdict() == Verdict::Permit)
+                .then(|| (kind, Able { subject: subject.as_str().into(), decision }))
         })
         .collect()
 }
@@ -111,8 +129,16 @@ proptest! {
 fn a_cursor_that_cannot_be_read_is_an_error() {
     let state = State::default();
     let page = PageOf { after: Some("nonsense".into()), rows: 1, kind: None };
-    let deed = SubjectlessRequest { org: "acme", ask: Ask::Endpoint { method: "GET", path: "/a" }, context: Context::default() };
-    assert_eq!(who_can(&state, &Index::build(&state), &deed, &page).map(|page| page.rows.len()), Ok(0), "an unknown org has nobody");
+    let deed = SubjectlessRequest {
+        org: "acme",
+        ask: Ask::Endpoint { method: "GET", path: "/a" },
+        context: Context::default(),
+    };
+    assert_eq!(
+        who_can(&state, &Index::build(&state), &deed, &page).map(|page| page.rows.len()),
+        Ok(0),
+        "an unknown org has nobody"
+    );
     let mut state = state;
     state.put(&org("acme", true, None));
     assert!(who_can(&state, &Index::build(&state), &deed, &page).is_err());

@@ -3,7 +3,9 @@
 use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{Audience, Control, ControlGrant, Membership, Object, Scope, UserGroup};
+use bailiwick_policy::object::{
+    Audience, Control, ControlGrant, Membership, Object, Scope, UserGroup,
+};
 use bailiwick_policy::outcome::{Change, RejectionCode};
 use bailiwick_policy::place::{Bounds, Place};
 
@@ -26,7 +28,12 @@ fn sellers() -> World {
 fn each_change_of_scopes_controls_and_groups_is_undone_and_done_again() {
     let world = sellers();
     let bounds = Bounds { not_before: None, not_after: Some(Tick(world.now + 9_000_000)) };
-    let rename = Command::EditUserGroup { org: id("acme"), group: "Sellers".into(), name: Some(id("Traders")), description: None };
+    let rename = Command::EditUserGroup {
+        org: id("acme"),
+        group: "Sellers".into(),
+        name: Some(id("Traders")),
+        description: None,
+    };
     let commands = [
         create_scope("order.other"),
         create_entity("car"),
@@ -36,12 +43,19 @@ fn each_change_of_scopes_controls_and_groups_is_undone_and_done_again() {
         rename_control("Export", "Exporters"),
         rename,
         controls("Sellers", Verb::Set, Vec::new()),
-        controls("Sellers", Verb::Set, vec![Assign::new("Export").at(vec![Place::Store(id("north-1"))])]),
+        controls(
+            "Sellers",
+            Verb::Set,
+            vec![Assign::new("Export").at(vec![Place::Store(id("north-1"))])],
+        ),
         members("Sellers", Verb::Remove, &["eve"]),
         members_until("Sellers", Verb::Set, &["eve"], bounds),
         force(control_object("export")),
         force(group_object("sellers")),
-        import(vec![scoped("GET", "/new", &["new.scope", "order.export"]), endpoint_row("GET", "/newer", "Newer")]),
+        import(vec![
+            scoped("GET", "/new", &["new.scope", "order.export"]),
+            endpoint_row("GET", "/newer", "Newer"),
+        ]),
     ];
     for command in commands {
         let mut world = world.clone();
@@ -83,7 +97,11 @@ fn what_is_in_use_since_is_not_undone() {
     world.ok(put_endpoints(PutMode::Create, vec![scoped("GET", "/other", &["new.scope"])]));
     assert_eq!(world.no(undo(&scope)), RejectionCode::ScopeInUse);
     assert_eq!(world.no(undo(&entity)), RejectionCode::ScopeInUse);
-    assert_eq!(world.no(undo(&imported)), RejectionCode::ScopeInUse, "another endpoint asks for the scope that came with it");
+    assert_eq!(
+        world.no(undo(&imported)),
+        RejectionCode::ScopeInUse,
+        "another endpoint asks for the scope that came with it"
+    );
     let given = world.ok_row(give("Sellers", &["Export"]));
     assert_eq!(world.no(undo(&control)), RejectionCode::ControlAssigned);
     world.ok(undo(&given));
@@ -108,7 +126,10 @@ fn what_is_gone_since_does_not_come_back_by_undo() {
     let cleared = {
         world.ok(create_scope("order.late"));
         world.ok(import(vec![scoped("GET", "/late", &["order.late"])]));
-        world.ok_row(put_endpoints(PutMode::Edit, vec![EndpointRow { scopes: Field::Clear, ..EndpointRow::new("GET", "/late") }]))
+        world.ok_row(put_endpoints(
+            PutMode::Edit,
+            vec![EndpointRow { scopes: Field::Clear, ..EndpointRow::new("GET", "/late") }],
+        ))
     };
     world.ok(remove(scope_object("order.late")));
     assert_eq!(world.no(undo(&cleared)), RejectionCode::ScopeUnknown);
@@ -120,7 +141,10 @@ fn a_forged_inverse_is_refused() {
     let mut world = sellers();
     world.ok(user_group_for(Audience::Customer, "Buyers"));
     let org = world.acme_state().clone();
-    let revert = |before: Option<Object>, after: Object| Command::Revert { of: Revision(3), changes: vec![Change { before, after: Some(after) }] };
+    let revert = |before: Option<Object>, after: Object| Command::Revert {
+        of: Revision(3),
+        changes: vec![Change { before, after: Some(after) }],
+    };
     let of_control = |edit: &dyn Fn(&mut Control)| {
         let mut after = (*org.controls["export"]).clone();
         edit(&mut after);
@@ -129,40 +153,93 @@ fn a_forged_inverse_is_refused() {
     let of_group = |edit: &dyn Fn(&mut UserGroup)| {
         let mut after = (*org.user_groups["sellers"]).clone();
         edit(&mut after);
-        revert(Some(Object::UserGroup(org.user_groups["sellers"].clone())), Object::UserGroup(after.into()))
+        revert(
+            Some(Object::UserGroup(org.user_groups["sellers"].clone())),
+            Object::UserGroup(after.into()),
+        )
     };
     let member = |group: &str| {
         let mut more = org.users["eve"].more().clone();
         more.groups.push(Membership { group: id(group), bounds: Bounds::ALWAYS });
         more.groups.sort();
-        revert(Some(Object::User(org.users["eve"].clone())), Object::User(org.users["eve"].with_more(more).into()))
+        revert(
+            Some(Object::User(org.users["eve"].clone())),
+            Object::User(org.users["eve"].with_more(more).into()),
+        )
     };
-    let grant = |control: &str, places: Vec<Place>| ControlGrant { control: id(control), places, bounds: Bounds::ALWAYS };
-    let scope = |name: &str| Scope { org: id("acme"), id: id(name), description: "".into(), own: false, meta: Default::default() };
+    let grant = |control: &str, places: Vec<Place>| ControlGrant {
+        control: id(control),
+        places,
+        bounds: Bounds::ALWAYS,
+    };
+    let scope = |name: &str| Scope {
+        org: id("acme"),
+        id: id(name),
+        description: "".into(),
+        own: false,
+        meta: Default::default(),
+    };
     let predefined = Control { id: id("ORDERS_VIEWER"), ..(*org.controls["export"]).clone() };
     let own = Scope { own: true, ..(*org.scopes["order.export"]).clone() };
-    let entity = bailiwick_policy::object::Entity { id: id("product"), ..(*org.entities["boat"]).clone() };
+    let entity =
+        bailiwick_policy::object::Entity { id: id("product"), ..(*org.entities["boat"]).clone() };
     let cases = [
         (RejectionCode::ControlEmpty, of_control(&|c| c.scopes = Vec::new().into())),
-        (RejectionCode::ControlEmpty, of_control(&|c| c.scopes = scope_ids(&["order.export", "boat.boat_read"]).into())),
-        (RejectionCode::ControlEmpty, of_control(&|c| c.scopes = scope_ids(&["boat.boat_read_own"]).into())),
+        (
+            RejectionCode::ControlEmpty,
+            of_control(&|c| c.scopes = scope_ids(&["order.export", "boat.boat_read"]).into()),
+        ),
+        (
+            RejectionCode::ControlEmpty,
+            of_control(&|c| c.scopes = scope_ids(&["boat.boat_read_own"]).into()),
+        ),
         (RejectionCode::ScopeUnknown, of_control(&|c| c.scopes = scope_ids(&["nope"]).into())),
         (RejectionCode::AudienceImmutable, of_control(&|c| c.audience = Some(Audience::Customer))),
         (RejectionCode::NameTaken, of_control(&|c| c.name = id("orders viewer"))),
         (RejectionCode::BuiltinImmutable, revert(None, Object::Control(predefined.into()))),
         (RejectionCode::AudienceImmutable, of_group(&|g| g.audience = Audience::Customer)),
         (RejectionCode::NameTaken, of_group(&|g| g.name = id("BUYERS"))),
-        (RejectionCode::ControlUnknown, of_group(&|g| g.controls = vec![grant("nope", Vec::new())].into())),
-        (RejectionCode::AudienceMismatch, of_group(&|g| g.controls = vec![grant("ORDERS_OWN_VIEWER", Vec::new())].into())),
-        (RejectionCode::ZoneUnknown, of_group(&|g| g.controls = vec![grant("export", vec![Place::Zone(id("nope"))])].into())),
-        (RejectionCode::KeyRepeated, of_group(&|g| g.controls = vec![grant("export", Vec::new()), grant("export", vec![Place::Store(id("north-1"))])].into())),
-        (RejectionCode::KeyRepeated, of_group(&|g| g.controls = vec![grant("export", vec![Place::Org])].into())),
+        (
+            RejectionCode::ControlUnknown,
+            of_group(&|g| g.controls = vec![grant("nope", Vec::new())].into()),
+        ),
+        (
+            RejectionCode::AudienceMismatch,
+            of_group(&|g| g.controls = vec![grant("ORDERS_OWN_VIEWER", Vec::new())].into()),
+        ),
+        (
+            RejectionCode::ZoneUnknown,
+            of_group(&|g| g.controls = vec![grant("export", vec![Place::Zone(id("nope"))])].into()),
+        ),
+        (
+            RejectionCode::KeyRepeated,
+            of_group(&|g| {
+                g.controls = vec![
+                    grant("export", Vec::new()),
+                    grant("export", vec![Place::Store(id("north-1"))]),
+                ]
+                .into()
+            }),
+        ),
+        (
+            RejectionCode::KeyRepeated,
+            of_group(&|g| g.controls = vec![grant("export", vec![Place::Org])].into()),
+        ),
         (RejectionCode::AudienceMismatch, member("buyers")),
         (RejectionCode::UserGroupUnknown, member("nope")),
         (RejectionCode::KeyRepeated, member("sellers")),
         (RejectionCode::ScopeExists, revert(None, Object::Scope(scope("order.order_read").into()))),
-        (RejectionCode::ScopeExists, revert(None, Object::Scope(scope("boat.boat_read_own").into()))),
-        (RejectionCode::ScopeExists, revert(Some(Object::Scope(org.scopes["order.export"].clone())), Object::Scope(own.into()))),
+        (
+            RejectionCode::ScopeExists,
+            revert(None, Object::Scope(scope("boat.boat_read_own").into())),
+        ),
+        (
+            RejectionCode::ScopeExists,
+            revert(
+                Some(Object::Scope(org.scopes["order.export"].clone())),
+                Object::Scope(own.into()),
+            ),
+        ),
         (RejectionCode::ScopeExists, revert(None, Object::Entity(entity.into()))),
     ];
     for (at, (code, command)) in cases.into_iter().enumerate() {

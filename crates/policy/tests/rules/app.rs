@@ -25,7 +25,18 @@ pub fn register(name: &str, roles: Option<&[&str]>) -> Command {
 
 fn register_as(name: &str, kind: ApplicationType, roles: Option<&[&str]>) -> Command {
     let roles = roles.map(|roles| roles.iter().map(|role| Assign::new(*role)).collect());
-    Command::RegisterApplication { org: id("acme"), id: id(name), name: id(name), kind, roles, scopes: Vec::new(), group: None, source: None, external: false, key: None }
+    Command::RegisterApplication {
+        org: id("acme"),
+        id: id(name),
+        name: id(name),
+        kind,
+        roles,
+        scopes: Vec::new(),
+        group: None,
+        source: None,
+        external: false,
+        key: None,
+    }
 }
 
 pub fn roles(application: &str, verb: Verb, roles: &[&str]) -> Command {
@@ -40,22 +51,45 @@ pub fn user_roles(user: &str, roles: &[&str]) -> Command {
 
 pub fn create_role(role: &str, rights: &[&str]) -> Command {
     let rights = rights.iter().map(|right| id(right)).collect();
-    Command::CreateRole { org: id("acme"), id: id(role), name: id(role), description: "".into(), rights }
+    Command::CreateRole {
+        org: id("acme"),
+        id: id(role),
+        name: id(role),
+        description: "".into(),
+        rights,
+    }
 }
 
 pub fn edit_role(role: &str, verb: Verb, rights: &[&str]) -> Command {
     let rights = rights.iter().map(|right| id(right)).collect();
-    Command::EditRole { org: id("acme"), role: role.into(), name: None, description: None, verb, rights }
+    Command::EditRole {
+        org: id("acme"),
+        role: role.into(),
+        name: None,
+        description: None,
+        verb,
+        rights,
+    }
 }
 
 /// Rotates an application's key. The credential of the new key is `key-BYTE`.
-pub fn rotate(application: &str, byte: u8, lasts_ms: Option<u64>, overlap_ms: Option<u64>) -> Command {
+pub fn rotate(
+    application: &str,
+    byte: u8,
+    lasts_ms: Option<u64>,
+    overlap_ms: Option<u64>,
+) -> Command {
     let key = NewKey { id: id(&format!("key-{byte}")), secret: secret(byte), lasts_ms };
     Command::RotateKey { org: id("acme"), application: id(application), key, overlap_ms }
 }
 
 pub fn break_glass(stores: &[&str], group: &str, lasts_ms: u64) -> Command {
-    Command::BreakGlass { org: id("acme"), stores: stores.iter().map(|store| id(store)).collect(), group: group.into(), lasts_ms }
+    Command::BreakGlass {
+        org: id("acme"),
+        stores: stores.iter().map(|store| id(store)).collect(),
+        group: group.into(),
+        lasts_ms,
+    }
 }
 
 /// Replaces the platform's catalogue by a changed copy, which has the next version.
@@ -71,7 +105,10 @@ pub fn set_platform(world: &World, change: impl FnOnce(&mut Platform)) -> Comman
 fn decision(world: &World, subject: &str, call: &str, body_type: Option<&str>) -> Decision {
     let (method, path) = call.split_once(' ').expect("METHOD PATH");
     let subject = Subject::parse(subject).expect("a subject");
-    let request = Request { context: Context { body_type, ..Context::default() }, ..Request::call("acme", subject, method, path) };
+    let request = Request {
+        context: Context { body_type, ..Context::default() },
+        ..Request::call("acme", subject, method, path)
+    };
     reference::decide(&world.state, &request)
 }
 
@@ -91,7 +128,8 @@ fn held(world: &World, name: &str) -> Vec<String> {
 /// The answer of whoami, encoded and decoded as on the wire.
 #[track_caller]
 fn who(world: &World, subject: &str) -> WhoAmI {
-    let told = whoami(&world.state, &id("acme"), Subject::parse(subject).expect("a subject")).expect("somebody");
+    let told = whoami(&world.state, &id("acme"), Subject::parse(subject).expect("a subject"))
+        .expect("somebody");
     let bytes = rmp_serde::to_vec_named(&told).expect("serialises");
     assert_eq!(rmp_serde::from_slice::<WhoAmI>(&bytes).expect("reads"), told);
     told
@@ -105,12 +143,23 @@ fn app_1_app_13_without_roles_an_application_has_the_default_role_and_inert_ones
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/orders"), Reason::PermitPrivilege);
     // Internal roles are listed and flagged, but grant nothing: administrators may make this call, and the application
     // may not.
-    assert!(application(&world, "crm").inert_roles.iter().any(|role| role.as_str() == "administrator"));
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/adminRoles"), Reason::PrivilegeMissing);
+    assert!(
+        application(&world, "crm").inert_roles.iter().any(|role| role.as_str() == "administrator")
+    );
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/adminRoles"),
+        Reason::PrivilegeMissing
+    );
     let told = who(&world, "application:crm");
     let inert: Vec<bool> = told.roles.iter().map(|role| role.inert).collect();
     assert_eq!(inert, [false, true, true, true, true, true, true]);
-    assert!(told.roles.iter().filter(|role| role.inert).flat_map(|role| &role.rights).all(|right| !right.in_force));
+    assert!(
+        told.roles
+            .iter()
+            .filter(|role| role.inert)
+            .flat_map(|role| &role.rights)
+            .all(|right| !right.in_force)
+    );
 }
 
 #[test]
@@ -118,7 +167,12 @@ fn an_application_uses_its_last_key_also_if_it_is_known_otherwise() {
     use bailiwick_policy::usage::{Used, of};
     let mut world = World::acme();
     world.ok(register("crm", None));
-    let used = |world: &World| of(&world.state, &Request::call("acme", Subject::Application("crm"), "GET", "/ccadmin/v1/orders"));
+    let used = |world: &World| {
+        of(
+            &world.state,
+            &Request::call("acme", Subject::Application("crm"), "GET", "/ccadmin/v1/orders"),
+        )
+    };
     assert!(!used(&world).is_empty());
     world.ok(rotate("crm", 8, None, None));
     assert!(used(&world).contains(&Used::Credential(id("key-8"))));
@@ -131,11 +185,34 @@ fn an_application_uses_its_last_key_also_if_it_is_known_otherwise() {
 fn app_12_with_roles_an_application_has_exactly_those_and_a_key_of_its_own() {
     let mut world = World::acme();
     world.ok(create_role("Sites", &["endpoint.ccadmin.getSites"]));
-    let Command::RegisterApplication { org, id: name, name: shown, kind, roles, scopes, group, source, external, .. } = register("crm", Some(&["sites"])) else {
+    let Command::RegisterApplication {
+        org,
+        id: name,
+        name: shown,
+        kind,
+        roles,
+        scopes,
+        group,
+        source,
+        external,
+        ..
+    } = register("crm", Some(&["sites"]))
+    else {
         unreachable!("a registration")
     };
     let key = Some(NewKey { id: id("crm-key"), secret: secret(70), lasts_ms: Some(30 * DAY) });
-    let done = world.ok_row(Command::RegisterApplication { org, id: name, name: shown, kind, roles, scopes, group, source, external, key });
+    let done = world.ok_row(Command::RegisterApplication {
+        org,
+        id: name,
+        name: shown,
+        kind,
+        roles,
+        scopes,
+        group,
+        source,
+        external,
+        key,
+    });
     assert_eq!(held(&world, "crm"), ["Sites"], "a role is found by its name too");
     assert!(application(&world, "crm").inert_roles.is_empty());
     let key = world.state.credentials.get("crm-key").expect("its key");
@@ -149,7 +226,12 @@ fn app_12_with_roles_an_application_has_exactly_those_and_a_key_of_its_own() {
 #[test]
 fn app_13_an_org_may_want_no_roles_at_registration() {
     let mut world = World::acme();
-    world.ok(Command::EditSettings { org: id("acme"), contact: Field::Keep, least_privilege_registration: Some(true), approval_required: None });
+    world.ok(Command::EditSettings {
+        org: id("acme"),
+        contact: Field::Keep,
+        least_privilege_registration: Some(true),
+        approval_required: None,
+    });
     let done = world.ok(register("crm", None));
     assert!(held(&world, "crm").is_empty() && application(&world, "crm").inert_roles.is_empty());
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/orders"), Reason::PrivilegeMissing);
@@ -160,10 +242,20 @@ fn app_13_an_org_may_want_no_roles_at_registration() {
 fn app_2_the_advanced_privilege_reaches_all_but_four_families() {
     let mut world = World::acme();
     world.ok(register("crm", Some(&["ora.advancedApplicationPrivilege"])));
-    for call in ["GET /ccadmin/v1/products/p1", "POST /ccadmin/v1/extensions", "PUT /ccadmin/v1/promotions/x", "GET /ccadmin/v1/webhooks"] {
+    for call in [
+        "GET /ccadmin/v1/products/p1",
+        "POST /ccadmin/v1/extensions",
+        "PUT /ccadmin/v1/promotions/x",
+        "GET /ccadmin/v1/webhooks",
+    ] {
         assert_eq!(may(&world, "application:crm", call), Reason::PermitPrivilege, "{call}");
     }
-    for call in ["GET /ccadmin/v1/adminRoles", "PUT /ccadmin/v1/adminProfiles/x", "GET /ccadmin/v1/adminAccessRights", "GET /ccadmin/v1/applicationIds?type=extension"] {
+    for call in [
+        "GET /ccadmin/v1/adminRoles",
+        "PUT /ccadmin/v1/adminProfiles/x",
+        "GET /ccadmin/v1/adminAccessRights",
+        "GET /ccadmin/v1/applicationIds?type=extension",
+    ] {
         assert_eq!(may(&world, "application:crm", call), Reason::PrivilegeMissing, "{call}");
     }
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/nothing"), Reason::EndpointUnknown);
@@ -175,11 +267,15 @@ fn app_3_app_4_registrations_are_reached_for_extensions_only() {
     world.ok(register("crm", None));
     world.ok(register("erp", Some(&[])));
     world.ok(register_as("banner", ApplicationType::Extension, Some(&[])));
-    let crm = |call: &str, body: Option<&str>| decision(&world, "application:crm", call, body).reason;
+    let crm =
+        |call: &str, body: Option<&str>| decision(&world, "application:crm", call, body).reason;
     assert_eq!(crm("GET /ccadmin/v1/applicationIds?type=extension", None), Reason::PermitPrivilege);
     assert_eq!(crm("POST /ccadmin/v1/applicationIds", Some("extension")), Reason::PermitPrivilege);
     // The type of the stored object takes precedence over the one in the call.
-    assert_eq!(crm("GET /ccadmin/v1/applicationIds/banner?type=application", Some("application")), Reason::PermitPrivilege);
+    assert_eq!(
+        crm("GET /ccadmin/v1/applicationIds/banner?type=application", Some("application")),
+        Reason::PermitPrivilege
+    );
     for (call, body) in [
         ("GET /ccadmin/v1/applicationIds?type=application", None),
         ("GET /ccadmin/v1/applicationIds", None),
@@ -197,8 +293,14 @@ fn app_3_app_4_registrations_are_reached_for_extensions_only() {
         assert_eq!(crm(call, body), Reason::ForbiddenToApplications, "{call}");
     }
     // This holds whatever else the application has. If it lacks the privilege, that is the reason.
-    assert_eq!(may(&world, "application:erp", "GET /ccadmin/v1/applicationIds?type=extension"), Reason::PrivilegeMissing);
-    assert_eq!(may(&world, "application:erp", "GET /ccadmin/v1/applicationIds?type=application"), Reason::ForbiddenToApplications);
+    assert_eq!(
+        may(&world, "application:erp", "GET /ccadmin/v1/applicationIds?type=extension"),
+        Reason::PrivilegeMissing
+    );
+    assert_eq!(
+        may(&world, "application:erp", "GET /ccadmin/v1/applicationIds?type=application"),
+        Reason::ForbiddenToApplications
+    );
 }
 
 #[test]
@@ -215,7 +317,10 @@ fn app_4_the_type_of_an_application_never_changes() {
         external: Some(true),
     });
     let now = application(&world, "banner");
-    assert_eq!((now.kind, now.source.as_deref(), now.external, now.name.as_str()), (ApplicationType::Extension, Some("the shop"), true, "Banner 2"));
+    assert_eq!(
+        (now.kind, now.source.as_deref(), now.external, now.name.as_str()),
+        (ApplicationType::Extension, Some("the shop"), true, "Banner 2")
+    );
     // An undo doesn't change it either.
     let Command::Revert { of, mut changes } = undo(&row) else { unreachable!("an undoing") };
     if let Some(Object::Application(forged)) = &mut changes[0].after {
@@ -230,16 +335,27 @@ fn app_4_the_type_of_an_application_never_changes() {
 fn app_5_users_hold_predefined_internal_roles_only() {
     let mut world = World::acme();
     world.ok(create_role("Sites", &["endpoint.ccadmin.getSites"]));
-    let bob = UserRow { name: Some(id("Bob")), places: Field::To(vec![bailiwick_policy::place::Place::Org]), ..UserRow::new(id("bob")) };
+    let bob = UserRow {
+        name: Some(id("Bob")),
+        places: Field::To(vec![bailiwick_policy::place::Place::Org]),
+        ..UserRow::new(id("bob"))
+    };
     world.ok(Command::PutUsers { org: id("acme"), mode: PutMode::Create, rows: vec![bob] });
     assert_eq!(may(&world, "user:bob", "GET /ccadmin/v1/orders"), Reason::PrivilegeMissing);
     for role in [DEFAULT_ROLE, "ora.extensionsPrivilege", "endpoint.ccadmin.getSites", "Sites"] {
-        assert_eq!(world.no(user_roles("bob", &["csAgent", role])), RejectionCode::ApplicationOnlyPrivilege, "{role}");
+        assert_eq!(
+            world.no(user_roles("bob", &["csAgent", role])),
+            RejectionCode::ApplicationOnlyPrivilege,
+            "{role}"
+        );
     }
     assert!(who(&world, "user:bob").roles.is_empty(), "a refusal gives none of them");
     world.ok(user_roles("bob", &["CS Agent"]));
     assert_eq!(may(&world, "user:bob", "GET /ccadmin/v1/orders"), Reason::PermitPrivilege);
-    assert_eq!(may(&world, "user:bob", "POST /ccadmin/v1/orders/1/refund"), Reason::PrivilegeMissing);
+    assert_eq!(
+        may(&world, "user:bob", "POST /ccadmin/v1/orders/1/refund"),
+        Reason::PrivilegeMissing
+    );
     let told = who(&world, "user:bob");
     assert_eq!(told.roles[0].rights[0].kind, Some(PrivilegeKind::Internal));
     // UM-2: it holds at their own places, as everything does.
@@ -249,17 +365,29 @@ fn app_5_users_hold_predefined_internal_roles_only() {
     let reads = decision(&world, "user:bob", "GET /ccadmin/v1/orders", None);
     assert_eq!((reads.reason, reads.obligations), (Reason::PermitPrivilege, Obligations::PLACES));
     assert_eq!(may(&world, "user:bob", "PUT /ccadmin/v1/orders/1"), Reason::OutOfScope);
-    let row = UserRow { places: Field::To(vec![bailiwick_policy::place::Place::Org]), ..UserRow::new(id("bob")) };
+    let row = UserRow {
+        places: Field::To(vec![bailiwick_policy::place::Place::Org]),
+        ..UserRow::new(id("bob"))
+    };
     world.ok(Command::PutUsers { org: id("acme"), mode: PutMode::Edit, rows: vec![row] });
     // An internal role permits users what no application may do.
     world.ok(user_roles("bob", &["administrator"]));
-    assert_eq!(may(&world, "user:bob", "GET /ccadmin/v1/applicationIds?type=application"), Reason::PermitPrivilege);
+    assert_eq!(
+        may(&world, "user:bob", "GET /ccadmin/v1/applicationIds?type=application"),
+        Reason::PermitPrivilege
+    );
 }
 
 #[test]
 fn app_10_the_id_of_a_role_is_no_others_name() {
     let mut world = World::acme();
-    let role = |role: &str, name: &str| Command::CreateRole { org: id("acme"), id: id(role), name: id(name), description: "".into(), rights: Vec::new() };
+    let role = |role: &str, name: &str| Command::CreateRole {
+        org: id("acme"),
+        id: id(role),
+        name: id(name),
+        description: "".into(),
+        rights: Vec::new(),
+    };
     world.ok(role("exporter", "Exporter"));
     assert_eq!(world.no(role("Exporter", "Night jobs")), RejectionCode::NameTaken);
     world.ok(role("night", "Night jobs"));
@@ -268,14 +396,20 @@ fn app_10_the_id_of_a_role_is_no_others_name() {
 #[test]
 fn app_6_endpoint_privileges_are_predefined() {
     let mut world = World::acme();
-    let rejection = world.rejection(Command::CreateEndpointPrivilege { org: id("acme"), id: id("endpoint.ccadmin.getSites") });
+    let rejection = world.rejection(Command::CreateEndpointPrivilege {
+        org: id("acme"),
+        id: id("endpoint.ccadmin.getSites"),
+    });
     assert_eq!((rejection.code, rejection.count), (RejectionCode::EndpointPrivilegeReadonly, 8));
     // The org's own endpoints take precedence over those of the platform.
     world.ok(register("crm", None));
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/sites/s1"), Reason::PermitPrivilege);
     world.ok(endpoints(&[("GET", "/ccadmin/v1/sites/{site}", "Store", Class::Data)]));
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/sites/s1"), Reason::NoAccessGroup);
-    assert_eq!(may(&world, "till:north-1/t1", "GET /ccadmin/v1/sites/s1"), Reason::PermitDefaultGroup);
+    assert_eq!(
+        may(&world, "till:north-1/t1", "GET /ccadmin/v1/sites/s1"),
+        Reason::PermitDefaultGroup
+    );
 }
 
 #[test]
@@ -291,13 +425,23 @@ fn app_7_app_8_app_9_an_endpoint_privilege_opens_its_endpoint_and_leaves_out_car
     assert_eq!(calls("application:export").reason, Reason::PermitEndpointPrivilege);
     assert_eq!(calls("application:both").reason, Reason::PermitEndpointPrivilege);
     assert_eq!(calls("application:all").reason, Reason::PermitPrivilege);
-    assert_eq!(may(&world, "application:export", "GET /ccadmin/v1/exportProcess/t1"), Reason::PrivilegeMissing);
+    assert_eq!(
+        may(&world, "application:export", "GET /ccadmin/v1/exportProcess/t1"),
+        Reason::PrivilegeMissing
+    );
     // APP-9: the obligation holds for both kinds of privileges.
     for name in ["application:export", "application:both", "application:all"] {
         assert_eq!(calls(name).obligations, Obligations::OMIT_PCI, "{name}");
     }
-    assert_eq!(decision(&world, "application:all", "GET /ccadmin/v1/orders", None).obligations, Obligations::empty());
-    assert_eq!(decision(&world, "user:ann", "POST /ccadmin/v1/exportProcess", None).obligations, Obligations::empty(), "people see it");
+    assert_eq!(
+        decision(&world, "application:all", "GET /ccadmin/v1/orders", None).obligations,
+        Obligations::empty()
+    );
+    assert_eq!(
+        decision(&world, "user:ann", "POST /ccadmin/v1/exportProcess", None).obligations,
+        Obligations::empty(),
+        "people see it"
+    );
 }
 
 /// Allocates an access group to application `crm` itself.
@@ -318,7 +462,10 @@ fn app_9_an_endpoint_of_the_org_doesnt_bring_card_data_back() {
     let mut world = World::acme();
     world.ok(create_group("Sites", &[("Store", "RW")]));
     world.ok(register("crm", Some(&[])));
-    world.ok(endpoints(&[("GET", "/v2/stores", "Store", Class::Data), ("GET", "/ccadmin/v1/{rest+}", "Store", Class::Data)]));
+    world.ok(endpoints(&[
+        ("GET", "/v2/stores", "Store", Class::Data),
+        ("GET", "/ccadmin/v1/{rest+}", "Store", Class::Data),
+    ]));
     world.ok(own_group(Field::To("Sites".into())));
     let calls = |world: &World, call: &str| {
         let decision = decision(world, "application:crm", call, None);
@@ -326,26 +473,41 @@ fn app_9_an_endpoint_of_the_org_doesnt_bring_card_data_back() {
     };
     for path in ["/ccadmin/v1/sites/{site}", "/ccadmin/v1/sites/main"] {
         world.ok(endpoints(&[("GET", path, "Store", Class::Data)]));
-        assert_eq!(calls(&world, "GET /ccadmin/v1/sites/main"), (Reason::PermitGroup, Obligations::OMIT_PCI), "{path}");
+        assert_eq!(
+            calls(&world, "GET /ccadmin/v1/sites/main"),
+            (Reason::PermitGroup, Obligations::OMIT_PCI),
+            "{path}"
+        );
     }
     for others in ["GET /v2/stores", "GET /ccadmin/v1/other"] {
         assert_eq!(calls(&world, others), (Reason::PermitGroup, Obligations::empty()), "{others}");
     }
     // Not even if everybody may call it.
     let open = |path: &str| EndpointRow { open: Some(true), ..EndpointRow::new("GET", path) };
-    world.ok(put_endpoints(PutMode::Edit, vec![open("/ccadmin/v1/sites/main"), open("/v2/stores")]));
-    for (call, obligations) in [("GET /ccadmin/v1/sites/main", Obligations::OMIT_PCI), ("GET /v2/stores", Obligations::empty())] {
+    world
+        .ok(put_endpoints(PutMode::Edit, vec![open("/ccadmin/v1/sites/main"), open("/v2/stores")]));
+    for (call, obligations) in [
+        ("GET /ccadmin/v1/sites/main", Obligations::OMIT_PCI),
+        ("GET /v2/stores", Obligations::empty()),
+    ] {
         assert_eq!(calls(&world, call), (Reason::PermitOpen, obligations), "{call}");
         let (method, path) = call.split_once(' ').expect("METHOD PATH");
         let request = Request::call("acme", Subject::Application("crm"), method, path);
-        assert_eq!(decide(&Index::build(&world.state), &request).obligations, obligations, "{call}");
+        assert_eq!(
+            decide(&Index::build(&world.state), &request).obligations,
+            obligations,
+            "{call}"
+        );
     }
 }
 
 #[test]
 fn app_10_app_11_custom_roles_hold_rights_of_either_kind() {
     let mut world = World::acme();
-    world.ok(create_role("Mixed", &["ora.extensionsPrivilege", "endpoint.ccadmin.getSite", "endpoint.ccadmin.getSite"]));
+    world.ok(create_role(
+        "Mixed",
+        &["ora.extensionsPrivilege", "endpoint.ccadmin.getSite", "endpoint.ccadmin.getSite"],
+    ));
     world.ok(create_role("Items", &["endpoint.ccadmin.getItemType"]));
     world.ok(register("crm", Some(&["Mixed", "Items"])));
     for (call, reason) in [
@@ -358,14 +520,34 @@ fn app_10_app_11_custom_roles_hold_rights_of_either_kind() {
     }
     // Editing a role reaches everybody who has it.
     world.ok(edit_role("items", Verb::Add, &["endpoint.ccadmin.getSites"]));
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/sites"), Reason::PermitEndpointPrivilege);
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/sites"),
+        Reason::PermitEndpointPrivilege
+    );
     world.ok(edit_role("Items", Verb::Remove, &["endpoint.ccadmin.getItemType"]));
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/itemTypes/i1"), Reason::PrivilegeMissing);
-    world.ok(Command::EditRole { org: id("acme"), role: "Items".into(), name: Some(id("Site list")), description: None, verb: Verb::Add, rights: Vec::new() });
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/itemTypes/i1"),
+        Reason::PrivilegeMissing
+    );
+    world.ok(Command::EditRole {
+        org: id("acme"),
+        role: "Items".into(),
+        name: Some(id("Site list")),
+        description: None,
+        verb: Verb::Add,
+        rights: Vec::new(),
+    });
     let items = world.acme_state().roles.get("Items").expect("the role");
-    assert_eq!((items.name.as_str(), items.rights.len()), ("Site list", 1), "a new name leaves the rights alone");
+    assert_eq!(
+        (items.name.as_str(), items.rights.len()),
+        ("Site list", 1),
+        "a new name leaves the rights alone"
+    );
     // APP-11.
-    assert_eq!(world.no(create_role("Other", &["endpoint.ccadmin.nope"])), RejectionCode::RightUnknown);
+    assert_eq!(
+        world.no(create_role("Other", &["endpoint.ccadmin.nope"])),
+        RejectionCode::RightUnknown
+    );
     assert_eq!(world.no(create_role("Items", &[])), RejectionCode::RoleExists);
     assert_eq!(world.no(create_role(DEFAULT_ROLE, &[])), RejectionCode::RoleExists);
 }
@@ -425,12 +607,26 @@ fn app_17_whoami_tells_what_is_held_and_by_which_way() {
         key: Some(NewKey { id: id("crm-key"), secret: secret(70), lasts_ms: None }),
     });
     let told = who(&world, "application:crm");
-    assert!(matches!(&told.who, Who::Application { keys, .. } if keys.len() == 1 && keys[0].in_force));
-    assert!(told.roles[0].rights.iter().all(|right| right.in_force && right.kind == Some(PrivilegeKind::Endpoint)));
-    let scopes: Vec<(&str, Option<&str>)> =
-        told.scopes.iter().map(|held| (held.scope.as_str(), held.implied_by.as_ref().map(|by| by.as_str()))).collect();
+    assert!(
+        matches!(&told.who, Who::Application { keys, .. } if keys.len() == 1 && keys[0].in_force)
+    );
+    assert!(
+        told.roles[0]
+            .rights
+            .iter()
+            .all(|right| right.in_force && right.kind == Some(PrivilegeKind::Endpoint))
+    );
+    let scopes: Vec<(&str, Option<&str>)> = told
+        .scopes
+        .iter()
+        .map(|held| (held.scope.as_str(), held.implied_by.as_ref().map(|by| by.as_str())))
+        .collect();
     // AC-6, AC-12: included scopes are marked as such.
-    assert!(scopes.contains(&("order.order_manage", None)) && scopes.contains(&("order.order_read", Some("order.order_manage"))), "{scopes:?}");
+    assert!(
+        scopes.contains(&("order.order_manage", None))
+            && scopes.contains(&("order.order_read", Some("order.order_manage"))),
+        "{scopes:?}"
+    );
     assert_eq!(scopes.len(), 4);
     assert_eq!(told.access_group.as_ref().map(|group| group.group.as_str()), Some("POS"));
     assert!(whoami(&world.state, &id("acme"), Subject::Till("north-1/t1")).is_none());
@@ -445,8 +641,14 @@ fn app_18_an_application_is_narrowed_by_a_custom_role_without_the_default() {
     world.ok(roles("crm", Verb::Add, &["Promotions"]));
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/products"), Reason::PermitPrivilege);
     world.ok(roles("crm", Verb::Remove, &[DEFAULT_ROLE]));
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/promotions"), Reason::PermitEndpointPrivilege);
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/products"), Reason::PrivilegeMissing);
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/promotions"),
+        Reason::PermitEndpointPrivilege
+    );
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/products"),
+        Reason::PrivilegeMissing
+    );
 }
 
 #[test]
@@ -455,14 +657,26 @@ fn app_19_rotating_a_key_revokes_the_older_or_lets_them_overlap() {
     world.ok(register("crm", Some(&[])));
     world.ok(rotate("crm", 60, Some(DAY), None));
     world.ok(rotate("crm", 61, Some(366 * DAY), None));
-    let key = |world: &World, name: &str| world.state.credentials.get(name).expect("the key").clone();
+    let key =
+        |world: &World, name: &str| world.state.credentials.get(name).expect("the key").clone();
     assert!(key(&world, "key-60").revoked && !key(&world, "key-61").revoked);
     let warned = world.clone().ok(rotate("crm", 62, None, Some(HOUR))).warnings;
-    assert!(warned.iter().any(|text| text.contains("`--key-lasts 366d`")), "the limit isn't dropped silently: {warned:?}");
+    assert!(
+        warned.iter().any(|text| text.contains("`--key-lasts 366d`")),
+        "the limit isn't dropped silently: {warned:?}"
+    );
     let at = world.ok_row(rotate("crm", 62, None, Some(HOUR))).at;
-    assert_eq!(key(&world, "key-61").bounds.not_after, Some(Tick(at.0 + HOUR)), "it ends when the overlap does");
+    assert_eq!(
+        key(&world, "key-61").bounds.not_after,
+        Some(Tick(at.0 + HOUR)),
+        "it ends when the overlap does"
+    );
     assert_eq!(key(&world, "key-62").bounds.not_after, None);
-    let keys = |world: &World| ["key-60", "key-61", "key-62"].map(|name| bailiwick_policy::view::Viewer::of_credential(&world.state, &id(name)).is_some());
+    let keys = |world: &World| {
+        ["key-60", "key-61", "key-62"].map(|name| {
+            bailiwick_policy::view::Viewer::of_credential(&world.state, &id(name)).is_some()
+        })
+    };
     assert_eq!(keys(&world), [false, true, true]);
     // The overlap never extends an older key that ends earlier.
     world.ok(rotate("crm", 63, None, Some(2 * HOUR)));
@@ -477,7 +691,10 @@ fn app_20_predefined_roles_stay_as_they_are() {
     let mut world = World::acme();
     for role in ["csAgent", "ora.extensionsPrivilege", DEFAULT_ROLE] {
         assert_eq!(world.no(edit_role(role, Verb::Set, &[])), RejectionCode::BuiltinImmutable);
-        assert_eq!(world.no(remove(ObjectId::Role(id("acme"), id(role)))), RejectionCode::BuiltinImmutable);
+        assert_eq!(
+            world.no(remove(ObjectId::Role(id("acme"), id(role)))),
+            RejectionCode::BuiltinImmutable
+        );
     }
 }
 
@@ -549,7 +766,11 @@ fn ag_36_an_application_has_a_group_of_its_own_that_is_not_the_stores() {
     let at = |name: &'static str, call: &str, place: &'static str| {
         let (method, path) = call.split_once(' ').expect("METHOD PATH");
         let context = Context { place: Some(place), ..Context::default() };
-        reference::decide(&world.state, &Request { context, ..Request::call("acme", Subject::Application(name), method, path) }).reason
+        reference::decide(
+            &world.state,
+            &Request { context, ..Request::call("acme", Subject::Application(name), method, path) },
+        )
+        .reason
     };
     // The call is attributed to a till or a store, which must be known and active.
     assert_eq!(at("kiosk", "POST /v2/customers", "till:north-1/t1"), Reason::PermitGroup);
@@ -570,7 +791,10 @@ fn ag_27_a_group_that_an_application_has_is_allocated() {
     world.ok(register("crm", Some(&[])));
     world.ok(own_group(Field::To("Kiosk".into())));
     let rejection = world.rejection(deactivate("Kiosk"));
-    assert_eq!((rejection.code, rejection.examples[0].as_ref()), (RejectionCode::GroupAllocated, "application:crm"));
+    assert_eq!(
+        (rejection.code, rejection.examples[0].as_ref()),
+        (RejectionCode::GroupAllocated, "application:crm")
+    );
     world.ok(own_group(Field::Clear));
     world.ok(deactivate("Kiosk"));
     assert_eq!(world.no(own_group(Field::To("Kiosk".into()))), RejectionCode::GroupInactive);

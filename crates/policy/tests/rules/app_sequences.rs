@@ -15,8 +15,22 @@ use crate::app::*;
 use crate::world::*;
 
 const APPLICATIONS: [&str; 3] = ["crm", "erp", "kiosk"];
-const ROLES: [&str; 7] = ["one", "two", "csAgent", "marketing", "ora.extensionsPrivilege", "ora.advancedApplicationPlusExtensionsRole", "nope"];
-const RIGHTS: [&str; 5] = ["endpoint.ccadmin.getSite", "endpoint.ccadmin.getSites", "ora.extensionsPrivilege", "marketing", "nope"];
+const ROLES: [&str; 7] = [
+    "one",
+    "two",
+    "csAgent",
+    "marketing",
+    "ora.extensionsPrivilege",
+    "ora.advancedApplicationPlusExtensionsRole",
+    "nope",
+];
+const RIGHTS: [&str; 5] = [
+    "endpoint.ccadmin.getSite",
+    "endpoint.ccadmin.getSites",
+    "ora.extensionsPrivilege",
+    "marketing",
+    "nope",
+];
 const STORES: [&str; 3] = ["north-1", "north-2", "south-1"];
 const GROUPS: [&str; 4] = ["POS", "Admin", "Old", "nope"];
 
@@ -29,10 +43,11 @@ enum Step {
 
 fn assigns() -> impl Strategy<Value = Vec<Assign>> {
     let moment = || option::weighted(0.3, (0u64..40).prop_map(|hours| Tick(START + hours * HOUR)));
-    let assign = (select(&ROLES[..]), moment(), moment()).prop_map(|(role, not_before, not_after)| {
-        let bounds = Bounds { not_before, not_after };
-        Assign { bounds, ..Assign::new(role) }
-    });
+    let assign =
+        (select(&ROLES[..]), moment(), moment()).prop_map(|(role, not_before, not_after)| {
+            let bounds = Bounds { not_before, not_after };
+            Assign { bounds, ..Assign::new(role) }
+        });
     vec(assign, 0..3)
 }
 
@@ -44,19 +59,24 @@ fn step() -> impl Strategy<Value = Step> {
     let application = || select(&APPLICATIONS[..]).prop_map(id::<ApplicationId>);
     let rights = || vec(select(&RIGHTS[..]).prop_map(id::<PrivilegeId>), 0..3);
     let group = || select(&GROUPS[..]).prop_map(GroupRef::from);
-    let key = || (60u8..80, option::of(select(&[HOUR, DAY, 3 * DAY][..]))).prop_map(|(byte, lasts_ms)| NewKey { id: id(&format!("key-{byte}")), secret: secret(byte), lasts_ms });
-    let register = (application(), option::of(assigns()), option::of(group()), option::of(key())).prop_map(|(name, roles, group, key)| Command::RegisterApplication {
-        org: id("acme"),
-        name: id(name.as_str()),
-        id: name,
-        kind: ApplicationType::Application,
-        roles,
-        scopes: vec![id("order.order_read")],
-        group,
-        source: None,
-        external: false,
-        key,
-    });
+    let key = || {
+        (60u8..80, option::of(select(&[HOUR, DAY, 3 * DAY][..]))).prop_map(|(byte, lasts_ms)| {
+            NewKey { id: id(&format!("key-{byte}")), secret: secret(byte), lasts_ms }
+        })
+    };
+    let register = (application(), option::of(assigns()), option::of(group()), option::of(key()))
+        .prop_map(|(name, roles, group, key)| Command::RegisterApplication {
+            org: id("acme"),
+            name: id(name.as_str()),
+            id: name,
+            kind: ApplicationType::Application,
+            roles,
+            scopes: vec![id("order.order_read")],
+            group,
+            source: None,
+            external: false,
+            key,
+        });
     let command = prop_oneof![
         2 => (select(&ROLES[..3]), rights()).prop_map(|(role, rights)| create_role(role, &rights.iter().map(|right| right.as_str()).collect::<Vec<_>>())),
         1 => (select(&ROLES[..3]), verb(), rights()).prop_map(|(role, verb, rights)| edit_role(role, verb, &rights.iter().map(|right| right.as_str()).collect::<Vec<_>>())),
@@ -73,7 +93,11 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![8 => command.prop_map(Step::Does), 2 => (0u64..6).prop_map(|hours| Step::Waits(hours * HOUR))]
 }
 
-fn play(world: &mut World, step: &Step, number: u64) -> Option<bailiwick_policy::outcome::AuditRow> {
+fn play(
+    world: &mut World,
+    step: &Step,
+    number: u64,
+) -> Option<bailiwick_policy::outcome::AuditRow> {
     let (actor, command) = match step {
         Step::Does(command) => (operator(), command.clone()),
         Step::Waits(ms) => {
@@ -97,20 +121,36 @@ fn begin() -> World {
 fn holds(state: &State) {
     for org in state.orgs.values() {
         for application in org.applications.values() {
-            let internal = |grant: &RoleGrant| state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal);
+            let internal = |grant: &RoleGrant| {
+                state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal)
+            };
             assert!(!application.roles.iter().any(internal), "APP-5: {application:?}");
-            assert!(application.roles.windows(2).all(|pair| pair[0].role < pair[1].role), "sorted, each once: {application:?}");
+            assert!(
+                application.roles.windows(2).all(|pair| pair[0].role < pair[1].role),
+                "sorted, each once: {application:?}"
+            );
         }
         for user in org.users.values() {
-            let internal = |grant: &RoleGrant| state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal);
+            let internal = |grant: &RoleGrant| {
+                state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal)
+            };
             assert!(user.more().roles.iter().all(internal), "APP-5: {user:?}");
         }
         for running in org.overrides.values() {
             assert!(running.until > state.clock, "what has ended is gone: {running:?}");
-            assert_eq!(org.stores.get(&running.store).and_then(|store| store.group.as_ref()), Some(&running.group));
+            assert_eq!(
+                org.stores.get(&running.store).and_then(|store| store.group.as_ref()),
+                Some(&running.group)
+            );
         }
         for store in org.stores.values() {
-            assert!(store.group.as_ref().is_none_or(|group| org.groups.get(group).is_some_and(|group| group.active)), "AG-18: {store:?}");
+            assert!(
+                store
+                    .group
+                    .as_ref()
+                    .is_none_or(|group| org.groups.get(group).is_some_and(|group| group.active)),
+                "AG-18: {store:?}"
+            );
         }
     }
     // Derived data depends only on the objects, not on the order in which they came.
@@ -119,8 +159,14 @@ fn holds(state: &State) {
     assert_eq!(loaded.moments, state.moments);
     assert_eq!(loaded.clock, state.clock);
     let (a, b) = (loaded.orgs.get("acme").expect("acme"), state.orgs.get("acme").expect("acme"));
-    assert_eq!((&a.role_applications, &a.group_applications, &a.names), (&b.role_applications, &b.group_applications, &b.names));
-    assert_eq!((loaded.by_secret, loaded.by_holder), (state.by_secret.clone(), state.by_holder.clone()));
+    assert_eq!(
+        (&a.role_applications, &a.group_applications, &a.names),
+        (&b.role_applications, &b.group_applications, &b.names)
+    );
+    assert_eq!(
+        (loaded.by_secret, loaded.by_holder),
+        (state.by_secret.clone(), state.by_holder.clone())
+    );
 }
 
 proptest! {

@@ -8,7 +8,9 @@ use bailiwick_policy::access::Class;
 use bailiwick_policy::catalogue;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{ApplicationType, Audience, CredentialKind, Meta, Object, Platform, Scope, UserType};
+use bailiwick_policy::object::{
+    ApplicationType, Audience, CredentialKind, Meta, Object, Platform, Scope, UserType,
+};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::Bounds;
 
@@ -23,7 +25,8 @@ fn commands() -> Vec<(&'static str, Command)> {
     let user = |user: &str| CredentialKind::User { org: org(), user: id(user) };
     let key = CredentialKind::Application { org: org(), application: id("erp") };
     let text = || -> Arc<str> { "".into() };
-    let moved = |store: &str, zone: &str| StoreRow { zone: Field::To(id(zone)), ..store_row(store) };
+    let moved =
+        |store: &str, zone: &str| StoreRow { zone: Field::To(id(zone)), ..store_row(store) };
     let members = |user: &str| Command::AssignMembers {
         org: org(),
         group: "nobody".into(),
@@ -55,12 +58,27 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("import concepts", concepts(&[("outlet", "")])),
         ("import stores", stores(&["late-1"])),
         ("import stores in North", put_stores(PutMode::Create, vec![moved("late-1", "North")])),
-        ("edit stores north-1", put_stores(PutMode::Edit, vec![StoreRow { name: Some(id("N")), ..StoreRow::new(id("north-1")) }])),
-        ("edit stores north-1 to South", put_stores(PutMode::Edit, vec![moved("north-1", "South")])),
+        (
+            "edit stores north-1",
+            put_stores(
+                PutMode::Edit,
+                vec![StoreRow { name: Some(id("N")), ..StoreRow::new(id("north-1")) }],
+            ),
+        ),
+        (
+            "edit stores north-1 to South",
+            put_stores(PutMode::Edit, vec![moved("north-1", "South")]),
+        ),
         ("import tills", tills(&[("north-1", "t2")])),
-        ("resource create", Command::CreateResource { org: org(), id: id("Card"), description: text() }),
+        (
+            "resource create",
+            Command::CreateResource { org: org(), id: id("Card"), description: text() },
+        ),
         ("import endpoints", endpoints(&[("GET", "/v2/cards", "Card", Class::Data)])),
-        ("suspend stores", Command::SetStoresActive { org: org(), stores: vec![id("north-1")], active: false }),
+        (
+            "suspend stores",
+            Command::SetStoresActive { org: org(), stores: vec![id("north-1")], active: false },
+        ),
         ("till move", move_till("north-1", "t9", "north-2")),
         ("till move to South", move_till("north-1", "t9", "south-1")),
         ("remove endpoint", remove(ObjectId::Endpoint(org(), id("GET /v2/stores")))),
@@ -78,8 +96,22 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("allocate north-1", allocate(&["north-1"], Some("Admin"))),
         ("allocate south-1", allocate(&["south-1"], Some("Admin"))),
         ("allocate north-1 south-1", allocate(&["north-1", "south-1"], Some("Admin"))),
-        ("import allocations", Command::PutAllocations { org: org(), rows: vec![AllocationRow { store: id("north-1"), group: Some("Admin".into()) }] }),
-        ("break-glass", Command::BreakGlass { org: org(), stores: vec![id("north-1")], group: "Admin".into(), lasts_ms: 60_000 }),
+        (
+            "import allocations",
+            Command::PutAllocations {
+                org: org(),
+                rows: vec![AllocationRow { store: id("north-1"), group: Some("Admin".into()) }],
+            },
+        ),
+        (
+            "break-glass",
+            Command::BreakGlass {
+                org: org(),
+                stores: vec![id("north-1")],
+                group: "Admin".into(),
+                lasts_ms: 60_000,
+            },
+        ),
         ("credential create gate", credential("acme-gate-2", gate, 77)),
         ("credential create user sam", credential("acme-sam-2", user("sam"), 77)),
         ("credential create operator", credential("operator-2", CredentialKind::Operator, 77)),
@@ -89,21 +121,92 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("undo access-group create", undo(&World::acme().ok_row(create_group("Old", &[])))),
         ("undo allocate north-2", undone()),
         ("cluster remove", Command::RetireNode { node: 4 }),
-        ("cluster restore", Command::RestoreCluster { incarnation: 2, retired_nodes: vec![4], operator: None }),
-        ("create users standard", put_users(PutMode::Create, vec![user_row("new", &["zone:North"])])),
-        ("create users admin", put_users(PutMode::Create, vec![typed(UserType::Admin, user_row("new", &["zone:North"]))])),
-        ("create users in South", put_users(PutMode::Create, vec![user_row("new", &["zone:South"])])),
-        ("edit users sam", put_users(PutMode::Edit, vec![UserRow { name: Some(id("Sam")), ..UserRow::new(id("sam")) }])),
-        ("scope create", Command::CreateScope { org: org(), id: id("acme.more"), description: text(), own: false }),
+        (
+            "cluster restore",
+            Command::RestoreCluster { incarnation: 2, retired_nodes: vec![4], operator: None },
+        ),
+        (
+            "create users standard",
+            put_users(PutMode::Create, vec![user_row("new", &["zone:North"])]),
+        ),
+        (
+            "create users admin",
+            put_users(
+                PutMode::Create,
+                vec![typed(UserType::Admin, user_row("new", &["zone:North"]))],
+            ),
+        ),
+        (
+            "create users in South",
+            put_users(PutMode::Create, vec![user_row("new", &["zone:South"])]),
+        ),
+        (
+            "edit users sam",
+            put_users(
+                PutMode::Edit,
+                vec![UserRow { name: Some(id("Sam")), ..UserRow::new(id("sam")) }],
+            ),
+        ),
+        (
+            "scope create",
+            Command::CreateScope {
+                org: org(),
+                id: id("acme.more"),
+                description: text(),
+                own: false,
+            },
+        ),
         ("entity create", Command::CreateEntity { org: org(), id: id("gift"), name: id("Gift") }),
-        ("access-control create", Command::CreateControl { org: org(), name: id("More"), description: text(), audience: None, scopes: vec![id("order.order_read")] }),
+        (
+            "access-control create",
+            Command::CreateControl {
+                org: org(),
+                name: id("More"),
+                description: text(),
+                audience: None,
+                scopes: vec![id("order.order_read")],
+            },
+        ),
         (
             "access-control edit",
-            Command::EditControl { org: org(), control: control(), name: None, description: None, verb: Verb::Add, scopes: vec![id("order.order_read")], audience: None },
+            Command::EditControl {
+                org: org(),
+                control: control(),
+                name: None,
+                description: None,
+                verb: Verb::Add,
+                scopes: vec![id("order.order_read")],
+                audience: None,
+            },
         ),
-        ("user-group create", Command::CreateUserGroup { org: org(), name: id("More"), description: text(), audience: Audience::Employee }),
-        ("user-group edit", Command::EditUserGroup { org: org(), group: "nobody".into(), name: Some(id("All")), description: None }),
-        ("user-group controls", Command::AssignControls { org: org(), group: "nobody".into(), verb: Verb::Add, controls: vec![Assign::new(CONTROL)], users: Vec::new() }),
+        (
+            "user-group create",
+            Command::CreateUserGroup {
+                org: org(),
+                name: id("More"),
+                description: text(),
+                audience: Audience::Employee,
+            },
+        ),
+        (
+            "user-group edit",
+            Command::EditUserGroup {
+                org: org(),
+                group: "nobody".into(),
+                name: Some(id("All")),
+                description: None,
+            },
+        ),
+        (
+            "user-group controls",
+            Command::AssignControls {
+                org: org(),
+                group: "nobody".into(),
+                verb: Verb::Add,
+                controls: vec![Assign::new(CONTROL)],
+                users: Vec::new(),
+            },
+        ),
         ("user-group members sam", members("sam")),
         ("user-group members adm", members("adm")),
         ("permission-set create", create_set("New", CARE)),
@@ -112,10 +215,40 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("user sets sam care org", give("sam", "care", "org")),
         ("user sets sid care South", give("sid", "care", "zone:South")),
         ("user sets adm care org", give("adm", "care", "org")),
-        ("user roles", Command::AssignUserRoles { org: org(), user: id("sam"), verb: Verb::Add, roles: vec![Assign::new("csAgent")] }),
-        ("role create", Command::CreateRole { org: org(), id: id("mine"), name: id("Mine"), description: text(), rights: Vec::new() }),
-        ("role edit", Command::EditRole { org: org(), role: "own".into(), name: Some(id("Other")), description: None, verb: Verb::Add, rights: Vec::new() }),
-        ("endpoint-privilege create", Command::CreateEndpointPrivilege { org: org(), id: id("endpoint.mine") }),
+        (
+            "user roles",
+            Command::AssignUserRoles {
+                org: org(),
+                user: id("sam"),
+                verb: Verb::Add,
+                roles: vec![Assign::new("csAgent")],
+            },
+        ),
+        (
+            "role create",
+            Command::CreateRole {
+                org: org(),
+                id: id("mine"),
+                name: id("Mine"),
+                description: text(),
+                rights: Vec::new(),
+            },
+        ),
+        (
+            "role edit",
+            Command::EditRole {
+                org: org(),
+                role: "own".into(),
+                name: Some(id("Other")),
+                description: None,
+                verb: Verb::Add,
+                rights: Vec::new(),
+            },
+        ),
+        (
+            "endpoint-privilege create",
+            Command::CreateEndpointPrivilege { org: org(), id: id("endpoint.mine") },
+        ),
         (
             "application register",
             Command::RegisterApplication {
@@ -133,15 +266,52 @@ fn commands() -> Vec<(&'static str, Command)> {
         ),
         (
             "application edit",
-            Command::EditApplication { org: org(), application: id("erp"), name: Some(id("E")), group: Field::Keep, scopes: None, source: Field::Keep, external: None },
+            Command::EditApplication {
+                org: org(),
+                application: id("erp"),
+                name: Some(id("E")),
+                group: Field::Keep,
+                scopes: None,
+                source: Field::Keep,
+                external: None,
+            },
         ),
-        ("application roles", Command::AssignRoles { org: org(), application: id("erp"), verb: Verb::Set, roles: Vec::new() }),
+        (
+            "application roles",
+            Command::AssignRoles {
+                org: org(),
+                application: id("erp"),
+                verb: Verb::Set,
+                roles: Vec::new(),
+            },
+        ),
         (
             "application rotate-key",
-            Command::RotateKey { org: org(), application: id("erp"), key: NewKey { id: id("erp-key-3"), secret: secret(78), lasts_ms: None }, overlap_ms: None },
+            Command::RotateKey {
+                org: org(),
+                application: id("erp"),
+                key: NewKey { id: id("erp-key-3"), secret: secret(78), lasts_ms: None },
+                overlap_ms: None,
+            },
         ),
-        ("org settings", Command::EditSettings { org: org(), contact: Field::To("a@b.example".into()), least_privilege_registration: None, approval_required: None }),
-        ("org settings approval", Command::EditSettings { org: org(), contact: Field::Keep, least_privilege_registration: None, approval_required: Some(true) }),
+        (
+            "org settings",
+            Command::EditSettings {
+                org: org(),
+                contact: Field::To("a@b.example".into()),
+                least_privilege_registration: None,
+                approval_required: None,
+            },
+        ),
+        (
+            "org settings approval",
+            Command::EditSettings {
+                org: org(),
+                contact: Field::Keep,
+                least_privilege_registration: None,
+                approval_required: Some(true),
+            },
+        ),
         ("issuer set", Command::PutIssuer { org: org(), issuer: crate::issuers::issuer("login") }),
         ("issuer remove", Command::RemoveIssuer { org: org(), issuer: id("nope") }),
         ("propose allocate north-1", crate::maker::propose(allocate(&["north-1"], Some("Admin")))),
@@ -178,7 +348,13 @@ fn world() -> World {
     let proposing = crate::maker::propose(allocate(&["north-2"], Some("Admin")));
     let now = world.now;
     assert!(world.execute(&envelope(WAITING, by("acme-sam"), now, proposing)).row.is_some());
-    world.ok(Command::CreateRole { org: id("acme"), id: id("own"), name: id("Own"), description: "".into(), rights: Vec::new() });
+    world.ok(Command::CreateRole {
+        org: id("acme"),
+        id: id("own"),
+        name: id("Own"),
+        description: "".into(),
+        rights: Vec::new(),
+    });
     world
 }
 
@@ -216,13 +392,19 @@ fn verdict(world: &World, credential: &str, command: &Command) -> String {
 #[test]
 fn who_may_run_what() {
     let world = world();
-    let mut table = format!("{:<30}{}\n", "", ACTORS.map(|(name, _)| format!("{name:<28}")).concat().trim_end());
+    let mut table = format!(
+        "{:<30}{}\n",
+        "",
+        ACTORS.map(|(name, _)| format!("{name:<28}")).concat().trim_end()
+    );
     for (label, command) in commands() {
         let verdicts = ACTORS.map(|(name, credential)| match name {
             "grows" => if command.adds_objects() { "grows" } else { "-" }.to_owned(),
             _actor => verdict(&world, credential, &command),
         });
-        table += format!("{label:<30}{}", verdicts.map(|verdict| format!("{verdict:<28}")).concat()).trim_end();
+        table +=
+            format!("{label:<30}{}", verdicts.map(|verdict| format!("{verdict:<28}")).concat())
+                .trim_end();
         table.push('\n');
     }
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/authority.txt");
@@ -238,8 +420,17 @@ fn who_may_run_what() {
 
 /// The change that applying a document makes here: it adds a scope.
 fn applied() -> Vec<bailiwick_policy::outcome::Change> {
-    let scope = Scope { org: id("acme"), id: id("order.applied"), description: "".into(), own: false, meta: Meta::default() };
-    vec![bailiwick_policy::outcome::Change { before: None, after: Some(Object::Scope(scope.into())) }]
+    let scope = Scope {
+        org: id("acme"),
+        id: id("order.applied"),
+        description: "".into(),
+        own: false,
+        meta: Meta::default(),
+    };
+    vec![bailiwick_policy::outcome::Change {
+        before: None,
+        after: Some(Object::Scope(scope.into())),
+    }]
 }
 
 /// Stops the build if a new command isn't in the table above.
@@ -317,13 +508,20 @@ fn another_orgs_existence_does_not_show() {
     let mut world = World::acme();
     let rejections = ["beta", "nobody"].map(|org| world.rejection_as(by("acme-ann"), about(org)));
     assert_eq!(rejections[0].message.replace("beta", "nobody"), *rejections[1].message);
-    let revoked = ["beta-gate", "nobody"].map(|name| world.rejection_as(by("acme-ann"), revoke(name)));
+    let revoked =
+        ["beta-gate", "nobody"].map(|name| world.rejection_as(by("acme-ann"), revoke(name)));
     assert_eq!(revoked[0].message.replace("beta-gate", "nobody"), *revoked[1].message);
     // The reads in the envelope don't reveal it either.
     for (org, revision) in [("beta", 0), ("nobody", 0), ("beta", 7), ("nobody", 7)] {
-        let mut envelope = envelope(request(world.now, 1_000 + revision), by("acme-ann"), world.now, about("acme"));
+        let mut envelope = envelope(
+            request(world.now, 1_000 + revision),
+            by("acme-ann"),
+            world.now,
+            about("acme"),
+        );
         envelope.reads = vec![(ObjectId::Org(id(org)), Revision(revision))];
-        let known = bailiwick_policy::plan::plan(&world.state, &envelope, envelope.proposed_at).is_ok();
+        let known =
+            bailiwick_policy::plan::plan(&world.state, &envelope, envelope.proposed_at).is_ok();
         assert_eq!(known, revision == 0, "{org} at {revision}");
     }
 }
@@ -332,21 +530,44 @@ fn another_orgs_existence_does_not_show() {
 fn an_owner_makes_no_operators_and_no_credentials_of_other_orgs() {
     let mut world = World::acme();
     let beta = CredentialKind::EnforcementPoint { org: id("beta") };
-    assert_eq!(world.rejection_as(by("acme-ann"), credential("x", CredentialKind::Operator, 90)).code, RejectionCode::Forbidden);
-    assert_eq!(world.rejection_as(by("acme-ann"), credential("x", beta, 90)).code, RejectionCode::OrgUnknown);
-    assert_eq!(world.rejection_as(by("acme-ann"), suspend(ObjectId::Cluster)).code, RejectionCode::Forbidden);
-    assert_eq!(world.rejection_as(by("acme-ann"), revoke("operator-1")).code, RejectionCode::CredentialUnknown);
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), credential("x", CredentialKind::Operator, 90)).code,
+        RejectionCode::Forbidden
+    );
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), credential("x", beta, 90)).code,
+        RejectionCode::OrgUnknown
+    );
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), suspend(ObjectId::Cluster)).code,
+        RejectionCode::Forbidden
+    );
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), revoke("operator-1")).code,
+        RejectionCode::CredentialUnknown
+    );
 }
 
 #[test]
 fn a_credential_lets_in_until_it_is_revoked_for_good() {
     let mut world = World::acme();
     world.ok(revoke("acme-ann"));
-    assert_eq!(world.rejection_as(by("acme-ann"), create_group("x", &[])).code, RejectionCode::CredentialRefused);
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), create_group("x", &[])).code,
+        RejectionCode::CredentialRefused
+    );
     assert!(!world.ok(revoke("acme-ann")).changed);
     let kind = || CredentialKind::User { org: id("acme"), user: id("ann") };
-    assert_eq!(world.no(credential("acme-ann", kind(), 91)), RejectionCode::CredentialExists, "ids are never reused");
-    assert_eq!(world.no(credential("acme-ann-2", kind(), 10)), RejectionCode::CredentialExists, "nor are secrets");
+    assert_eq!(
+        world.no(credential("acme-ann", kind(), 91)),
+        RejectionCode::CredentialExists,
+        "ids are never reused"
+    );
+    assert_eq!(
+        world.no(credential("acme-ann-2", kind(), 10)),
+        RejectionCode::CredentialExists,
+        "nor are secrets"
+    );
     world.ok(credential("acme-ann-2", kind(), 91));
     world.ok_as(by("acme-ann-2"), create_group("x", &[]));
 }
@@ -355,10 +576,16 @@ fn a_credential_lets_in_until_it_is_revoked_for_good() {
 fn ones_own_last_way_in_stays() {
     let mut world = World::acme();
     assert_eq!(world.no(revoke("operator-1")), RejectionCode::SelfLockout);
-    assert_eq!(world.rejection_as(by("acme-ann"), revoke("acme-ann")).code, RejectionCode::SelfLockout);
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), revoke("acme-ann")).code,
+        RejectionCode::SelfLockout
+    );
     world.ok(credential("operator-2", CredentialKind::Operator, 92));
     world.ok(revoke("operator-1"));
-    assert_eq!(world.rejection_as(by("operator-2"), revoke("operator-2")).code, RejectionCode::SelfLockout);
+    assert_eq!(
+        world.rejection_as(by("operator-2"), revoke("operator-2")).code,
+        RejectionCode::SelfLockout
+    );
 }
 
 fn with_two_owners() -> World {
@@ -372,19 +599,32 @@ fn um_6_the_last_active_owner_stays_whoever_asks() {
     let mut world = with_two_owners();
     world.ok(suspend(user_id("bob")));
     for actor in [operator(), by("acme-ann")] {
-        assert_eq!(world.rejection_as(actor, suspend(user_id("ann"))).code, RejectionCode::LastOwner);
+        assert_eq!(
+            world.rejection_as(actor, suspend(user_id("ann"))).code,
+            RejectionCode::LastOwner
+        );
     }
     world.ok(resume(user_id("bob")));
     world.ok(suspend(user_id("ann")));
-    assert_eq!(world.no(suspend(user_id("bob"))), RejectionCode::LastOwner, "of two demotions one succeeds");
-    assert_eq!(world.rejection_as(by("acme-ann"), create_group("x", &[])).code, RejectionCode::CredentialRefused);
+    assert_eq!(
+        world.no(suspend(user_id("bob"))),
+        RejectionCode::LastOwner,
+        "of two demotions one succeeds"
+    );
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), create_group("x", &[])).code,
+        RejectionCode::CredentialRefused
+    );
     assert_eq!(world.no(suspend(user_id("nobody"))), RejectionCode::UserUnknown);
 }
 
 #[test]
 fn nobody_suspends_their_own_user() {
     let mut world = with_two_owners();
-    assert_eq!(world.rejection_as(by("acme-ann"), suspend(user_id("ann"))).code, RejectionCode::SelfLockout);
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), suspend(user_id("ann"))).code,
+        RejectionCode::SelfLockout
+    );
     world.ok_as(by("acme-ann"), suspend(user_id("bob")));
 }
 
@@ -393,9 +633,16 @@ fn the_audit_says_who_what_and_in_which_org() {
     let mut world = World::acme();
     let executed = world.try_as(by("acme-ann"), revoke("acme-gate"));
     let row = executed.row.expect("a row");
-    assert_eq!((row.org, &*row.actor_label, &*row.command), (Some(id("acme")), "user:ann", "credential revoke"));
+    assert_eq!(
+        (row.org, &*row.actor_label, &*row.command),
+        (Some(id("acme")), "user:ann", "credential revoke")
+    );
     assert_eq!(row.revision, world.state.revision);
     assert_eq!(row.changes, executed.changes);
-    assert_eq!(world.try_as(operator(), put_stores(PutMode::Import, vec![store_row("north-1")])).row, None, "no change, no row");
+    assert_eq!(
+        world.try_as(operator(), put_stores(PutMode::Import, vec![store_row("north-1")])).row,
+        None,
+        "no change, no row"
+    );
     assert_eq!(world.try_as(operator(), init()).row, None);
 }

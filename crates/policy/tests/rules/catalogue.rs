@@ -18,7 +18,11 @@ fn ag_7_a_resource_is_data_and_not_a_path() {
     let mut world = World::acme();
     assert_eq!(world.check("till:north-1/t1 GET /v2/stores"), Reason::PermitDefaultGroup);
     world.ok(endpoints(&[("GET", "/v2/stores", "Webhooks", Class::Data)]));
-    assert_eq!(world.check("till:north-1/t1 GET /v2/stores"), Reason::ResourceNone, "moved to another resource, same path");
+    assert_eq!(
+        world.check("till:north-1/t1 GET /v2/stores"),
+        Reason::ResourceNone,
+        "moved to another resource, same path"
+    );
     let moved = &world.acme_state().endpoints["GET /v2/stores"];
     assert_eq!((moved.class, moved.level), (Class::Data, Level::Read));
 }
@@ -39,11 +43,15 @@ fn ag_7_class_is_data_unless_set_and_the_two_are_judged_apart() {
 fn ag_7_a_row_keeps_what_it_leaves_out() {
     let mut world = World::acme();
     world.ok(endpoint_of_level("POST", "/v2/customers/search", "Customer", Level::Read));
-    let named = EndpointRow { name: Field::To(id("Search")), ..endpoint_row("POST", "/v2/customers/search", "") };
+    let named = EndpointRow {
+        name: Field::To(id("Search")),
+        ..endpoint_row("POST", "/v2/customers/search", "")
+    };
     world.ok(put_endpoints(PutMode::Edit, vec![named]));
     let found = &world.acme_state().endpoints["POST /v2/customers/search"];
     assert_eq!((found.level, found.resource.as_ref()), (Level::Read, Some(&id("Customer"))));
-    let cleared = EndpointRow { resource: Field::Clear, ..endpoint_row("POST", "/v2/customers/search", "") };
+    let cleared =
+        EndpointRow { resource: Field::Clear, ..endpoint_row("POST", "/v2/customers/search", "") };
     world.ok(put_endpoints(PutMode::Edit, vec![cleared]));
     assert_eq!(world.check("till:north-1/t1 POST /v2/customers/search"), Reason::EndpointUnmapped);
 }
@@ -51,7 +59,9 @@ fn ag_7_a_row_keeps_what_it_leaves_out() {
 #[test]
 fn ag_40_an_import_makes_resources_and_a_put_refuses_unknown_ones() {
     let mut world = World::acme();
-    let rows = || vec![endpoint_row("GET", "/v2/cards", "Card"), endpoint_row("POST", "/v2/cards", "Card")];
+    let rows = || {
+        vec![endpoint_row("GET", "/v2/cards", "Card"), endpoint_row("POST", "/v2/cards", "Card")]
+    };
     assert_eq!(world.no(put_endpoints(PutMode::Create, rows())), RejectionCode::ResourceUnknown);
     let executed = world.try_as(operator(), put_endpoints(PutMode::Import, rows()));
     assert_eq!(executed.changes.len(), 3, "one resource and two endpoints");
@@ -63,12 +73,16 @@ fn ag_40_one_template_under_other_names_is_one_endpoint() {
     let mut world = World::acme();
     let rows = vec![
         endpoint_row("get", "v2//cards/{id}?full={x}", "Card"),
-        EndpointRow { name: Field::To(id("Card")), ..endpoint_row("GET", "/v2/cards/{cardId}/", "Card") },
+        EndpointRow {
+            name: Field::To(id("Card")),
+            ..endpoint_row("GET", "/v2/cards/{cardId}/", "Card")
+        },
     ];
     let executed = world.try_as(operator(), put_endpoints(PutMode::Import, rows));
     assert_eq!(executed.changes.len(), 2, "{:?}", executed.outcome);
     assert_eq!(&*world.acme_state().endpoints["GET /v2/cards/{}"].template, "/v2/cards/{id}");
-    let differing = vec![endpoint_row("GET", "/v2/a/{b}", "Card"), endpoint_row("GET", "/v2/a/{c}", "Points")];
+    let differing =
+        vec![endpoint_row("GET", "/v2/a/{b}", "Card"), endpoint_row("GET", "/v2/a/{c}", "Points")];
     assert_eq!(world.no(put_endpoints(PutMode::Import, differing)), RejectionCode::KeyRepeated);
 }
 
@@ -91,12 +105,16 @@ fn ag_40_every_fault_of_a_file_is_named_and_nothing_is_applied() {
         endpoint_row("GET", "/v2/fine", "Customer"),
     ];
     let command = put_endpoints(PutMode::Import, rows);
-    let found: Vec<_> = faults(&world.state, &command).into_iter().map(|f| (f.row, f.column, f.code)).collect();
-    assert_eq!(found, [
-        (1, "method", RejectionCode::EndpointInvalid),
-        (2, "path", RejectionCode::EndpointInvalid),
-        (3, "path", RejectionCode::KeyRepeated),
-    ]);
+    let found: Vec<_> =
+        faults(&world.state, &command).into_iter().map(|f| (f.row, f.column, f.code)).collect();
+    assert_eq!(
+        found,
+        [
+            (1, "method", RejectionCode::EndpointInvalid),
+            (2, "path", RejectionCode::EndpointInvalid),
+            (3, "path", RejectionCode::KeyRepeated),
+        ]
+    );
     let rejection = world.rejection(command);
     assert_eq!((rejection.code, rejection.count), (RejectionCode::EndpointInvalid, 3));
     assert!(!world.acme_state().endpoints.contains_key("GET /v2/fine"));
@@ -112,7 +130,8 @@ fn ag_40_a_word_for_several_methods_and_a_path_with_its_server_are_faults() {
         ("GET", "https://shop.example/v2/orders", "write the path without the server"),
     ] {
         for mode in [PutMode::Import, PutMode::Create] {
-            let rejection = world.rejection(put_endpoints(mode, vec![endpoint_row(method, path, "Customer")]));
+            let rejection =
+                world.rejection(put_endpoints(mode, vec![endpoint_row(method, path, "Customer")]));
             assert_eq!(rejection.code, RejectionCode::EndpointInvalid);
             assert!(rejection.message.starts_with(told), "{rejection}");
         }
@@ -131,13 +150,20 @@ fn a_resource_goes_when_nothing_belongs_to_it() {
     assert_eq!(world.check("till:north-1/t1 GET /v2/customers"), Reason::EndpointUnknown);
     world.ok(remove(customer()));
     assert_eq!(world.no(remove(customer())), RejectionCode::ResourceUnknown);
-    world.ok(Command::CreateResource { org: id("acme"), id: id("Customer"), description: "back".into() });
+    world.ok(Command::CreateResource {
+        org: id("acme"),
+        id: id("Customer"),
+        description: "back".into(),
+    });
 }
 
 #[test]
 fn resource_names_are_told_apart_by_case() {
     let mut world = World::acme();
-    world.ok(endpoints(&[("GET", "/g", "User groups", Class::Data), ("POST", "/g", "User Groups", Class::Data)]));
+    world.ok(endpoints(&[
+        ("GET", "/g", "User groups", Class::Data),
+        ("POST", "/g", "User Groups", Class::Data),
+    ]));
     world.ok(create_group("Half", &[("User groups", "RW")]));
     world.ok(allocate(&["north-1"], Some("Half")));
     assert_eq!(world.check("till:north-1/t1 GET /g"), Reason::PermitGroup);
@@ -148,14 +174,24 @@ fn resource_names_are_told_apart_by_case() {
 #[test]
 fn ag_10_whoever_creates_a_resource_learns_which_access_groups_open_it_already() {
     let mut world = World::acme();
-    let create = || Command::CreateResource { org: id("acme"), id: id("Refund"), description: "".into() };
+    let create =
+        || Command::CreateResource { org: id("acme"), id: id("Refund"), description: "".into() };
     assert!(world.ok(create()).warnings.is_empty());
     world.ok(create_group("Kiosk", &[("Refund", "W"), ("Customer", "R")]));
     world.ok(create_group("Night", &[("Refund", "R")]));
     world.ok(remove(ObjectId::Resource(id("acme"), id("Refund"))));
-    let import = put_endpoints(PutMode::Import, vec![endpoint_row("POST", "/v2/refunds", "Refund"), endpoint_row("GET", "/v2/cards", "Card")]);
+    let import = put_endpoints(
+        PutMode::Import,
+        vec![
+            endpoint_row("POST", "/v2/refunds", "Refund"),
+            endpoint_row("GET", "/v2/cards", "Card"),
+        ],
+    );
     for command in [create(), import] {
         let warned = world.clone().ok(command).warnings;
-        assert!(matches!(&warned[..], [one] if one.contains("`Refund` already") && one.ends_with("`Kiosk`, `Night`")), "{warned:?}");
+        assert!(
+            matches!(&warned[..], [one] if one.contains("`Refund` already") && one.ends_with("`Kiosk`, `Night`")),
+            "{warned:?}"
+        );
     }
 }

@@ -11,7 +11,10 @@ use proptest::prelude::*;
 
 use crate::people::{people, zoned};
 use crate::sequences::{play, steps, world};
-use crate::world::{World, create_org, endpoint_row, id, move_till, operator, put_endpoints, store_id, suspend, tills, undo};
+use crate::world::{
+    World, create_org, endpoint_row, id, move_till, operator, put_endpoints, store_id, suspend,
+    tills, undo,
+};
 
 pub fn acme(state: &State) -> &OrgState {
     state.orgs.get("acme").expect("acme")
@@ -19,7 +22,9 @@ pub fn acme(state: &State) -> &OrgState {
 
 /// An org's objects without times and authors, as the content hash has them.
 pub fn content(state: &State) -> Vec<Object> {
-    let of_acme = state.objects().filter(|object| object.id().org().is_some_and(|org| org.as_str() == "acme"));
+    let of_acme = state
+        .objects()
+        .filter(|object| object.id().org().is_some_and(|org| org.as_str() == "acme"));
     let kept = of_acme.filter(|object| !matches!(object, Object::Retired(_)));
     kept.map(|mut object| {
         *object.meta_mut() = Meta::default();
@@ -29,7 +34,10 @@ pub fn content(state: &State) -> Vec<Object> {
 }
 
 pub fn difference(state: &State, document: &Document, prune: bool) -> Command {
-    Command::Apply { org: id("acme"), changes: document.changes(state, acme(state), prune).expect("a good document") }
+    Command::Apply {
+        org: id("acme"),
+        changes: document.changes(state, acme(state), prune).expect("a good document"),
+    }
 }
 
 /// A cluster that has only acme and its first owner.
@@ -65,15 +73,26 @@ proptest! {
 fn people_and_bundles_are_in_it_and_what_lets_in_is_not() {
     let lived = people();
     let document = Document::of(acme(&lived.state));
-    assert!(document.users.len() > 3 && !document.permission_sets.is_empty() && !document.applications.is_empty());
+    assert!(
+        document.users.len() > 3
+            && !document.permission_sets.is_empty()
+            && !document.applications.is_empty()
+    );
     let mut fresh = bare(&lived.state);
     let command = difference(&fresh.state, &document, true);
     fresh.ok(command);
     assert_eq!(content(&fresh.state), content(&lived.state));
-    let people = |state: &State| state.credentials.values().filter(|credential| credential.kind.org().is_some()).count();
+    let people = |state: &State| {
+        state.credentials.values().filter(|credential| credential.kind.org().is_some()).count()
+    };
     assert_eq!(people(&fresh.state), 0, "no credential comes with a document");
     // Nothing is left to change.
-    assert!(document.changes(&fresh.state, acme(&fresh.state), true).expect("a good document").is_empty());
+    assert!(
+        document
+            .changes(&fresh.state, acme(&fresh.state), true)
+            .expect("a good document")
+            .is_empty()
+    );
 }
 
 #[test]
@@ -102,10 +121,29 @@ fn applying_is_judged_as_a_command_is() {
         let command = difference(&world.state, &document, false);
         world.rejection_as(operator(), command).code
     };
-    assert_eq!(refused(&|document| document.stores.get_mut("north-1").expect("a store").zone = Some(id("Nowhere"))), RejectionCode::ZoneUnknown);
-    assert_eq!(refused(&|document| document.zones.values_mut().for_each(|zone| zone.parent = Some(id("nowhere")))), RejectionCode::ZoneUnknown);
-    assert_eq!(refused(&|document| document.org.iter_mut().for_each(|org| org.default_group = Some(id("Nobody")))), RejectionCode::GroupUnknown);
-    assert_eq!(refused(&|document| document.users.values_mut().for_each(|user| user.suspended = true)), RejectionCode::LastOwner);
+    assert_eq!(
+        refused(&|document| document.stores.get_mut("north-1").expect("a store").zone =
+            Some(id("Nowhere"))),
+        RejectionCode::ZoneUnknown
+    );
+    assert_eq!(
+        refused(&|document| document
+            .zones
+            .values_mut()
+            .for_each(|zone| zone.parent = Some(id("nowhere")))),
+        RejectionCode::ZoneUnknown
+    );
+    assert_eq!(
+        refused(&|document| document
+            .org
+            .iter_mut()
+            .for_each(|org| org.default_group = Some(id("Nobody")))),
+        RejectionCode::GroupUnknown
+    );
+    assert_eq!(
+        refused(&|document| document.users.values_mut().for_each(|user| user.suspended = true)),
+        RejectionCode::LastOwner
+    );
     // The objects have changed since the difference was computed.
     let mut late = world.clone();
     let mut document = Document::of(acme(&late.state));
@@ -135,11 +173,24 @@ fn made_anew(lived: &State) -> World {
 #[test]
 fn ac_18_an_endpoint_that_is_about_no_instance_stays_so_though_its_template_has_a_parameter() {
     let mut world = World::acme();
-    let about = |path: &str, instance: bool| EndpointRow { instance: Some(instance), ..endpoint_row("GET", path, "Points") };
-    world.ok(put_endpoints(PutMode::Import, vec![about("/v2/points/{id}", false), about("/v2/points", true), about("/v2/tiers/{id}", true)]));
+    let about = |path: &str, instance: bool| EndpointRow {
+        instance: Some(instance),
+        ..endpoint_row("GET", path, "Points")
+    };
+    world.ok(put_endpoints(
+        PutMode::Import,
+        vec![
+            about("/v2/points/{id}", false),
+            about("/v2/points", true),
+            about("/v2/tiers/{id}", true),
+        ],
+    ));
     let document = Document::of(acme(&world.state));
     let said = |endpoint: &str| document.endpoints[endpoint].instance;
-    assert_eq!([said("GET /v2/points/{id}"), said("GET /v2/points"), said("GET /v2/tiers/{id}")], [Some(false), Some(true), None]);
+    assert_eq!(
+        [said("GET /v2/points/{id}"), said("GET /v2/points"), said("GET /v2/tiers/{id}")],
+        [Some(false), Some(true), None]
+    );
     made_anew(&world.state);
 }
 
@@ -147,24 +198,40 @@ fn ac_18_an_endpoint_that_is_about_no_instance_stays_so_though_its_template_has_
 fn switches_that_are_all_as_they_come_are_no_record_however_they_got_there() {
     let mut world = World::acme();
     let before = content(&world.state);
-    let edit = |contact: Field<std::sync::Arc<str>>, least| Command::EditSettings { org: id("acme"), contact, least_privilege_registration: least, approval_required: None };
+    let edit = |contact: Field<std::sync::Arc<str>>, least| Command::EditSettings {
+        org: id("acme"),
+        contact,
+        least_privilege_registration: least,
+        approval_required: None,
+    };
     let row = world.ok_row(edit(Field::To("desk@acme.example".into()), Some(true)));
     made_anew(&world.state);
     // By a file without these settings.
     let mut document = Document::of(acme(&world.state));
-    document.org.iter_mut().for_each(|org| (org.contact, org.least_privilege_registration) = (None, false));
+    document
+        .org
+        .iter_mut()
+        .for_each(|org| (org.contact, org.least_privilege_registration) = (None, false));
     let command = difference(&world.state, &document, false);
     let applied = world.ok_row(command);
     assert_eq!(content(&world.state), before);
     world.ok(undo(&applied));
-    assert!(acme(&world.state).settings.as_ref().is_some_and(|settings| settings.least_privilege_registration));
+    assert!(
+        acme(&world.state)
+            .settings
+            .as_ref()
+            .is_some_and(|settings| settings.least_privilege_registration)
+    );
     // By an undo, and by an edit.
     world.ok(undo(&row));
     assert_eq!(content(&world.state), before);
     assert!(!world.ok(edit(Field::Clear, Some(false))).changed);
     // By changes that were made up, and are no difference between documents.
     let blank = Settings::blank(id("acme"), Meta::default());
-    let put = bailiwick_policy::outcome::Change { before: None, after: Some(Object::Settings(blank.into())) };
+    let put = bailiwick_policy::outcome::Change {
+        before: None,
+        after: Some(Object::Settings(blank.into())),
+    };
     assert!(!world.ok(Command::Apply { org: id("acme"), changes: vec![put] }).changed);
     assert_eq!(content(&world.state), before);
 }
@@ -172,11 +239,21 @@ fn switches_that_are_all_as_they_come_are_no_record_however_they_got_there() {
 #[test]
 fn a_document_that_says_nothing_of_the_org_leaves_its_default_and_its_switches() {
     let mut world = World::acme();
-    world.ok(Command::EditSettings { org: id("acme"), contact: Field::To("desk@acme.example".into()), least_privilege_registration: None, approval_required: None });
+    world.ok(Command::EditSettings {
+        org: id("acme"),
+        contact: Field::To("desk@acme.example".into()),
+        least_privilege_registration: None,
+        approval_required: None,
+    });
     let before = content(&world.state);
     for prune in [false, true] {
         let document = Document { org: None, ..Document::of(acme(&world.state)) };
-        assert!(document.changes(&world.state, acme(&world.state), prune).expect("a good document").is_empty());
+        assert!(
+            document
+                .changes(&world.state, acme(&world.state), prune)
+                .expect("a good document")
+                .is_empty()
+        );
     }
     let one_thing = Document { entities: [(id("gift"), id("Gift"))].into(), ..Document::default() };
     let command = difference(&world.state, &one_thing, false);

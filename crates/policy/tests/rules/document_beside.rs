@@ -18,14 +18,25 @@ use crate::world::*;
 pub fn burning() -> World {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "R")]));
-    world.ok(Command::Allocate { org: id("acme"), stores: vec![id("north-1")], tills: Vec::new(), group: Some("Kiosk".into()), observe: true });
+    world.ok(Command::Allocate {
+        org: id("acme"),
+        stores: vec![id("north-1")],
+        tills: Vec::new(),
+        group: Some("Kiosk".into()),
+        observe: true,
+    });
     break_for_an_hour(&mut world);
     world
 }
 
 fn break_for_an_hour(world: &mut World) {
     world.now += 1_000;
-    let mut envelope = envelope(request(world.now, 700), operator(), world.now, break_glass(&["north-1", "south-1"], "Admin", HOUR));
+    let mut envelope = envelope(
+        request(world.now, 700),
+        operator(),
+        world.now,
+        break_glass(&["north-1", "south-1"], "Admin", HOUR),
+    );
     envelope.reason = Some("the till burns".into());
     assert!(matches!(world.execute(&envelope).outcome, Outcome::Committed { changed: true, .. }));
 }
@@ -57,7 +68,10 @@ fn an_undo_ends_break_glass_as_an_allocation_does() {
 fn a_document_has_what_lies_beneath_break_glass() {
     let world = burning();
     let document = Document::of(acme(&world.state));
-    assert_eq!((document.stores["north-1"].group.as_ref(), document.stores["north-1"].observe), (Some(&id("kiosk")), true));
+    assert_eq!(
+        (document.stores["north-1"].group.as_ref(), document.stores["north-1"].observe),
+        (Some(&id("kiosk")), true)
+    );
     assert_eq!(document.stores["south-1"].group, None);
     let ended = later(&world);
     assert_eq!(Document::of(acme(&ended.state)), document, "while it runs and when it has ended");
@@ -75,7 +89,9 @@ fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it(
         let mut document = Document::of(acme(&world.state));
         change(&mut document);
         for _again in 0..2 {
-            let Command::Apply { org, changes } = difference(&world.state, &document, true) else { unreachable!("it is no other") };
+            let Command::Apply { org, changes } = difference(&world.state, &document, true) else {
+                unreachable!("it is no other")
+            };
             if !changes.is_empty() {
                 world.ok(Command::Apply { org, changes });
             }
@@ -86,21 +102,34 @@ fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it(
     let left = said(&|_| {});
     assert_eq!(left.state.revision, world.state.revision, "nothing to change");
     // An edit of another field of a store with break-glass.
-    let renamed = said(&|document| document.stores.get_mut("north-1").expect("a store").name = id("First"));
-    assert_eq!((renamed.acme_state().overrides.len(), renamed.store("north-1").group.as_ref()), (2, Some(&id("Admin"))));
-    assert_eq!((later(&renamed).store("north-1").group.clone(), later(&renamed).store("north-1").observe), (Some(id("kiosk")), true));
+    let renamed =
+        said(&|document| document.stores.get_mut("north-1").expect("a store").name = id("First"));
+    assert_eq!(
+        (renamed.acme_state().overrides.len(), renamed.store("north-1").group.as_ref()),
+        (2, Some(&id("Admin")))
+    );
+    assert_eq!(
+        (later(&renamed).store("north-1").group.clone(), later(&renamed).store("north-1").observe),
+        (Some(id("kiosk")), true)
+    );
     // An allocation of another group, and one of the group that break-glass gives.
     for group in ["Instore", "Admin"] {
         let given = said(&|document| {
             let north = document.stores.get_mut("north-1").expect("a store");
             (north.group, north.observe) = (Some(id(group)), false);
         });
-        assert_eq!(given.acme_state().overrides.keys().map(StoreCode::as_str).collect::<Vec<_>>(), ["south-1"]);
+        assert_eq!(
+            given.acme_state().overrides.keys().map(StoreCode::as_str).collect::<Vec<_>>(),
+            ["south-1"]
+        );
         assert_eq!(later(&given).store("north-1").group, Some(id(group)));
     }
     // A store that is removed.
     let gone = said(&|document| drop(document.stores.remove("south-1")));
-    assert_eq!(gone.acme_state().overrides.keys().map(StoreCode::as_str).collect::<Vec<_>>(), ["north-1"]);
+    assert_eq!(
+        gone.acme_state().overrides.keys().map(StoreCode::as_str).collect::<Vec<_>>(),
+        ["north-1"]
+    );
 }
 
 /// Returns whether a credential is accepted.
@@ -125,7 +154,10 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
     let command = difference(&world.state, &document, true);
     let told = world.clone().ok(command.clone()).warnings;
     assert_eq!(told.len(), 1, "{told:?}");
-    assert!(told[0].contains("no undo brings back") && told[0].ends_with("revoked: `key-61`"), "{told:?}");
+    assert!(
+        told[0].contains("no undo brings back") && told[0].ends_with("revoked: `key-61`"),
+        "{told:?}"
+    );
     let row = world.ok_row(command);
     assert!(lets_in(&world, "key-60") && !lets_in(&world, "key-61"));
     assert_eq!(world.no(register("erp", None)), RejectionCode::IdRetired);
@@ -134,7 +166,10 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
     let mut fresh = bare(&world.state);
     let command = difference(&fresh.state, &document, true);
     let told = fresh.ok(command).warnings;
-    assert!(told.iter().any(|line| line.contains("rotate-key") && line.ends_with("`crm`")), "{told:?}");
+    assert!(
+        told.iter().any(|line| line.contains("rotate-key") && line.ends_with("`crm`")),
+        "{told:?}"
+    );
 }
 
 #[test]
@@ -152,7 +187,10 @@ fn users_that_a_file_prunes_are_let_in_no_longer_and_whoever_applies_it_stays() 
     (sam.user_type, sam.permission_sets) = (UserType::Owner, Vec::new());
     document.users.remove("ann");
     let command = difference(&world.state, &document, true);
-    assert_eq!(world.rejection_as(by("acme-ann"), command.clone()).code, RejectionCode::SelfLockout);
+    assert_eq!(
+        world.rejection_as(by("acme-ann"), command.clone()).code,
+        RejectionCode::SelfLockout
+    );
     world.ok(command);
     assert!(!lets_in(&world, "acme-ann") && !world.acme_state().users.contains_key("ann"));
 }
@@ -170,18 +208,31 @@ fn ag_37_a_store_that_a_file_prunes_together_with_a_user_comes_back_by_an_undo_w
     let row = world.ok_row(command);
     assert_eq!(world.no(stores(&["north-9"])), RejectionCode::IdRetired);
     let told = world.ok(undo(&row)).warnings;
-    assert!(told.iter().any(|line| line.contains("doesn't come back") && line.ends_with("`application:erp`, `user:sid`")), "{told:?}");
+    assert!(
+        told.iter().any(|line| line.contains("doesn't come back")
+            && line.ends_with("`application:erp`, `user:sid`")),
+        "{told:?}"
+    );
     let org = world.acme_state();
-    assert!(org.stores.contains_key("north-9") && !org.users.contains_key("sid") && !org.applications.contains_key("erp"));
+    assert!(
+        org.stores.contains_key("north-9")
+            && !org.users.contains_key("sid")
+            && !org.applications.contains_key("erp")
+    );
     assert!(!lets_in(&world, "acme-sid") && !lets_in(&world, "erp-key"));
-    assert_eq!(world.no(put_users(PutMode::Create, vec![user_row("sid", &["org"])])), RejectionCode::IdRetired);
+    assert_eq!(
+        world.no(put_users(PutMode::Create, vec![user_row("sid", &["org"])])),
+        RejectionCode::IdRetired
+    );
 }
 
 #[test]
 fn um_1_the_creation_of_a_user_is_undone_once_nothing_lets_them_in_and_their_id_is_retired() {
     let mut world = people();
     let before = content(&world.state);
-    let new = |world: &mut World, user: &str| world.ok_row(put_users(PutMode::Create, vec![user_row(user, &["org"])]));
+    let new = |world: &mut World, user: &str| {
+        world.ok_row(put_users(PutMode::Create, vec![user_row(user, &["org"])]))
+    };
     let row = new(&mut world, "new");
     // What the user was given must be taken back first.
     let given = world.ok_row(give("new", "Care", "zone:South"));
@@ -189,7 +240,10 @@ fn um_1_the_creation_of_a_user_is_undone_once_nothing_lets_them_in_and_their_id_
     world.ok(undo(&given));
     let undone = world.ok_row(undo(&row));
     assert_eq!(content(&world.state), before);
-    assert_eq!(world.no(put_users(PutMode::Import, vec![user_row("new", &["org"])])), RejectionCode::IdRetired);
+    assert_eq!(
+        world.no(put_users(PutMode::Import, vec![user_row("new", &["org"])])),
+        RejectionCode::IdRetired
+    );
     let rejection = world.rejection(undo(&undone));
     assert_eq!(rejection.code, RejectionCode::NotUndoable);
     assert!(rejection.message.contains("doesn't come back"), "{rejection}");
@@ -199,7 +253,10 @@ fn um_1_the_creation_of_a_user_is_undone_once_nothing_lets_them_in_and_their_id_
     let kind = CredentialKind::User { org: id("acme"), user: id("next") };
     world.ok(credential("acme-next", kind, 71));
     let rejection = world.rejection(undo(&row));
-    assert_eq!((rejection.code, &*rejection.examples[0]), (RejectionCode::NotUndoable, "acme-next"));
+    assert_eq!(
+        (rejection.code, &*rejection.examples[0]),
+        (RejectionCode::NotUndoable, "acme-next")
+    );
     world.ok(revoke("acme-next"));
     world.ok(invite("next", "next-code", 72, HOUR));
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable);
@@ -239,7 +296,10 @@ fn ag_37_the_creation_of_a_place_that_somebody_is_assigned_at_is_not_undone() {
 #[test]
 fn a_store_that_was_removed_during_break_glass_comes_back_with_the_group_of_before() {
     let mut world = burning();
-    let removed = world.ok_row(Command::Remove { target: ObjectId::Store(id("acme"), id("north-1")), force: true });
+    let removed = world.ok_row(Command::Remove {
+        target: ObjectId::Store(id("acme"), id("north-1")),
+        force: true,
+    });
     world.ok(undo(&removed));
     let store = world.store("north-1");
     assert_eq!((store.group.clone(), store.observe), (Some(id("kiosk")), true));

@@ -19,8 +19,13 @@ fn read(world: &World, file: &Value) -> Result<Vec<Change>, BadDocument> {
 }
 
 fn read_pruning(world: &World, file: &Value, prune: bool) -> Result<Vec<Change>, BadDocument> {
-    let file: PolicyFile = serde_json::from_value(file.clone()).unwrap_or_else(|why| unreachable!("{why}: {file}"));
-    Document::from_file(file, acme(&world.state), prune)?.changes(&world.state, acme(&world.state), prune)
+    let file: PolicyFile =
+        serde_json::from_value(file.clone()).unwrap_or_else(|why| unreachable!("{why}: {file}"));
+    Document::from_file(file, acme(&world.state), prune)?.changes(
+        &world.state,
+        acme(&world.state),
+        prune,
+    )
 }
 
 /// Applies a file twice, and asserts that the second time changes nothing. Returns the changed objects.
@@ -46,7 +51,12 @@ fn an_org_with_a_name_and_no_more_gets_a_new_name_and_nothing_else() {
     world.ok(default(Some("POS")));
     world.ok(put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("eve", &["org"]))]));
     let contact = Field::To("desk@acme.example".into());
-    world.ok(Command::EditSettings { org: id("acme"), contact, least_privilege_registration: Some(true), approval_required: None });
+    world.ok(Command::EditSettings {
+        org: id("acme"),
+        contact,
+        least_privilege_registration: Some(true),
+        approval_required: None,
+    });
     let before = Document::of(acme(&world.state));
     assert_eq!(apply(&mut world, json!({"org": {"name": "Harbour and Field"}})), ["org:acme"]);
     let mut after = Document::of(acme(&world.state));
@@ -71,17 +81,27 @@ fn correcting_the_name_of_a_suspended_user_leaves_them_suspended_with_all_they_h
 fn ac_13_other_spellings_of_scopes_are_understood_in_every_field_that_has_scopes() {
     let mut world = World::acme();
     let said = json!(["warranty.warranty_read_own", "warranty.warranty_manage_own"]);
-    apply(&mut world, json!({
-        "entities": {"warranty": "Warranty"},
-        "access-controls": {"own-warranties": {"name": "Own warranties", "scopes": said}},
-        "endpoints": {"GET /v2/warranties": {"scopes": said}},
-        "applications": {"desk": {"name": "Desk", "type": "application", "scopes": said}},
-    }));
+    apply(
+        &mut world,
+        json!({
+            "entities": {"warranty": "Warranty"},
+            "access-controls": {"own-warranties": {"name": "Own warranties", "scopes": said}},
+            "endpoints": {"GET /v2/warranties": {"scopes": said}},
+            "applications": {"desk": {"name": "Desk", "type": "application", "scopes": said}},
+        }),
+    );
     let proper = ["warranty.warranty_manageOwn", "warranty.warranty_readOwn"].map(id);
     let org = world.acme_state();
     assert_eq!(*org.controls.get("own-warranties").expect("a control").scopes, proper);
     assert_eq!(*org.applications.get("desk").expect("an application").scopes, proper);
-    assert_eq!(org.endpoints.get("GET /v2/warranties").and_then(|endpoint| endpoint.routes.clone()).expect("routes").scopes, proper);
+    assert_eq!(
+        org.endpoints
+            .get("GET /v2/warranties")
+            .and_then(|endpoint| endpoint.routes.clone())
+            .expect("routes")
+            .scopes,
+        proper
+    );
 }
 
 #[test]
@@ -106,7 +126,12 @@ fn an_export_of_before_switches_nothing_back() {
         world.ok(suspend(target));
     }
     world.ok(Command::DeactivateGroup { org: org(), group: "Kiosk".into() });
-    world.ok(Command::EditSettings { org: org(), contact: Field::Keep, least_privilege_registration: Some(true), approval_required: Some(true) });
+    world.ok(Command::EditSettings {
+        org: org(),
+        contact: Field::Keep,
+        least_privilege_registration: Some(true),
+        approval_required: Some(true),
+    });
     world.ok(suspend(ObjectId::Org(org())));
     assert_eq!(read(&world, &file), Ok(Vec::new()));
     // Written as `false`, they are switched back.
@@ -119,17 +144,30 @@ fn a_list_is_the_whole_of_it_and_null_or_an_empty_one_empties_the_field() {
     let mut world = people();
     world.ok(assign("sid", Verb::Add, &[("Care", &["zone:North"])]));
     let set = world.acme_state().sets.keys().next().expect("a set").clone();
-    apply(&mut world, json!({"users": {"sid": {"permission-sets": [{"id": set, "at": ["zone:South", "zone:North"]}]}}}));
+    apply(
+        &mut world,
+        json!({"users": {"sid": {"permission-sets": [{"id": set, "at": ["zone:South", "zone:North"]}]}}}),
+    );
     assert_eq!(world.acme_state().users.get("sid").expect("sid").more().sets.len(), 1);
     for empty in [json!([]), Value::Null] {
         let mut world = world.clone();
         apply(&mut world, json!({"users": {"sid": {"permission-sets": empty, "email": null}}}));
         let sid = world.acme_state().users.get("sid").expect("sid").clone();
-        assert!(sid.more().sets.is_empty() && sid.more().email.is_none() && !sid.more().places.is_empty());
+        assert!(
+            sid.more().sets.is_empty()
+                && sid.more().email.is_none()
+                && !sid.more().places.is_empty()
+        );
     }
     // An object isn't removed together with the section that lists it, nor because a file only names it.
     let before = content(&world.state);
-    assert_eq!(apply(&mut world, json!({"stores": null, "users": {}, "zones": {"North": null}, "org": null})), [""; 0]);
+    assert_eq!(
+        apply(
+            &mut world,
+            json!({"stores": null, "users": {}, "zones": {"North": null}, "org": null})
+        ),
+        [""; 0]
+    );
     assert_eq!(content(&world.state), before);
 }
 
@@ -149,15 +187,21 @@ fn pruning_removes_what_a_section_lacks_and_no_section_that_a_file_lacks() {
         // Emptied by hand, all of it may be meant to go.
         cut[section] = Value::Null;
         let told = read_pruning(&world, &cut, true).expect_err("a fault").to_string();
-        assert!(told.starts_with(&format!("{section}: nothing follows it: write `{{}}`")), "{told}");
+        assert!(
+            told.starts_with(&format!("{section}: nothing follows it: write `{{}}`")),
+            "{told}"
+        );
     }
     assert_eq!(changed(json!({})), [""; 0]);
     assert_eq!(changed(json!({"applications": {}})), ["application:erp"]);
     // The tills of a store are a section too.
-    let stores = |north: Value| json!({"stores": {"north-1": north, "north-2": {}, "south-1": null}});
+    let stores =
+        |north: Value| json!({"stores": {"north-1": north, "north-2": {}, "south-1": null}});
     assert_eq!(changed(stores(json!({}))), [""; 0]);
     assert_eq!(changed(stores(json!({"tills": {}}))), ["till:north-1/t1"]);
-    let told = read_pruning(&world, &stores(json!({"tills": null})), true).expect_err("a fault").to_string();
+    let told = read_pruning(&world, &stores(json!({"tills": null})), true)
+        .expect_err("a fault")
+        .to_string();
     assert!(told.starts_with("stores.north-1.tills: nothing follows it"), "{told}");
 }
 
@@ -165,22 +209,48 @@ fn pruning_removes_what_a_section_lacks_and_no_section_that_a_file_lacks() {
 fn details_that_a_file_leaves_out_stay_and_null_empties_them() {
     let mut world = people();
     let file = |details: Value, profile: Value| json!({"stores": {"north-1": {"details": details}}, "users": {"sid": {"profile": profile}}});
-    apply(&mut world, file(json!({"external_ids": ["erp-1"], "latitude_e7": 545_000_000}), json!({"first": "Sid", "last": "Hale"})));
-    apply(&mut world, file(json!({"time_zone": "Europe/London", "latitude_e7": null}), json!({"last": "Winter"})));
+    apply(
+        &mut world,
+        file(
+            json!({"external_ids": ["erp-1"], "latitude_e7": 545_000_000}),
+            json!({"first": "Sid", "last": "Hale"}),
+        ),
+    );
+    apply(
+        &mut world,
+        file(json!({"time_zone": "Europe/London", "latitude_e7": null}), json!({"last": "Winter"})),
+    );
     let details = world.store("north-1").details.as_deref().cloned().expect("details");
-    assert_eq!((details.external_ids.len(), details.latitude_e7, details.time_zone.as_deref()), (1, None, Some("Europe/London")));
-    let profile = |world: &World| world.acme_state().users.get("sid").expect("sid").more().profile.clone();
-    assert_eq!((profile(&world).first.as_deref(), profile(&world).last.as_deref()), (Some("Sid"), Some("Winter")));
+    assert_eq!(
+        (details.external_ids.len(), details.latitude_e7, details.time_zone.as_deref()),
+        (1, None, Some("Europe/London"))
+    );
+    let profile =
+        |world: &World| world.acme_state().users.get("sid").expect("sid").more().profile.clone();
+    assert_eq!(
+        (profile(&world).first.as_deref(), profile(&world).last.as_deref()),
+        (Some("Sid"), Some("Winter"))
+    );
     apply(&mut world, file(Value::Null, Value::Null));
-    assert_eq!((world.store("north-1").details.clone(), profile(&world)), (None, Profile::default()));
+    assert_eq!(
+        (world.store("north-1").details.clone(), profile(&world)),
+        (None, Profile::default())
+    );
 }
 
 #[test]
 fn ends_are_dates_times_or_milliseconds_and_one_that_has_passed_is_told() {
     let mut world = people();
     let file = |until: Value| json!({"user-groups": {"pickers": {"controls": [{"id": "orders", "until": until}]}}});
-    let until = |world: &World| world.acme_state().user_groups.get("pickers").expect("a group").controls[0].bounds.not_after;
-    for (written, read) in [(json!("2031-12-31"), 1_956_528_000_000), (json!("2031-01-01T00:00:00Z"), 1_924_992_000_000), (json!(1_924_992_000_001_u64), 1_924_992_000_001), (json!(888_710_400_000_u64), 888_710_400_000)] {
+    let until = |world: &World| {
+        world.acme_state().user_groups.get("pickers").expect("a group").controls[0].bounds.not_after
+    };
+    for (written, read) in [
+        (json!("2031-12-31"), 1_956_528_000_000),
+        (json!("2031-01-01T00:00:00Z"), 1_924_992_000_000),
+        (json!(1_924_992_000_001_u64), 1_924_992_000_001),
+        (json!(888_710_400_000_u64), 888_710_400_000),
+    ] {
         apply(&mut world, file(written));
         assert_eq!(until(&world), Some(Tick(read)));
     }
@@ -194,14 +264,20 @@ fn ends_are_dates_times_or_milliseconds_and_one_that_has_passed_is_told() {
         (json!("8h"), "`8h` is no moment"),
         (json!(true), "a moment is a date"),
     ] {
-        let why = serde_json::from_value::<PolicyFile>(file(wrong)).expect_err("no moment").to_string();
+        let why =
+            serde_json::from_value::<PolicyFile>(file(wrong)).expect_err("no moment").to_string();
         assert!(why.contains(told), "{why}");
     }
     // An export can have such an assignment, and changes nothing when it is applied.
     let passed = file(json!(world.now - 86_400_000));
     let changes = read(&world, &passed).expect("a good file");
     let told = world.ok(Command::Apply { org: id("acme"), changes }).warnings;
-    assert!(told.iter().any(|line| line.contains("have ended already") && line.ends_with("`user-group:pickers`")), "{told:?}");
+    assert!(
+        told.iter()
+            .any(|line| line.contains("have ended already")
+                && line.ends_with("`user-group:pickers`")),
+        "{told:?}"
+    );
     assert_eq!(read(&world, &passed), Ok(Vec::new()));
 }
 
@@ -220,7 +296,10 @@ fn a_beginning_that_comes_too_early_after_clocks_were_wrong_is_told() {
         world.ok(Command::Apply { org: id("acme"), changes }).warnings
     };
     let told = warned(&mut world, right + DAY);
-    assert!(matches!(&told[..], [one] if one.contains("begin at once") && one.ends_with("`user-group:pickers`")), "{told:?}");
+    assert!(
+        matches!(&told[..], [one] if one.contains("begin at once") && one.ends_with("`user-group:pickers`")),
+        "{told:?}"
+    );
     assert!(warned(&mut world, right + 3 * DAY).is_empty());
 }
 
@@ -228,16 +307,25 @@ fn a_beginning_that_comes_too_early_after_clocks_were_wrong_is_told() {
 fn ag_16_a_group_may_be_called_by_its_name_as_in_a_command() {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "R")]));
-    apply(&mut world, json!({
-        "access-groups": {"lobby": {"name": "Foyer", "grants": {"Customer": {"data": "Read"}}}},
-        "org": {"default-group": "FOYER"},
-        "stores": {"north-1": {"group": "Kiosk"}},
-        "applications": {"desk": {"name": "Desk", "type": "application", "access-group": "Kiosk"}},
-    }));
+    apply(
+        &mut world,
+        json!({
+            "access-groups": {"lobby": {"name": "Foyer", "grants": {"Customer": {"data": "Read"}}}},
+            "org": {"default-group": "FOYER"},
+            "stores": {"north-1": {"group": "Kiosk"}},
+            "applications": {"desk": {"name": "Desk", "type": "application", "access-group": "Kiosk"}},
+        }),
+    );
     let org = world.acme_state();
-    assert_eq!((org.org.default_group.clone(), world.store("north-1").group.clone()), (Some(id("lobby")), Some(id("kiosk"))));
+    assert_eq!(
+        (org.org.default_group.clone(), world.store("north-1").group.clone()),
+        (Some(id("lobby")), Some(id("kiosk")))
+    );
     assert_eq!(org.applications.get("desk").expect("an application").group, Some(id("kiosk")));
-    assert_eq!(world.check("till:north-1/t1 GET /v2/customers"), bailiwick_policy::decision::Reason::PermitGroup);
+    assert_eq!(
+        world.check("till:north-1/t1 GET /v2/customers"),
+        bailiwick_policy::decision::Reason::PermitGroup
+    );
 }
 
 #[test]
@@ -246,36 +334,67 @@ fn what_is_there_is_found_however_a_file_writes_it() {
     world.ok(register("crm", None));
     world.ok(rotate("crm", 60, None, None));
     // Endpoints with other names for their parameters, and an assignment that names the org as its place.
-    apply(&mut world, json!({
-        "endpoints": {"get /v2/points/{number}": {"name": "One account"}},
-        "access-groups": {"kiosk": {"name": "Kiosk", "grants": {"Points": {"data": {"levels": "Read", "only": ["GET /v2/points/{id}"]}}}}},
-        "entities": {"gift": "Gift"},
-        "access-controls": {"gifts": {"name": "Gifts", "scopes": ["gift.gift_read"]}},
-        "user-groups": {"desk-2": {"name": "Second desk", "controls": [{"id": "gifts", "at": ["zone:North", "org"]}]}},
-    }));
+    apply(
+        &mut world,
+        json!({
+            "endpoints": {"get /v2/points/{number}": {"name": "One account"}},
+            "access-groups": {"kiosk": {"name": "Kiosk", "grants": {"Points": {"data": {"levels": "Read", "only": ["GET /v2/points/{id}"]}}}}},
+            "entities": {"gift": "Gift"},
+            "access-controls": {"gifts": {"name": "Gifts", "scopes": ["gift.gift_read"]}},
+            "user-groups": {"desk-2": {"name": "Second desk", "controls": [{"id": "gifts", "at": ["zone:North", "org"]}]}},
+        }),
+    );
     let org = world.acme_state();
     let points = org.endpoints.get("GET /v2/points/{}").expect("the endpoint");
-    assert_eq!((points.resource.clone(), points.name.clone()), (Some(id("Points")), Some(id("One account"))));
-    assert!(org.user_groups.get("desk-2").expect("a group").controls[0].places.is_empty(), "the whole org");
+    assert_eq!(
+        (points.resource.clone(), points.name.clone()),
+        (Some(id("Points")), Some(id("One account")))
+    );
+    assert!(
+        org.user_groups.get("desk-2").expect("a group").controls[0].places.is_empty(),
+        "the whole org"
+    );
     // An owner may act in the whole org, as one that was created by a command.
     apply(&mut world, json!({"users": {"eve": {"name": "Eve", "type": "owner"}}}));
     assert_eq!(world.acme_state().users.get("eve").expect("eve").more().places, [Place::Org]);
     // An existing key stays, whatever a file says of its application.
     apply(&mut world, json!({"applications": {"crm": {"external": true}}}));
-    assert!(world.state.credentials.values().any(|credential| credential.id.as_str() == "key-60" && !credential.revoked));
+    assert!(
+        world
+            .state
+            .credentials
+            .values()
+            .any(|credential| credential.id.as_str() == "key-60" && !credential.revoked)
+    );
 }
 
 #[test]
 fn a_fault_names_its_place_and_what_is_missing() {
     let world = World::acme();
     let new = "there is none yet, and a new one needs a";
-    assert_eq!(fault(&world, json!({"stores": {"north-9": {"zone": "North"}}})), format!("stores.north-9: {new} `name`"));
-    assert_eq!(fault(&world, json!({"users": {"bob": {"name": "Bob"}}})), format!("users.bob: {new} `type`"));
-    assert_eq!(fault(&world, json!({"entities": {"gift": null}})), "entities.gift: it needs a name");
+    assert_eq!(
+        fault(&world, json!({"stores": {"north-9": {"zone": "North"}}})),
+        format!("stores.north-9: {new} `name`")
+    );
+    assert_eq!(
+        fault(&world, json!({"users": {"bob": {"name": "Bob"}}})),
+        format!("users.bob: {new} `type`")
+    );
+    assert_eq!(
+        fault(&world, json!({"entities": {"gift": null}})),
+        "entities.gift: it needs a name"
+    );
     let twice = json!({"endpoints": {"GET /v2/points/{id}": {"name": "A"}, "GET /v2/points/{x}": {"name": "B"}}});
     assert_eq!(fault(&world, twice), "endpoint:GET /v2/points/{}: the file has it twice");
-    assert_eq!(fault(&world, json!({"org": {"name": null}})), "org.name: an org can't be without a name");
-    for unread in [json!({"stores": {"north-1": {"name": null}}}), json!({"stores": {"north-1": {"nmae": "A"}}}), json!({"shops": {}})] {
+    assert_eq!(
+        fault(&world, json!({"org": {"name": null}})),
+        "org.name: an org can't be without a name"
+    );
+    for unread in [
+        json!({"stores": {"north-1": {"name": null}}}),
+        json!({"stores": {"north-1": {"nmae": "A"}}}),
+        json!({"shops": {}}),
+    ] {
         assert!(serde_json::from_value::<PolicyFile>(unread.clone()).is_err(), "{unread}");
     }
 }
@@ -283,7 +402,15 @@ fn a_fault_names_its_place_and_what_is_missing() {
 #[test]
 fn ag_40_a_list_of_allocations_from_an_emergency_doesnt_make_it_last() {
     let rows = |world: &World| -> Vec<AllocationRow> {
-        world.acme_state().stores.values().map(|store| AllocationRow { store: store.code.clone(), group: store.group.clone().map(Into::into) }).collect()
+        world
+            .acme_state()
+            .stores
+            .values()
+            .map(|store| AllocationRow {
+                store: store.code.clone(),
+                group: store.group.clone().map(Into::into),
+            })
+            .collect()
     };
     let mut world = burning();
     let ended = later(&world);
@@ -302,15 +429,27 @@ fn ag_6_a_cell_that_no_command_would_make_is_told() {
     let world = World::acme();
     let cell = |resource: &str, cell: Value| json!({"access-groups": {"kiosk": {"name": "Kiosk", "grants": {resource: {"data": cell}}}}});
     let nothing = fault(&world, cell("Customer", json!({"levels": "Read", "only": []})));
-    assert!(nothing.contains("access-groups.kiosk.grants.Customer.data: it is narrowed to or around nothing"), "{nothing}");
+    assert!(
+        nothing.contains(
+            "access-groups.kiosk.grants.Customer.data: it is narrowed to or around nothing"
+        ),
+        "{nothing}"
+    );
     let told = |file: Value| {
         let changes = read(&world, &file).expect("a good file");
         world.clone().ok(Command::Apply { org: id("acme"), changes }).warnings.join("; ")
     };
-    let mistyped = told(cell("Customer", json!({"levels": "Read", "except": ["DELETE /v2/customer"]})));
-    assert!(mistyped.contains("`Kiosk`: ") && mistyped.contains("DELETE /v2/customer"), "{mistyped}");
+    let mistyped =
+        told(cell("Customer", json!({"levels": "Read", "except": ["DELETE /v2/customer"]})));
+    assert!(
+        mistyped.contains("`Kiosk`: ") && mistyped.contains("DELETE /v2/customer"),
+        "{mistyped}"
+    );
     assert!(told(cell("Custommer", json!("Read"))).contains("there is no resource `Custommer`"));
-    assert_eq!(told(cell("Customer", json!({"levels": "Read", "only": ["GET /v2/customers"]}))), "");
+    assert_eq!(
+        told(cell("Customer", json!({"levels": "Read", "only": ["GET /v2/customers"]}))),
+        ""
+    );
 }
 
 #[test]
@@ -318,7 +457,8 @@ fn ac_22_a_control_keeps_its_places_unless_a_file_names_others() {
     let mut world = people();
     let controls = |control: Value| json!({"user-groups": {"pickers": {"controls": [control]}}});
     let held = |world: &World| {
-        let held = world.acme_state().user_groups.get("pickers").expect("a group").controls[0].clone();
+        let held =
+            world.acme_state().user_groups.get("pickers").expect("a group").controls[0].clone();
         (held.places, held.bounds.not_after)
     };
     let north = vec!["zone:North".parse::<Place>().expect("a place")];
@@ -327,13 +467,19 @@ fn ac_22_a_control_keeps_its_places_unless_a_file_names_others() {
     assert_eq!(held(&world), (north, Some(Tick(until))));
     for nowhere in [json!([]), Value::Null] {
         let told = fault(&world, controls(json!({"id": "orders", "at": nowhere})));
-        assert_eq!(told, "user-groups.pickers.controls.orders: `at` is empty: name places, or `org` for the whole organisation");
+        assert_eq!(
+            told,
+            "user-groups.pickers.controls.orders: `at` is empty: name places, or `org` for the whole organisation"
+        );
     }
     // An export of a control that holds everywhere brings that back.
     apply(&mut world, controls(json!({"id": "orders", "at": ["org"]})));
     assert_eq!(held(&world), (Vec::new(), None));
     let exported = serde_json::to_value(Document::of(acme(&world.state))).expect("JSON");
-    assert_eq!(exported["user-groups"]["pickers"]["controls"], json!([{"id": "orders", "at": ["org"]}]));
+    assert_eq!(
+        exported["user-groups"]["pickers"]["controls"],
+        json!([{"id": "orders", "at": ["org"]}])
+    );
     apply(&mut world, controls(json!({"id": "orders", "at": ["zone:South"]})));
     apply(&mut world, exported);
     assert_eq!(held(&world), (Vec::new(), None));
@@ -346,8 +492,14 @@ fn ac_22_a_control_keeps_its_places_unless_a_file_names_others() {
 fn what_has_no_places_of_its_own_takes_none() {
     let world = people();
     for field in ["groups", "roles"] {
-        let told = fault(&world, json!({"users": {"sid": {field: [{"id": "desk", "at": ["zone:North"]}]}}}));
-        assert!(told.contains(&format!("users.sid.{field}.desk: it has no places of its own")), "{told}");
+        let told = fault(
+            &world,
+            json!({"users": {"sid": {field: [{"id": "desk", "at": ["zone:North"]}]}}}),
+        );
+        assert!(
+            told.contains(&format!("users.sid.{field}.desk: it has no places of its own")),
+            "{told}"
+        );
     }
 }
 
@@ -357,5 +509,9 @@ fn ag_27_a_group_is_deactivated_after_its_stores_have_another() {
     world.ok(create_group("Old", &[("Customer", "R")]));
     world.ok(allocate(&["north-1"], Some("Old")));
     let file = json!({"access-groups": {"old": {"inactive": true}}, "stores": {"north-1": {"group": null}}});
-    assert_eq!(apply(&mut world, file), ["store:north-1", "access-group:old"], "in this order, as a long file is applied in parts");
+    assert_eq!(
+        apply(&mut world, file),
+        ["store:north-1", "access-group:old"],
+        "in this order, as a long file is applied in parts"
+    );
 }

@@ -31,33 +31,47 @@ fn answers(world: &World, expected: &[(&str, Reason)]) {
 fn ag_1_what_is_not_set_is_none_and_classes_are_apart() {
     let mut world = World::acme();
     let cells = vec![grant("Store", Class::Config, "R")];
-    world.ok(Command::CreateGroup { org: id("acme"), name: id("Config"), description: "".into(), grants: cells });
+    world.ok(Command::CreateGroup {
+        org: id("acme"),
+        name: id("Config"),
+        description: "".into(),
+        grants: cells,
+    });
     world.ok(allocate(&["north-1"], Some("Config")));
-    answers(&world, &[
-        ("till:north-1/t1 GET /v2/stores/config", Reason::PermitGroup),
-        ("till:north-1/t1 GET /v2/stores", Reason::ResourceNone),
-        ("till:north-1/t1 GET /v2/customers", Reason::ResourceNone),
-    ]);
+    answers(
+        &world,
+        &[
+            ("till:north-1/t1 GET /v2/stores/config", Reason::PermitGroup),
+            ("till:north-1/t1 GET /v2/stores", Reason::ResourceNone),
+            ("till:north-1/t1 GET /v2/customers", Reason::ResourceNone),
+        ],
+    );
 }
 
 #[test]
 fn ag_2_none_opens_no_endpoint() {
     let mut world = with_cells(&[("Customer", "RW"), ("Points", "R")]);
     world.ok(edit_group("Tills", &[("Customer", "None")]));
-    answers(&world, &[
-        ("till:north-1/t1 GET /v2/customers", Reason::ResourceNone),
-        ("till:north-1/t1 POST /v2/customers", Reason::ResourceNone),
-        ("till:north-1/t1 GET /v2/points/1", Reason::PermitGroup),
-    ]);
+    answers(
+        &world,
+        &[
+            ("till:north-1/t1 GET /v2/customers", Reason::ResourceNone),
+            ("till:north-1/t1 POST /v2/customers", Reason::ResourceNone),
+            ("till:north-1/t1 GET /v2/points/1", Reason::PermitGroup),
+        ],
+    );
     assert_eq!(world.group("Tills").grants.len(), 1, "a cell without levels is no cell");
 }
 
 #[test]
 fn ag_3_read_opens_get_and_no_more() {
-    answers(&with_cells(&[("Customer", "R")]), &[
-        ("till:north-1/t1 GET /v2/customers", Reason::PermitGroup),
-        ("till:north-1/t1 POST /v2/customers", Reason::NeedsWrite),
-    ]);
+    answers(
+        &with_cells(&[("Customer", "R")]),
+        &[
+            ("till:north-1/t1 GET /v2/customers", Reason::PermitGroup),
+            ("till:north-1/t1 POST /v2/customers", Reason::NeedsWrite),
+        ],
+    );
 }
 
 #[test]
@@ -65,7 +79,10 @@ fn ag_4_write_opens_post_put_patch_and_delete() {
     let mut world = with_cells(&[("Customer", "W")]);
     for method in ["PUT", "PATCH", "DELETE", "PURGE"] {
         world.ok(endpoints(&[(method, "/v2/customers/{id}", "Customer", Class::Data)]));
-        assert_eq!(world.check(&format!("till:north-1/t1 {method} /v2/customers/7")), Reason::PermitGroup);
+        assert_eq!(
+            world.check(&format!("till:north-1/t1 {method} /v2/customers/7")),
+            Reason::PermitGroup
+        );
     }
     assert_eq!(world.check("till:north-1/t1 POST /v2/customers"), Reason::PermitGroup);
 }
@@ -75,10 +92,13 @@ fn ag_4_a_search_by_post_is_opened_by_either_level() {
     for (levels, update) in [("R", Reason::NeedsWrite), ("W", Reason::PermitGroup)] {
         let mut world = with_cells(&[("Customer", levels)]);
         world.ok(endpoint_of_level("POST", "/v2/customers/search", "Customer", Level::Read));
-        answers(&world, &[
-            ("till:north-1/t1 POST /v2/customers/search", Reason::PermitGroup),
-            ("till:north-1/t1 POST /v2/customers", update),
-        ]);
+        answers(
+            &world,
+            &[
+                ("till:north-1/t1 POST /v2/customers/search", Reason::PermitGroup),
+                ("till:north-1/t1 POST /v2/customers", update),
+            ],
+        );
     }
 }
 
@@ -86,25 +106,38 @@ fn ag_4_a_search_by_post_is_opened_by_either_level() {
 fn ag_4_methods_are_put_in_upper_case_and_head_falls_back_to_get() {
     let mut world = with_cells(&[("Customer", "R")]);
     world.ok(endpoints(&[("get", "/v2/customers/{id}", "Customer", Class::Data)]));
-    answers(&world, &[
-        ("till:north-1/t1 GET /v2/customers/7", Reason::PermitGroup),
-        ("till:north-1/t1 HEAD /v2/customers/7", Reason::PermitGroup),
-        ("till:north-1/t1 OPTIONS /v2/customers/7", Reason::EndpointUnknown),
-    ]);
+    answers(
+        &world,
+        &[
+            ("till:north-1/t1 GET /v2/customers/7", Reason::PermitGroup),
+            ("till:north-1/t1 HEAD /v2/customers/7", Reason::PermitGroup),
+            ("till:north-1/t1 OPTIONS /v2/customers/7", Reason::EndpointUnknown),
+        ],
+    );
     world.ok(endpoints(&[("HEAD", "/v2/customers/{id}", "Webhooks", Class::Data)]));
-    assert_eq!(world.check("till:north-1/t1 HEAD /v2/customers/7"), Reason::ResourceNone, "a row of its own comes first");
+    assert_eq!(
+        world.check("till:north-1/t1 HEAD /v2/customers/7"),
+        Reason::ResourceNone,
+        "a row of its own comes first"
+    );
 }
 
 #[test]
 fn ag_5_write_does_not_include_read() {
-    answers(&with_cells(&[("Customer", "W")]), &[
-        ("till:north-1/t1 POST /v2/customers", Reason::PermitGroup),
-        ("till:north-1/t1 GET /v2/customers", Reason::NeedsRead),
-    ]);
-    answers(&with_cells(&[("Customer", "RW")]), &[
-        ("till:north-1/t1 POST /v2/customers", Reason::PermitGroup),
-        ("till:north-1/t1 GET /v2/customers", Reason::PermitGroup),
-    ]);
+    answers(
+        &with_cells(&[("Customer", "W")]),
+        &[
+            ("till:north-1/t1 POST /v2/customers", Reason::PermitGroup),
+            ("till:north-1/t1 GET /v2/customers", Reason::NeedsRead),
+        ],
+    );
+    answers(
+        &with_cells(&[("Customer", "RW")]),
+        &[
+            ("till:north-1/t1 POST /v2/customers", Reason::PermitGroup),
+            ("till:north-1/t1 GET /v2/customers", Reason::PermitGroup),
+        ],
+    );
 }
 
 #[test]
@@ -117,7 +150,11 @@ fn ag_9_a_name_is_taken_whatever_its_case_and_blanks() {
     world.ok(create_group("South tills", &[]));
     assert_eq!(world.no(rename_group("South tills", "NORTH tills")), RejectionCode::NameTaken);
     world.ok(rename_group("South tills", "SOUTH TILLS"));
-    assert_eq!(world.group("south tills").name.as_str(), "SOUTH TILLS", "its own name in other letters is free");
+    assert_eq!(
+        world.group("south tills").name.as_str(),
+        "SOUTH TILLS",
+        "its own name in other letters is free"
+    );
 }
 
 #[test]
@@ -126,7 +163,11 @@ fn ag_9_a_name_that_was_given_up_is_free_but_an_id_is_not() {
     world.ok(create_group("Kiosk", &[]));
     world.ok(rename_group("Kiosk", "Lobby"));
     assert_eq!(world.group("kiosk").name.as_str(), "Lobby", "the id is kept");
-    assert_eq!(world.no(create_group("Kiosk", &[])), RejectionCode::NameTaken, "a reference is never ambiguous");
+    assert_eq!(
+        world.no(create_group("Kiosk", &[])),
+        RejectionCode::NameTaken,
+        "a reference is never ambiguous"
+    );
     world.ok(rename_group("Lobby", "Kiosk"));
     world.ok(create_group("Lobby", &[]));
     assert_eq!(world.group("Lobby").id.as_str(), "lobby");
@@ -135,7 +176,13 @@ fn ag_9_a_name_that_was_given_up_is_free_but_an_id_is_not() {
 #[test]
 fn ag_9_ids_are_made_from_names() {
     let mut world = World::acme();
-    for (name, expected) in [("Straße & Weg", "strasse-weg"), ("!!!", "group"), ("???", "group-2"), ("a  b", "a-b"), ("a b", "a-b-2")] {
+    for (name, expected) in [
+        ("Straße & Weg", "strasse-weg"),
+        ("!!!", "group"),
+        ("???", "group-2"),
+        ("a  b", "a-b"),
+        ("a b", "a-b-2"),
+    ] {
         world.ok(create_group(name, &[]));
         assert_eq!(world.group(name).id.as_str(), expected, "{name}");
     }
@@ -147,11 +194,16 @@ fn ag_9_ids_are_made_from_names() {
 #[test]
 fn ag_9_unknown_resources_are_refused_all_at_once() {
     let mut world = World::acme();
-    let rejection = world.rejection(create_group("New", &[("Customer", "R"), ("Nope", "R"), ("Neither", "W")]));
+    let rejection =
+        world.rejection(create_group("New", &[("Customer", "R"), ("Nope", "R"), ("Neither", "W")]));
     assert_eq!((rejection.code, rejection.count), (RejectionCode::ResourceUnknown, 2));
     world.ok(create_group("New", &[("Customer", "R")]));
     assert_eq!(world.no(edit_group("New", &[("Nope", "R")])), RejectionCode::ResourceUnknown);
-    assert_eq!(world.no(edit_group("New", &[("customer", "R")])), RejectionCode::ResourceUnknown, "case counts");
+    assert_eq!(
+        world.no(edit_group("New", &[("customer", "R")])),
+        RejectionCode::ResourceUnknown,
+        "case counts"
+    );
 }
 
 #[test]
@@ -172,12 +224,16 @@ fn ag_9_a_removed_resource_leaves_a_cell_that_can_be_taken_away() {
 fn ag_10_an_org_has_pos_instore_and_admin_from_its_first_moment() {
     let mut world = World::new();
     world.ok(create_org("acme"));
-    let groups: Vec<_> = world.acme_state().groups.values().map(|g| (g.id.as_str(), g.kind, g.active)).collect();
-    assert_eq!(groups, [
-        ("Admin", GroupKind::BuiltIn, true),
-        ("Instore", GroupKind::BuiltIn, true),
-        ("POS", GroupKind::BuiltIn, true),
-    ]);
+    let groups: Vec<_> =
+        world.acme_state().groups.values().map(|g| (g.id.as_str(), g.kind, g.active)).collect();
+    assert_eq!(
+        groups,
+        [
+            ("Admin", GroupKind::BuiltIn, true),
+            ("Instore", GroupKind::BuiltIn, true),
+            ("POS", GroupKind::BuiltIn, true),
+        ]
+    );
     assert!(world.acme_state().resources.is_empty(), "what they name needs not be there");
 }
 
@@ -186,11 +242,18 @@ fn ag_10_admin_reaches_resources_that_come_later() {
     let mut world = World::acme();
     world.ok(allocate(&["north-1"], Some("Admin")));
     world.ok(endpoints(&[("POST", "/v9/later", "Later", Class::Config)]));
-    answers(&world, &[
-        ("till:north-1/t1 POST /v9/later", Reason::PermitGroup),
-        ("till:north-2/t1 POST /v9/later", Reason::ResourceNone),
-    ]);
-    assert_eq!(world.group("POS").levels(&id("Coupon"), Class::Data), Levels::all(), "inert: acme has no coupons yet");
+    answers(
+        &world,
+        &[
+            ("till:north-1/t1 POST /v9/later", Reason::PermitGroup),
+            ("till:north-2/t1 POST /v9/later", Reason::ResourceNone),
+        ],
+    );
+    assert_eq!(
+        world.group("POS").levels(&id("Coupon"), Class::Data),
+        Levels::all(),
+        "inert: acme has no coupons yet"
+    );
     world.ok(endpoints(&[("GET", "/v2/coupons", "Coupon", Class::Data)]));
     assert_eq!(world.check("till:north-2/t1 GET /v2/coupons"), Reason::PermitDefaultGroup);
 }
@@ -199,9 +262,15 @@ fn ag_10_admin_reaches_resources_that_come_later() {
 fn ag_11_a_built_in_cannot_be_edited() {
     let mut world = World::acme();
     for built_in in ["POS", "Instore", "Admin", "pos", "ADMIN"] {
-        assert_eq!(world.no(edit_group(built_in, &[("Webhooks", "R")])), RejectionCode::BuiltinImmutable);
+        assert_eq!(
+            world.no(edit_group(built_in, &[("Webhooks", "R")])),
+            RejectionCode::BuiltinImmutable
+        );
         assert_eq!(world.no(rename_group(built_in, "Mine")), RejectionCode::BuiltinImmutable);
-        assert_eq!(world.rejection_as(by("acme-ann"), edit_group(built_in, &[])).code, RejectionCode::BuiltinImmutable);
+        assert_eq!(
+            world.rejection_as(by("acme-ann"), edit_group(built_in, &[])).code,
+            RejectionCode::BuiltinImmutable
+        );
     }
 }
 
@@ -229,7 +298,11 @@ fn ag_13_built_ins_show_the_vendor_and_others_the_person() {
 fn ag_14_an_edit_reaches_every_store_that_has_or_inherits_the_group() {
     let mut world = with_cells(&[("Customer", "R")]);
     world.ok(default(Some("Tills")));
-    let lines = ["till:north-1/t1 POST /v2/customers", "till:south-1/t1 POST /v2/customers", "store:north-2 POST /v2/customers"];
+    let lines = [
+        "till:north-1/t1 POST /v2/customers",
+        "till:south-1/t1 POST /v2/customers",
+        "store:north-2 POST /v2/customers",
+    ];
     for line in lines {
         assert_eq!(world.check(line), Reason::NeedsWrite, "{line}");
     }
@@ -248,7 +321,10 @@ fn ag_14_an_edit_reaches_every_store_that_has_or_inherits_the_group() {
     world.ok(edit(None, Some("For the tills")));
     world.ok(edit(Some("All tills"), None));
     let group = world.group("All tills");
-    assert_eq!((group.id.as_str(), &*group.description, group.grants.len()), ("tills", "For the tills", 1));
+    assert_eq!(
+        (group.id.as_str(), &*group.description, group.grants.len()),
+        ("tills", "For the tills", 1)
+    );
 }
 
 #[test]
@@ -259,7 +335,10 @@ fn ag_16_a_store_has_one_group_and_a_new_one_replaces_it() {
     assert_eq!(world.check("till:north-1/t1 GET /v2/webhooks"), Reason::ResourceNone);
     assert_eq!(world.acme_state().stores_explicit(&id("tills")), 0);
     assert_eq!(world.acme_state().stores_explicit(&id("Instore")), 1);
-    assert!(!world.ok(allocate(&["north-1", "north-1"], Some("instore"))).changed, "by name, twice, and nothing new");
+    assert!(
+        !world.ok(allocate(&["north-1", "north-1"], Some("instore"))).changed,
+        "by name, twice, and nothing new"
+    );
 }
 
 #[test]
@@ -275,7 +354,10 @@ fn ag_17_a_cleared_store_inherits_again() {
 #[test]
 fn ag_18_unknown_stores_and_unknown_groups_are_refused_whole() {
     let mut world = World::acme();
-    assert_eq!(world.no(allocate(&["north-1", "nowhere"], Some("POS"))), RejectionCode::StoreUnknown);
+    assert_eq!(
+        world.no(allocate(&["north-1", "nowhere"], Some("POS"))),
+        RejectionCode::StoreUnknown
+    );
     let rejection = world.rejection(allocate(&["nowhere", "north-1", "neither"], Some("POS")));
     assert_eq!((rejection.code, rejection.count), (RejectionCode::StoreUnknown, 2));
     assert_eq!(world.no(allocate(&["north-1"], Some("nope"))), RejectionCode::GroupUnknown);
@@ -301,7 +383,11 @@ fn ag_19_a_store_without_a_group_inherits_the_default() {
     let mut world = World::acme();
     assert_eq!(world.check("till:north-1/t1 POST /v2/customers"), Reason::PermitDefaultGroup);
     world.ok(stores(&["late-1"]));
-    assert_eq!(world.check("store:late-1 POST /v2/customers"), Reason::PermitDefaultGroup, "one that comes later too");
+    assert_eq!(
+        world.check("store:late-1 POST /v2/customers"),
+        Reason::PermitDefaultGroup,
+        "one that comes later too"
+    );
 }
 
 #[test]
@@ -311,11 +397,14 @@ fn ag_20_a_new_default_reaches_the_inheriting_stores_and_no_other() {
     world.ok(create_group("Nothing", &[]));
     let executed = world.try_as(operator(), default(Some("Nothing")));
     assert_eq!(executed.changes.len(), 1, "the same for ten stores as for a million");
-    answers(&world, &[
-        ("till:north-1/t1 POST /v2/customers", Reason::PermitGroup),
-        ("till:north-2/t1 POST /v2/customers", Reason::ResourceNone),
-        ("till:south-1/t1 POST /v2/customers", Reason::ResourceNone),
-    ]);
+    answers(
+        &world,
+        &[
+            ("till:north-1/t1 POST /v2/customers", Reason::PermitGroup),
+            ("till:north-2/t1 POST /v2/customers", Reason::ResourceNone),
+            ("till:south-1/t1 POST /v2/customers", Reason::ResourceNone),
+        ],
+    );
 }
 
 #[test]
@@ -337,12 +426,18 @@ fn ag_23_without_default_or_group_every_call_is_denied() {
     let mut world = World::acme();
     world.ok(allocate(&["north-1"], Some("Admin")));
     world.ok(default(None));
-    answers(&world, &[
-        ("till:north-1/t1 GET /v2/customers", Reason::PermitGroup),
-        ("till:north-2/t1 GET /v2/customers", Reason::NoAccessGroup),
-        ("store:south-1 GET /v2/customers", Reason::NoAccessGroup),
-    ]);
-    assert!(!world.ok(allocate(&["north-1"], None)).warnings.is_empty(), "who makes a store inherit nothing is warned");
+    answers(
+        &world,
+        &[
+            ("till:north-1/t1 GET /v2/customers", Reason::PermitGroup),
+            ("till:north-2/t1 GET /v2/customers", Reason::NoAccessGroup),
+            ("store:south-1 GET /v2/customers", Reason::NoAccessGroup),
+        ],
+    );
+    assert!(
+        !world.ok(allocate(&["north-1"], None)).warnings.is_empty(),
+        "who makes a store inherit nothing is warned"
+    );
 }
 
 #[test]
@@ -379,7 +474,12 @@ fn ag_31_a_store_says_whether_its_group_is_explicit_or_the_default() {
     let mut world = World::acme();
     world.ok(allocate(&["north-1"], Some("POS")));
     let org = world.acme_state();
-    let via: Vec<_> = org.stores.values().filter_map(|s| org.effective_group(s)).map(|(g, via)| (g.id.as_str(), via)).collect();
+    let via: Vec<_> = org
+        .stores
+        .values()
+        .filter_map(|s| org.effective_group(s))
+        .map(|(g, via)| (g.id.as_str(), via))
+        .collect();
     assert_eq!(via, [("POS", Via::Explicit), ("POS", Via::Default), ("POS", Via::Default)]);
 }
 
@@ -397,10 +497,17 @@ fn a_remedy_takes_nothing_away_if_a_group_grants_as_much_and_goes_on_observing()
     world.ok(create_group("Kiosk", &[("Customer", "R")]));
     // It would permit the call, and grants less than any other group.
     world.ok(create_group("Old", &[("Points", "W")]));
-    world.ok(Command::Allocate { org: id("acme"), stores: vec![id("north-1")], tills: Vec::new(), group: Some("Kiosk".into()), observe: true });
+    world.ok(Command::Allocate {
+        org: id("acme"),
+        stores: vec![id("north-1")],
+        tills: Vec::new(),
+        group: Some("Kiosk".into()),
+        observe: true,
+    });
     let asked = Request::call("acme", Subject::Store("north-1"), "POST", "/v2/points");
     let remedies = explain(&world.state, &asked).remedies;
-    let remedy = remedies.iter().find(|remedy| remedy.text.starts_with("allocate")).expect("another group");
+    let remedy =
+        remedies.iter().find(|remedy| remedy.text.starts_with("allocate")).expect("another group");
     assert!(remedy.text.ends_with("in place of `Kiosk`"), "{}", remedy.text);
     remedy.commands.iter().for_each(|command| drop(world.ok(command.clone())));
     assert!(world.store("north-1").observe);

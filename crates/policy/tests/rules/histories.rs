@@ -28,24 +28,60 @@ use crate::world::*;
 
 const USERS: [&str; 8] = ["ann", "adm", "nor", "sam", "sid", "kim", "lee", "max"];
 const STORES: [&str; 4] = ["north-1", "north-2", "south-1", "south-2"];
-const PLACES: [&str; 8] = ["org", "zone:North", "zone:North-a", "zone:South", "concept:Outlet", "store:north-1", "store:south-1", "store:south-2"];
-const SCOPES: [&str; 5] = ["acme.stock", "order.order_read", "order.order_manage", "wish.wish_manage", "wish.wish_readOwn"];
-const PERMISSIONS: [&str; 3] = ["Member Care/Customer Profile:view", "Member Care/Customer Profile:edit", "Administration/Stores:edit"];
+const PLACES: [&str; 8] = [
+    "org",
+    "zone:North",
+    "zone:North-a",
+    "zone:South",
+    "concept:Outlet",
+    "store:north-1",
+    "store:south-1",
+    "store:south-2",
+];
+const SCOPES: [&str; 5] = [
+    "acme.stock",
+    "order.order_read",
+    "order.order_manage",
+    "wish.wish_manage",
+    "wish.wish_readOwn",
+];
+const PERMISSIONS: [&str; 3] = [
+    "Member Care/Customer Profile:view",
+    "Member Care/Customer Profile:edit",
+    "Administration/Stores:edit",
+];
 const CONTROLS: [&str; 4] = ["orders", "stock", "wishes", "order-viewer"];
 const GROUPS: [&str; 3] = ["pickers", "keepers", "nobody"];
 const SETS: [&str; 6] = ["care", "desk", "keeper", "landlord", "cataloguer", "integrator"];
-const ENDPOINTS: [(&str, &str); 5] =
-    [("GET", "/v2/webhooks"), ("GET", "/v2/points/{id}"), ("GET", "/v2/points/all"), ("POST", "/v2/points"), ("PUT", "/v2/stores/config")];
+const ENDPOINTS: [(&str, &str); 5] = [
+    ("GET", "/v2/webhooks"),
+    ("GET", "/v2/points/{id}"),
+    ("GET", "/v2/points/all"),
+    ("POST", "/v2/points"),
+    ("PUT", "/v2/stores/config"),
+];
 
 /// Acme with people who hold each sub-module of *Administration* somewhere.
 fn acme() -> World {
     let mut world = people();
     let sub = |sub: AdminModule| (sub.module(), "VCED");
     world.ok(stores(&["south-2"]));
-    world.ok(create_set("Keeper", &[sub(AdminModule::UserGroups), sub(AdminModule::AccessControls)]));
-    world.ok(create_set("Landlord", &[sub(AdminModule::Stores), sub(AdminModule::Places), sub(AdminModule::AccessGroups)]));
-    world.ok(create_set("Cataloguer", &[sub(AdminModule::Catalogue), sub(AdminModule::ScopesAndEntities)]));
-    world.ok(create_set("Integrator", &[sub(AdminModule::Applications), sub(AdminModule::AccessGroups)]));
+    world.ok(create_set(
+        "Keeper",
+        &[sub(AdminModule::UserGroups), sub(AdminModule::AccessControls)],
+    ));
+    world.ok(create_set(
+        "Landlord",
+        &[sub(AdminModule::Stores), sub(AdminModule::Places), sub(AdminModule::AccessGroups)],
+    ));
+    world.ok(create_set(
+        "Cataloguer",
+        &[sub(AdminModule::Catalogue), sub(AdminModule::ScopesAndEntities)],
+    ));
+    world.ok(create_set(
+        "Integrator",
+        &[sub(AdminModule::Applications), sub(AdminModule::AccessGroups)],
+    ));
     world.ok(Command::CreateControl {
         org: id("acme"),
         name: id("Wishes"),
@@ -54,14 +90,33 @@ fn acme() -> World {
         scopes: vec![id("wish.wish_manage")],
     });
     let new = |user: &str, at: &[&str]| user_row(user, at);
-    world.ok(put_users(PutMode::Create, vec![new("kim", &["org"]), new("lee", &["zone:North", "store:south-1"]), new("max", &["concept:Outlet", "zone:South"])]));
+    world.ok(put_users(
+        PutMode::Create,
+        vec![
+            new("kim", &["org"]),
+            new("lee", &["zone:North", "store:south-1"]),
+            new("max", &["concept:Outlet", "zone:South"]),
+        ],
+    ));
     for (number, user) in ["kim", "lee", "max"].into_iter().enumerate() {
-        world.ok(credential(&format!("acme-{user}"), CredentialKind::User { org: id("acme"), user: id(user) }, 90 + number as u8));
+        world.ok(credential(
+            &format!("acme-{user}"),
+            CredentialKind::User { org: id("acme"), user: id(user) },
+            90 + number as u8,
+        ));
     }
-    for (user, set, at) in [("kim", "Keeper", "org"), ("lee", "Landlord", "zone:North"), ("max", "Keeper", "zone:South"), ("sid", "Cataloguer", "org")] {
+    for (user, set, at) in [
+        ("kim", "Keeper", "org"),
+        ("lee", "Landlord", "zone:North"),
+        ("max", "Keeper", "zone:South"),
+        ("sid", "Cataloguer", "org"),
+    ] {
         world.ok(give(user, set, at));
     }
-    world.ok(put_users(PutMode::Edit, vec![UserRow { places: Field::To(places(&["org"])), ..UserRow::new(id("sid")) }]));
+    world.ok(put_users(
+        PutMode::Edit,
+        vec![UserRow { places: Field::To(places(&["org"])), ..UserRow::new(id("sid")) }],
+    ));
     // Only the part of the platform's catalogue that is asked about. With all of it, every question would take longer.
     let mut platform = (*world.state.platform).clone();
     platform.endpoints.clear();
@@ -77,20 +132,28 @@ type Access = BTreeMap<(String, u64), Vec<bool>>;
 fn moments(before: &State, after: &State) -> Vec<Tick> {
     let mut all = vec![after.clock];
     for state in [before, after] {
-        all.extend(state.moments.iter().map(|(moment, _)| *moment).filter(|moment| *moment > after.clock));
+        all.extend(
+            state.moments.iter().map(|(moment, _)| *moment).filter(|moment| *moment > after.clock),
+        );
     }
     all.sort();
     all.dedup();
     // The first two moments and the last.
     let last = all.len().saturating_sub(1);
-    all.into_iter().enumerate().filter(|(at, _)| *at < 2 || *at == last).map(|(_, moment)| moment).collect()
+    all.into_iter()
+        .enumerate()
+        .filter(|(at, _)| *at < 2 || *at == last)
+        .map(|(_, moment)| moment)
+        .collect()
 }
 
 /// Returns whether a change could affect a subject. A change of one user or application affects only that one.
 fn concerns(changes: &[Change], subject: &Subject<'_>) -> bool {
     changes.iter().any(|change| match change.id() {
         Some(ObjectId::User(_, user)) => *subject == Subject::User(user.as_str()),
-        Some(ObjectId::Application(_, application)) => *subject == Subject::Application(application.as_str()),
+        Some(ObjectId::Application(_, application)) => {
+            *subject == Subject::Application(application.as_str())
+        }
         Some(_) | None => true,
     })
 }
@@ -99,47 +162,74 @@ fn concerns(changes: &[Change], subject: &Subject<'_>) -> bool {
 fn access(state: &State, moments: &[Tick], changes: &[Change]) -> Access {
     let mut all = Access::new();
     let org = &state.orgs["acme"];
-    let (users, applications) = (org.users.keys().map(|id| id.as_str()), org.applications.keys().map(|id| id.as_str()));
-    let subjects: Vec<Subject<'_>> = users.map(Subject::User).chain(applications.map(Subject::Application)).collect();
+    let (users, applications) =
+        (org.users.keys().map(|id| id.as_str()), org.applications.keys().map(|id| id.as_str()));
+    let subjects: Vec<Subject<'_>> =
+        users.map(Subject::User).chain(applications.map(Subject::Application)).collect();
     let scopes = SCOPES.iter().map(|scope| Ask::Scope { scope });
     let permissions = PERMISSIONS.iter().filter_map(|permission| permission.rsplit_once(':'));
-    let modules = permissions.map(|(module, action)| Ask::Module { module, action: action.parse::<Action>().expect("an action") });
-    let asks: Vec<Ask<'_>> = scopes.chain(modules).chain(CALLS.iter().map(|(method, path)| Ask::Endpoint { method, path })).collect();
+    let modules = permissions.map(|(module, action)| Ask::Module {
+        module,
+        action: action.parse::<Action>().expect("an action"),
+    });
+    let asks: Vec<Ask<'_>> = scopes
+        .chain(modules)
+        .chain(CALLS.iter().map(|(method, path)| Ask::Endpoint { method, path }))
+        .collect();
     for moment in moments {
         let index = Index::build(&State { clock: *moment, ..state.clone() });
         for subject in subjects.iter().filter(|subject| concerns(changes, subject)) {
             let permits = |(place, ask): (&'static str, Ask<'_>)| {
                 let context = Context { place: Some(place), ..Context::default() };
-                decide(&index, &Request { org: "acme", subject: *subject, ask, context }).verdict() == Verdict::Permit
+                decide(&index, &Request { org: "acme", subject: *subject, ask, context }).verdict()
+                    == Verdict::Permit
             };
-            let answers = STORE_PLACES.iter().flat_map(|place| asks.iter().map(move |ask| (*place, *ask))).map(permits);
+            let answers = STORE_PLACES
+                .iter()
+                .flat_map(|place| asks.iter().map(move |ask| (*place, *ask)))
+                .map(permits);
             all.insert((subject.to_string(), moment.0), answers.collect());
         }
     }
     all
 }
 
-const CALLS: [(&str, &str); 5] =
-    [("GET", "/v2/webhooks"), ("GET", "/v2/points/7"), ("GET", "/v2/points/all"), ("POST", "/v2/points"), ("PUT", "/v2/stores/config")];
-const STORE_PLACES: [&str; 4] = ["store:north-1", "store:north-2", "store:south-1", "store:south-2"];
+const CALLS: [(&str, &str); 5] = [
+    ("GET", "/v2/webhooks"),
+    ("GET", "/v2/points/7"),
+    ("GET", "/v2/points/all"),
+    ("POST", "/v2/points"),
+    ("PUT", "/v2/stores/config"),
+];
+const STORE_PLACES: [&str; 4] =
+    ["store:north-1", "store:north-2", "store:south-1", "store:south-2"];
 const QUESTIONS: usize = SCOPES.len() + PERMISSIONS.len() + CALLS.len();
 
 /// Whether somebody administers anything at a store.
 fn administers(powers: &AdminRights<'_>, place: &Place) -> bool {
-    powers.is_admin() && powers.reaches(place) || AdminModule::ALL.iter().any(|sub| Action::ALL.iter().any(|action| powers.holds(*sub, *action, place)))
+    powers.is_admin() && powers.reaches(place)
+        || AdminModule::ALL
+            .iter()
+            .any(|sub| Action::ALL.iter().any(|action| powers.holds(*sub, *action, place)))
 }
 
 /// The zones and concepts that stores, zones and concepts are moved to.
 fn entered(changes: &[Change]) -> Vec<Place> {
     let sites = |object: &Option<Object>| match object {
-        Some(Object::Store(store)) => [store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)],
+        Some(Object::Store(store)) => {
+            [store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)]
+        }
         Some(Object::Zone(zone)) => [zone.parent.clone().map(Place::Zone), None],
         Some(Object::Concept(concept)) => [concept.parent.clone().map(Place::Concept), None],
         _elsewhere => [None, None],
     };
     let come = |change: &Change| {
         let left = sites(&change.before);
-        sites(&change.after).into_iter().flatten().filter(|place| !left.contains(&Some(place.clone()))).collect::<Vec<_>>()
+        sites(&change.after)
+            .into_iter()
+            .flatten()
+            .filter(|place| !left.contains(&Some(place.clone())))
+            .collect::<Vec<_>>()
     };
     changes.iter().flat_map(come).collect()
 }
@@ -160,11 +250,19 @@ fn fault(before: &State, after: &State, actor: &str, changes: &[Change]) -> Opti
     let powers = AdminRights::of(before, "acme", actor)?;
     let of_actor = Change { before: None, after: Some(Object::User(powers.user.clone().into())) };
     let own = access(&with_stores_open(before), &moments, &[of_actor]);
-    let own = |moment: u64, at: usize| own.get(&(format!("user:{actor}"), moment)).is_some_and(|answers| answers[at]);
+    let own = |moment: u64, at: usize| {
+        own.get(&(format!("user:{actor}"), moment)).is_some_and(|answers| answers[at])
+    };
     // A moved store comes within the reach of people at its new place. The actor needs a right there.
-    let is_place = |change: &Change| matches!(change.after, Some(Object::Store(_) | Object::Zone(_) | Object::Concept(_)));
-    let moves = changes.iter().any(is_place) && entered(changes).iter().all(|place| administers(&powers, place));
-    let owns = |subject: &str| AdminRights::of(before, "acme", subject.trim_start_matches("user:")).is_some_and(|powers| powers.is_owner());
+    let is_place = |change: &Change| {
+        matches!(change.after, Some(Object::Store(_) | Object::Zone(_) | Object::Concept(_)))
+    };
+    let moves = changes.iter().any(is_place)
+        && entered(changes).iter().all(|place| administers(&powers, place));
+    let owns = |subject: &str| {
+        AdminRights::of(before, "acme", subject.trim_start_matches("user:"))
+            .is_some_and(|powers| powers.is_owner())
+    };
     // An owner holds everything, whatever becomes of an endpoint.
     for ((subject, moment), now) in has.iter().filter(|((subject, _), _)| !owns(subject)) {
         let blank = vec![false; now.len()];
@@ -175,7 +273,8 @@ fn fault(before: &State, after: &State, actor: &str, changes: &[Change]) -> Opti
             let place: Place = place.parse().expect("a place");
             // An application may act by privileges and access groups, which users don't hold in that form.
             let by_other_means = subject.starts_with("application:") && question >= SCOPES.len();
-            let given = own(*moment, at) || by_other_means || (moves && administers(&powers, &place));
+            let given =
+                own(*moment, at) || by_other_means || (moves && administers(&powers, &place));
             // A call that is open to everybody is permitted without regard to the place, even if its store was removed.
             // Nobody gains anything at such a place.
             let is_there = place.is_known(&after.orgs["acme"]);
@@ -195,9 +294,15 @@ fn some<'a>(dice: &mut Dice, all: &[&'a str]) -> &'a str {
 }
 
 fn bounds(dice: &mut Dice, now: u64) -> Bounds {
-    let moment = |dice: &mut Dice| dice.one_in(3).then(|| Tick(now + 3_600_000 * (1 + dice.below(4) as u64)));
+    let moment = |dice: &mut Dice| {
+        dice.one_in(3).then(|| Tick(now + 3_600_000 * (1 + dice.below(4) as u64)))
+    };
     let (from, until) = (moment(dice), moment(dice));
-    if from.is_some() && until <= from { Bounds { not_before: from, not_after: None } } else { Bounds { not_before: from, not_after: until } }
+    if from.is_some() && until <= from {
+        Bounds { not_before: from, not_after: None }
+    } else {
+        Bounds { not_before: from, not_after: until }
+    }
 }
 
 fn at(dice: &mut Dice) -> Vec<Place> {
@@ -216,21 +321,44 @@ fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> Comma
     let scope = |dice: &mut Dice| id::<ScopeId>(some(dice, &SCOPES));
     match dice.below(26) {
         0 | 1 => {
-            let assign = Assign { bounds: bounds(dice, now), ..Assign::new(some(dice, &CONTROLS)).at(at(dice)) };
+            let assign = Assign {
+                bounds: bounds(dice, now),
+                ..Assign::new(some(dice, &CONTROLS)).at(at(dice))
+            };
             let verb = verb(dice);
             let assign = if verb == Verb::Remove { Assign::new(&*assign.bundle.0) } else { assign };
-            Command::AssignControls { org: org(), group: some(dice, &GROUPS).into(), verb, controls: vec![assign], users: Vec::new() }
+            Command::AssignControls {
+                org: org(),
+                group: some(dice, &GROUPS).into(),
+                verb,
+                controls: vec![assign],
+                users: Vec::new(),
+            }
         }
         2 | 3 => {
             let verb = verb(dice);
             let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { bounds(dice, now) };
-            Command::AssignMembers { org: org(), group: some(dice, &GROUPS).into(), verb, users: vec![id(some(dice, &USERS))], bounds, applications: Vec::new() }
+            Command::AssignMembers {
+                org: org(),
+                group: some(dice, &GROUPS).into(),
+                verb,
+                users: vec![id(some(dice, &USERS))],
+                bounds,
+                applications: Vec::new(),
+            }
         }
         4 | 5 => {
-            let assign = Assign { bounds: bounds(dice, now), ..Assign::new(some(dice, &SETS)).at(at(dice)) };
+            let assign =
+                Assign { bounds: bounds(dice, now), ..Assign::new(some(dice, &SETS)).at(at(dice)) };
             let (user, verb) = (id(some(dice, &USERS)), verb(dice));
             let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { assign.bounds };
-            Command::AssignSets { org: org(), user, verb, sets: vec![Assign { bounds, ..assign }], permissions: Vec::new() }
+            Command::AssignSets {
+                org: org(),
+                user,
+                verb,
+                sets: vec![Assign { bounds, ..assign }],
+                permissions: Vec::new(),
+            }
         }
         6 => Command::EditControl {
             org: org(),
@@ -241,16 +369,35 @@ fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> Comma
             scopes: vec![scope(dice)],
             audience: None,
         },
-        7 => Command::CreateControl { org: org(), name: id(&format!("New {number}")), description: "".into(), audience: None, scopes: vec![scope(dice)] },
+        7 => Command::CreateControl {
+            org: org(),
+            name: id(&format!("New {number}")),
+            description: "".into(),
+            audience: None,
+            scopes: vec![scope(dice)],
+        },
         8 => forced(ObjectId::Control(org(), id(some(dice, &CONTROLS)))),
         9 => forced(ObjectId::UserGroup(org(), id(some(dice, &GROUPS)))),
         10 => {
-            let zone = [Field::Keep, Field::Clear, Field::To(id("North")), Field::To(id("North-a")), Field::To(id("South"))];
+            let zone = [
+                Field::Keep,
+                Field::Clear,
+                Field::To(id("North")),
+                Field::To(id("North-a")),
+                Field::To(id("South")),
+            ];
             let concept = [Field::Keep, Field::Clear, Field::To(id("Outlet"))];
-            let row = StoreRow { zone: dice.of(&zone).cloned().unwrap_or_default(), concept: dice.of(&concept).cloned().unwrap_or_default(), ..StoreRow::new(id(some(dice, &STORES))) };
+            let row = StoreRow {
+                zone: dice.of(&zone).cloned().unwrap_or_default(),
+                concept: dice.of(&concept).cloned().unwrap_or_default(),
+                ..StoreRow::new(id(some(dice, &STORES)))
+            };
             put_stores(PutMode::Edit, vec![row])
         }
-        11 => zones(&[(some(dice, &["North", "North-a", "South"]), some(dice, &["North", "South", ""]))]),
+        11 => zones(&[(
+            some(dice, &["North", "North-a", "South"]),
+            some(dice, &["North", "South", ""]),
+        )]),
         12 => {
             let (method, path) = dice.of(&ENDPOINTS).copied().unwrap_or_default();
             let scopes = (0..dice.below(3)).map(|_| scope(dice)).collect();
@@ -258,20 +405,31 @@ fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> Comma
                 open: dice.one_in(4).then(|| dice.one_in(2)),
                 scopes: if dice.one_in(2) { Field::To(scopes) } else { Field::Keep },
                 all_scopes: dice.one_in(4).then(|| dice.one_in(2)),
-                permissions: if dice.one_in(4) { Field::To(vec![id(some(dice, &PERMISSIONS))]) } else { Field::Keep },
+                permissions: if dice.one_in(4) {
+                    Field::To(vec![id(some(dice, &PERMISSIONS))])
+                } else {
+                    Field::Keep
+                },
                 ..endpoint_row(method, path, "")
             };
             put_endpoints(PutMode::Import, vec![row])
         }
         13 => {
             let (method, path) = dice.of(&ENDPOINTS).copied().unwrap_or_default();
-            remove(ObjectId::Endpoint(org(), id(&format!("{method} {}", path.replace("{id}", "{}")))))
+            remove(ObjectId::Endpoint(
+                org(),
+                id(&format!("{method} {}", path.replace("{id}", "{}"))),
+            ))
         }
         14 => Command::EditApplication {
             org: org(),
             application: id("erp"),
             name: None,
-            group: if dice.one_in(2) { Field::To(some(dice, &["POS", "Admin"]).into()) } else { Field::Keep },
+            group: if dice.one_in(2) {
+                Field::To(some(dice, &["POS", "Admin"]).into())
+            } else {
+                Field::Keep
+            },
             scopes: Some(vec![scope(dice)]),
             source: Field::Keep,
             external: None,
@@ -281,25 +439,41 @@ fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> Comma
             let target = store_id(some(dice, &STORES));
             if dice.one_in(2) { suspend(target) } else { resume(target) }
         }
-        17 => put_users(PutMode::Create, vec![user_row(&format!("new-{number}"), &[some(dice, &PLACES)])]),
-        18 => edit_set(some(dice, &SETS), &[("Member Care/Customer Profile", some(dice, &["V", "VE", "E"]))]),
+        17 => put_users(
+            PutMode::Create,
+            vec![user_row(&format!("new-{number}"), &[some(dice, &PLACES)])],
+        ),
+        18 => edit_set(
+            some(dice, &SETS),
+            &[("Member Care/Customer Profile", some(dice, &["V", "VE", "E"]))],
+        ),
         19 => Command::Remove { target: store_id(some(dice, &STORES)), force: true },
-        20 => put_users(PutMode::Edit, vec![UserRow { places: Field::To(at(dice)), ..UserRow::new(id(some(dice, &USERS))) }]),
+        20 => put_users(
+            PutMode::Edit,
+            vec![UserRow { places: Field::To(at(dice)), ..UserRow::new(id(some(dice, &USERS))) }],
+        ),
         // Sends changes that no command would make, as an undo.
         21 => {
             let control = world.acme_state().controls.values().nth(dice.below(4)).cloned();
             let group = world.acme_state().user_groups.values().nth(dice.below(3)).cloned();
             let (Some(control), Some(group)) = (control, group) else { return default(None) };
             let filled = Control { scopes: vec![scope(dice)].into(), ..(*control).clone() };
-            let grant = ControlGrant { control: filled.id.clone(), places: Vec::new(), bounds: bounds(dice, now) };
+            let grant = ControlGrant {
+                control: filled.id.clone(),
+                places: Vec::new(),
+                bounds: bounds(dice, now),
+            };
             let given = UserGroup { controls: vec![grant].into(), ..(*group).clone() };
             let objects = [Object::Control(filled.into()), Object::UserGroup(given.into())];
-            let changes = objects.map(|after| Change { before: world.state.get(&after.id()), after: Some(after) });
+            let changes = objects
+                .map(|after| Change { before: world.state.get(&after.id()), after: Some(after) });
             Command::Revert { of: Revision(1), changes: changes.to_vec() }
         }
         _undo => {
             let latest = rows.iter().rev().take(12).collect::<Vec<_>>();
-            latest.get(dice.below(latest.len())).map_or_else(|| default(Some("POS")), |row| undo(row))
+            latest
+                .get(dice.below(latest.len()))
+                .map_or_else(|| default(Some("POS")), |row| undo(row))
         }
     }
 }
@@ -315,7 +489,11 @@ fn play(seed: u64, steps: usize) -> (usize, Vec<AuditRow>) {
         // In one of eight cases the command is proposed, and approved by another person.
         let proposed = dice.one_in(8);
         let before = world.state.clone();
-        let sent = if proposed { Command::Propose { org: id("acme"), command: command.clone().into(), lasts_ms: None } } else { command.clone() };
+        let sent = if proposed {
+            Command::Propose { org: id("acme"), command: command.clone().into(), lasts_ms: None }
+        } else {
+            command.clone()
+        };
         let mut executed = world.try_as(by(&format!("acme-{actor}")), sent);
         if proposed {
             let proposal = world.acme_state().proposals.keys().next().copied();
@@ -323,13 +501,19 @@ fn play(seed: u64, steps: usize) -> (usize, Vec<AuditRow>) {
                 let approval = Command::Approve { org: id("acme"), proposal };
                 executed = world.try_as(by(&format!("acme-{}", some(&mut dice, &USERS))), approval);
                 if matches!(executed.outcome, Outcome::Rejected(_)) {
-                    world.ok_as(by(&format!("acme-{actor}")), Command::Withdraw { org: id("acme"), proposal });
+                    world.ok_as(
+                        by(&format!("acme-{actor}")),
+                        Command::Withdraw { org: id("acme"), proposal },
+                    );
                 }
             }
         }
         let Some(row) = executed.row else { continue };
-        let is_owner = AdminRights::of(&before, "acme", actor).is_none_or(|powers| powers.is_owner());
-        if !is_owner && !matches!(row.changes.as_slice(), [Change { after: Some(Object::Proposal(_)), .. }]) {
+        let is_owner =
+            AdminRights::of(&before, "acme", actor).is_none_or(|powers| powers.is_owner());
+        if !is_owner
+            && !matches!(row.changes.as_slice(), [Change { after: Some(Object::Proposal(_)), .. }])
+        {
             judged += 1;
             if let Some(fault) = fault(&before, &world.state, actor, &row.changes) {
                 unreachable!("seed {seed}, step {step}: {fault}\nby {command:?}");
@@ -347,9 +531,12 @@ fn what_plans_otherwise_has_another_number_of_its_rules() {
     let mut hash = Sha256::new();
     for seed in 1..=3 {
         let (_judged, rows) = play(seed, 200);
-        rows.iter().for_each(|row| hash.update(rmp_serde::to_vec_named(&row.changes).expect("plain data")));
+        rows.iter().for_each(|row| {
+            hash.update(rmp_serde::to_vec_named(&row.changes).expect("plain data"))
+        });
     }
-    let planned: String = hash.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    let planned: String =
+        hash.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
     assert_eq!(
         (RULES, planned.as_str()),
         RECORDED,
@@ -361,7 +548,9 @@ fn what_plans_otherwise_has_another_number_of_its_rules() {
 #[test]
 #[expect(clippy::disallowed_methods, reason = "how long a run is, is the caller's to say")]
 fn um_4_no_history_gives_or_takes_more_than_its_actor_may() {
-    let number = |name: &str, otherwise: u64| std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(otherwise);
+    let number = |name: &str, otherwise: u64| {
+        std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(otherwise)
+    };
     let (wanted, first) = (number("CHANGES", 60) as usize, number("SEED", 1));
     let mut judged = 0;
     for seed in first.. {

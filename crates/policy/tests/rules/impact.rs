@@ -32,22 +32,37 @@ fn brute_force(before: &State, after: &State) -> Flips {
     for org in before.orgs.keys().filter(|org| after.orgs.contains_key(*org)) {
         let calls = reached(before, after, org.as_str());
         for subject in Answers::new(before, after, org.as_str()).subjects() {
-            let Ok(subject @ (Subject::Store(id) | Subject::Till(id))) = Subject::parse(&subject) else { continue };
+            let Ok(subject @ (Subject::Store(id) | Subject::Till(id))) = Subject::parse(&subject)
+            else {
+                continue;
+            };
             let (mut gained, mut lost) = (0, 0);
             for (endpoints, (method, path)) in &calls {
-                let may = |state| reference::decide(state, &Request::call(org.as_str(), subject, method, path)).verdict() == Verdict::Permit;
+                let may = |state| {
+                    reference::decide(state, &Request::call(org.as_str(), subject, method, path))
+                        .verdict()
+                        == Verdict::Permit
+                };
                 match (may(before), may(after)) {
                     (false, true) => gained += 1,
                     (true, false) => lost += 1,
                     (true, true) | (false, false) => continue,
                 }
                 let store = id.split('/').next().expect("a store").parse().expect("a code");
-                flips.by_store.entry(store).or_default().extend(endpoints.iter().flatten().cloned());
+                flips
+                    .by_store
+                    .entry(store)
+                    .or_default()
+                    .extend(endpoints.iter().flatten().cloned());
             }
             flips.gained += gained;
             flips.lost += lost;
             if gained + lost > 0 {
-                *(if matches!(subject, Subject::Till(_)) { &mut flips.tills } else { &mut flips.stores }) += 1;
+                *(if matches!(subject, Subject::Till(_)) {
+                    &mut flips.tills
+                } else {
+                    &mut flips.stores
+                }) += 1;
             }
         }
     }
@@ -64,20 +79,36 @@ fn same(found: &Impact, before: &State, after: &State) -> Result<(), TestCaseErr
     );
     prop_assert_eq!(found.rows.is_empty(), expected.by_store.is_empty());
     // The rows add up, and their examples are among the endpoints that change.
-    let sum = |part: fn(&bailiwick_policy::impact::ImpactRow) -> u64| found.rows.iter().map(part).sum::<u64>();
+    let sum = |part: fn(&bailiwick_policy::impact::ImpactRow) -> u64| {
+        found.rows.iter().map(part).sum::<u64>()
+    };
     prop_assert_eq!(sum(|row| row.stores), found.stores);
     prop_assert_eq!(sum(|row| row.tills), found.tills);
     prop_assert_eq!(sum(|row| (row.stores + row.tills) * row.endpoints_gained), found.gained);
     prop_assert_eq!(sum(|row| (row.stores + row.tills) * row.endpoints_lost), found.lost);
     for row in &found.rows {
-        prop_assert!(row.endpoints_gained + row.endpoints_lost > 0 && row.stores + row.tills > 0, "{:?}", row);
+        prop_assert!(
+            row.endpoints_gained + row.endpoints_lost > 0 && row.stores + row.tills > 0,
+            "{:?}",
+            row
+        );
         prop_assert!(row.gained_examples.len() as u64 <= row.endpoints_gained);
         for store in &row.examples {
             let flipping = expected.by_store.get(store);
-            prop_assert!(flipping.is_some(), "{} is an example of {:?} and flips nothing", store, row);
+            prop_assert!(
+                flipping.is_some(),
+                "{} is an example of {:?} and flips nothing",
+                store,
+                row
+            );
             let shown = row.gained_examples.iter().chain(&row.lost_examples);
             for endpoint in shown {
-                prop_assert!(flipping.is_some_and(|ids| ids.contains(endpoint.as_str())), "{} of {}", endpoint, store);
+                prop_assert!(
+                    flipping.is_some_and(|ids| ids.contains(endpoint.as_str())),
+                    "{} of {}",
+                    endpoint,
+                    store
+                );
             }
         }
     }
@@ -142,8 +173,15 @@ fn ag_21_a_new_default_shows_who_gains_and_who_loses() {
     assert_eq!((row.from.as_deref(), row.to.as_deref()), (Some("POS"), Some("Readers")));
     assert_eq!(row.examples, [id("south-1")]);
     assert_eq!(row.gained_examples, [id("GET /v2/webhooks")]);
-    assert_eq!(row.lost_examples, ["GET /v2/points/{}", "GET /v2/stores", "POST /v2/customers", "POST /v2/points"].map(id));
-    assert!(found.lines().contains(&"  1 till loses Write on Customer (Data)".to_owned()), "{:?}", found.lines());
+    assert_eq!(
+        row.lost_examples,
+        ["GET /v2/points/{}", "GET /v2/stores", "POST /v2/customers", "POST /v2/points"].map(id)
+    );
+    assert!(
+        found.lines().contains(&"  1 till loses Write on Customer (Data)".to_owned()),
+        "{:?}",
+        found.lines()
+    );
 }
 
 /// A group that observes permits what its cells don't.
@@ -151,27 +189,41 @@ fn ag_21_a_new_default_shows_who_gains_and_who_loses() {
 fn ag_33_cells_are_neither_gained_nor_lost_where_a_group_observes() {
     let mut world = World::acme();
     world.ok(create_group("Readers", &[("Customer", "R")]));
-    let observing = Command::SetDefault { org: id("acme"), group: Some("Readers".into()), observe: true };
+    let observing =
+        Command::SetDefault { org: id("acme"), group: Some("Readers".into()), observe: true };
     // One line tells how many endpoints; none follows that tells of cells.
-    let one = |lines: &[String], start: &str| assert!(matches!(lines, [line] if line.starts_with(start)), "{lines:?}");
-    one(&impact_of(&world, observing.clone()).lines(), "3 stores and 3 tills: POS → Readers (observing): ");
+    let one = |lines: &[String], start: &str| {
+        assert!(matches!(lines, [line] if line.starts_with(start)), "{lines:?}")
+    };
+    one(
+        &impact_of(&world, observing.clone()).lines(),
+        "3 stores and 3 tills: POS → Readers (observing): ",
+    );
     world.ok(observing);
-    one(&impact_of(&world, default(Some("POS"))).lines(), "3 stores and 3 tills: Readers (observing) → POS: 0 endpoints gained, ");
+    one(
+        &impact_of(&world, default(Some("POS"))).lines(),
+        "3 stores and 3 tills: Readers (observing) → POS: 0 endpoints gained, ",
+    );
 }
 
 #[test]
 fn um_10_the_impact_of_a_new_catalogue_names_the_orgs() {
     let world = World::acme();
-    let next = crate::app::set_platform(&world, |platform| platform.endpoints.retain(|endpoint| endpoint.id.as_str() != "GET /ccadmin/v1/sites"));
+    let next = crate::app::set_platform(&world, |platform| {
+        platform.endpoints.retain(|endpoint| endpoint.id.as_str() != "GET /ccadmin/v1/sites")
+    });
     let lines = impact_of(&world, next).lines();
-    let people: Vec<&str> = lines.iter().map(String::as_str).filter(|line| !line.starts_with(' ')).collect();
+    let people: Vec<&str> =
+        lines.iter().map(String::as_str).filter(|line| !line.starts_with(' ')).collect();
     assert_eq!(people, ["acme: user:ann: 0 gained, 1 lost", "beta: user:ann: 0 gained, 1 lost"]);
 }
 
 /// Whoever approves a change holds it to all whom it reaches, and not only to those who are named.
 #[test]
 fn impacts_with_the_same_examples_differ_by_those_who_are_left_out() {
-    use crate::ac::{create_control, create_scope, create_user_group, employees, give, join, members};
+    use crate::ac::{
+        create_control, create_scope, create_user_group, employees, give, join, members,
+    };
     let names: Vec<String> = (10..36).map(|n| format!("u{n}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let mut world = World::acme();
@@ -182,7 +234,11 @@ fn impacts_with_the_same_examples_differ_by_those_who_are_left_out() {
     world.ok(join("Sellers", &names[..25]));
     let shown = impact_of(&world, give("Sellers", &["Export"]));
     assert_eq!(impact_of(&world, give("Sellers", &["Export"])), shown);
-    world.ok(members("Sellers", bailiwick_policy::command::Verb::Set, &[&names[..24], &names[25..]].concat()));
+    world.ok(members(
+        "Sellers",
+        bailiwick_policy::command::Verb::Set,
+        &[&names[..24], &names[25..]].concat(),
+    ));
     let present = impact_of(&world, give("Sellers", &["Export"]));
     assert_eq!((present.people[0].subjects, &present.people), (25, &shown.people));
     assert_ne!(present, shown);

@@ -50,12 +50,22 @@ fn apply_all(state: &mut State, changes: &[Change]) {
 /// What `plan` promises of every state it leads to.
 fn lawful(state: &State) -> Result<(), TestCaseError> {
     for org in state.orgs.values() {
-        prop_assert!(org.users.values().any(|user| user.active), "an org keeps an active owner (UM-6)");
+        prop_assert!(
+            org.users.values().any(|user| user.active),
+            "an org keeps an active owner (UM-6)"
+        );
         for built_in in ["POS", "Instore", "Admin"] {
-            prop_assert!(org.groups.get(built_in).is_some_and(|group| group.active), "built-ins stay (AG-10 to AG-12)");
+            prop_assert!(
+                org.groups.get(built_in).is_some_and(|group| group.active),
+                "built-ins stay (AG-10 to AG-12)"
+            );
         }
         for group in org.groups.values() {
-            prop_assert_eq!(org.confusable(GROUP, group.name.as_str()).len(), 1, "names are unique (AG-9)");
+            prop_assert_eq!(
+                org.confusable(GROUP, group.name.as_str()).len(),
+                1,
+                "names are unique (AG-9)"
+            );
         }
         prop_assert!(org.org.default_group.as_ref().is_none_or(|id| org.groups.contains_key(id)));
         for store in org.stores.values() {
@@ -64,13 +74,19 @@ fn lawful(state: &State) -> Result<(), TestCaseError> {
             prop_assert!(store.concept.as_ref().is_none_or(|code| org.concepts.contains_key(code)));
         }
         prop_assert!(org.tills.keys().all(|(store, _)| org.stores.contains_key(store)));
-        prop_assert!(org.endpoints.values().all(|e| e.resource.as_ref().is_none_or(|r| org.resources.contains_key(r))));
+        prop_assert!(
+            org.endpoints
+                .values()
+                .all(|e| e.resource.as_ref().is_none_or(|r| org.resources.contains_key(r)))
+        );
         for group in org.groups.values() {
             prop_assert!(group.grants.is_sorted_by_key(|cell| (cell.resource.clone(), cell.class)));
             prop_assert!(group.grants.iter().all(|cell| !cell.levels.is_empty()));
         }
         for zone in org.zones.values() {
-            let above = std::iter::successors(Some(zone), |z| z.parent.as_ref().and_then(|parent| org.zones.get(parent)));
+            let above = std::iter::successors(Some(zone), |z| {
+                z.parent.as_ref().and_then(|parent| org.zones.get(parent))
+            });
             prop_assert!(above.take(6).count() <= 5, "no cycle, at most five levels (AG-37)");
             prop_assert!(zone.parent.as_ref().is_none_or(|parent| org.zones.contains_key(parent)));
         }

@@ -42,13 +42,22 @@ fn ag_6_a_cell_admits_only_what_it_names() {
     let mut world = kiosk();
     world.ok(narrowed("Kiosk", "Customer", "RW", only(&["GET /v2/customers"])));
     assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers").reason, Reason::PermitGroup);
-    assert_eq!(decided(&world, "till:north-1/t1 POST /v2/customers").reason, Reason::EndpointExcluded);
+    assert_eq!(
+        decided(&world, "till:north-1/t1 POST /v2/customers").reason,
+        Reason::EndpointExcluded
+    );
     // An endpoint that is added later isn't among the named ones.
     world.ok(endpoints(&[("GET", "/v2/customers/{id}", "Customer", Class::Data)]));
-    assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers/7").reason, Reason::EndpointExcluded);
+    assert_eq!(
+        decided(&world, "till:north-1/t1 GET /v2/customers/7").reason,
+        Reason::EndpointExcluded
+    );
     // Narrowing a cell affects no other cell.
     assert_eq!(decided(&world, "till:north-1/t1 POST /v2/points").reason, Reason::PermitGroup);
-    assert_eq!(decided(&world, "till:north-2/t1 POST /v2/customers").reason, Reason::PermitDefaultGroup);
+    assert_eq!(
+        decided(&world, "till:north-2/t1 POST /v2/customers").reason,
+        Reason::PermitDefaultGroup
+    );
 }
 
 #[test]
@@ -56,7 +65,10 @@ fn ag_6_a_cell_admits_all_but_what_it_names() {
     let mut world = kiosk();
     world.ok(narrowed("Kiosk", "Customer", "RW", except(&["POST /v2/customers"])));
     assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers").reason, Reason::PermitGroup);
-    assert_eq!(decided(&world, "till:north-1/t1 POST /v2/customers").reason, Reason::EndpointExcluded);
+    assert_eq!(
+        decided(&world, "till:north-1/t1 POST /v2/customers").reason,
+        Reason::EndpointExcluded
+    );
     world.ok(endpoints(&[("GET", "/v2/customers/{id}", "Customer", Class::Data)]));
     assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers/7").reason, Reason::PermitGroup);
     // A missing level is the reason, whether the cell is narrowed or not.
@@ -67,14 +79,35 @@ fn ag_6_a_cell_admits_all_but_what_it_names() {
 #[test]
 fn ag_6_levels_are_edited_around_a_narrowing_and_it_goes_when_it_is_widened() {
     let mut world = kiosk();
-    world.ok(narrowed("Kiosk", "Customer", "RW", only(&["POST /v2/customers", "GET /v2/customers"])));
+    world.ok(narrowed(
+        "Kiosk",
+        "Customer",
+        "RW",
+        only(&["POST /v2/customers", "GET /v2/customers"]),
+    ));
     world.ok(edit_group("Kiosk", &[("Customer", "W")]));
-    let cell = |world: &World| world.group("Kiosk").cell(&id("Customer"), Class::Data).expect("a cell").clone();
-    assert_eq!(cell(&world).narrow, Some(only(&["GET /v2/customers", "POST /v2/customers"])), "in order, and kept");
+    let cell = |world: &World| {
+        world.group("Kiosk").cell(&id("Customer"), Class::Data).expect("a cell").clone()
+    };
+    assert_eq!(
+        cell(&world).narrow,
+        Some(only(&["GET /v2/customers", "POST /v2/customers"])),
+        "in order, and kept"
+    );
     let widen = vec![(id("Customer"), Class::Data)];
     let cells = Vec::new();
-    world.ok(Command::EditGroup { org: id("acme"), group: "Kiosk".into(), name: None, description: None, cells, widen });
-    assert_eq!((cell(&world).narrow, cell(&world).levels), (None, "Write".parse().expect("levels")));
+    world.ok(Command::EditGroup {
+        org: id("acme"),
+        group: "Kiosk".into(),
+        name: None,
+        description: None,
+        cells,
+        widen,
+    });
+    assert_eq!(
+        (cell(&world).narrow, cell(&world).levels),
+        (None, "Write".parse().expect("levels"))
+    );
     // A cell that is removed loses its narrowing.
     world.ok(narrowed("Kiosk", "Customer", "W", only(&["POST /v2/customers"])));
     world.ok(edit_group("Kiosk", &[("Customer", "None")]));
@@ -85,14 +118,25 @@ fn ag_6_levels_are_edited_around_a_narrowing_and_it_goes_when_it_is_widened() {
 #[test]
 fn ag_6_a_cell_is_narrowed_by_its_own_endpoints() {
     let mut world = kiosk();
-    for narrow in [only(&[]), only(&["GET /v2/stores"]), except(&["GET /nowhere"]), only(&["GET /v2/stores/config"])] {
-        assert_eq!(world.no(narrowed("Kiosk", "Customer", "R", narrow)), RejectionCode::NarrowInvalid);
+    for narrow in [
+        only(&[]),
+        only(&["GET /v2/stores"]),
+        except(&["GET /nowhere"]),
+        only(&["GET /v2/stores/config"]),
+    ] {
+        assert_eq!(
+            world.no(narrowed("Kiosk", "Customer", "R", narrow)),
+            RejectionCode::NarrowInvalid
+        );
     }
     // The name of a removed endpoint stays in the cell. It has no effect until the endpoint exists again.
     world.ok(narrowed("Kiosk", "Customer", "RW", only(&["GET /v2/customers"])));
     let endpoint = ObjectId::Endpoint(id("acme"), id("GET /v2/customers"));
     world.ok(remove(endpoint));
-    assert_eq!(decided(&world, "till:north-1/t1 POST /v2/customers").reason, Reason::EndpointExcluded);
+    assert_eq!(
+        decided(&world, "till:north-1/t1 POST /v2/customers").reason,
+        Reason::EndpointExcluded
+    );
     world.ok(narrowed("Kiosk", "Customer", "R", only(&["GET /v2/customers"])));
     world.ok(endpoints(&[("GET", "/v2/customers", "Customer", Class::Data)]));
     assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers").reason, Reason::PermitGroup);
@@ -113,13 +157,21 @@ fn ag_27_only_a_group_that_nobody_has_is_deactivated() {
     let mut world = kiosk();
     world.ok(suspend(store_id("north-1")));
     let rejection = world.rejection(deactivate("Kiosk"));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::GroupAllocated, 1), "suspended stores count");
+    assert_eq!(
+        (rejection.code, rejection.count),
+        (RejectionCode::GroupAllocated, 1),
+        "suspended stores count"
+    );
     assert_eq!(&*rejection.examples[0], "north-1");
     world.ok(default(Some("Kiosk")));
     assert_eq!(world.no(deactivate("Kiosk")), RejectionCode::GroupIsDefault);
     world.ok(allocate(&["north-1"], Some("POS")));
     let rejection = world.rejection(deactivate("Kiosk"));
-    assert_eq!(rejection.code, RejectionCode::GroupIsDefault, "the stores that inherit it would lose it");
+    assert_eq!(
+        rejection.code,
+        RejectionCode::GroupIsDefault,
+        "the stores that inherit it would lose it"
+    );
     assert!(rejection.message.contains("2 stores inherit"), "{rejection}");
     world.ok(default(Some("POS")));
     assert!(world.ok(deactivate("Kiosk")).changed);
@@ -132,8 +184,18 @@ fn ag_28_deactivating_is_previewed_and_changes_nobodys_access() {
     let mut world = kiosk();
     world.ok(allocate(&["north-1"], None));
     let now = Tick(world.now);
-    let previewed = bailiwick_policy::preview::preview(&world.state, &operator(), &[deactivate("Kiosk")], now, true);
-    assert_eq!((previewed.changes.len(), previewed.impact.is_none()), (1, true), "what is confirmed");
+    let previewed = bailiwick_policy::preview::preview(
+        &world.state,
+        &operator(),
+        &[deactivate("Kiosk")],
+        now,
+        true,
+    );
+    assert_eq!(
+        (previewed.changes.len(), previewed.impact.is_none()),
+        (1, true),
+        "what is confirmed"
+    );
 }
 
 #[test]
@@ -162,9 +224,18 @@ fn ag_33_what_an_observing_group_would_deny_is_permitted_and_marked() {
     world.ok(observe(true));
     let would = |line: &str| (decided(&world, line).reason, decided(&world, line).would_deny);
     assert_eq!(would("till:north-1/t1 GET /v2/customers"), (Reason::PermitGroup, None));
-    assert_eq!(would("till:north-1/t1 GET /v2/stores"), (Reason::PermitGroup, Some(Reason::ResourceNone)));
-    assert_eq!(would("till:north-1/t1 POST /v2/points"), (Reason::PermitGroup, Some(Reason::NeedsWrite)));
-    assert_eq!(would("till:north-1/t1 GET /v2/points/7"), (Reason::PermitGroup, Some(Reason::EndpointExcluded)));
+    assert_eq!(
+        would("till:north-1/t1 GET /v2/stores"),
+        (Reason::PermitGroup, Some(Reason::ResourceNone))
+    );
+    assert_eq!(
+        would("till:north-1/t1 POST /v2/points"),
+        (Reason::PermitGroup, Some(Reason::NeedsWrite))
+    );
+    assert_eq!(
+        would("till:north-1/t1 GET /v2/points/7"),
+        (Reason::PermitGroup, Some(Reason::EndpointExcluded))
+    );
     // Denials that aren't due to the group are still enforced.
     assert_eq!(would("till:north-1/t1 GET /nowhere"), (Reason::EndpointUnknown, None));
     assert_eq!(would("till:north-1/t9 GET /v2/stores"), (Reason::TillUnknown, None));
@@ -177,8 +248,15 @@ fn ag_33_a_default_observes_for_those_who_inherit_it() {
     let mut world = kiosk();
     world.ok(Command::SetDefault { org: id("acme"), group: Some("Kiosk".into()), observe: true });
     let inherits = decided(&world, "till:north-2/t1 GET /v2/stores");
-    assert_eq!((inherits.reason, inherits.would_deny), (Reason::PermitDefaultGroup, Some(Reason::ResourceNone)));
-    assert_eq!(decided(&world, "till:north-1/t1 GET /v2/stores").verdict(), Verdict::Deny, "its own group doesn't");
+    assert_eq!(
+        (inherits.reason, inherits.would_deny),
+        (Reason::PermitDefaultGroup, Some(Reason::ResourceNone))
+    );
+    assert_eq!(
+        decided(&world, "till:north-1/t1 GET /v2/stores").verdict(),
+        Verdict::Deny,
+        "its own group doesn't"
+    );
     world.ok(default(None));
     assert!(!world.acme_state().org.default_observe, "without a default nothing observes");
 }
@@ -198,13 +276,20 @@ fn ag_40_allocations_come_by_rows_all_or_none() {
     let mut world = kiosk();
     let rows = |rows: &[(&str, Option<&str>)]| Command::PutAllocations {
         org: id("acme"),
-        rows: rows.iter().map(|(store, group)| AllocationRow { store: id(store), group: group.map(Into::into) }).collect(),
+        rows: rows
+            .iter()
+            .map(|(store, group)| AllocationRow { store: id(store), group: group.map(Into::into) })
+            .collect(),
     };
     world.ok(rows(&[("north-1", None), ("north-2", Some("Kiosk")), ("south-1", Some("Admin"))]));
     assert_eq!(world.check("till:north-2/t1 GET /v2/stores"), Reason::ResourceNone);
     assert_eq!(world.store("north-1").group, None);
     let before = world.state.revision;
-    let rejection = world.rejection(rows(&[("north-1", Some("Admin")), ("nowhere", Some("POS")), ("north-2", Some("Nope"))]));
+    let rejection = world.rejection(rows(&[
+        ("north-1", Some("Admin")),
+        ("nowhere", Some("POS")),
+        ("north-2", Some("Nope")),
+    ]));
     assert_eq!((rejection.code, rejection.count), (RejectionCode::StoreUnknown, 2));
     assert_eq!(world.state.revision, before);
 }

@@ -49,7 +49,10 @@ fn ag_40_the_lint_names_repeats_odd_paths_and_names_alike() {
     );
     let counted = repeats_in(&all);
     assert_eq!((counted.endpoints, counted.exact, counted.normalised), (4, 1, 1));
-    assert!(rows(&[row(2, "GET", "/v2/a", "A"), row(3, "POST", "/v2/a", "B")]).is_empty(), "a clean catalogue");
+    assert!(
+        rows(&[row(2, "GET", "/v2/a", "A"), row(3, "POST", "/v2/a", "B")]).is_empty(),
+        "a clean catalogue"
+    );
 }
 
 #[test]
@@ -62,16 +65,42 @@ fn ag_40_what_isnt_understood_of_a_template_is_named_wherever_it_comes_in() {
     ] {
         assert_eq!(codes(&[row(2, "GET", path, "Points")]), [format!("line 2: {code}")]);
         let mut world = World::acme();
-        let done = world.ok(put_endpoints(PutMode::Create, vec![endpoint_row("GET", path, "Points")]));
-        assert!(done.warnings.iter().any(|warning| warning.contains(word)), "{path}: {:?}", done.warnings);
-        let named = org(world.acme_state()).iter().any(|finding| *finding.code == *code && finding.place.starts_with("endpoint:"));
+        let done =
+            world.ok(put_endpoints(PutMode::Create, vec![endpoint_row("GET", path, "Points")]));
+        assert!(
+            done.warnings.iter().any(|warning| warning.contains(word)),
+            "{path}: {:?}",
+            done.warnings
+        );
+        let named = org(world.acme_state())
+            .iter()
+            .any(|finding| *finding.code == *code && finding.place.starts_with("endpoint:"));
         assert_eq!(named, code != "path_optional", "{path}: what matches nothing");
     }
-    let verbs = [row(2, "POST", "/v3/orders/{id}:cancel", "Transaction"), row(3, "POST", "/v3/orders/{id}:refund", "Task")];
+    let verbs = [
+        row(2, "POST", "/v3/orders/{id}:cancel", "Transaction"),
+        row(3, "POST", "/v3/orders/{id}:refund", "Task"),
+    ];
     assert!(rows(&verbs).is_empty(), "two endpoints, and nothing odd about them");
     let mut world = World::acme();
-    world.ok(put_endpoints(PutMode::Import, verbs.iter().map(|row| endpoint_row(&row.method, &row.path, row.resource.as_deref().unwrap_or_default())).collect()));
-    assert_eq!(world.acme_state().endpoints.keys().filter(|id| id.as_str().starts_with("POST /v3/orders/{}:")).count(), 2);
+    world.ok(put_endpoints(
+        PutMode::Import,
+        verbs
+            .iter()
+            .map(|row| {
+                endpoint_row(&row.method, &row.path, row.resource.as_deref().unwrap_or_default())
+            })
+            .collect(),
+    ));
+    assert_eq!(
+        world
+            .acme_state()
+            .endpoints
+            .keys()
+            .filter(|id| id.as_str().starts_with("POST /v3/orders/{}:"))
+            .count(),
+        2
+    );
 }
 
 /// Finds endpoints that were stored before text beside a parameter had a meaning. Putting such an endpoint again gives
@@ -79,18 +108,35 @@ fn ag_40_what_isnt_understood_of_a_template_is_named_wherever_it_comes_in() {
 #[test]
 fn ag_40_templates_that_were_read_otherwise_are_named() {
     let mut world = World::acme();
-    world.ok(put_endpoints(PutMode::Create, vec![endpoint_row("POST", "/v2/returns/{id}", "Points")]));
+    world.ok(put_endpoints(
+        PutMode::Create,
+        vec![endpoint_row("POST", "/v2/returns/{id}", "Points")],
+    ));
     let made = world.state.get(&ObjectId::Endpoint(id("acme"), id("POST /v2/returns/{}")));
     let Some(Object::Endpoint(mut old)) = made else { unreachable!("it was made") };
     std::sync::Arc::make_mut(&mut old).template = "/v2/returns/{id}:cancel".into();
     world.state.put(&Object::Endpoint(old));
     let outdated = |world: &World| -> Vec<String> {
-        org(world.acme_state()).into_iter().filter(|finding| &*finding.code == "path_outdated").map(|finding| finding.place).collect()
+        org(world.acme_state())
+            .into_iter()
+            .filter(|finding| &*finding.code == "path_outdated")
+            .map(|finding| finding.place)
+            .collect()
     };
     assert_eq!(outdated(&world), ["endpoint:POST /v2/returns/{}"]);
-    world.ok(put_endpoints(PutMode::Import, vec![endpoint_row("POST", "/v2/returns/{id}:cancel", "Store")]));
-    assert_eq!(world.acme_state().endpoints.keys().filter(|id| id.as_str().contains("returns")).count(), 2, "they are two now");
-    world.ok(put_endpoints(PutMode::Import, vec![endpoint_row("POST", "/v2/returns/{id}", "Points")]));
+    world.ok(put_endpoints(
+        PutMode::Import,
+        vec![endpoint_row("POST", "/v2/returns/{id}:cancel", "Store")],
+    ));
+    assert_eq!(
+        world.acme_state().endpoints.keys().filter(|id| id.as_str().contains("returns")).count(),
+        2,
+        "they are two now"
+    );
+    world.ok(put_endpoints(
+        PutMode::Import,
+        vec![endpoint_row("POST", "/v2/returns/{id}", "Points")],
+    ));
     assert!(outdated(&world).is_empty());
 }
 
@@ -98,25 +144,46 @@ fn ag_40_templates_that_were_read_otherwise_are_named() {
 #[test]
 fn ag_40_older_endpoints_for_any_method_are_named_and_may_be_imported_again() {
     let mut world = World::acme();
-    world.ok(put_endpoints(PutMode::Create, vec![endpoint_row("GET", "/v2/returns/{id}", "Points")]));
+    world.ok(put_endpoints(
+        PutMode::Create,
+        vec![endpoint_row("GET", "/v2/returns/{id}", "Points")],
+    ));
     let made = world.state.get(&ObjectId::Endpoint(id("acme"), id("GET /v2/returns/{}")));
     let Some(Object::Endpoint(mut old)) = made else { unreachable!("it was made") };
     let changed = std::sync::Arc::make_mut(&mut old);
     (changed.id, changed.method) = (id("ANY /v2/returns/{}"), "ANY".into());
     world.state.put(&Object::Endpoint(old));
-    let named = org(world.acme_state()).into_iter().any(|finding| &*finding.code == "endpoint_unreadable" && finding.place == "endpoint:ANY /v2/returns/{}");
+    let named = org(world.acme_state()).into_iter().any(|finding| {
+        &*finding.code == "endpoint_unreadable" && finding.place == "endpoint:ANY /v2/returns/{}"
+    });
     assert!(named);
-    world.ok(put_endpoints(PutMode::Import, vec![endpoint_row("ANY", "/v2/returns/{id}", "Store")]));
-    assert_eq!(world.acme_state().endpoints.get("ANY /v2/returns/{}").and_then(|endpoint| endpoint.resource.clone()), Some(id("Store")));
+    world
+        .ok(put_endpoints(PutMode::Import, vec![endpoint_row("ANY", "/v2/returns/{id}", "Store")]));
+    assert_eq!(
+        world
+            .acme_state()
+            .endpoints
+            .get("ANY /v2/returns/{}")
+            .and_then(|endpoint| endpoint.resource.clone()),
+        Some(id("Store"))
+    );
 }
 
 #[test]
 fn the_lint_of_an_org_names_what_does_nothing_and_what_does_too_much() {
     let mut world = World::acme();
-    let found = |world: &World| -> Vec<String> { org(world.acme_state()).iter().map(|f| format!("{}: {}", f.place, f.code)).collect() };
+    let found = |world: &World| -> Vec<String> {
+        org(world.acme_state()).iter().map(|f| format!("{}: {}", f.place, f.code)).collect()
+    };
     let begin = found(&world);
-    assert!(begin.iter().all(|f| f.ends_with("grant_inert")), "built-ins name resources that acme lacks: {begin:?}");
-    world.ok(endpoints(&[("GET", "/v2/{open", "Points", Class::Data), ("GET", "/v2/none", "Webhook", Class::Data)]));
+    assert!(
+        begin.iter().all(|f| f.ends_with("grant_inert")),
+        "built-ins name resources that acme lacks: {begin:?}"
+    );
+    world.ok(endpoints(&[
+        ("GET", "/v2/{open", "Points", Class::Data),
+        ("GET", "/v2/none", "Webhook", Class::Data),
+    ]));
     world.ok(put_endpoints(PutMode::Import, vec![endpoint_row("GET", "/v2/unmapped", "")]));
     world.ok(create_group("Empty", &[]));
     world.ok(default(Some("Admin")));
@@ -139,35 +206,74 @@ fn the_lint_of_an_org_names_what_does_nothing_and_what_does_too_much() {
 fn ag_6_endpoints_that_a_narrowed_cell_no_longer_has_are_named() {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "RW")]));
-    world.ok(narrowed("Kiosk", "Customer", "RW", Narrow::Only(vec![id("GET /v2/customers"), id("POST /v2/customers")])));
-    let told = |world: &World| org(world.acme_state()).into_iter().find(|finding| &*finding.code == "narrow_inert").map(|finding| finding.text);
+    world.ok(narrowed(
+        "Kiosk",
+        "Customer",
+        "RW",
+        Narrow::Only(vec![id("GET /v2/customers"), id("POST /v2/customers")]),
+    ));
+    let told = |world: &World| {
+        org(world.acme_state())
+            .into_iter()
+            .find(|finding| &*finding.code == "narrow_inert")
+            .map(|finding| finding.text)
+    };
     assert_eq!(told(&world), None);
     world.ok(endpoints(&[("GET", "/v2/customers", "Points", Class::Data)]));
-    assert_eq!(told(&world).as_deref(), Some("Customer (Data) is narrowed by 1 endpoint that it no longer has"));
+    assert_eq!(
+        told(&world).as_deref(),
+        Some("Customer (Data) is narrowed by 1 endpoint that it no longer has")
+    );
     world.ok(endpoints(&[("POST", "/v2/customers", "Customer", Class::Config)]));
-    assert_eq!(told(&world).as_deref(), Some("Customer (Data) is narrowed by 2 endpoints that it no longer has"));
+    assert_eq!(
+        told(&world).as_deref(),
+        Some("Customer (Data) is narrowed by 2 endpoints that it no longer has")
+    );
 }
 
 #[test]
 fn ag_10_resources_that_the_catalogue_lacks_are_named_once_and_the_rest_is_counted() {
     let mut world = World::acme();
     let mut pos = (**world.group("POS")).clone();
-    let cells = (10..35).flat_map(|n| [Class::Data, Class::Config].map(|class| grant(&format!("Gone {n}"), class, "R")));
+    let cells = (10..35).flat_map(|n| {
+        [Class::Data, Class::Config].map(|class| grant(&format!("Gone {n}"), class, "R"))
+    });
     pos.grants = std::sync::Arc::new(cells.collect());
     world.state.put(&Object::Group(pos.into()));
-    let found = org(world.acme_state()).into_iter().find(|finding| finding.place == "access-group:POS").expect("a finding");
-    assert!(found.text.contains("lacks: `Gone 10`, `Gone 11`, ") && found.text.ends_with("`Gone 29` and 5 more"), "{found:?}");
+    let found = org(world.acme_state())
+        .into_iter()
+        .find(|finding| finding.place == "access-group:POS")
+        .expect("a finding");
+    assert!(
+        found.text.contains("lacks: `Gone 10`, `Gone 11`, ")
+            && found.text.ends_with("`Gone 29` and 5 more"),
+        "{found:?}"
+    );
 }
 
 #[test]
 fn ag_33_the_smallest_group_for_a_log() {
     let mut world = World::acme();
     world.ok(endpoint_of_level("POST", "/v2/customers/search", "Customer", Level::Read));
-    let calls = [("GET", "/v2/points/7"), ("post", "/v2/customers/search"), ("GET", "/nowhere"), ("GET", "/v2//x"), ("GET", "/v2/stores/config")];
+    let calls = [
+        ("GET", "/v2/points/7"),
+        ("post", "/v2/customers/search"),
+        ("GET", "/nowhere"),
+        ("GET", "/v2//x"),
+        ("GET", "/v2/stores/config"),
+    ];
     let found = suggest(world.acme_state(), calls.into_iter(), false);
-    let cells: Vec<String> = found.grants.iter().map(|g| format!("{} {} {}", g.resource, g.class, g.levels)).collect();
-    assert_eq!(cells, ["Customer Data Read", "Points Data Read", "Store Config Read"], "a POST that searches needs no more than Read");
-    assert_eq!(found.left, [None, None, Some(Reason::EndpointUnknown), Some(Reason::PathMalformed), None]);
+    let cells: Vec<String> =
+        found.grants.iter().map(|g| format!("{} {} {}", g.resource, g.class, g.levels)).collect();
+    assert_eq!(
+        cells,
+        ["Customer Data Read", "Points Data Read", "Store Config Read"],
+        "a POST that searches needs no more than Read"
+    );
+    assert_eq!(
+        found.left,
+        [None, None, Some(Reason::EndpointUnknown), Some(Reason::PathMalformed), None]
+    );
     let narrow = suggest(world.acme_state(), calls.into_iter(), true);
     assert_eq!(narrow.grants[0].narrow, Some(Narrow::Only(vec![id("POST /v2/customers/search")])));
     assert_eq!(narrow.grants[1].narrow, None, "all that Read opens was called");
@@ -213,13 +319,28 @@ fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
     use bailiwick_policy::object::Object;
 
     let mut world = World::acme();
-    let found = |world: &World| -> Vec<String> { scopes(&world.state, world.acme_state()).iter().map(|f| format!("{}: {}", f.place, f.code)).collect() };
-    assert!(found(&world).is_empty(), "an org without scopes has nothing to be told: {:?}", found(&world));
+    let found = |world: &World| -> Vec<String> {
+        scopes(&world.state, world.acme_state())
+            .iter()
+            .map(|f| format!("{}: {}", f.place, f.code))
+            .collect()
+    };
+    assert!(
+        found(&world).is_empty(),
+        "an org without scopes has nothing to be told: {:?}",
+        found(&world)
+    );
     world.ok(import(vec![
         scoped("POST", "/orders", &["order.order_read"]),
         scoped("PUT", "/orders", &["order.order_manage", "tenant.thing_read_own"]),
-        EndpointRow { all_scopes: Some(true), ..scoped("DELETE", "/orders", &["order.order_manage", "order.order_read"]) },
-        EndpointRow { level: Some(Level::Read), ..scoped("POST", "/orders/search", &["order.order_readOwn"]) },
+        EndpointRow {
+            all_scopes: Some(true),
+            ..scoped("DELETE", "/orders", &["order.order_manage", "order.order_read"])
+        },
+        EndpointRow {
+            level: Some(Level::Read),
+            ..scoped("POST", "/orders/search", &["order.order_readOwn"])
+        },
         scoped("GET", "/orders", &["odd one"]),
         EndpointRow { open: Some(true), ..EndpointRow::new("GET", "/health") },
     ]));
@@ -228,10 +349,17 @@ fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
     world.ok(create_entity("car"));
     world.ok(create_control("Brands", &["brand.brand_read", "car.car_read"]));
     world.ok(create_user_group("Sellers"));
-    world.ok(controls("Sellers", Verb::Add, vec![bailiwick_policy::command::Assign::new("LABELS_VIEWER")]));
+    world.ok(controls(
+        "Sellers",
+        Verb::Add,
+        vec![bailiwick_policy::command::Assign::new("LABELS_VIEWER")],
+    ));
     let scopeless = |all: &mut Vec<String>| all.retain(|f| !f.ends_with("endpoint_scopeless"));
     let mut now = found(&world);
-    assert!(now.iter().any(|f| f == "endpoint:GET /v2/customers: endpoint_scopeless") && !now.iter().any(|f| f.starts_with("endpoint:GET /health")));
+    assert!(
+        now.iter().any(|f| f == "endpoint:GET /v2/customers: endpoint_scopeless")
+            && !now.iter().any(|f| f.starts_with("endpoint:GET /health"))
+    );
     scopeless(&mut now);
     assert_eq!(
         now,
@@ -249,14 +377,19 @@ fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
     let mut erp = (*world.acme_state().applications["erp"]).clone();
     erp.scopes = vec![id("brand.brand_read")].into();
     world.state.put(&Object::Application(erp.into()));
-    let unmapped = |world: &World| org(world.acme_state()).iter().filter(|f| &*f.code == "endpoint_unmapped").count();
+    let unmapped = |world: &World| {
+        org(world.acme_state()).iter().filter(|f| &*f.code == "endpoint_unmapped").count()
+    };
     assert_eq!(unmapped(&world), 0, "scopes reach them, or they are open");
     let mut platform = (*world.state.platform).clone();
     platform.version += 1;
-    platform.scopes.retain(|scope| !["brand.brand_read", "order.order_read"].contains(&scope.id.as_str()));
+    platform
+        .scopes
+        .retain(|scope| !["brand.brand_read", "order.order_read"].contains(&scope.id.as_str()));
     platform.controls.retain(|control| control.id.as_str() != "LABELS_VIEWER");
     world.state.put(&Object::Platform(platform.into()));
-    let gone: Vec<String> = found(&world).into_iter().filter(|f| f.ends_with("tombstone")).collect();
+    let gone: Vec<String> =
+        found(&world).into_iter().filter(|f| f.ends_with("tombstone")).collect();
     assert_eq!(
         gone,
         [

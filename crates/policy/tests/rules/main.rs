@@ -1,7 +1,10 @@
 //! Tests of administration: the rules by name, by way of `execute`, and the laws that hold for every sequence of
 //! commands.
 
-#![expect(clippy::indexing_slicing, reason = "a test that reaches beyond its own fixtures is to fail there")]
+#![expect(
+    clippy::indexing_slicing,
+    reason = "a test that reaches beyond its own fixtures is to fail there"
+)]
 
 #[path = "../support/answers.rs"]
 mod answers;

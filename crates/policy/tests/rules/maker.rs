@@ -16,7 +16,12 @@ use crate::people::*;
 use crate::world::*;
 
 pub fn approval(required: bool) -> Command {
-    Command::EditSettings { org: id("acme"), contact: Field::Keep, least_privilege_registration: None, approval_required: Some(required) }
+    Command::EditSettings {
+        org: id("acme"),
+        contact: Field::Keep,
+        least_privilege_registration: None,
+        approval_required: Some(required),
+    }
 }
 
 pub fn propose(command: Command) -> Command {
@@ -40,7 +45,11 @@ pub fn two_owners() -> World {
     let mut world = people();
     world.ok(put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("bob", &[]))]));
     world.ok(credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60));
-    world.ok(credential("acme-ann-2", CredentialKind::User { org: id("acme"), user: id("ann") }, 61));
+    world.ok(credential(
+        "acme-ann-2",
+        CredentialKind::User { org: id("acme"), user: id("ann") },
+        61,
+    ));
     world
 }
 
@@ -84,12 +93,22 @@ fn a_change_takes_effect_when_a_second_person_approves_it() {
     let executed = world.try_as(by("acme-bob"), approve(proposal));
     let row = executed.row.expect("it is in the audit");
     assert_eq!((&*row.command, &*row.actor_label), ("approve", "user:bob"));
-    let settled = row.changes.iter().find_map(|change| change.before.as_ref()).expect("the proposal went with it, in one entry");
-    assert!(matches!(settled, Object::Proposal(proposal) if *proposal.meta.created_by == *"user:ann"));
+    let settled = row
+        .changes
+        .iter()
+        .find_map(|change| change.before.as_ref())
+        .expect("the proposal went with it, in one entry");
+    assert!(
+        matches!(settled, Object::Proposal(proposal) if *proposal.meta.created_by == *"user:ann")
+    );
     assert_eq!(&*world.group("Kiosk").meta.created_by, "user:ann", "whoever proposed it made it");
     assert_eq!(world.group("Kiosk").meta.revision, world.state.revision);
     assert!(world.acme_state().proposals.is_empty());
-    assert_eq!(world.refused("acme-bob", approve(proposal)), RejectionCode::ProposalUnknown, "once");
+    assert_eq!(
+        world.refused("acme-bob", approve(proposal)),
+        RejectionCode::ProposalUnknown,
+        "once"
+    );
 }
 
 #[test]
@@ -100,7 +119,11 @@ fn nobody_approves_or_declines_their_own_by_whichever_credential() {
         assert_eq!(world.refused(own, approve(proposal)), RejectionCode::SelfApproval);
         assert_eq!(world.refused(own, decline(proposal)), RejectionCode::SelfApproval);
     }
-    assert_eq!(world.refused("acme-bob", withdraw(proposal)), RejectionCode::Forbidden, "another declines it");
+    assert_eq!(
+        world.refused("acme-bob", withdraw(proposal)),
+        RejectionCode::Forbidden,
+        "another declines it"
+    );
     world.ok_as(by("acme-ann-2"), withdraw(proposal));
     assert!(world.acme_state().proposals.is_empty());
 }
@@ -116,7 +139,10 @@ fn whoever_could_not_make_a_change_cannot_decline_it() {
         Outcome::Rejected(no) => assert_eq!(no.code, RejectionCode::DelegationExceedsOwn),
         other => panic!("{other:?}"),
     }
-    assert!(matches!(world.with_reason("acme-bob", decline(proposal)).outcome, Outcome::Committed { .. }));
+    assert!(matches!(
+        world.with_reason("acme-bob", decline(proposal)).outcome,
+        Outcome::Committed { .. }
+    ));
 }
 
 /// An operator can create another operator. So all operators count as one person, and the second must be one of the
@@ -128,7 +154,11 @@ fn operators_are_one_person_and_wait_in_an_org_like_all() {
     assert_eq!(world.no(allocate(&["north-1"], Some("Admin"))), RejectionCode::ApprovalRequired);
     let proposal = world.proposed("operator-1", allocate(&["north-1"], Some("Admin")));
     let rejection = world.rejection_as(by("operator-2"), approve(proposal));
-    assert!(rejection.code == RejectionCode::SelfApproval && rejection.message.contains("revoke those credentials"), "{rejection}");
+    assert!(
+        rejection.code == RejectionCode::SelfApproval
+            && rejection.message.contains("revoke those credentials"),
+        "{rejection}"
+    );
     world.ok_as(by("acme-bob"), approve(proposal));
     let proposal = world.proposed("acme-ann", allocate(&["north-2"], Some("Admin")));
     world.ok_as(by("operator-2"), approve(proposal));
@@ -140,18 +170,33 @@ fn what_must_not_wait_doesnt() {
     let mut world = checked();
     let ann = || by("acme-ann");
     world.ok_as(ann(), suspend(store_id("north-1")));
-    world.ok_as(ann(), Command::SetStoresActive { org: id("acme"), stores: vec![id("south-1")], active: false });
+    world.ok_as(
+        ann(),
+        Command::SetStoresActive { org: id("acme"), stores: vec![id("south-1")], active: false },
+    );
     world.ok_as(ann(), suspend(user_id("sam")));
     world.ok_as(ann(), revoke("acme-gate"));
     let invited = world.proposed("acme-ann", invite("sid", "sid-late", 64, 60_000));
     world.ok_as(by("acme-bob"), approve(invited));
     world.ok_as(by("sid-late"), redeem("acme-sid-2", 63));
-    let glass = Command::BreakGlass { org: id("acme"), stores: vec![id("north-2")], group: "Admin".into(), lasts_ms: 60_000 };
-    assert!(matches!(world.with_reason("acme-ann", glass).outcome, Outcome::Committed { changed: true, .. }));
+    let glass = Command::BreakGlass {
+        org: id("acme"),
+        stores: vec![id("north-2")],
+        group: "Admin".into(),
+        lasts_ms: 60_000,
+    };
+    assert!(matches!(
+        world.with_reason("acme-ann", glass).outcome,
+        Outcome::Committed { changed: true, .. }
+    ));
     world.ok(create_org("gamma"));
     world.ok(default_of("beta"));
     // Resuming isn't urgent, and needs approval.
-    for command in [resume(store_id("north-1")), resume(user_id("sam")), Command::SetStoresActive { org: id("acme"), stores: vec![id("south-1")], active: true }] {
+    for command in [
+        resume(store_id("north-1")),
+        resume(user_id("sam")),
+        Command::SetStoresActive { org: id("acme"), stores: vec![id("south-1")], active: true },
+    ] {
         assert_eq!(world.refused("acme-ann", command), RejectionCode::ApprovalRequired);
     }
     // Break-glass ends by itself.
@@ -178,18 +223,31 @@ fn what_would_be_refused_is_refused_when_it_is_proposed() {
     ];
     let mut direct = two_owners();
     for (actor, command) in cases {
-        let (proposed, done) = (world.rejection_as(by(actor), propose(command.clone())), direct.rejection_as(by(actor), command));
+        let (proposed, done) = (
+            world.rejection_as(by(actor), propose(command.clone())),
+            direct.rejection_as(by(actor), command),
+        );
         assert_eq!((proposed.code, proposed.message), (done.code, done.message));
     }
     assert!(world.acme_state().proposals.is_empty());
     let done = world.ok_as(by("acme-ann"), propose(stores(&["north-1"])));
-    assert!(!done.changed && done.warnings.iter().any(|warning| warning.contains("nothing is proposed")), "{:?}", done.warnings);
+    assert!(
+        !done.changed
+            && done.warnings.iter().any(|warning| warning.contains("nothing is proposed")),
+        "{:?}",
+        done.warnings
+    );
 }
 
 #[test]
 fn who_is_no_owner_keeps_nobody_from_proposing() {
     let mut world = checked();
-    let edit = || propose(put_stores(PutMode::Edit, vec![StoreRow { name: Some(id("Corner")), ..StoreRow::new(id("north-1")) }]));
+    let edit = || {
+        propose(put_stores(
+            PutMode::Edit,
+            vec![StoreRow { name: Some(id("Corner")), ..StoreRow::new(id("north-1")) }],
+        ))
+    };
     for _more in 0..PROPOSALS_OF_ONE_MAX {
         world.ok_as(by("acme-sam"), edit());
     }
@@ -200,7 +258,12 @@ fn who_is_no_owner_keeps_nobody_from_proposing() {
 #[test]
 fn a_denial_is_explained_with_what_would_help_once_it_is_approved() {
     let world = checked();
-    let request = bailiwick_policy::decision::Request::call("acme", bailiwick_policy::decision::Subject::Till("north-1/t1"), "GET", "/v2/webhooks");
+    let request = bailiwick_policy::decision::Request::call(
+        "acme",
+        bailiwick_policy::decision::Subject::Till("north-1/t1"),
+        "GET",
+        "/v2/webhooks",
+    );
     let explained = bailiwick_policy::explain::explain(&world.state, &request);
     assert!(!explained.remedies.is_empty(), "{explained:?}");
 }
@@ -210,7 +273,9 @@ fn a_denial_is_explained_with_what_would_help_once_it_is_approved() {
 fn a_preview_of_several_proposals_approves_none_of_them() {
     let mut world = checked();
     let all = [propose(create_group("Night", &[])), propose(allocate(&["north-1"], Some("Night")))];
-    let (place, no) = preview(&world.state, &by("acme-ann"), &all, Tick(world.now), true).rejected.expect("a refusal");
+    let (place, no) = preview(&world.state, &by("acme-ann"), &all, Tick(world.now), true)
+        .rejected
+        .expect("a refusal");
     assert_eq!((place, no.code), (1, RejectionCode::GroupUnknown));
     let [first, second] = all;
     world.ok_as(by("acme-ann"), first);
@@ -222,11 +287,17 @@ fn only_a_change_of_the_org_itself_is_proposed() {
     let mut world = checked();
     let waiting = world.proposed("acme-ann", allocate(&["north-1"], Some("Admin")));
     let nested = propose(allocate(&["north-2"], Some("Admin")));
-    for command in [nested, approve(waiting), withdraw(waiting), revoke("acme-gate"), create_org("gamma")] {
+    for command in
+        [nested, approve(waiting), withdraw(waiting), revoke("acme-gate"), create_org("gamma")]
+    {
         assert_eq!(world.no(propose(command)), RejectionCode::WrongKind);
     }
     assert_eq!(world.no(propose(default_of("beta"))), RejectionCode::OrgUnknown);
-    let lasting = |lasts_ms| Command::Propose { org: id("acme"), command: Box::new(allocate(&["north-2"], Some("Admin"))), lasts_ms: Some(lasts_ms) };
+    let lasting = |lasts_ms| Command::Propose {
+        org: id("acme"),
+        command: Box::new(allocate(&["north-2"], Some("Admin"))),
+        lasts_ms: Some(lasts_ms),
+    };
     for lasts_ms in [0, PROPOSAL_MS_MAX + 1] {
         assert_eq!(world.no(lasting(lasts_ms)), RejectionCode::LifetimeInvalid);
     }
@@ -247,7 +318,12 @@ fn the_maker_must_be_able_to_do_it_still_and_the_checker_too() {
     world.ok_as(by("acme-bob"), revoke("acme-sam"));
     let rejection = world.rejection_as(by("acme-ann"), approve(proposal));
     assert_eq!(rejection.code, RejectionCode::CredentialRefused);
-    assert!(rejection.message.ends_with("with credential `acme-sam`, which has been revoked since: propose it again"), "{rejection}");
+    assert!(
+        rejection.message.ends_with(
+            "with credential `acme-sam`, which has been revoked since: propose it again"
+        ),
+        "{rejection}"
+    );
     assert_eq!(world.acme_state().proposals.len(), 1, "a refusal leaves it where it was");
 }
 
@@ -271,7 +347,10 @@ fn the_checker_locks_nobody_out_by_it() {
     let proposal = world.proposed("acme-ann", retyped("bob", UserType::Standard));
     assert_eq!(world.refused("acme-bob", approve(proposal)), RejectionCode::SelfLockout);
     world.ok(approve(proposal));
-    assert_eq!(world.acme_state().users.get("bob").map(|user| user.user_type), Some(UserType::Standard));
+    assert_eq!(
+        world.acme_state().users.get("bob").map(|user| user.user_type),
+        Some(UserType::Standard)
+    );
 }
 
 #[test]
@@ -290,7 +369,11 @@ fn turning_it_on_takes_two_and_turning_it_off_takes_approval() {
     let mut world = people();
     assert_eq!(world.refused("acme-ann", approval(true)), RejectionCode::ApproversRequired);
     world.ok(put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("bob", &[]))]));
-    assert_eq!(world.refused("acme-ann", approval(true)), RejectionCode::ApproversRequired, "bob has no credential");
+    assert_eq!(
+        world.refused("acme-ann", approval(true)),
+        RejectionCode::ApproversRequired,
+        "bob has no credential"
+    );
     world.ok(credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60));
     assert_eq!(world.refused("acme-adm", approval(true)), RejectionCode::OwnerOnly);
     let row = world.try_as(by("acme-ann"), approval(true)).row.expect("it changed");
@@ -324,14 +407,30 @@ fn an_invitation_from_before_approval_ends_with_it_and_a_later_one_warns_whoever
 fn whoever_begins_to_require_approval_learns_which_credentials_let_in_who_administers() {
     let mut world = two_owners();
     let warned = world.ok_as(by("acme-ann"), approval(true)).warnings;
-    for (user, credentials) in [("adm", "`acme-adm`"), ("ann", "`acme-ann`, `acme-ann-2`"), ("bob", "`acme-bob`"), ("nor", "`acme-nor`"), ("sam", "`acme-sam`")] {
+    for (user, credentials) in [
+        ("adm", "`acme-adm`"),
+        ("ann", "`acme-ann`, `acme-ann-2`"),
+        ("bob", "`acme-bob`"),
+        ("nor", "`acme-nor`"),
+        ("sam", "`acme-sam`"),
+    ] {
         let told = format!("`user:{user}` can sign in already, with {credentials}:");
         assert!(warned.iter().any(|text| text.starts_with(&told)), "{told} {warned:?}");
     }
-    assert!(!warned.iter().any(|text| text.contains("user:sid")), "who administers nothing isn't named: {warned:?}");
+    assert!(
+        !warned.iter().any(|text| text.contains("user:sid")),
+        "who administers nothing isn't named: {warned:?}"
+    );
     let proposal = world.proposed("acme-ann", retyped("adm", UserType::Owner));
     let warned = world.ok_as(by("acme-bob"), approve(proposal)).warnings;
-    assert_eq!(warned.iter().filter(|text| text.contains("`user:adm` can sign in already, with `acme-adm`")).count(), 1, "{warned:?}");
+    assert_eq!(
+        warned
+            .iter()
+            .filter(|text| text.contains("`user:adm` can sign in already, with `acme-adm`"))
+            .count(),
+        1,
+        "{warned:?}"
+    );
 }
 
 #[test]
@@ -350,7 +449,14 @@ fn where_no_owner_can_sign_in_an_operator_lets_one_in_again() {
     world.ok(revoke("acme-ann-2"));
     for command in &again {
         assert_eq!(world.no(command.clone()), RejectionCode::ReasonRequired);
-        assert!(matches!(world.with_reason("operator-1", command.clone()).outcome, Outcome::Committed { .. }), "{}", command.name());
+        assert!(
+            matches!(
+                world.with_reason("operator-1", command.clone()).outcome,
+                Outcome::Committed { .. }
+            ),
+            "{}",
+            command.name()
+        );
     }
     assert_eq!(world.no(approval(false)), RejectionCode::ApprovalRequired, "nothing else passes");
     world.ok_as(by("bob-code"), redeem("bob-new", 81));
@@ -372,14 +478,19 @@ fn an_approval_is_undone_by_a_proposal_and_the_proposal_stays_settled() {
     let proposing = world.try_as(by("acme-ann"), propose(undo(&row))).row.expect("it waits");
     assert_eq!(world.no(propose(undo(&proposing))), RejectionCode::NotUndoable);
     let put = Change { before: None, after: proposing.changes[0].after.clone() };
-    assert_eq!(world.no(propose(Command::Apply { org: id("acme"), changes: vec![put] })), RejectionCode::WrongKind, "nor does a document bring one");
+    assert_eq!(
+        world.no(propose(Command::Apply { org: id("acme"), changes: vec![put] })),
+        RejectionCode::WrongKind,
+        "nor does a document bring one"
+    );
 }
 
 #[test]
 fn an_approved_undo_that_removed_a_new_user_is_not_undoable() {
     let mut world = checked();
     let renamed = UserRow { name: Some(id("Samuel")), ..UserRow::new(id("sam")) };
-    let made = world.proposed("acme-ann", put_users(PutMode::Import, vec![user_row("new", &["org"]), renamed]));
+    let made = world
+        .proposed("acme-ann", put_users(PutMode::Import, vec![user_row("new", &["org"]), renamed]));
     let row = world.try_as(by("acme-bob"), approve(made)).row.expect("it changed");
     assert!(is_undoable(&approve(made), &row.changes));
     let back = world.proposed("acme-bob", undo(&row));
@@ -399,7 +510,10 @@ fn a_tick_ends_what_nobody_approved() {
     assert_eq!(world.acme_state().proposals.len(), 1);
     world.now = until.0;
     world.ok_as(Actor::System, Command::Tick { to: until });
-    assert!(world.acme_state().proposals.is_empty() && world.state.next_flip().is_none_or(|next| next > until));
+    assert!(
+        world.acme_state().proposals.is_empty()
+            && world.state.next_flip().is_none_or(|next| next > until)
+    );
     assert_eq!(world.refused("acme-bob", approve(proposal)), RejectionCode::ProposalUnknown);
     assert_eq!(world.store("north-1").group, None);
 }
@@ -412,16 +526,33 @@ fn owners_its_maker_and_whoever_could_do_it_see_a_proposal() {
     let sets = world.proposed("acme-ann", edit_set("Care", CARE_MORE));
     let shown = |who: &str| -> Vec<RequestId> {
         let viewer = world.viewer(who);
-        let query = ListQuery { org: Some(id("acme")), list: List::Proposals, text: String::new(), anchor: Anchor::Start, limit: 10 };
-        let ids: Vec<RequestId> = list(&world.state, &viewer, &query).items.iter().map(|item| match item {
-            Item::Proposal { proposal } => proposal.id,
-            other => unreachable!("{other:?}"),
-        }).collect();
+        let query = ListQuery {
+            org: Some(id("acme")),
+            list: List::Proposals,
+            text: String::new(),
+            anchor: Anchor::Start,
+            limit: 10,
+        };
+        let ids: Vec<RequestId> = list(&world.state, &viewer, &query)
+            .items
+            .iter()
+            .map(|item| match item {
+                Item::Proposal { proposal } => proposal.id,
+                other => unreachable!("{other:?}"),
+            })
+            .collect();
         for id in [north, south, sets] {
-            assert_eq!(visible(&viewer, &world.state, &ObjectId::Proposal(self::id("acme"), id)), ids.contains(&id), "{who}");
+            assert_eq!(
+                visible(&viewer, &world.state, &ObjectId::Proposal(self::id("acme"), id)),
+                ids.contains(&id),
+                "{who}"
+            );
         }
         if let Some(seen) = reduced(&world.state, &viewer) {
-            assert!(seen.orgs.get("acme").is_none_or(|org| org.proposals.keys().eq(ids.iter())), "{who}");
+            assert!(
+                seen.orgs.get("acme").is_none_or(|org| org.proposals.keys().eq(ids.iter())),
+                "{who}"
+            );
         }
         ids
     };
@@ -442,11 +573,20 @@ fn no_hash_of_a_secret_is_shown_and_the_secret_works_once_approved() {
     let mut world = checked();
     let kind = CredentialKind::User { org: id("acme"), user: id("sam") };
     let proposal = world.proposed("acme-ann", credential("sam-desk", kind, 66));
-    let item = bailiwick_policy::query::item(&world.state, &world.viewer("acme-bob"), &ObjectId::Proposal(id("acme"), proposal));
+    let item = bailiwick_policy::query::item(
+        &world.state,
+        &world.viewer("acme-bob"),
+        &ObjectId::Proposal(id("acme"), proposal),
+    );
     let Some(Item::Proposal { proposal: shown }) = item else { unreachable!("{item:?}") };
-    assert!(matches!(&*shown.command, Command::CreateCredential { secret: Secret::TokenHash(hash), .. } if *hash == [0; 32]));
+    assert!(
+        matches!(&*shown.command, Command::CreateCredential { secret: Secret::TokenHash(hash), .. } if *hash == [0; 32])
+    );
     world.ok_as(by("acme-bob"), approve(proposal));
-    assert_eq!(world.state.credential_with(&secret(66)).map(|known| &known.id), Some(&id("sam-desk")));
+    assert_eq!(
+        world.state.credential_with(&secret(66)).map(|known| &known.id),
+        Some(&id("sam-desk"))
+    );
 }
 
 /// A preview of proposing, and one of approving, show what the command would do.
@@ -454,17 +594,24 @@ fn no_hash_of_a_secret_is_shown_and_the_secret_works_once_approved() {
 fn a_preview_shows_what_would_be_done() {
     let mut world = checked();
     let command = allocate(&["north-1"], Some("Admin"));
-    let shown = |world: &World, who: &str, command: Command| preview(&world.state, &by(who), &[command], Tick(world.now), true);
-    let refused = shown(&world, "acme-ann", command.clone()).rejected.map(|(_, rejection)| rejection.code);
+    let shown = |world: &World, who: &str, command: Command| {
+        preview(&world.state, &by(who), &[command], Tick(world.now), true)
+    };
+    let refused =
+        shown(&world, "acme-ann", command.clone()).rejected.map(|(_, rejection)| rejection.code);
     assert_eq!(refused, Some(RejectionCode::ApprovalRequired));
     let proposing = shown(&world, "acme-ann", propose(command.clone()));
-    assert_eq!(proposing.changes.iter().filter_map(Change::id).collect::<Vec<_>>(), [store_id("north-1")]);
+    assert_eq!(
+        proposing.changes.iter().filter_map(Change::id).collect::<Vec<_>>(),
+        [store_id("north-1")]
+    );
     let proposal = world.proposed("acme-ann", command);
     let approving = shown(&world, "acme-bob", approve(proposal));
     assert_eq!(approving.changes.len(), 2);
     assert_eq!(approving.impact, proposing.impact);
     assert!(!approving.impact.lines().is_empty());
-    let own = shown(&world, "acme-ann", approve(proposal)).rejected.map(|(_, rejection)| rejection.code);
+    let own =
+        shown(&world, "acme-ann", approve(proposal)).rejected.map(|(_, rejection)| rejection.code);
     assert_eq!(own, Some(RejectionCode::SelfApproval));
 }
 
@@ -489,10 +636,17 @@ fn undated(changes: &[Change]) -> Vec<Change> {
     let undate = |object: &Option<Object>| {
         let mut object = object.clone()?;
         let meta = object.meta_mut();
-        *meta = Meta { created_by: meta.created_by.clone(), updated_by: meta.updated_by.clone(), ..Meta::default() };
+        *meta = Meta {
+            created_by: meta.created_by.clone(),
+            updated_by: meta.updated_by.clone(),
+            ..Meta::default()
+        };
         Some(object)
     };
-    changes.iter().map(|change| Change { before: undate(&change.before), after: undate(&change.after) }).collect()
+    changes
+        .iter()
+        .map(|change| Change { before: undate(&change.before), after: undate(&change.after) })
+        .collect()
 }
 
 proptest! {

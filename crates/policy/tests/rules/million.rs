@@ -26,7 +26,10 @@ const EXPLAINED: usize = 31;
 /// A question, as text.
 type Question = (String, String, String, String);
 
-#[expect(clippy::disallowed_methods, reason = "how long this test runs is local; what it judges reads nothing")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "how long this test runs is local; what it judges reads nothing"
+)]
 fn set(name: &str, otherwise: u64) -> u64 {
     std::env::var(name).ok().map_or(otherwise, |text| text.parse().expect("a number"))
 }
@@ -39,12 +42,19 @@ fn questions(states: [&State; 2]) -> BTreeSet<Question> {
         let stores = org.stores.keys().map(|store| format!("store:{store}"));
         let tills = org.tills.keys().map(|(store, till)| format!("till:{store}/{till}"));
         let users = org.users.keys().map(|user| format!("user:{user}"));
-        let applications = org.applications.keys().map(|application| format!("application:{application}"));
+        let applications =
+            org.applications.keys().map(|application| format!("application:{application}"));
         let subjects: Vec<String> = stores.chain(tills).chain(users).chain(applications).collect();
         for endpoint in org.endpoints.values() {
-            let template = endpoint.id.as_str().split_once(' ').map_or("", |(_, template)| template);
+            let template =
+                endpoint.id.as_str().split_once(' ').map_or("", |(_, template)| template);
             for subject in &subjects {
-                all.insert((code.clone(), subject.clone(), endpoint.method.to_string(), example(template, "~fresh~")));
+                all.insert((
+                    code.clone(),
+                    subject.clone(),
+                    endpoint.method.to_string(),
+                    example(template, "~fresh~"),
+                ));
             }
         }
     }
@@ -65,8 +75,12 @@ fn a_million_decisions_agree() {
     println!("DECISIONS={wanted} SEED={seed}");
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_le_bytes());
-    let mut runner = TestRunner::new_with_rng(Config::default(), TestRng::from_seed(RngAlgorithm::ChaCha, &bytes));
-    let (mut decisions, mut permits, mut observed, mut explained, mut undone) = (0u64, 0u64, 0u64, 0u64, 0u64);
+    let mut runner = TestRunner::new_with_rng(
+        Config::default(),
+        TestRng::from_seed(RngAlgorithm::ChaCha, &bytes),
+    );
+    let (mut decisions, mut permits, mut observed, mut explained, mut undone) =
+        (0u64, 0u64, 0u64, 0u64, 0u64);
     while decisions < wanted {
         let steps = steps(24).new_tree(&mut runner).expect("steps").current();
         let mut world = world_of_own_endpoints();
@@ -74,7 +88,13 @@ fn a_million_decisions_agree() {
         for step in &steps {
             let before = world.clone();
             let index_before = index.clone();
-            let asked = preview(&before.state, &step.actor, std::slice::from_ref(&step.command), Tick(world.now), true);
+            let asked = preview(
+                &before.state,
+                &step.actor,
+                std::slice::from_ref(&step.command),
+                Tick(world.now),
+                true,
+            );
             let executed = play(&mut world, step);
             if executed.changes.is_empty() {
                 continue;
@@ -85,10 +105,15 @@ fn a_million_decisions_agree() {
                 let request = request(question);
                 let decided = |state: &State, index: &Index| -> Decision {
                     let decision = reference::decide(state, &request);
-                    assert_eq!(decide(index, &request), decision, "index ≠ reference, SEED={seed}: {question:?}");
+                    assert_eq!(
+                        decide(index, &request),
+                        decision,
+                        "index ≠ reference, SEED={seed}: {question:?}"
+                    );
                     decision
                 };
-                let (was, is) = (decided(&before.state, &index_before), decided(&world.state, &index));
+                let (was, is) =
+                    (decided(&before.state, &index_before), decided(&world.state, &index));
                 decisions += 2;
                 permits += u64::from(is.verdict() == Verdict::Permit);
                 observed += u64::from(is.would_deny.is_some());
@@ -108,22 +133,47 @@ fn a_million_decisions_agree() {
             // The subjects that gain or lose by these questions are those that the preview named. If a template takes
             // calls from another, they show as gains of the new endpoint. So subjects are only compared if the
             // catalogue didn't change.
-            let catalogue = executed.changes.iter().any(|c| matches!(c.after.as_ref().or(c.before.as_ref()), Some(Object::Endpoint(_) | Object::Resource(_))));
+            let catalogue = executed.changes.iter().any(|c| {
+                matches!(
+                    c.after.as_ref().or(c.before.as_ref()),
+                    Some(Object::Endpoint(_) | Object::Resource(_))
+                )
+            });
             if !catalogue {
                 let (gained, lost) = (asked.impact.gained > 0, asked.impact.lost > 0);
-                assert_eq!((gained, lost), (!flipped.0.is_empty(), !flipped.1.is_empty()), "SEED={seed}: {:?}", step.command);
+                assert_eq!(
+                    (gained, lost),
+                    (!flipped.0.is_empty(), !flipped.1.is_empty()),
+                    "SEED={seed}: {:?}",
+                    step.command
+                );
                 let subjects = flipped.0.union(&flipped.1).count() as u64;
-                assert_eq!(asked.impact.stores + asked.impact.tills, subjects, "SEED={seed}: {:?}", step.command);
+                assert_eq!(
+                    asked.impact.stores + asked.impact.tills,
+                    subjects,
+                    "SEED={seed}: {:?}",
+                    step.command
+                );
             }
             if let Some(row) = &executed.row {
                 let mut back = world.clone();
                 if let Outcome::Committed { .. } = back.try_as(operator(), undo(row)).outcome {
-                    assert_eq!(said(&back.state), said(&before.state), "SEED={seed}: {}", row.command);
+                    assert_eq!(
+                        said(&back.state),
+                        said(&before.state),
+                        "SEED={seed}: {}",
+                        row.command
+                    );
                     undone += 1;
                 }
             }
         }
     }
-    println!("{decisions} decisions, {permits} permits, {observed} observed, {explained} explained, {undone} undone");
-    assert!(permits > decisions / 50 && observed > 0 && explained > decisions / 100 && undone > 100, "the run was too idle to say anything");
+    println!(
+        "{decisions} decisions, {permits} permits, {observed} observed, {explained} explained, {undone} undone"
+    );
+    assert!(
+        permits > decisions / 50 && observed > 0 && explained > decisions / 100 && undone > 100,
+        "the run was too idle to say anything"
+    );
 }

@@ -16,7 +16,20 @@ use crate::world::*;
 /// Names that look like `Kiosk`, or differ from it only in case: invisible characters, compatibility forms, letters of
 /// other scripts.
 const LIKE_KIOSK: [&str; 14] = [
-    "KIOSK", "\u{212a}iosk", "Ki\u{180e}osk", "Kiosk\u{200b}", "\u{2060}Kiosk", "Ki\u{ad}osk", "Kiosk\u{fe0f}", "Kiosk \u{3164}", "Ki\u{34f}osk", "Ｋｉｏｓｋ", "𝐊𝐢𝐨𝐬𝐤", "Кiosk", "Kiοsk", "KІОSK",
+    "KIOSK",
+    "\u{212a}iosk",
+    "Ki\u{180e}osk",
+    "Kiosk\u{200b}",
+    "\u{2060}Kiosk",
+    "Ki\u{ad}osk",
+    "Kiosk\u{fe0f}",
+    "Kiosk \u{3164}",
+    "Ki\u{34f}osk",
+    "Ｋｉｏｓｋ",
+    "𝐊𝐢𝐨𝐬𝐤",
+    "Кiosk",
+    "Kiοsk",
+    "KІОSK",
 ];
 const BLANK: [&str; 5] = ["\u{3164}", "\u{200b}\u{feff}", "\u{2800}", "\u{115f}", "\u{301}"];
 
@@ -28,26 +41,66 @@ fn named(kind: &str, number: usize, name: &str) -> Command {
         "access control" => create_control(name, &["product.product_read"]),
         "user group" => create_user_group(name),
         "permission set" => create_set(name, &[]),
-        "role" => Command::CreateRole { org: org(), id: id(&format!("role-{number}")), name: id(name), description: "".into(), rights: Vec::new() },
+        "role" => Command::CreateRole {
+            org: org(),
+            id: id(&format!("role-{number}")),
+            name: id(name),
+            description: "".into(),
+            rights: Vec::new(),
+        },
         "application" => {
-            let Command::RegisterApplication { org, kind, roles, scopes, group, source, external, key, .. } = crate::app::register("x", None) else {
+            let Command::RegisterApplication {
+                org,
+                kind,
+                roles,
+                scopes,
+                group,
+                source,
+                external,
+                key,
+                ..
+            } = crate::app::register("x", None)
+            else {
                 unreachable!("it registers")
             };
-            Command::RegisterApplication { org, id: id(&format!("app-{number}")), name: id(name), kind, roles, scopes, group, source, external, key }
+            Command::RegisterApplication {
+                org,
+                id: id(&format!("app-{number}")),
+                name: id(name),
+                kind,
+                roles,
+                scopes,
+                group,
+                source,
+                external,
+                key,
+            }
         }
         address => {
             assert_eq!(address, "address");
             let email = Field::To(format!("{}@shop.example", name.replace(' ', "")).into());
-            put_users(PutMode::Create, vec![UserRow { email, ..user_row(&format!("user-{number}"), &["org"]) }])
+            put_users(
+                PutMode::Create,
+                vec![UserRow { email, ..user_row(&format!("user-{number}"), &["org"]) }],
+            )
         }
     }
 }
 
 #[test]
 fn case_profilarr_286_ag_9_what_looks_like_a_name_that_is_there_is_refused() {
-    for kind in ["access group", "access control", "user group", "permission set", "role", "application", "address"] {
+    for kind in [
+        "access group",
+        "access control",
+        "user group",
+        "permission set",
+        "role",
+        "application",
+        "address",
+    ] {
         let mut world = World::acme();
-        let taken = if kind == "address" { RejectionCode::EmailTaken } else { RejectionCode::NameTaken };
+        let taken =
+            if kind == "address" { RejectionCode::EmailTaken } else { RejectionCode::NameTaken };
         world.ok(named(kind, 0, "Kiosk"));
         for (number, name) in (1..).zip(LIKE_KIOSK) {
             assert_eq!(world.no(named(kind, number, name)), taken, "{kind} {name:?}");
@@ -78,7 +131,11 @@ fn ag_9_a_name_is_kept_as_typed() {
     let mut world = World::acme();
     world.ok(create_group("Ｃafé\u{200b} ☕\u{fe0f}", &[]));
     assert_eq!(world.group("café ☕").name.as_str(), "Ｃafé\u{200b} ☕\u{fe0f}");
-    assert_eq!(world.no(create_group("Cafe\u{301} ☕", &[])), RejectionCode::NameTaken, "composed or not");
+    assert_eq!(
+        world.no(create_group("Cafe\u{301} ☕", &[])),
+        RejectionCode::NameTaken,
+        "composed or not"
+    );
 }
 
 #[test]
@@ -89,7 +146,8 @@ fn ag_9_nothing_gets_a_name_that_shows_nothing() {
         let name = || id::<Name>(blank);
         let store = StoreRow { name: Some(name()), ..StoreRow::new(id("north-1")) };
         let till = TillRow { store: id("north-1"), code: id("t1"), name: Field::To(name()) };
-        let endpoint = EndpointRow { name: Field::To(name()), ..EndpointRow::new("GET", "/v2/stores") };
+        let endpoint =
+            EndpointRow { name: Field::To(name()), ..EndpointRow::new("GET", "/v2/stores") };
         let mut group = (**world.group("POS")).clone();
         (group.id, group.kind, group.name) = (id("blank"), GroupKind::Custom, name());
         let commands = [
@@ -97,26 +155,56 @@ fn ag_9_nothing_gets_a_name_that_shows_nothing() {
             named("role", 1, blank),
             named("application", 1, blank),
             Command::EditOrg { org: id("acme"), name: name() },
-            Command::CreateOrg { org: id("other"), name: id("Other"), owner: id("ann"), owner_name: name() },
-            Command::PutZones { org: id("acme"), mode: PutMode::Edit, rows: vec![ZoneRow { code: id("north"), name: Some(name()), parent: Field::Keep }] },
+            Command::CreateOrg {
+                org: id("other"),
+                name: id("Other"),
+                owner: id("ann"),
+                owner_name: name(),
+            },
+            Command::PutZones {
+                org: id("acme"),
+                mode: PutMode::Edit,
+                rows: vec![ZoneRow { code: id("north"), name: Some(name()), parent: Field::Keep }],
+            },
             put_stores(PutMode::Edit, vec![store]),
             Command::PutTills { org: id("acme"), mode: PutMode::Edit, rows: vec![till] },
             put_endpoints(PutMode::Edit, vec![endpoint]),
-            put_users(PutMode::Edit, vec![UserRow { name: Some(name()), ..UserRow::new(id("ann")) }]),
+            put_users(
+                PutMode::Edit,
+                vec![UserRow { name: Some(name()), ..UserRow::new(id("ann")) }],
+            ),
             Command::CreateEntity { org: id("acme"), id: id("boat"), name: name() },
-            Command::CreateCredential { id: id("gate-2"), label: name(), kind: CredentialKind::EnforcementPoint { org: id("acme") }, secret: secret(99) },
-            Command::Apply { org: id("acme"), changes: vec![Change { before: None, after: Some(Object::Group(group.into())) }] },
+            Command::CreateCredential {
+                id: id("gate-2"),
+                label: name(),
+                kind: CredentialKind::EnforcementPoint { org: id("acme") },
+                secret: secret(99),
+            },
+            Command::Apply {
+                org: id("acme"),
+                changes: vec![Change { before: None, after: Some(Object::Group(group.into())) }],
+            },
         ];
         for command in commands {
             let rejection = world.rejection(command.clone());
-            assert_eq!(rejection.code, RejectionCode::NameRequired, "{blank:?} {rejection}: {command:?}");
+            assert_eq!(
+                rejection.code,
+                RejectionCode::NameRequired,
+                "{blank:?} {rejection}: {command:?}"
+            );
         }
     }
 }
 
 fn old_group(world: &World, id_: &str, name: &str) -> Object {
     let group = (**world.group("POS")).clone();
-    Object::Group(Arc::new(Group { id: id(id_), name: id(name), kind: GroupKind::Custom, grants: Arc::default(), ..group }))
+    Object::Group(Arc::new(Group {
+        id: id(id_),
+        name: id(name),
+        kind: GroupKind::Custom,
+        grants: Arc::default(),
+        ..group
+    }))
 }
 
 /// Two groups with the same name, and one whose name shows nothing, as earlier rules allowed them.
@@ -136,7 +224,13 @@ fn ag_9_names_of_old_load_in_any_order_and_are_all_found() {
         let world = old_world(order);
         let first = old_world([0, 1, 2]);
         assert_eq!(world.acme_state().names, first.acme_state().names);
-        for (reference, expected) in [("kiosk", "kiosk"), ("Kiosk", "kiosk"), ("Kiosk\u{200b}", "kiosk-2"), ("KIOSK", "kiosk"), ("\u{3164}", "group")] {
+        for (reference, expected) in [
+            ("kiosk", "kiosk"),
+            ("Kiosk", "kiosk"),
+            ("Kiosk\u{200b}", "kiosk-2"),
+            ("KIOSK", "kiosk"),
+            ("\u{3164}", "group"),
+        ] {
             assert_eq!(world.group(reference).id.as_str(), expected, "{reference:?}");
         }
         let found: Vec<String> = lint::all(&world.state, world.acme_state())
@@ -159,7 +253,11 @@ fn ag_9_what_has_a_name_of_old_goes_on_working_until_it_is_renamed() {
         world.ok(rename_group(group, &name));
     }
     assert_eq!(world.no(create_group("Kiosk", &[])), RejectionCode::NameTaken);
-    assert_eq!(world.no(rename_group("kiosk", "KIOSK")), RejectionCode::NameTaken, "a new name is judged anew");
+    assert_eq!(
+        world.no(rename_group("kiosk", "KIOSK")),
+        RejectionCode::NameTaken,
+        "a new name is judged anew"
+    );
     let renamed = world.ok_row(rename_group("kiosk-2", "Kiosk north"));
     assert_eq!(world.group("Kiosk\u{200b}").id.as_str(), "kiosk", "the one that is left");
     assert_eq!(world.no(undo(&renamed)), RejectionCode::NameTaken);
@@ -173,14 +271,24 @@ fn ag_9_of_two_addresses_of_old_neither_is_lost() {
     let user = |name: &str, email: &str| {
         let ann = world.acme_state().users.get("ann").expect("ann").clone();
         let more = UserMore { email: Some(email.into()), ..UserMore::default() };
-        Object::User(Arc::new(User { id: id(name), user_type: UserType::Owner, ..ann.with_more(more) }))
+        Object::User(Arc::new(User {
+            id: id(name),
+            user_type: UserType::Owner,
+            ..ann.with_more(more)
+        }))
     };
     let two = [user("one", "jo@x.example"), user("two", "jo\u{200b}@x.example")];
-    let found = |state: &State, email: &str| state.orgs["acme"].named(EMAIL, email).map(ToString::to_string);
+    let found = |state: &State, email: &str| {
+        state.orgs["acme"].named(EMAIL, email).map(ToString::to_string)
+    };
     two.iter().for_each(|user| world.state.put(user));
     assert_eq!(found(&world.state, "jo@x.example").as_deref(), Some("one"));
     assert_eq!(found(&world.state, "jo\u{200b}@x.example").as_deref(), Some("two"));
-    let again = UserRow { email: Field::To("jo\u{200b}@x.example".into()), name: Some(id("Two")), ..UserRow::new(id("two")) };
+    let again = UserRow {
+        email: Field::To("jo\u{200b}@x.example".into()),
+        name: Some(id("Two")),
+        ..UserRow::new(id("two"))
+    };
     world.ok(put_users(PutMode::Import, vec![again]));
     let removed = world.ok_row(forced(user_id("one")));
     assert_eq!(found(&world.state, "JO@x.example").as_deref(), Some("two"));
@@ -195,5 +303,8 @@ fn a_name_whose_numbers_are_taken_is_refused() {
     world.ok(create_user_group("Foo"));
     (1..17).for_each(|power| drop(world.ok(create_user_group(&format!("Foo {}", 1 << power)))));
     let rejection = world.rejection(create_user_group("Foo!"));
-    assert!(rejection.code == RejectionCode::NameTaken && rejection.message.contains("too many"), "{rejection}");
+    assert!(
+        rejection.code == RejectionCode::NameTaken && rejection.message.contains("too many"),
+        "{rejection}"
+    );
 }

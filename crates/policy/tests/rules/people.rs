@@ -41,19 +41,42 @@ pub fn customer_row(user: &str) -> UserRow {
 }
 
 pub fn grants(all: &[(&str, &str)]) -> Vec<ModuleGrant> {
-    all.iter().map(|(module, actions)| ModuleGrant { module: id(module), actions: actions.parse().expect("actions") }).collect()
+    all.iter()
+        .map(|(module, actions)| ModuleGrant {
+            module: id(module),
+            actions: actions.parse().expect("actions"),
+        })
+        .collect()
 }
 
 pub fn create_set(name: &str, all: &[(&str, &str)]) -> Command {
-    Command::CreateSet { org: id("acme"), name: id(name), description: "".into(), grants: grants(all), clone_of: None }
+    Command::CreateSet {
+        org: id("acme"),
+        name: id(name),
+        description: "".into(),
+        grants: grants(all),
+        clone_of: None,
+    }
 }
 
 pub fn clone_set(name: &str, of: &str) -> Command {
-    Command::CreateSet { org: id("acme"), name: id(name), description: "".into(), grants: Vec::new(), clone_of: Some(of.into()) }
+    Command::CreateSet {
+        org: id("acme"),
+        name: id(name),
+        description: "".into(),
+        grants: Vec::new(),
+        clone_of: Some(of.into()),
+    }
 }
 
 pub fn edit_set(set: &str, all: &[(&str, &str)]) -> Command {
-    Command::EditSet { org: id("acme"), set: set.into(), name: None, description: None, grants: grants(all) }
+    Command::EditSet {
+        org: id("acme"),
+        set: set.into(),
+        name: None,
+        description: None,
+        grants: grants(all),
+    }
 }
 
 pub fn assign(user: &str, verb: Verb, sets: &[(&str, &[&str])]) -> Command {
@@ -66,7 +89,13 @@ pub fn give(user: &str, set: &str, at: &str) -> Command {
 }
 
 pub fn invite(user: &str, name: &str, byte: u8, lasts_ms: u64) -> Command {
-    Command::Invite { org: id("acme"), user: id(user), id: id(name), secret: secret(byte), lasts_ms }
+    Command::Invite {
+        org: id("acme"),
+        user: id(user),
+        id: id(name),
+        secret: secret(byte),
+        lasts_ms,
+    }
 }
 
 pub fn redeem(name: &str, byte: u8) -> Command {
@@ -90,7 +119,12 @@ pub fn may(world: &World, user: &str, permission: &str, place: &str) -> Decision
     let (module, action) = permission.rsplit_once(':').expect("MODULE:ACTION");
     let action = action.parse().expect("an action");
     let context = Context { place: (!place.is_empty()).then_some(place), ..Context::default() };
-    let request = Request { org: "acme", subject: Subject::User(user), ask: Ask::Module { module, action }, context };
+    let request = Request {
+        org: "acme",
+        subject: Subject::User(user),
+        ask: Ask::Module { module, action },
+        context,
+    };
     reference::decide(&world.state, &request)
 }
 
@@ -99,13 +133,18 @@ pub fn zoned() -> World {
     let mut world = World::acme();
     world.ok(zones(&[("North", ""), ("North-a", "North"), ("South", "")]));
     world.ok(concepts(&[("Outlet", "")]));
-    let row = |code: &str, zone: &str| StoreRow { zone: Field::To(id(zone)), ..StoreRow::new(id(code)) };
-    world.ok(put_stores(PutMode::Edit, vec![row("north-1", "North"), row("north-2", "North"), row("south-1", "South")]));
+    let row =
+        |code: &str, zone: &str| StoreRow { zone: Field::To(id(zone)), ..StoreRow::new(id(code)) };
+    world.ok(put_stores(
+        PutMode::Edit,
+        vec![row("north-1", "North"), row("north-2", "North"), row("south-1", "South")],
+    ));
     world
 }
 
 /// What the permission set `Desk` grants in the North.
-pub const DESK: &[(&str, &str)] = &[("Administration/Access groups", "VE"), ("Administration/Stores", "VE")];
+pub const DESK: &[(&str, &str)] =
+    &[("Administration/Access groups", "VE"), ("Administration/Stores", "VE")];
 /// What the admin of the North holds in addition.
 pub const CARE: &[(&str, &str)] = &[("Member Care/Customer Profile", "VE")];
 
@@ -150,7 +189,13 @@ pub fn people() -> World {
 /// Adds a user group in the North with an access control that reads orders. The admin of the North is a member.
 fn with_scopes(world: &mut World) {
     let meta = Meta::default();
-    let scope = Scope { org: id("acme"), id: id("acme.stock"), description: "".into(), own: false, meta: meta.clone() };
+    let scope = Scope {
+        org: id("acme"),
+        id: id("acme.stock"),
+        description: "".into(),
+        own: false,
+        meta: meta.clone(),
+    };
     let entity = Entity { org: id("acme"), id: id("wish"), name: id("Wish"), meta: meta.clone() };
     let control = |name: &str, scope: &str| Control {
         org: id("acme"),
@@ -170,7 +215,11 @@ fn with_scopes(world: &mut World) {
         controls: Arc::new(controls),
         meta: meta.clone(),
     };
-    let granted = |name: &str, at: &[&str]| ControlGrant { control: id(name), places: places(at), bounds: Bounds::ALWAYS };
+    let granted = |name: &str, at: &[&str]| ControlGrant {
+        control: id(name),
+        places: places(at),
+        bounds: Bounds::ALWAYS,
+    };
     let objects = [
         Object::Scope(scope.into()),
         Object::Entity(entity.into()),

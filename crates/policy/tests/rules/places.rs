@@ -37,14 +37,22 @@ fn ag_37_trees_have_no_cycles_and_five_levels() {
     let mut world = World::acme();
     world.ok(zones(&[("e", "d"), ("d", "c"), ("c", "b"), ("b", "a"), ("a", "")]));
     assert_eq!(world.no(zones(&[("f", "e")])), RejectionCode::TreeTooDeep);
-    assert_eq!(world.no(zones(&[("top", ""), ("a", "top")])), RejectionCode::TreeTooDeep, "what hangs below counts");
+    assert_eq!(
+        world.no(zones(&[("top", ""), ("a", "top")])),
+        RejectionCode::TreeTooDeep,
+        "what hangs below counts"
+    );
     assert_eq!(world.no(zones(&[("a", "e")])), RejectionCode::TreeCycle);
     assert_eq!(world.no(zones(&[("self", "self")])), RejectionCode::TreeCycle);
     assert_eq!(world.no(zones(&[("x", "y"), ("y", "x")])), RejectionCode::TreeCycle);
     world.ok(put_zones(PutMode::Edit, &[("c", "a")]));
     world.ok(zones(&[("f", "e")]));
     world.ok(concepts(&[("a", ""), ("b", "a")]));
-    assert_eq!(world.no(concepts(&[("a", "b")])), RejectionCode::TreeCycle, "concepts are a tree of their own");
+    assert_eq!(
+        world.no(concepts(&[("a", "b")])),
+        RejectionCode::TreeCycle,
+        "concepts are a tree of their own"
+    );
 }
 
 #[test]
@@ -53,7 +61,11 @@ fn ag_37_a_zone_moves_to_the_top_when_its_parent_is_cleared() {
     world.ok(zones(&[("a", ""), ("b", "a")]));
     let row = ZoneRow { code: id("b"), name: None, parent: Field::Clear };
     let org = id("acme");
-    world.ok(bailiwick_policy::command::Command::PutZones { org, mode: PutMode::Edit, rows: vec![row] });
+    world.ok(bailiwick_policy::command::Command::PutZones {
+        org,
+        mode: PutMode::Edit,
+        rows: vec![row],
+    });
     world.ok(remove(zone("a")));
 }
 
@@ -69,7 +81,10 @@ fn ag_37_a_store_is_in_one_zone_and_at_most_one_concept() {
     world.ok(placed(Field::To(id("fr")), Field::Keep));
     let org = world.acme_state();
     assert!(!org.zone_stores.contains_key("de"));
-    assert!(org.zone_stores["fr"].contains("north-1") && org.concept_stores["outlet"].contains("north-1"));
+    assert!(
+        org.zone_stores["fr"].contains("north-1")
+            && org.concept_stores["outlet"].contains("north-1")
+    );
     world.ok(placed(Field::Clear, Field::Clear));
     assert_eq!(world.store("north-1").zone, None, "blank is the root zone");
     let done = world.ok(placed(Field::Clear, Field::Clear));
@@ -83,7 +98,11 @@ fn ag_37_what_has_stores_or_children_cannot_be_removed() {
     let mut world = World::acme();
     world.ok(zones(&[("de", ""), ("north", "de")]));
     world.ok(concepts(&[("outlet", ""), ("city", "outlet")]));
-    let zoned = StoreRow { zone: Field::To(id("north")), concept: Field::To(id("city")), ..store_row("north-1") };
+    let zoned = StoreRow {
+        zone: Field::To(id("north")),
+        concept: Field::To(id("city")),
+        ..store_row("north-1")
+    };
     world.ok(put_stores(PutMode::Edit, vec![zoned]));
     for (target, code) in [
         (zone("de"), RejectionCode::ZoneInUse),
@@ -94,7 +113,8 @@ fn ag_37_what_has_stores_or_children_cannot_be_removed() {
         let rejection = world.rejection(remove(target));
         assert_eq!((rejection.code, rejection.count), (code, 1), "{rejection}");
     }
-    let bare = StoreRow { zone: Field::Clear, concept: Field::Clear, ..StoreRow::new(id("north-1")) };
+    let bare =
+        StoreRow { zone: Field::Clear, concept: Field::Clear, ..StoreRow::new(id("north-1")) };
     world.ok(put_stores(PutMode::Edit, vec![bare]));
     for target in [zone("north"), zone("de"), concept("city"), concept("outlet")] {
         world.ok(remove(target));
@@ -105,9 +125,17 @@ fn ag_37_what_has_stores_or_children_cannot_be_removed() {
 fn ag_37_a_store_never_changes_its_org() {
     let mut world = World::acme();
     let objects = content(&world.state).len();
-    let there = bailiwick_policy::command::Command::PutStores { org: id("beta"), mode: PutMode::Import, rows: vec![store_row("north-1")] };
+    let there = bailiwick_policy::command::Command::PutStores {
+        org: id("beta"),
+        mode: PutMode::Import,
+        rows: vec![store_row("north-1")],
+    };
     world.ok(there);
-    assert_eq!(content(&world.state).len(), objects + 1, "the same code in another org is another store");
+    assert_eq!(
+        content(&world.state).len(),
+        objects + 1,
+        "the same code in another org is another store"
+    );
     assert!(world.state.orgs["beta"].tills.is_empty());
 }
 
@@ -126,7 +154,11 @@ fn ag_38_suspend_and_resume_are_the_only_states() {
         assert!(!world.ok(resume(target)).changed);
         assert_eq!(world.check("till:north-1/t1 GET /v2/customers"), Reason::PermitDefaultGroup);
     }
-    for target in [ObjectId::Resource(id("acme"), id("Customer")), ObjectId::Cluster, ObjectId::Credential(id("acme-ann"))] {
+    for target in [
+        ObjectId::Resource(id("acme"), id("Customer")),
+        ObjectId::Cluster,
+        ObjectId::Credential(id("acme-ann")),
+    ] {
         assert_eq!(world.no(suspend(target.clone())), RejectionCode::WrongKind);
         assert_eq!(world.no(resume(target)), RejectionCode::WrongKind);
     }
@@ -135,10 +167,19 @@ fn ag_38_suspend_and_resume_are_the_only_states() {
 #[test]
 fn ag_38_codes_are_unique_in_their_org_and_tills_in_their_store() {
     let mut world = World::acme();
-    assert_eq!(world.no(put_stores(PutMode::Create, vec![store_row("north-1")])), RejectionCode::StoreExists);
-    assert_eq!(world.no(put_tills(PutMode::Create, &[("north-1", "t1")])), RejectionCode::TillExists);
+    assert_eq!(
+        world.no(put_stores(PutMode::Create, vec![store_row("north-1")])),
+        RejectionCode::StoreExists
+    );
+    assert_eq!(
+        world.no(put_tills(PutMode::Create, &[("north-1", "t1")])),
+        RejectionCode::TillExists
+    );
     world.ok(put_tills(PutMode::Create, &[("north-1", "T1"), ("north-2", "t2")]));
-    assert_eq!(world.no(put_tills(PutMode::Import, &[("nowhere", "t1")])), RejectionCode::StoreUnknown);
+    assert_eq!(
+        world.no(put_tills(PutMode::Import, &[("nowhere", "t1")])),
+        RejectionCode::StoreUnknown
+    );
 }
 
 #[test]
@@ -153,12 +194,19 @@ fn ag_40_a_row_updates_what_exists_and_removes_nothing() {
         time_zone: Field::To("Europe/Berlin".into()),
         ..StoreRow::new(id("north-1"))
     };
-    let executed = world.try_as(operator(), put_stores(PutMode::Import, vec![row.clone(), store_row("north-2")]));
+    let executed = world
+        .try_as(operator(), put_stores(PutMode::Import, vec![row.clone(), store_row("north-2")]));
     assert_eq!(executed.changes.len(), 1);
     let store = world.store("north-1");
-    assert_eq!((store.name.as_str(), store.active, store.group.is_some()), ("North One", false, true));
+    assert_eq!(
+        (store.name.as_str(), store.active, store.group.is_some()),
+        ("North One", false, true)
+    );
     let details = store.details.as_ref().expect("details");
-    assert_eq!((&*details.external_ids[0], details.latitude_e7, details.longitude_e7), ("erp-1", Some(525_000_000), None));
+    assert_eq!(
+        (&*details.external_ids[0], details.latitude_e7, details.longitude_e7),
+        ("erp-1", Some(525_000_000), None)
+    );
     assert!(!world.ok(put_stores(PutMode::Import, vec![row])).changed);
     assert_eq!(world.acme_state().stores.len(), 3);
     let bare = StoreRow {
@@ -177,24 +225,37 @@ fn ag_40_faults_name_row_column_and_cause() {
     let rows = vec![
         StoreRow::new(id("fresh")),
         StoreRow { zone: Field::To(id("nope")), concept: Field::To(id("nope")), ..store_row("a") },
-        StoreRow { latitude_e7: Field::To(900_000_001), longitude_e7: Field::To(-1_800_000_001), ..store_row("b") },
-        StoreRow { currency: Field::To("x".repeat(101).into()), external_ids: Field::To(vec!["a\u{7}".into()]), ..store_row("c") },
+        StoreRow {
+            latitude_e7: Field::To(900_000_001),
+            longitude_e7: Field::To(-1_800_000_001),
+            ..store_row("b")
+        },
+        StoreRow {
+            currency: Field::To("x".repeat(101).into()),
+            external_ids: Field::To(vec!["a\u{7}".into()]),
+            ..store_row("c")
+        },
         store_row("a"),
         store_row("c-2"),
         store_row("c-2"),
     ];
-    let found: Vec<_> =
-        faults(&world.state, &put_stores(PutMode::Import, rows)).into_iter().map(|f| (f.row, f.column, f.code)).collect();
-    assert_eq!(found, [
-        (0, "name", RejectionCode::NameRequired),
-        (1, "zone", RejectionCode::ZoneUnknown),
-        (1, "concept", RejectionCode::ConceptUnknown),
-        (2, "latitude", RejectionCode::TextInvalid),
-        (2, "longitude", RejectionCode::TextInvalid),
-        (3, "currency", RejectionCode::TextInvalid),
-        (3, "external_ids", RejectionCode::TextInvalid),
-        (4, "code", RejectionCode::KeyRepeated),
-    ]);
+    let found: Vec<_> = faults(&world.state, &put_stores(PutMode::Import, rows))
+        .into_iter()
+        .map(|f| (f.row, f.column, f.code))
+        .collect();
+    assert_eq!(
+        found,
+        [
+            (0, "name", RejectionCode::NameRequired),
+            (1, "zone", RejectionCode::ZoneUnknown),
+            (1, "concept", RejectionCode::ConceptUnknown),
+            (2, "latitude", RejectionCode::TextInvalid),
+            (2, "longitude", RejectionCode::TextInvalid),
+            (3, "currency", RejectionCode::TextInvalid),
+            (3, "external_ids", RejectionCode::TextInvalid),
+            (4, "code", RejectionCode::KeyRepeated),
+        ]
+    );
 }
 
 /// Whoever sees a store and not its zone can import the list that they have exported.
@@ -207,7 +268,9 @@ fn ag_40_what_a_row_leaves_as_it_is_need_not_be_seen() {
     let mut seen = world.state.clone();
     let hidden = seen.get(&ObjectId::Zone(id("acme"), id("north")));
     seen.apply(&Change { before: hidden, after: None });
-    let told = |command: Command| faults(&seen, &command).into_iter().map(|fault| fault.column).collect::<Vec<_>>();
+    let told = |command: Command| {
+        faults(&seen, &command).into_iter().map(|fault| fault.column).collect::<Vec<_>>()
+    };
     assert_eq!(told(put_stores(PutMode::Import, vec![in_zone("north")])), [""; 0]);
     assert_eq!(told(put_stores(PutMode::Import, vec![in_zone("south")])), ["zone"]);
     assert_eq!(told(zones(&[("coast", "north")])), [""; 0]);
@@ -220,10 +283,18 @@ fn ag_40_a_code_that_lost_its_zeros_is_a_doubt_of_imports_and_no_rule() {
     let mut world = World::acme();
     world.ok(stores(&["0012"]));
     world.ok(put_tills(PutMode::Import, &[("0012", "01")]));
-    let told = |world: &World, command: Command| -> Vec<String> { faults(&world.state, &command).into_iter().map(|fault| fault.cause).collect() };
+    let told = |world: &World, command: Command| -> Vec<String> {
+        faults(&world.state, &command).into_iter().map(|fault| fault.cause).collect()
+    };
     assert!(told(&world, stores(&["12"]))[0].starts_with("there is no store `12`, but `0012`"));
-    assert!(told(&world, put_tills(PutMode::Import, &[("0012", "1")]))[0].starts_with("there is no till `1`, but `01`"));
-    assert!(told(&world, put_tills(PutMode::Import, &[("12", "01")]))[0].starts_with("there is no store `12`, but `0012`"));
+    assert!(
+        told(&world, put_tills(PutMode::Import, &[("0012", "1")]))[0]
+            .starts_with("there is no till `1`, but `01`")
+    );
+    assert!(
+        told(&world, put_tills(PutMode::Import, &[("12", "01")]))[0]
+            .starts_with("there is no store `12`, but `0012`")
+    );
     assert!(told(&world, put_stores(PutMode::Create, vec![store_row("12")])).is_empty());
     world.ok(put_stores(PutMode::Create, vec![store_row("12")]));
     assert!(told(&world, stores(&["12", "0012", "13", "north-9"])).is_empty());
@@ -239,20 +310,44 @@ fn ag_40_what_differs_only_in_capitals_or_unseen_is_a_doubt_of_imports_and_no_ru
     world.ok(put_users(PutMode::Create, vec![user_row("Ann.Lee", &["org"])]));
     world.ok(endpoints(&[("GET", "/v2/tables", "Café", Class::Data)]));
     let endpoint = |resource: &str| endpoints(&[("POST", "/v2/tables", resource, Class::Data)]);
-    let told = |command: Command| faults(&world.state, &command).into_iter().map(|fault| (fault.column, fault.cause)).collect::<Vec<_>>();
+    let told = |command: Command| {
+        faults(&world.state, &command)
+            .into_iter()
+            .map(|fault| (fault.column, fault.cause))
+            .collect::<Vec<_>>()
+    };
     for (command, column, cause) in [
-        (zones(&[("NORTH", "")]), "code", "there is no zone `NORTH`, but `north`: they differ only in capitals"),
+        (
+            zones(&[("NORTH", "")]),
+            "code",
+            "there is no zone `NORTH`, but `north`: they differ only in capitals",
+        ),
         (zones(&[("north-eASt", "")]), "code", "there is no zone `north-eASt`, but `North-East`"),
-        (zones(&[("1", "")]), "code", "there is no zone `1`, but `01`: spreadsheets drop leading zeros"),
+        (
+            zones(&[("1", "")]),
+            "code",
+            "there is no zone `1`, but `01`: spreadsheets drop leading zeros",
+        ),
         (concepts(&[("quayside", "")]), "code", "there is no concept `quayside`, but `Quayside`"),
         (tills(&[("north-1", "T1")]), "code", "there is no till `T1`, but `t1`"),
-        (put_users(PutMode::Import, vec![user_row("ann.lee", &["org"])]), "id", "there is no user `ann.lee`, but `Ann.Lee`"),
+        (
+            put_users(PutMode::Import, vec![user_row("ann.lee", &["org"])]),
+            "id",
+            "there is no user `ann.lee`, but `Ann.Lee`",
+        ),
         (endpoint("customer"), "resource", "there is no resource `customer`, but `Customer`"),
-        (endpoint("Customer\u{200b}"), "resource", "there is no resource `Customer\\u{200b}`, but `Customer`"),
+        (
+            endpoint("Customer\u{200b}"),
+            "resource",
+            "there is no resource `Customer\\u{200b}`, but `Customer`",
+        ),
         (endpoint("Cafe\u{301}"), "resource", "there is no resource `Cafe\u{301}`, but `Café`"),
     ] {
         let found = told(command);
-        assert!(matches!(&found[..], [(at, why)] if *at == column && why.starts_with(cause)), "{cause}: {found:?}");
+        assert!(
+            matches!(&found[..], [(at, why)] if *at == column && why.starts_with(cause)),
+            "{cause}: {found:?}"
+        );
     }
     for meant in [
         zones(&[("north", ""), ("north-", ""), ("NORTHERN", ""), ("11", "")]),
@@ -271,9 +366,17 @@ fn ag_40_of_very_many_spellings_only_some_are_followed() {
     assert_eq!(faults(&world.state, &zones(&[("ABCDE-1", "")])).len(), 1);
     let mut spellings = vec![String::new()];
     for letter in ["a", "b", "c", "d", "e"] {
-        spellings = spellings.iter().flat_map(|start| [format!("{start}{letter}"), format!("{start}{}", letter.to_uppercase())]).collect();
+        spellings = spellings
+            .iter()
+            .flat_map(|start| {
+                [format!("{start}{letter}"), format!("{start}{}", letter.to_uppercase())]
+            })
+            .collect();
     }
-    world.ok(put_zones(PutMode::Create, &spellings.iter().map(|code| (code.as_str(), "")).collect::<Vec<_>>()));
+    world.ok(put_zones(
+        PutMode::Create,
+        &spellings.iter().map(|code| (code.as_str(), "")).collect::<Vec<_>>(),
+    ));
     assert!(faults(&world.state, &zones(&[("ABCDE-1", "")])).is_empty());
 }
 
@@ -303,11 +406,16 @@ fn ag_37_full_batches_of_a_large_tree() {
     for part in 0..2 {
         let rows: Vec<ZoneRow> = (0..IMPORT_ROWS_MAX)
             .map(|n| {
-                let parent = if n % 5 == 0 { String::new() } else { format!("zone-{part}-{}", n - 1) };
+                let parent =
+                    if n % 5 == 0 { String::new() } else { format!("zone-{part}-{}", n - 1) };
                 zone_row(&format!("zone-{part}-{n}"), &parent)
             })
             .collect();
-        world.ok(bailiwick_policy::command::Command::PutZones { org: id("acme"), mode: PutMode::Import, rows });
+        world.ok(bailiwick_policy::command::Command::PutZones {
+            org: id("acme"),
+            mode: PutMode::Import,
+            rows,
+        });
     }
 }
 
@@ -321,7 +429,8 @@ fn a_change_rewrites_so_many_places_at_most() {
     let places: Vec<String> = codes.iter().map(|code| format!("store:{code}")).collect();
     let places: Vec<&str> = places.iter().map(String::as_str).collect();
     let users: Vec<String> = (0..1_800).map(|n| format!("u-{n}")).collect();
-    world.ok(put_users(PutMode::Create, users.iter().map(|user| user_row(user, &places)).collect()));
+    world
+        .ok(put_users(PutMode::Create, users.iter().map(|user| user_row(user, &places)).collect()));
     let members = |users: &[String]| Command::AssignMembers {
         org: id("acme"),
         group: "All".into(),
@@ -330,7 +439,12 @@ fn a_change_rewrites_so_many_places_at_most() {
         bounds: Default::default(),
         applications: Vec::new(),
     };
-    world.ok(Command::CreateUserGroup { org: id("acme"), name: id("All"), description: "".into(), audience: bailiwick_policy::object::Audience::Employee });
+    world.ok(Command::CreateUserGroup {
+        org: id("acme"),
+        name: id("All"),
+        description: "".into(),
+        audience: bailiwick_policy::object::Audience::Employee,
+    });
     assert_eq!(world.no(members(&users)), RejectionCode::TooMany);
     world.ok(members(&users[..900]));
     world.ok(members(&users[900..]));
@@ -346,7 +460,16 @@ fn whoever_is_at_thousands_of_stores_names_a_zone() {
         world.ok(stores(&part.iter().map(String::as_str).collect::<Vec<_>>()));
     }
     let places: Vec<String> = codes.iter().map(|code| format!("store:{code}")).collect();
-    let at = |count: usize| vec![user_row("max", &places.iter().take(count).map(String::as_str).collect::<Vec<_>>())];
-    assert_eq!(world.no(Command::PutUsers { org: id("acme"), mode: PutMode::Create, rows: at(PLACES_MAX + 1) }), RejectionCode::TooMany);
+    let at = |count: usize| {
+        vec![user_row("max", &places.iter().take(count).map(String::as_str).collect::<Vec<_>>())]
+    };
+    assert_eq!(
+        world.no(Command::PutUsers {
+            org: id("acme"),
+            mode: PutMode::Create,
+            rows: at(PLACES_MAX + 1)
+        }),
+        RejectionCode::TooMany
+    );
     world.ok(Command::PutUsers { org: id("acme"), mode: PutMode::Create, rows: at(PLACES_MAX) });
 }

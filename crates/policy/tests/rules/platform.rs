@@ -18,13 +18,19 @@ fn um_10_only_an_operator_replaces_the_catalogue_by_its_next_version() {
     let next = set_platform(&world, |_| {});
     assert_eq!(world.rejection_as(by("acme-ann"), next.clone()).code, RejectionCode::Forbidden);
     for version in [0, 1, 3] {
-        assert_eq!(world.no(set_platform(&world, |platform| platform.version = version)), RejectionCode::CatalogueInvalid);
+        assert_eq!(
+            world.no(set_platform(&world, |platform| platform.version = version)),
+            RejectionCode::CatalogueInvalid
+        );
     }
     let row = world.ok_row(next);
     assert_eq!((row.org, row.command.as_ref()), (None, "catalogue apply"), "it is of all orgs");
     assert_eq!(world.state.platform.version, 2);
     assert_eq!(world.state.cluster.as_ref().map(|cluster| cluster.catalogue), Some(2));
-    assert_eq!(world.no(undo(&world.clone().ok_row(set_platform(&world, |_| {})))), RejectionCode::NotUndoable);
+    assert_eq!(
+        world.no(undo(&world.clone().ok_row(set_platform(&world, |_| {})))),
+        RejectionCode::NotUndoable
+    );
 }
 
 #[test]
@@ -36,7 +42,13 @@ fn um_10_built_in_groups_change_in_every_org_in_the_same_entry() {
         pos.grants.push(grant("Webhooks", Class::Data, "R"));
     }));
     assert_eq!(world.check("till:north-1/t1 GET /v2/webhooks"), Reason::PermitDefaultGroup);
-    let groups: Vec<String> = row.changes.iter().filter_map(|change| change.id()).filter(|id| id.kind() == "access-group").map(|id| id.org().expect("an org").to_string()).collect();
+    let groups: Vec<String> = row
+        .changes
+        .iter()
+        .filter_map(|change| change.id())
+        .filter(|id| id.kind() == "access-group")
+        .map(|id| id.org().expect("an org").to_string())
+        .collect();
     assert_eq!(groups, ["acme", "beta"], "the ones that changed, and no others");
     // An org that is created later has them from the start.
     world.ok(create_org("gamma"));
@@ -50,35 +62,74 @@ fn um_10_what_the_catalogue_drops_stays_inert_until_it_is_edited() {
     let mut world = World::acme();
     world.ok(create_role("Mixed", &["endpoint.ccadmin.getSite", "endpoint.ccadmin.getSites"]));
     world.ok(register("crm", Some(&["Mixed", "ora.extensionsPrivilege"])));
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/sites"), Reason::PermitEndpointPrivilege);
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/sites"),
+        Reason::PermitEndpointPrivilege
+    );
     world.ok(set_platform(&world, |platform| {
-        let gone = |id: &str| ["endpoint.ccadmin.getSites", "ora.extensionsPrivilege"].contains(&id);
+        let gone =
+            |id: &str| ["endpoint.ccadmin.getSites", "ora.extensionsPrivilege"].contains(&id);
         platform.privileges.retain(|privilege| !gone(privilege.id.as_str()));
         platform.roles.retain(|role| !gone(role.id.as_str()));
-        platform.roles.iter_mut().for_each(|role| role.rights.retain(|right| !gone(right.as_str())));
+        platform
+            .roles
+            .iter_mut()
+            .for_each(|role| role.rights.retain(|right| !gone(right.as_str())));
         for endpoint in &mut platform.endpoints {
-            endpoint.endpoint_privilege = endpoint.endpoint_privilege.take().filter(|right| !gone(right.as_str()));
+            endpoint.endpoint_privilege =
+                endpoint.endpoint_privilege.take().filter(|right| !gone(right.as_str()));
             endpoint.privileges.retain(|right| !gone(right.as_str()));
         }
     }));
     // What the catalogue no longer has is inert: neither the right nor the role counts.
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/sites"), Reason::PrivilegeMissing);
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/applicationIds?type=extension"), Reason::PrivilegeMissing);
-    assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/sites/s1"), Reason::PermitEndpointPrivilege);
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/applicationIds?type=extension"),
+        Reason::PrivilegeMissing
+    );
+    assert_eq!(
+        may(&world, "application:crm", "GET /ccadmin/v1/sites/s1"),
+        Reason::PermitEndpointPrivilege
+    );
     // It is still visible in whoami.
-    let told = whoami(&world.state, &id("acme"), bailiwick_policy::decision::Subject::Application("crm")).expect("crm");
-    let rights: Vec<(&str, bool)> = told.roles[0].rights.iter().map(|right| (right.right.as_str(), right.in_force)).collect();
+    let told =
+        whoami(&world.state, &id("acme"), bailiwick_policy::decision::Subject::Application("crm"))
+            .expect("crm");
+    let rights: Vec<(&str, bool)> =
+        told.roles[0].rights.iter().map(|right| (right.right.as_str(), right.in_force)).collect();
     assert_eq!(rights, [("endpoint.ccadmin.getSite", true), ("endpoint.ccadmin.getSites", false)]);
     assert_eq!(told.roles[1].origin, Origin::Gone);
     // Renaming a role keeps such rights, and editing its rights drops them. A role that the catalogue no longer has can
     // still be unassigned.
-    let rights = |world: &World| world.acme_state().roles.get("Mixed").expect("the role").rights.len();
-    world.ok(Command::EditRole { org: id("acme"), role: "Mixed".into(), name: Some(id("Sites")), description: None, verb: Verb::Add, rights: Vec::new() });
+    let rights =
+        |world: &World| world.acme_state().roles.get("Mixed").expect("the role").rights.len();
+    world.ok(Command::EditRole {
+        org: id("acme"),
+        role: "Mixed".into(),
+        name: Some(id("Sites")),
+        description: None,
+        verb: Verb::Add,
+        rights: Vec::new(),
+    });
     assert_eq!(rights(&world), 2);
     world.ok(edit_role("Mixed", Verb::Add, &["endpoint.ccadmin.getItemType"]));
-    assert_eq!(world.acme_state().roles.get("Mixed").map(|role| role.rights.iter().map(ToString::to_string).collect::<Vec<_>>()), Some(vec!["endpoint.ccadmin.getItemType".to_owned(), "endpoint.ccadmin.getSite".to_owned()]));
+    assert_eq!(
+        world.acme_state().roles.get("Mixed").map(|role| role
+            .rights
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()),
+        Some(vec![
+            "endpoint.ccadmin.getItemType".to_owned(),
+            "endpoint.ccadmin.getSite".to_owned()
+        ])
+    );
     world.ok(roles("crm", Verb::Remove, &["ora.extensionsPrivilege"]));
-    assert_eq!(world.no(roles("crm", Verb::Remove, &["ora.extensionsPrivilege"])), RejectionCode::RoleUnknown, "it is held no more");
+    assert_eq!(
+        world.no(roles("crm", Verb::Remove, &["ora.extensionsPrivilege"])),
+        RejectionCode::RoleUnknown,
+        "it is held no more"
+    );
 }
 
 #[test]
@@ -87,40 +138,58 @@ fn um_10_a_catalogue_that_contradicts_itself_or_an_org_is_refused_with_what_is_w
     world.ok(create_role("mine", &[]));
     world.ok(create_group("Kiosk", &[]));
     let narrowed = set_platform(&world, |platform| {
-        let cell = platform.groups.iter_mut().find_map(|group| group.grants.first_mut()).expect("a cell");
+        let cell =
+            platform.groups.iter_mut().find_map(|group| group.grants.first_mut()).expect("a cell");
         cell.narrow = Some(Narrow::Except(vec![id("GET /v2/customers/{id}")]));
     });
     let cases: [(&str, Command); 5] = [
         ("narrowed by endpoints", narrowed),
-        ("there is no module `Loyalty+/Basic`", set_platform(&world, |p| p.modules.retain(|m| m.id.as_str() != "Loyalty+/Basic"))),
+        (
+            "there is no module `Loyalty+/Basic`",
+            set_platform(&world, |p| p.modules.retain(|m| m.id.as_str() != "Loyalty+/Basic")),
+        ),
         ("`POS` is gone", set_platform(&world, |p| p.groups.retain(|g| g.id.as_str() != "POS"))),
-        ("org `acme` has a role `mine` of its own", set_platform(&world, |p| {
-            let mut role = p.roles.last().expect("a role").clone();
-            role.id = id("mine");
-            role.name = id("Not theirs");
-            p.roles.push(role);
-            p.roles.sort_by(|a, b| a.id.cmp(&b.id));
-        })),
-        ("org `acme` has an access group `Stand` of its own", set_platform(&world, |p| {
-            let mut group = p.groups[2].clone();
-            group.id = id("Stand");
-            group.name = id("kiosk");
-            p.groups.push(group);
-        })),
+        (
+            "org `acme` has a role `mine` of its own",
+            set_platform(&world, |p| {
+                let mut role = p.roles.last().expect("a role").clone();
+                role.id = id("mine");
+                role.name = id("Not theirs");
+                p.roles.push(role);
+                p.roles.sort_by(|a, b| a.id.cmp(&b.id));
+            }),
+        ),
+        (
+            "org `acme` has an access group `Stand` of its own",
+            set_platform(&world, |p| {
+                let mut group = p.groups[2].clone();
+                group.id = id("Stand");
+                group.name = id("kiosk");
+                p.groups.push(group);
+            }),
+        ),
     ];
     for (wrong, command) in cases {
         let rejection = world.rejection(command);
         assert_eq!(rejection.code, RejectionCode::CatalogueInvalid);
         assert!(rejection.message.contains(wrong), "{rejection}");
     }
-    assert!(world.state.orgs.values().all(|org| org.groups.values().filter(|group| group.kind == GroupKind::BuiltIn).count() == 3));
+    assert!(world.state.orgs.values().all(|org| {
+        org.groups.values().filter(|group| group.kind == GroupKind::BuiltIn).count() == 3
+    }));
 }
 
 /// References find ids before names: a role `Exporter` of the platform would take the place of the org's role of that name.
 #[test]
 fn ag_9_a_new_catalogue_calls_nothing_as_an_org_calls_its_own() {
     let mut world = World::acme();
-    world.ok(Command::CreateRole { org: id("acme"), id: id("exp-1"), name: id("Exporter"), description: "".into(), rights: Vec::new() });
+    world.ok(Command::CreateRole {
+        org: id("acme"),
+        id: id("exp-1"),
+        name: id("Exporter"),
+        description: "".into(),
+        rights: Vec::new(),
+    });
     world.ok(crate::ac::create_control("Exporter", &["order.order_read"]));
     world.ok(crate::people::create_set("Exporter", &[("Member Care/Customer PII", "V")]));
     world.ok(create_group("Exporter", &[]));
@@ -166,7 +235,10 @@ fn ag_9_a_new_catalogue_calls_nothing_as_an_org_calls_its_own() {
     for (what, command) in cases {
         let rejection = world.rejection(command);
         assert_eq!(rejection.code, RejectionCode::CatalogueInvalid);
-        assert!(rejection.message.contains(&format!("org `acme` has {what} of its own")), "{rejection}");
+        assert!(
+            rejection.message.contains(&format!("org `acme` has {what} of its own")),
+            "{rejection}"
+        );
     }
     world.ok(fine);
 }
@@ -175,14 +247,28 @@ fn ag_9_a_new_catalogue_calls_nothing_as_an_org_calls_its_own() {
 fn app_6_an_endpoint_of_an_org_that_replaces_one_of_the_platform_is_told() {
     let mut world = World::acme();
     let all = world.state.platform.endpoints.clone();
-    world.ok(set_platform(&world, |platform| platform.endpoints.retain(|endpoint| endpoint.id.as_str() != "GET /ccadmin/v1/sites")));
+    world.ok(set_platform(&world, |platform| {
+        platform.endpoints.retain(|endpoint| endpoint.id.as_str() != "GET /ccadmin/v1/sites")
+    }));
     world.ok(endpoints(&[("GET", "/ccadmin/v1/sites", "Store", Class::Data)]));
-    let replaced = |world: &World| lint::applications(&world.state, world.acme_state()).into_iter().find(|finding| &*finding.code == "endpoint_replaces");
+    let replaced = |world: &World| {
+        lint::applications(&world.state, world.acme_state())
+            .into_iter()
+            .find(|finding| &*finding.code == "endpoint_replaces")
+    };
     assert_eq!(replaced(&world), None);
     let warnings = world.ok(set_platform(&world, |platform| platform.endpoints = all)).warnings;
-    assert!(warnings.iter().any(|warning| warning.starts_with("org `acme` has endpoints") && warning.ends_with(": `GET /ccadmin/v1/sites`")), "{warnings:?}");
+    assert!(
+        warnings.iter().any(|warning| warning.starts_with("org `acme` has endpoints")
+            && warning.ends_with(": `GET /ccadmin/v1/sites`")),
+        "{warnings:?}"
+    );
     let found = replaced(&world).expect("a finding");
-    assert!(found.place == "endpoint:GET /ccadmin/v1/sites" && found.text.contains("`endpoint.ccadmin.getSites`"), "{found:?}");
+    assert!(
+        found.place == "endpoint:GET /ccadmin/v1/sites"
+            && found.text.contains("`endpoint.ccadmin.getSites`"),
+        "{found:?}"
+    );
     // The next version has it already, and says nothing.
     assert!(world.ok(set_platform(&world, |_| {})).warnings.is_empty());
 }
@@ -195,11 +281,20 @@ fn nobody_gets_a_new_bundle_by_the_id_of_one_that_the_catalogue_dropped() {
     let old = id_of(&world);
     world.ok(set_platform(&world, |platform| platform.sets.retain(|set| set.id != old)));
     world.ok(crate::people::create_set("Membercare Explore", &[("Member Care/Customer PII", "V")]));
-    let new = world.acme_state().sets.keys().find(|id| id.as_str().starts_with(old.as_str())).expect("the new one").clone();
+    let new = world
+        .acme_state()
+        .sets
+        .keys()
+        .find(|id| id.as_str().starts_with(old.as_str()))
+        .expect("the new one")
+        .clone();
     assert_ne!(new, old, "whoever had the old one doesn't have it");
     // A file can't give it that id either.
     let mut forged = (*world.acme_state().sets[&new]).clone();
     forged.id = old;
-    let changes = vec![bailiwick_policy::outcome::Change { before: None, after: Some(Object::Set(forged.into())) }];
+    let changes = vec![bailiwick_policy::outcome::Change {
+        before: None,
+        after: Some(Object::Set(forged.into())),
+    }];
     assert_eq!(world.no(Command::Apply { org: id("acme"), changes }), RejectionCode::NameTaken);
 }

@@ -24,10 +24,21 @@ use crate::maker::{approve, propose};
 use crate::sequences;
 use crate::world::*;
 
-const SCOPES: [&str; 5] = ["order.order_read", "order.order_manage", "order.order_readOwn", "order.export", "crate.crate_manageOwn"];
+const SCOPES: [&str; 5] = [
+    "order.order_read",
+    "order.order_manage",
+    "order.order_readOwn",
+    "order.export",
+    "crate.crate_manageOwn",
+];
 const STORES: [&str; 3] = ["north-1", "north-2", "south-1"];
 const GROUPS: [&str; 4] = ["POS", "Admin", "Kiosk", "Old"];
-const MODULES: [&str; 4] = ["Member Care/Customer Profile", "Member Care/Customer PII", "Administration/Stores", "Campaign/Workflow"];
+const MODULES: [&str; 4] = [
+    "Member Care/Customer Profile",
+    "Member Care/Customer PII",
+    "Administration/Stores",
+    "Campaign/Workflow",
+];
 
 /// A step of a random history. Some steps depend on earlier ones.
 #[derive(Clone, Debug)]
@@ -51,11 +62,19 @@ fn bounds() -> impl Strategy<Value = Bounds> {
 }
 
 fn places() -> impl Strategy<Value = Vec<Place>> {
-    vec(select(&["org", "zone:north", "zone:south", "concept:cafe", "store:north-1", "store:south-1"][..]).prop_map(|place| place.parse().expect("a place")), 0..3)
+    vec(
+        select(
+            &["org", "zone:north", "zone:south", "concept:cafe", "store:north-1", "store:south-1"]
+                [..],
+        )
+        .prop_map(|place| place.parse().expect("a place")),
+        0..3,
+    )
 }
 
 fn assigned(names: &'static [&'static str]) -> impl Strategy<Value = Vec<Assign>> {
-    let one = (select(names), places(), bounds()).prop_map(|(name, places, bounds)| Assign { bounds, ..Assign::new(name).at(places) });
+    let one = (select(names), places(), bounds())
+        .prop_map(|(name, places, bounds)| Assign { bounds, ..Assign::new(name).at(places) });
     vec(one, 0..3)
 }
 
@@ -68,17 +87,55 @@ fn users() -> impl Strategy<Value = Vec<UserId>> {
 }
 
 fn endpoint() -> impl Strategy<Value = Command> {
-    let path = select(&["/v2/customers", "/v2/customers/{id}", "/v2/customers/export", "/v2/{any}", "/ccadmin/v1/sites/{id}", "/v2/customers/{id}/{part}"][..]);
+    let path = select(
+        &[
+            "/v2/customers",
+            "/v2/customers/{id}",
+            "/v2/customers/export",
+            "/v2/{any}",
+            "/ccadmin/v1/sites/{id}",
+            "/v2/customers/{id}/{part}",
+        ][..],
+    );
     let module = select(&MODULES[..]);
-    let routes = (option::weighted(0.2, any::<bool>()), option::weighted(0.4, vec(select(&SCOPES[..]), 0..3)), option::weighted(0.2, module), any::<bool>());
-    let row = (select(&["GET", "POST", "HEAD"][..]), path, option::of(select(&["Customer", "Points", ""][..])), option::of(any::<bool>()), routes);
+    let routes = (
+        option::weighted(0.2, any::<bool>()),
+        option::weighted(0.4, vec(select(&SCOPES[..]), 0..3)),
+        option::weighted(0.2, module),
+        any::<bool>(),
+    );
+    let row = (
+        select(&["GET", "POST", "HEAD"][..]),
+        path,
+        option::of(select(&["Customer", "Points", ""][..])),
+        option::of(any::<bool>()),
+        routes,
+    );
     row.prop_map(|(method, path, resource, reads, (open, scopes, module, all))| {
-        let field = |resource: &str| if resource.is_empty() { Field::Clear } else { Field::To(id(resource)) };
-        let level = reads.map(|reads| if reads { bailiwick_policy::access::Level::Read } else { bailiwick_policy::access::Level::Write });
+        let field = |resource: &str| {
+            if resource.is_empty() { Field::Clear } else { Field::To(id(resource)) }
+        };
+        let level = reads.map(|reads| {
+            if reads {
+                bailiwick_policy::access::Level::Read
+            } else {
+                bailiwick_policy::access::Level::Write
+            }
+        });
         let scopes = scopes.map_or(Field::Keep, |scopes| Field::To(scope_ids(&scopes)));
-        let permissions = module.map_or(Field::Keep, |module| Field::To(vec![format!("{module}:view").parse().expect("a permission")]));
+        let permissions = module.map_or(Field::Keep, |module| {
+            Field::To(vec![format!("{module}:view").parse().expect("a permission")])
+        });
         let resource = resource.map_or(Field::Keep, field);
-        import(vec![EndpointRow { resource, level, open, scopes, permissions, all_scopes: Some(all), ..EndpointRow::new(method, path) }])
+        import(vec![EndpointRow {
+            resource,
+            level,
+            open,
+            scopes,
+            permissions,
+            all_scopes: Some(all),
+            ..EndpointRow::new(method, path)
+        }])
     })
 }
 
@@ -86,16 +143,26 @@ fn command() -> impl Strategy<Value = Command> {
     let org = || id::<OrgCode>("acme");
     let application = || select(&["crm", "erp"][..]);
     let scopes = || vec(select(&SCOPES[..]), 1..3);
-    let roles = || assigned(&["ora.extensionsPrivilege", "ora.advancedApplicationPlusExtensionsRole", "sites"]);
+    let roles = || {
+        assigned(&["ora.extensionsPrivilege", "ora.advancedApplicationPlusExtensionsRole", "sites"])
+    };
     let store = || select(&STORES[..]);
-    let sited = (store(), select(&["north", "south"][..]), option::of(Just("cafe"))).prop_map(|(code, zone, concept)| {
-        let concept = concept.map_or(Field::Clear, |code| Field::To(id(code)));
-        put_stores(PutMode::Edit, vec![StoreRow { zone: Field::To(id(zone)), concept, ..StoreRow::new(id(code)) }])
-    });
+    let sited = (store(), select(&["north", "south"][..]), option::of(Just("cafe"))).prop_map(
+        |(code, zone, concept)| {
+            let concept = concept.map_or(Field::Clear, |code| Field::To(id(code)));
+            put_stores(
+                PutMode::Edit,
+                vec![StoreRow { zone: Field::To(id(zone)), concept, ..StoreRow::new(id(code)) }],
+            )
+        },
+    );
     let acting = (users(), places()).prop_map(move |(users, places)| Command::PutUsers {
         org: org(),
         mode: PutMode::Edit,
-        rows: users.into_iter().map(|user| UserRow { places: Field::To(places.clone()), ..UserRow::new(user) }).collect(),
+        rows: users
+            .into_iter()
+            .map(|user| UserRow { places: Field::To(places.clone()), ..UserRow::new(user) })
+            .collect(),
     });
     let places = prop_oneof![
         2 => sited,
@@ -154,11 +221,20 @@ fn begin() -> World {
     world.ok(create_user_group("Sellers"));
     world.ok(create_user_group("Night"));
     world.ok(create_role("sites", &["endpoint.ccadmin.getSite", "ora.extensionsPrivilege"]));
-    let grants = [(MODULES[0], "VE"), (MODULES[1], "V")].map(|(module, actions)| ModuleGrant { module: id(module), actions: id(actions) });
-    world.ok(Command::CreateSet { org: id("acme"), name: id("Desk"), description: "".into(), grants: grants.to_vec(), clone_of: None });
+    let grants = [(MODULES[0], "VE"), (MODULES[1], "V")]
+        .map(|(module, actions)| ModuleGrant { module: id(module), actions: id(actions) });
+    world.ok(Command::CreateSet {
+        org: id("acme"),
+        name: id("Desk"),
+        description: "".into(),
+        grants: grants.to_vec(),
+        clone_of: None,
+    });
     world.state.remove(&ObjectId::Org(id("beta")));
     let mut platform = (*world.state.platform).clone();
-    platform.endpoints.retain(|endpoint| ["/sites", "/applicationIds/"].iter().any(|part| endpoint.id.as_str().contains(part)));
+    platform.endpoints.retain(|endpoint| {
+        ["/sites", "/applicationIds/"].iter().any(|part| endpoint.id.as_str().contains(part))
+    });
     platform.modules.retain(|module| MODULES.contains(&module.id.as_str()));
     platform.scopes.retain(|scope| ["order", "site"].contains(&scope.domain.as_str()));
     platform.domains.retain(|domain| ["order", "site"].contains(&domain.id.as_str()));
@@ -169,7 +245,10 @@ fn begin() -> World {
 /// The state after a tick has moved time to a later moment.
 fn ticked(state: &State, moment: Tick) -> State {
     let mut state = state.clone();
-    execute(&mut state, &envelope(request(moment.0, 77_777), Actor::System, moment.0, Command::Tick { to: moment }));
+    execute(
+        &mut state,
+        &envelope(request(moment.0, 77_777), Actor::System, moment.0, Command::Tick { to: moment }),
+    );
     state
 }
 
@@ -177,13 +256,18 @@ fn ticked(state: &State, moment: Tick) -> State {
 /// nobody's access changes, and how many said that it does.
 fn play(wishes: &[Wish], first: usize) -> Result<(u64, u64), TestCaseError> {
     let mut world = begin();
-    let (mut rows, mut states): (Vec<AuditRow>, Vec<State>) = (Vec::new(), vec![world.state.clone()]);
+    let (mut rows, mut states): (Vec<AuditRow>, Vec<State>) =
+        (Vec::new(), vec![world.state.clone()]);
     let (mut none, mut some) = (0, 0);
     for (number, wish) in wishes.iter().enumerate() {
         let mut command = match wish {
             Wish::Does(command) | Wish::Proposes(command) => command.clone(),
             Wish::Undoes(which) if !rows.is_empty() => undo(&rows[which % rows.len()]),
-            Wish::Applies(which, prune) => difference(&world.state, &Document::of(&states[which % states.len()].orgs["acme"]), *prune),
+            Wish::Applies(which, prune) => difference(
+                &world.state,
+                &Document::of(&states[which % states.len()].orgs["acme"]),
+                *prune,
+            ),
             Wish::Waits(ms) => {
                 world.now += ms;
                 world.ok_as(Actor::System, Command::Tick { to: Tick(world.now + 1_000) });
@@ -197,13 +281,26 @@ fn play(wishes: &[Wish], first: usize) -> Result<(u64, u64), TestCaseError> {
             command = approve(*proposal);
         }
         world.now += 1_000;
-        let shown = preview(&world.state, &operator(), std::slice::from_ref(&command), Tick(world.now), true);
+        let shown = preview(
+            &world.state,
+            &operator(),
+            std::slice::from_ref(&command),
+            Tick(world.now),
+            true,
+        );
         let before = world.state.clone();
-        let mut envelope = envelope(request(world.now, 50_000 + number as u64), operator(), world.now, command);
+        let mut envelope =
+            envelope(request(world.now, 50_000 + number as u64), operator(), world.now, command);
         envelope.reason = Some("a test".into());
         let executed = world.execute(&envelope);
-        prop_assert_eq!(shown.rejected.is_none(), matches!(executed.outcome, Outcome::Committed { .. }));
-        let of_acme = executed.changes.iter().all(|change| change.org().is_none_or(|org| org.as_str() == "acme"));
+        prop_assert_eq!(
+            shown.rejected.is_none(),
+            matches!(executed.outcome, Outcome::Committed { .. })
+        );
+        let of_acme = executed
+            .changes
+            .iter()
+            .all(|change| change.org().is_none_or(|org| org.as_str() == "acme"));
         if !executed.changes.is_empty() && of_acme {
             let told = exact((&before, &world.state), "acme", &shown.impact, &ticked, (97, first));
             told.map_err(|why| TestCaseError::fail(format!("{why}\nby {:?}", envelope.command)))?;

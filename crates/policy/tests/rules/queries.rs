@@ -20,7 +20,10 @@ use crate::world::*;
 fn texts(org: Option<&OrgState>, item: &Item) -> Vec<String> {
     let endpoint_texts = |e: &Endpoint| {
         let name = e.name.as_ref().map(|name| name.to_string());
-        [Some(e.id.to_string()), Some(e.template.to_string()), name].into_iter().flatten().collect::<Vec<_>>()
+        [Some(e.id.to_string()), Some(e.template.to_string()), name]
+            .into_iter()
+            .flatten()
+            .collect::<Vec<_>>()
     };
     let mut texts = match item {
         Item::Org { org, .. } => vec![org.name.to_string()],
@@ -34,11 +37,14 @@ fn texts(org: Option<&OrgState>, item: &Item) -> Vec<String> {
             .filter(|e| e.resource.as_ref() == Some(&resource.id))
             .flat_map(|e| endpoint_texts(e))
             .collect(),
-        Item::Endpoint { endpoint } => {
-            endpoint_texts(endpoint).into_iter().chain(endpoint.resource.iter().map(|r| r.to_string())).collect()
-        }
+        Item::Endpoint { endpoint } => endpoint_texts(endpoint)
+            .into_iter()
+            .chain(endpoint.resource.iter().map(|r| r.to_string()))
+            .collect(),
         Item::Group { group, .. } => vec![group.name.to_string()],
-        Item::User { user } => std::iter::once(user.name.to_string()).chain(user.more().email.iter().map(|e| e.to_string())).collect(),
+        Item::User { user } => std::iter::once(user.name.to_string())
+            .chain(user.more().email.iter().map(|e| e.to_string()))
+            .collect(),
         Item::Entity { entity, .. } => vec![entity.name.to_string()],
         Item::Control { control, .. } => vec![control.name.to_string()],
         Item::UserGroup { group, .. } => vec![group.name.to_string()],
@@ -51,7 +57,9 @@ fn texts(org: Option<&OrgState>, item: &Item) -> Vec<String> {
         | Item::Settings { .. }
         | Item::Override { .. }
         | Item::Platform { .. } => Vec::new(),
-        Item::Proposal { proposal } => vec![proposal.meta.created_by.to_string(), proposal.command.name().to_owned()],
+        Item::Proposal { proposal } => {
+            vec![proposal.meta.created_by.to_string(), proposal.command.name().to_owned()]
+        }
         Item::Credential { credential } => vec![credential.label.to_string()],
     };
     texts.push(item.key());
@@ -67,28 +75,50 @@ fn whole(list: &List) -> &List {
 fn is_wanted(item: &Item, active: Option<bool>, kind: Option<&str>) -> bool {
     let (is_active, kinds) = match item {
         Item::Org { org, .. } => (Some(org.active), vec![]),
-        Item::Zone { closed_by, .. } | Item::Concept { closed_by, .. } | Item::Store { closed_by, .. } => (Some(closed_by.is_none()), vec![]),
+        Item::Zone { closed_by, .. }
+        | Item::Concept { closed_by, .. }
+        | Item::Store { closed_by, .. } => (Some(closed_by.is_none()), vec![]),
         Item::Till { till, closed_by } => (Some(till.active && closed_by.is_none()), vec![]),
-        Item::Group { group, .. } => (Some(group.active), vec![if group.kind == GroupKind::Custom { "custom" } else { "built-in" }]),
-        Item::User { user } => (Some(user.active), vec![["owner", "admin", "standard"][user.user_type as usize], if user.more().audience == Audience::Customer { "customer" } else { "employee" }]),
-        Item::Credential { credential } => (Some(!credential.revoked), vec![match credential.kind {
-            CredentialKind::Operator => "operator",
-            CredentialKind::User { .. } => "user",
-            CredentialKind::Application { .. } => "application",
-            CredentialKind::EnforcementPoint { .. } => "enforcement-point",
-            CredentialKind::Invitation { .. } => "invitation",
-        }]),
-        Item::Endpoint { endpoint } => (None, vec![if endpoint.class == Class::Data { "data" } else { "config" }, if endpoint.level == Level::Read { "read" } else { "write" }]),
+        Item::Group { group, .. } => (
+            Some(group.active),
+            vec![if group.kind == GroupKind::Custom { "custom" } else { "built-in" }],
+        ),
+        Item::User { user } => (
+            Some(user.active),
+            vec![
+                ["owner", "admin", "standard"][user.user_type as usize],
+                if user.more().audience == Audience::Customer { "customer" } else { "employee" },
+            ],
+        ),
+        Item::Credential { credential } => (
+            Some(!credential.revoked),
+            vec![match credential.kind {
+                CredentialKind::Operator => "operator",
+                CredentialKind::User { .. } => "user",
+                CredentialKind::Application { .. } => "application",
+                CredentialKind::EnforcementPoint { .. } => "enforcement-point",
+                CredentialKind::Invitation { .. } => "invitation",
+            }],
+        ),
+        Item::Endpoint { endpoint } => (
+            None,
+            vec![
+                if endpoint.class == Class::Data { "data" } else { "config" },
+                if endpoint.level == Level::Read { "read" } else { "write" },
+            ],
+        ),
         _of_one_kind => (None, vec![]),
     };
-    active.is_none_or(|active| is_active == Some(active)) && kind.is_none_or(|kind| kinds.iter().any(|known| known.starts_with(kind)))
+    active.is_none_or(|active| is_active == Some(active))
+        && kind.is_none_or(|kind| kinds.iter().any(|known| known.starts_with(kind)))
 }
 
 /// Whether a row belongs to a list, by its own conditions.
 fn belongs(state: &State, query: &ListQuery, item: &Item) -> bool {
     match (&query.list, item) {
         (List::Only { list, active, kind }, item) => {
-            is_wanted(item, *active, kind.as_deref()) && belongs(state, &ListQuery { list: (**list).clone(), ..query.clone() }, item)
+            is_wanted(item, *active, kind.as_deref())
+                && belongs(state, &ListQuery { list: (**list).clone(), ..query.clone() }, item)
         }
         (List::Orgs, Item::Org { .. })
         | (List::Zones, Item::Zone { .. })
@@ -103,16 +133,29 @@ fn belongs(state: &State, query: &ListQuery, item: &Item) -> bool {
             // If asked to, a place includes its descendants. They are found by walking upwards from the store.
             let org = state.orgs.get(&store.org);
             let in_zone = |wanted: &ZoneCode| {
-                let above = std::iter::successors(store.zone.clone(), |z| org?.zones.get(z)?.parent.clone());
-                above.take(if *below { usize::MAX } else { 1 }).any(|z| z == *wanted && org.is_some_and(|o| o.zones.contains_key(&z)))
+                let above = std::iter::successors(store.zone.clone(), |z| {
+                    org?.zones.get(z)?.parent.clone()
+                });
+                above
+                    .take(if *below { usize::MAX } else { 1 })
+                    .any(|z| z == *wanted && org.is_some_and(|o| o.zones.contains_key(&z)))
             };
             let in_concept = |wanted: &ConceptCode| {
-                let above = std::iter::successors(store.concept.clone(), |c| org?.concepts.get(c)?.parent.clone());
+                let above = std::iter::successors(store.concept.clone(), |c| {
+                    org?.concepts.get(c)?.parent.clone()
+                });
                 above.take(if *below { usize::MAX } else { 1 }).any(|c| c == *wanted)
             };
             // A filter has the id of a group, or else its name.
             let is_group = |id: &GroupId, named: &GroupId| {
-                let by_name = || org.is_some_and(|org| !org.groups.contains_key(named) && org.groups.get(id).is_some_and(|group| fold(group.name.as_str()) == fold(named.as_str())));
+                let by_name = || {
+                    org.is_some_and(|org| {
+                        !org.groups.contains_key(named)
+                            && org.groups.get(id).is_some_and(|group| {
+                                fold(group.name.as_str()) == fold(named.as_str())
+                            })
+                    })
+                };
                 id == named || by_name()
             };
             zone.as_ref().is_none_or(in_zone)
@@ -120,17 +163,27 @@ fn belongs(state: &State, query: &ListQuery, item: &Item) -> bool {
                 && active.is_none_or(|active| store.active == active)
                 && match group {
                     None => true,
-                    Some(GroupFilter::Explicit(group)) => store.group.as_ref().is_some_and(|id| is_group(id, group)),
+                    Some(GroupFilter::Explicit(group)) => {
+                        store.group.as_ref().is_some_and(|id| is_group(id, group))
+                    }
                     Some(GroupFilter::Inheriting) => store.group.is_none(),
-                    Some(GroupFilter::Effective(group)) => store.group.as_ref().or(default.as_ref()).is_some_and(|id| is_group(id, group)),
+                    Some(GroupFilter::Effective(group)) => store
+                        .group
+                        .as_ref()
+                        .or(default.as_ref())
+                        .is_some_and(|id| is_group(id, group)),
                 }
         }
-        (List::Tills { store }, Item::Till { till, .. }) => store.as_ref().is_none_or(|store| till.store == *store),
+        (List::Tills { store }, Item::Till { till, .. }) => {
+            store.as_ref().is_none_or(|store| till.store == *store)
+        }
         (List::Endpoints { resource, class }, Item::Endpoint { endpoint }) => {
             resource.as_ref().is_none_or(|resource| endpoint.resource.as_ref() == Some(resource))
                 && class.is_none_or(|class| endpoint.class == class)
         }
-        (List::Groups { active }, Item::Group { group, .. }) => active.is_none_or(|active| group.active == active),
+        (List::Groups { active }, Item::Group { group, .. }) => {
+            active.is_none_or(|active| group.active == active)
+        }
         (_other_list, _other_item) => false,
     }
 }
@@ -145,22 +198,35 @@ fn order(key: &str, list: &List) -> (String, String) {
 
 /// The list as an operator sees it, the slow way.
 fn model(state: &State, query: &ListQuery) -> (Vec<Item>, Window) {
-    let viewer = Viewer { credential: id("model"), label: "model".into(), kind: CredentialKind::Operator };
+    let viewer =
+        Viewer { credential: id("model"), label: "model".into(), kind: CredentialKind::Operator };
     let org = query.org.as_ref().and_then(|org| state.orgs.get(org));
     let text = search_form(&query.text);
-    let in_org = |id: &ObjectId| matches!(whole(&query.list), List::Orgs | List::Credentials) || (id.org().is_some() && id.org() == query.org.as_ref());
+    let in_org = |id: &ObjectId| {
+        matches!(whole(&query.list), List::Orgs | List::Credentials)
+            || (id.org().is_some() && id.org() == query.org.as_ref())
+    };
     let mut all: Vec<Item> = state
         .objects()
         .map(|object| object.id())
         .filter(in_org)
         .filter_map(|id| item(state, &viewer, &id))
         .filter(|item| belongs(state, query, item))
-        .filter(|item| texts(org.map(|org| &**org), item).iter().any(|given| text.split(' ').all(|word| search_form(given).contains(word))))
+        .filter(|item| {
+            texts(org.map(|org| &**org), item)
+                .iter()
+                .any(|given| text.split(' ').all(|word| search_form(given).contains(word)))
+        })
         .collect();
     all.sort_by_key(|item| order(&item.key(), &query.list));
     let at = |key: &str| order(key, &query.list);
     let place = |key: &str, and_itself: bool| {
-        all.iter().filter(|item| { let o = order(&item.key(), &query.list); o < at(key) || (and_itself && o == at(key)) }).count()
+        all.iter()
+            .filter(|item| {
+                let o = order(&item.key(), &query.list);
+                o < at(key) || (and_itself && o == at(key))
+            })
+            .count()
     };
     let limit = query.limit;
     let (begin, end) = match &query.anchor {
@@ -208,8 +274,28 @@ fn lists() -> impl Strategy<Value = List> {
 
 /// Keys that may be there, and some that can't.
 const KEYS: [&str; 22] = [
-    "a", "a-b", "north-1", "zzz", "a/t1", "a-b/T1", "north-1/9", "north-1/t1", "north-1/", "/", "", "Z!", "GET /v2/a", "GET /v2/{}",
-    "POST /", "POS", "kiosk", "Customer", "acme", "acme-gate", "z3", "c2",
+    "a",
+    "a-b",
+    "north-1",
+    "zzz",
+    "a/t1",
+    "a-b/T1",
+    "north-1/9",
+    "north-1/t1",
+    "north-1/",
+    "/",
+    "",
+    "Z!",
+    "GET /v2/a",
+    "GET /v2/{}",
+    "POST /",
+    "POS",
+    "kiosk",
+    "Customer",
+    "acme",
+    "acme-gate",
+    "z3",
+    "c2",
 ];
 
 fn anchors() -> impl Strategy<Value = Anchor> {
@@ -223,16 +309,38 @@ fn anchors() -> impl Strategy<Value = Anchor> {
 }
 
 fn queries() -> impl Strategy<Value = ListQuery> {
-    let text = select(&["", "", "", "a", "NORTH", "t1", "a/t", "GET /v2", "v2/{x}", "customer", "STRASSE", "nothing like it", " kiosk "][..]);
-    let org = option::weighted(0.9, select(&["acme", "acme", "beta", "nobody"][..]).prop_map(id::<OrgCode>));
-    let kind = select(&["custom", "built", "standard", "ad", "customer", "user", "write", "nothing"][..]);
-    let only = option::weighted(0.3, (option::of(any::<bool>()), option::of(kind.prop_map(Into::into))));
+    let text = select(
+        &[
+            "",
+            "",
+            "",
+            "a",
+            "NORTH",
+            "t1",
+            "a/t",
+            "GET /v2",
+            "v2/{x}",
+            "customer",
+            "STRASSE",
+            "nothing like it",
+            " kiosk ",
+        ][..],
+    );
+    let org = option::weighted(
+        0.9,
+        select(&["acme", "acme", "beta", "nobody"][..]).prop_map(id::<OrgCode>),
+    );
+    let kind =
+        select(&["custom", "built", "standard", "ad", "customer", "user", "write", "nothing"][..]);
+    let only =
+        option::weighted(0.3, (option::of(any::<bool>()), option::of(kind.prop_map(Into::into))));
     let lists = (lists(), only).prop_map(|(list, only)| match only {
         Some((active, kind)) => List::Only { list: Box::new(list), active, kind },
         None => list,
     });
-    (org, lists, text, anchors(), 1usize..4)
-        .prop_map(|(org, list, text, anchor, limit)| ListQuery { org, list, text: text.to_owned(), anchor, limit })
+    (org, lists, text, anchors(), 1usize..4).prop_map(|(org, list, text, anchor, limit)| {
+        ListQuery { org, list, text: text.to_owned(), anchor, limit }
+    })
 }
 
 proptest! {
@@ -330,29 +438,55 @@ proptest! {
 }
 
 fn empty_as(window: &Window) -> Window {
-    Window { items: Vec::new(), more_before: false, more_after: false, total: window.total.filter(|total| *total == 0) }
+    Window {
+        items: Vec::new(),
+        more_before: false,
+        more_after: false,
+        total: window.total.filter(|total| *total == 0),
+    }
 }
 
 #[test]
 fn credentials_show_no_hashes() {
     let world = World::acme();
-    let query = ListQuery { org: None, list: List::Credentials, text: String::new(), anchor: Anchor::Start, limit: 100 };
+    let query = ListQuery {
+        org: None,
+        list: List::Credentials,
+        text: String::new(),
+        anchor: Anchor::Start,
+        limit: 100,
+    };
     let listed = list(&world.state, &world.viewer("operator-1"), &query).items;
     assert_eq!(listed.len(), 5);
-    let single = item(&world.state, &world.viewer("operator-1"), &ObjectId::Credential(id("acme-ann"))).expect("seen");
+    let single =
+        item(&world.state, &world.viewer("operator-1"), &ObjectId::Credential(id("acme-ann")))
+            .expect("seen");
     for item in listed.iter().chain([&single]) {
         let Item::Credential { credential } = item else { unreachable!("a credential") };
         assert_eq!(credential.secret, secret(0), "{}", credential.id);
     }
-    assert!(!format!("{:?}", world.state.credentials).contains("10, 10"), "not even in what is printed for debugging");
+    assert!(
+        !format!("{:?}", world.state.credentials).contains("10, 10"),
+        "not even in what is printed for debugging"
+    );
 }
 
 #[test]
 fn ag_8_a_resource_is_found_by_its_endpoints_too() {
     let world = World::acme();
     let found = |text: &str| {
-        let query = ListQuery { org: Some(id("acme")), list: List::Resources, text: text.to_owned(), anchor: Anchor::Start, limit: 100 };
-        list(&world.state, &world.viewer("acme-ann"), &query).items.iter().map(Item::key).collect::<Vec<_>>()
+        let query = ListQuery {
+            org: Some(id("acme")),
+            list: List::Resources,
+            text: text.to_owned(),
+            anchor: Anchor::Start,
+            limit: 100,
+        };
+        list(&world.state, &world.viewer("acme-ann"), &query)
+            .items
+            .iter()
+            .map(Item::key)
+            .collect::<Vec<_>>()
     };
     assert_eq!(found("WEBHOOK"), ["Webhooks"]);
     assert_eq!(found("/v2/points"), ["Points"]);
@@ -364,7 +498,9 @@ fn ag_8_a_resource_is_found_by_its_endpoints_too() {
 fn ag_30_a_group_shows_how_many_have_it_and_whether_it_is_the_default() {
     let mut world = World::acme();
     world.ok(allocate(&["north-1"], Some("Admin")));
-    let seen = |group: &str| item(&world.state, &world.viewer("acme-ann"), &ObjectId::Group(id("acme"), id(group)));
+    let seen = |group: &str| {
+        item(&world.state, &world.viewer("acme-ann"), &ObjectId::Group(id("acme"), id(group)))
+    };
     let counts = |group: &str| match seen(group) {
         Some(Item::Group { explicit, inherited, default, .. }) => (explicit, inherited, default),
         _other => unreachable!("a group"),
@@ -379,7 +515,17 @@ fn a_suspended_holder_is_let_in_no_longer() {
     let ann: &User = &world.acme_state().users["ann"];
     world.state.put(&Object::User(User { active: false, ..ann.clone() }.into()));
     assert_eq!(Viewer::of_secret(&world.state, &secret(10)), None);
-    assert!(Viewer::of_secret(&world.state, &secret(11)).is_some_and(|gate| gate.may_check(&world.state, "acme", Subject::User("ann"), None) && !gate.may_check(&world.state, "beta", Subject::User("ann"), None)));
+    assert!(Viewer::of_secret(&world.state, &secret(11)).is_some_and(|gate| gate.may_check(
+        &world.state,
+        "acme",
+        Subject::User("ann"),
+        None
+    ) && !gate.may_check(
+        &world.state,
+        "beta",
+        Subject::User("ann"),
+        None
+    )));
     world.ok(revoke("acme-gate"));
     assert_eq!(Viewer::of_secret(&world.state, &secret(11)), None);
 }
@@ -389,8 +535,17 @@ fn a_suspended_holder_is_let_in_no_longer() {
 #[test]
 fn um_15_ac_1_predefined_bundles_are_listed_with_the_orgs_own() {
     let mut world = World::acme();
-    let standard = |name: &str| StandardSet { id: id(name), name: id(name), description: "".into(), grants: Vec::new() };
-    let platform = Platform { version: 2, sets: vec![standard("Explore"), standard("Reports")], ..(*world.state.platform).clone() };
+    let standard = |name: &str| StandardSet {
+        id: id(name),
+        name: id(name),
+        description: "".into(),
+        grants: Vec::new(),
+    };
+    let platform = Platform {
+        version: 2,
+        sets: vec![standard("Explore"), standard("Reports")],
+        ..(*world.state.platform).clone()
+    };
     world.state.put(&Object::Platform(platform.into()));
     let own = PermissionSet {
         org: id("acme"),
@@ -401,16 +556,33 @@ fn um_15_ac_1_predefined_bundles_are_listed_with_the_orgs_own() {
         meta: Meta::default(),
     };
     world.state.put(&Object::Set(own.into()));
-    let query = |text: &str, anchor: Anchor| ListQuery { org: Some(id("acme")), list: List::Sets, text: text.into(), anchor, limit: 2 };
+    let query = |text: &str, anchor: Anchor| ListQuery {
+        org: Some(id("acme")),
+        list: List::Sets,
+        text: text.into(),
+        anchor,
+        limit: 2,
+    };
     let viewer = Viewer::of_credential(&world.state, &id("acme-ann")).expect("acme's owner");
     let keys = |query: &ListQuery| {
         let window = list(&world.state, &viewer, query);
-        (window.items.iter().map(Item::key).collect::<Vec<_>>(), window.more_before, window.more_after, window.total)
+        (
+            window.items.iter().map(Item::key).collect::<Vec<_>>(),
+            window.more_before,
+            window.more_after,
+            window.total,
+        )
     };
     let of = |keys: &[&str]| keys.iter().map(|key| (*key).to_owned()).collect::<Vec<_>>();
     assert_eq!(keys(&query("", Anchor::Start)), (of(&["Explore", "Night"]), false, true, Some(3)));
-    assert_eq!(keys(&query("", Anchor::After("Night".into()))), (of(&["Reports"]), true, false, Some(3)));
-    assert_eq!(keys(&query("", Anchor::Before("Reports".into()))), (of(&["Explore", "Night"]), false, true, Some(3)));
+    assert_eq!(
+        keys(&query("", Anchor::After("Night".into()))),
+        (of(&["Reports"]), true, false, Some(3))
+    );
+    assert_eq!(
+        keys(&query("", Anchor::Before("Reports".into()))),
+        (of(&["Explore", "Night"]), false, true, Some(3))
+    );
     assert_eq!(keys(&query("SHIFT", Anchor::Start)), (of(&["Night"]), false, false, Some(1)));
     let shown = item(&world.state, &viewer, &ObjectId::Set(id("acme"), id("Explore")));
     assert!(matches!(shown, Some(Item::Set { standard: true, users: 0, .. })), "{shown:?}");

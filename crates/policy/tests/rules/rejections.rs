@@ -25,7 +25,8 @@ fn refusal(code: RejectionCode) -> (World, Actor, Command) {
     let zone = |code: &str| ObjectId::Zone(id("acme"), id(code));
     let concept = |code: &str| ObjectId::Concept(id("acme"), id(code));
     let resource = |text: &str| ObjectId::Resource(id("acme"), id(text));
-    let create_resource = || Command::CreateResource { org: id("acme"), id: id("Card"), description: "".into() };
+    let create_resource =
+        || Command::CreateResource { org: id("acme"), id: id("Card"), description: "".into() };
     match code {
         RejectionCode::Forbidden => (world, by("acme-gate"), default(None)),
         RejectionCode::CredentialRefused => (world, by("nobody"), default(None)),
@@ -34,40 +35,75 @@ fn refusal(code: RejectionCode) -> (World, Actor, Command) {
         RejectionCode::OrgUnknown => (World::new(), operator(), default(None)),
         RejectionCode::OrgExists => with(&[], create_org("acme")),
         RejectionCode::ZoneUnknown => with(&[], remove(zone("a"))),
-        RejectionCode::ZoneExists => with(&[zones(&[("a", "")])], put_zones(PutMode::Create, &[("a", "")])),
+        RejectionCode::ZoneExists => {
+            with(&[zones(&[("a", "")])], put_zones(PutMode::Create, &[("a", "")]))
+        }
         RejectionCode::ZoneInUse => with(&[zones(&[("a", ""), ("b", "a")])], remove(zone("a"))),
         RejectionCode::ConceptUnknown => with(&[], remove(concept("a"))),
-        RejectionCode::ConceptExists => with(&[concepts(&[("a", "")])], put_concepts(PutMode::Create, &[("a", "")])),
-        RejectionCode::ConceptInUse => with(&[concepts(&[("a", ""), ("b", "a")])], remove(concept("a"))),
-        RejectionCode::TreeCycle => with(&[], zones(&[("a", "a")])),
-        RejectionCode::TreeTooDeep => {
-            with(&[], concepts(&[("a", ""), ("b", "a"), ("c", "b"), ("d", "c"), ("e", "d"), ("f", "e")]))
+        RejectionCode::ConceptExists => {
+            with(&[concepts(&[("a", "")])], put_concepts(PutMode::Create, &[("a", "")]))
         }
+        RejectionCode::ConceptInUse => {
+            with(&[concepts(&[("a", ""), ("b", "a")])], remove(concept("a")))
+        }
+        RejectionCode::TreeCycle => with(&[], zones(&[("a", "a")])),
+        RejectionCode::TreeTooDeep => with(
+            &[],
+            concepts(&[("a", ""), ("b", "a"), ("c", "b"), ("d", "c"), ("e", "d"), ("f", "e")]),
+        ),
         RejectionCode::StoreUnknown => with(&[], suspend(store_id("nowhere"))),
-        RejectionCode::StoreExists => with(&[], put_stores(PutMode::Create, vec![store_row("north-1")])),
+        RejectionCode::StoreExists => {
+            with(&[], put_stores(PutMode::Create, vec![store_row("north-1")]))
+        }
         RejectionCode::TillUnknown => with(&[], suspend(till_id("north-1", "t9"))),
         RejectionCode::TillExists => with(&[], put_tills(PutMode::Create, &[("north-1", "t1")])),
         RejectionCode::TillOverrideForbidden => {
             let tills = vec![(id("north-1"), id("t1"))];
-            with(&[], Command::Allocate { org: id("acme"), stores: Vec::new(), tills, group: Some("POS".into()), observe: false })
+            with(
+                &[],
+                Command::Allocate {
+                    org: id("acme"),
+                    stores: Vec::new(),
+                    tills,
+                    group: Some("POS".into()),
+                    observe: false,
+                },
+            )
         }
         RejectionCode::DefaultGroupRequired => with(&[default(None)], stores(&["a", "b"])),
         RejectionCode::ResourceUnknown => with(&[], create_group("New", &[("Nope", "R")])),
         RejectionCode::ResourceExists => with(&[create_resource()], create_resource()),
         RejectionCode::ResourceInUse => with(&[], remove(resource("Customer"))),
-        RejectionCode::EndpointUnknown => with(&[], remove(ObjectId::Endpoint(id("acme"), id("GET /nowhere")))),
-        RejectionCode::EndpointExists => {
-            with(&[], put_endpoints(PutMode::Create, vec![endpoint_row("GET", "/v2/customers", "")]))
+        RejectionCode::EndpointUnknown => {
+            with(&[], remove(ObjectId::Endpoint(id("acme"), id("GET /nowhere"))))
         }
-        RejectionCode::EndpointInvalid => with(&[], endpoints(&[("GET", "", "Points", Class::Data)])),
+        RejectionCode::EndpointExists => with(
+            &[],
+            put_endpoints(PutMode::Create, vec![endpoint_row("GET", "/v2/customers", "")]),
+        ),
+        RejectionCode::EndpointInvalid => {
+            with(&[], endpoints(&[("GET", "", "Points", Class::Data)]))
+        }
         RejectionCode::GroupUnknown => with(&[], edit_group("nope", &[])),
-        RejectionCode::GroupInactive => (with_an_inactive_group(), operator(), default(Some("Old"))),
+        RejectionCode::GroupInactive => {
+            (with_an_inactive_group(), operator(), default(Some("Old")))
+        }
         RejectionCode::BuiltinImmutable => with(&[], rename_group("POS", "Mine")),
         RejectionCode::NameTaken => with(&[], create_group("pos", &[])),
-        RejectionCode::NameRequired => with(&[], put_stores(PutMode::Import, vec![StoreRow::new(id("new-1"))])),
+        RejectionCode::NameRequired => {
+            with(&[], put_stores(PutMode::Import, vec![StoreRow::new(id("new-1"))]))
+        }
         RejectionCode::TextInvalid => {
             let description: Arc<str> = "x".repeat(TEXT_CHARS_MAX + 1).into();
-            with(&[], Command::CreateGroup { org: id("acme"), name: id("New"), description, grants: Vec::new() })
+            with(
+                &[],
+                Command::CreateGroup {
+                    org: id("acme"),
+                    name: id("New"),
+                    description,
+                    grants: Vec::new(),
+                },
+            )
         }
         RejectionCode::KeyRepeated => {
             let other = StoreRow { name: Some(id("Other")), ..store_row("a") };
@@ -79,27 +115,41 @@ fn refusal(code: RejectionCode) -> (World, Actor, Command) {
         RejectionCode::UserUnknown => with(&[], suspend(user_id("nobody"))),
         RejectionCode::LastOwner => with(&[], suspend(user_id("ann"))),
         RejectionCode::CredentialUnknown => with(&[], revoke("nobody")),
-        RejectionCode::CredentialExists => with(&[], credential("acme-ann", CredentialKind::Operator, 99)),
-        RejectionCode::SelfLockout => with(&[], revoke("operator-1")),
-        RejectionCode::GroupAllocated => {
-            with(&[create_group("Old", &[]), allocate(&["north-1"], Some("Old"))], deactivate("Old"))
+        RejectionCode::CredentialExists => {
+            with(&[], credential("acme-ann", CredentialKind::Operator, 99))
         }
-        RejectionCode::GroupIsDefault => with(&[create_group("Old", &[]), default(Some("Old"))], deactivate("Old")),
+        RejectionCode::SelfLockout => with(&[], revoke("operator-1")),
+        RejectionCode::GroupAllocated => with(
+            &[create_group("Old", &[]), allocate(&["north-1"], Some("Old"))],
+            deactivate("Old"),
+        ),
+        RejectionCode::GroupIsDefault => {
+            with(&[create_group("Old", &[]), default(Some("Old"))], deactivate("Old"))
+        }
         RejectionCode::NarrowInvalid => {
             let narrow = bailiwick_policy::access::Narrow::Only(vec![id("GET /v2/stores")]);
             with(&[create_group("Old", &[])], narrowed("Old", "Customer", "R", narrow))
         }
         RejectionCode::StoreInUse => with(&[], remove(store_id("north-1"))),
-        RejectionCode::IdRetired => with(&[remove(till_id("north-1", "t1"))], tills(&[("north-1", "t1")])),
+        RejectionCode::IdRetired => {
+            with(&[remove(till_id("north-1", "t1"))], tills(&[("north-1", "t1")]))
+        }
         RejectionCode::NotUndoable => {
             let mut world = World::acme();
-            let row = world.ok_row(credential("acme-gate-2", CredentialKind::EnforcementPoint { org: id("acme") }, 77));
+            let row = world.ok_row(credential(
+                "acme-gate-2",
+                CredentialKind::EnforcementPoint { org: id("acme") },
+                77,
+            ));
             // The credential was revoked since. That its creation can't be undone at all is checked first.
             world.ok(revoke("acme-gate-2"));
             (world, operator(), undo(&row))
         }
         // These codes depend on the envelope, and are tested below with any command.
-        RejectionCode::Conflict | RejectionCode::RequestExpired | RejectionCode::RequestAhead | RejectionCode::RequestIdTaken => {
+        RejectionCode::Conflict
+        | RejectionCode::RequestExpired
+        | RejectionCode::RequestAhead
+        | RejectionCode::RequestIdTaken => {
             world.ok(create_group("First", &[]));
             (world, operator(), default(Some("First")))
         }
@@ -120,10 +170,15 @@ fn refused(code: RejectionCode) -> (World, World, Rejection) {
     let mut envelope = envelope(request(now, 900), actor, now, command);
     match code {
         RejectionCode::Conflict => envelope.reads = vec![(store_id("north-1"), Revision(0))],
-        RejectionCode::RequestExpired => envelope.request_id = request(now - REQUEST_KEPT_MS - 1, 900),
-        RejectionCode::RequestAhead => envelope.request_id = request(now + REQUEST_AHEAD_MS + 1, 900),
+        RejectionCode::RequestExpired => {
+            envelope.request_id = request(now - REQUEST_KEPT_MS - 1, 900)
+        }
+        RejectionCode::RequestAhead => {
+            envelope.request_id = request(now + REQUEST_AHEAD_MS + 1, 900)
+        }
         RejectionCode::RequestIdTaken => {
-            let other = bailiwick_policy::command::Envelope { actor: by("acme-ann"), ..envelope.clone() };
+            let other =
+                bailiwick_policy::command::Envelope { actor: by("acme-ann"), ..envelope.clone() };
             assert!(matches!(world.execute(&other).outcome, Outcome::Committed { .. }));
         }
         _of_the_command => {}

@@ -30,19 +30,45 @@ pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
         RejectionCode::AudienceMismatch => give("Sellers", &["Shop"]),
         RejectionCode::AudienceImmutable => {
             let audience = Some(Audience::Employee);
-            Command::EditControl { org: id("acme"), control: "Shop".into(), name: None, description: None, verb: Verb::Add, scopes: Vec::new(), audience }
+            Command::EditControl {
+                org: id("acme"),
+                control: "Shop".into(),
+                name: None,
+                description: None,
+                verb: Verb::Add,
+                scopes: Vec::new(),
+                audience,
+            }
         }
-        RejectionCode::DirectControlForbidden => {
-            Command::AssignControls { org: id("acme"), group: "Sellers".into(), verb: Verb::Add, controls: vec![Assign::new("Export")], users: vec![id("eve")] }
-        }
+        RejectionCode::DirectControlForbidden => Command::AssignControls {
+            org: id("acme"),
+            group: "Sellers".into(),
+            verb: Verb::Add,
+            controls: vec![Assign::new("Export")],
+            users: vec![id("eve")],
+        },
         RejectionCode::MemberForbidden => {
             let applications = vec![id("erp")];
-            Command::AssignMembers { org: id("acme"), group: "Sellers".into(), verb: Verb::Add, users: Vec::new(), bounds: Bounds::ALWAYS, applications }
+            Command::AssignMembers {
+                org: id("acme"),
+                group: "Sellers".into(),
+                verb: Verb::Add,
+                users: Vec::new(),
+                bounds: Bounds::ALWAYS,
+                applications,
+            }
         }
         RejectionCode::UserGroupUnknown => join("Nobody", &["eve"]),
         RejectionCode::UserGroupInUse => remove(group_object("sellers")),
-        RejectionCode::BoundsInvalid => members_until("Sellers", Verb::Add, &["eve"], Bounds { not_before: None, not_after: Some(Tick(1)) }),
-        RejectionCode::PlaceForbidden => controls("Sellers", Verb::Remove, vec![Assign::new("Export").at(vec![Place::Org])]),
+        RejectionCode::BoundsInvalid => members_until(
+            "Sellers",
+            Verb::Add,
+            &["eve"],
+            Bounds { not_before: None, not_after: Some(Tick(1)) },
+        ),
+        RejectionCode::PlaceForbidden => {
+            controls("Sellers", Verb::Remove, vec![Assign::new("Export").at(vec![Place::Org])])
+        }
         // The codes of the other files.
         _other => return None,
     };

@@ -29,7 +29,12 @@ fn a_repeat_applies_once_and_gets_the_first_answer() {
         world.ok(resume(store_id("north-1")));
         let before = world.state.revision;
         let again = world.execute(&Envelope { proposed_at: Tick(world.now + 60_000), ..first });
-        assert!(again.repeated && again.row.is_none() && again.changes.is_empty() && again.recorded.is_none());
+        assert!(
+            again.repeated
+                && again.row.is_none()
+                && again.changes.is_empty()
+                && again.recorded.is_none()
+        );
         assert_eq!((again.outcome, world.state.revision), (outcome, before));
     }
 }
@@ -43,7 +48,10 @@ fn another_actors_request_id_is_refused_and_says_nothing() {
     assert_eq!(code(&taken.outcome), Some(RejectionCode::RequestIdTaken));
     assert!(!taken.repeated);
     assert_eq!(outcome_of(&world.state, &by("beta-ann"), id), Known::NotApplied);
-    assert!(matches!(outcome_of(&world.state, &by("acme-ann"), id), Known::Applied(Outcome::Committed { .. })));
+    assert!(matches!(
+        outcome_of(&world.state, &by("acme-ann"), id),
+        Known::Applied(Outcome::Committed { .. })
+    ));
 }
 
 #[test]
@@ -61,7 +69,10 @@ fn an_outcome_is_kept_for_a_day_of_replicated_time() {
     assert_eq!(world.state.requests_floor, id);
     let expired = world.execute(&first).outcome;
     assert_eq!(code(&expired), Some(RejectionCode::RequestExpired));
-    assert!(matches!(&expired, Outcome::Rejected(no) if no.message.contains("set the clock")), "its maker's may be a day behind: {expired:?}");
+    assert!(
+        matches!(&expired, Outcome::Rejected(no) if no.message.contains("set the clock")),
+        "its maker's may be a day behind: {expired:?}"
+    );
     assert_eq!(outcome_of(&world.state, &operator(), id), Known::Expired);
     assert_eq!(world.state.requests.len(), 1, "expired ids are not recorded");
 }
@@ -70,10 +81,17 @@ fn an_outcome_is_kept_for_a_day_of_replicated_time() {
 fn an_id_from_the_future_is_refused_until_its_time_comes() {
     let mut world = World::acme();
     let now = world.now;
-    let early = envelope(request(now + REQUEST_AHEAD_MS + 1, 1), operator(), now, default(Some("Admin")));
+    let early =
+        envelope(request(now + REQUEST_AHEAD_MS + 1, 1), operator(), now, default(Some("Admin")));
     let refused = world.execute(&early);
-    assert_eq!((code(&refused.outcome), refused.recorded), (Some(RejectionCode::RequestAhead), None));
-    assert_eq!(code(&world.execute(&Envelope { proposed_at: Tick(now + 1), ..early }).outcome), None);
+    assert_eq!(
+        (code(&refused.outcome), refused.recorded),
+        (Some(RejectionCode::RequestAhead), None)
+    );
+    assert_eq!(
+        code(&world.execute(&Envelope { proposed_at: Tick(now + 1), ..early }).outcome),
+        None
+    );
 }
 
 /// One credential of one org sends as many requests as it can, with ids as far ahead as may be.
@@ -85,7 +103,14 @@ fn nobody_pushes_out_the_outcomes_of_another_org() {
     let own_first = envelope(request(now, 51), by("beta-ann"), now, default(None));
     let committed = world.execute(&honest).outcome;
     world.execute(&own_first);
-    let flood = |number: usize| envelope(request(now + REQUEST_AHEAD_MS, 1_000 + number as u64), by("beta-gate"), now, default(None));
+    let flood = |number: usize| {
+        envelope(
+            request(now + REQUEST_AHEAD_MS, 1_000 + number as u64),
+            by("beta-gate"),
+            now,
+            default(None),
+        )
+    };
     for number in 0..REQUESTS_OF_ORG_MAX + 10 {
         world.execute(&flood(number));
     }
@@ -93,16 +118,25 @@ fn nobody_pushes_out_the_outcomes_of_another_org() {
     let again = world.execute(&honest);
     assert!(again.repeated && again.changes.is_empty());
     assert_eq!(again.outcome, committed);
-    assert_eq!(outcome_of(&world.state, &by("acme-ann"), honest.request_id), Known::Applied(committed));
+    assert_eq!(
+        outcome_of(&world.state, &by("acme-ann"), honest.request_id),
+        Known::Applied(committed)
+    );
     let late = envelope(request(now, 52), by("acme-ann"), now, create_group("Late", &[]));
     assert_eq!(code(&world.execute(&late).outcome), None, "a slower clock is no reason to refuse");
 
     // The org that sent so many keeps its latest outcomes. Requests whose outcomes it lost aren't applied again.
     assert_eq!(outcome_of(&world.state, &by("beta-ann"), own_first.request_id), Known::Expired);
     let expired = world.execute(&own_first);
-    assert_eq!((code(&expired.outcome), expired.recorded), (Some(RejectionCode::RequestExpired), None));
+    assert_eq!(
+        (code(&expired.outcome), expired.recorded),
+        (Some(RejectionCode::RequestExpired), None)
+    );
     assert!(world.execute(&flood(REQUESTS_OF_ORG_MAX)).repeated);
-    assert_eq!(world.state.org_requests.get(&Some(id("beta"))).map(|own| own.len()), Some(REQUESTS_OF_ORG_MAX));
+    assert_eq!(
+        world.state.org_requests.get(&Some(id("beta"))).map(|own| own.len()),
+        Some(REQUESTS_OF_ORG_MAX)
+    );
 }
 
 /// Data that is derived from outcomes is the same after they were loaded from a disk or a snapshot.
@@ -126,7 +160,8 @@ fn shares_are_the_same_after_loading() {
 fn a_stamp_that_is_a_little_late_takes_time_nowhere() {
     let mut world = World::acme();
     let tick = world.state.tick;
-    let late = envelope(request(world.now, 70), operator(), tick.0 - 60_000, create_group("Late", &[]));
+    let late =
+        envelope(request(world.now, 70), operator(), tick.0 - 60_000, create_group("Late", &[]));
     world.execute(&late);
     assert_eq!(world.state.tick, tick);
     assert_eq!(world.group("Late").meta.created_at, tick);
@@ -139,14 +174,19 @@ fn a_clock_that_was_days_ahead_stops_nobody_after_it() {
     let (now, ahead) = (world.now, world.now + 2 * REQUEST_KEPT_MS);
     let first = envelope(request(now, 71), operator(), now, create_group("Before", &[]));
     world.execute(&first);
-    let wrong = world.execute(&envelope(request(now, 72), operator(), ahead, default(Some("Admin"))));
+    let wrong =
+        world.execute(&envelope(request(now, 72), operator(), ahead, default(Some("Admin"))));
     assert_eq!(code(&wrong.outcome), Some(RejectionCode::RequestExpired));
-    let after = envelope(request(now + 1_000, 73), operator(), now + 1_000, create_group("After", &[]));
+    let after =
+        envelope(request(now + 1_000, 73), operator(), now + 1_000, create_group("After", &[]));
     assert_eq!(code(&world.execute(&after).outcome), None);
     assert_eq!(world.state.tick, Tick(now + 1_000));
     // An earlier request is still applied only once, or refused.
     let again = world.execute(&first);
-    assert!(again.changes.is_empty() && (again.repeated || code(&again.outcome) == Some(RejectionCode::RequestExpired)));
+    assert!(
+        again.changes.is_empty()
+            && (again.repeated || code(&again.outcome) == Some(RejectionCode::RequestExpired))
+    );
 }
 
 /// The second wrong entry removes the outcomes of the first, so that all ids up to those of the wrong time count as forgotten.
@@ -155,7 +195,12 @@ fn clocks_that_were_days_ahead_for_days_stop_nobody_after_them() {
     let mut world = World::acme();
     let now = world.now;
     let made = |world: &mut World, at: u64, number: u64| {
-        let envelope = envelope(request(at, number), operator(), at + 5, create_group(&format!("g{number}"), &[]));
+        let envelope = envelope(
+            request(at, number),
+            operator(),
+            at + 5,
+            create_group(&format!("g{number}"), &[]),
+        );
         (code(&world.execute(&envelope).outcome), envelope)
     };
     let (_, before) = made(&mut world, now, 1);
@@ -178,7 +223,9 @@ fn clocks_that_were_days_ahead_for_days_stop_nobody_after_them() {
 fn any_stamp_can_be_applied() {
     let mut world = World::acme();
     for stamp in [u64::MAX - 1, u64::MAX, u64::MAX / 2] {
-        let outcome = world.execute(&envelope(request(world.now, stamp), operator(), stamp, default(None))).outcome;
+        let outcome = world
+            .execute(&envelope(request(world.now, stamp), operator(), stamp, default(None)))
+            .outcome;
         assert_eq!(code(&outcome), Some(RejectionCode::RequestExpired));
     }
 }
@@ -192,18 +239,31 @@ fn a_change_conflicts_only_if_what_it_read_has_changed() {
     };
     let absent = store_id("late-1");
     for (target, other, same) in [
-        (store_id("north-1"), allocate(&["north-2"], Some("Admin")), allocate(&["north-1"], Some("Instore"))),
+        (
+            store_id("north-1"),
+            allocate(&["north-2"], Some("Admin")),
+            allocate(&["north-1"], Some("Instore")),
+        ),
         (absent.clone(), stores(&["late-2"]), stores(&["late-1"])),
     ] {
         let reads = read(&world, &target);
         world.ok(other);
         let try_with = |world: &mut World, number| {
-            let mut envelope = envelope(request(world.now, number), operator(), world.now, create_group(&format!("g{number}"), &[]));
+            let mut envelope = envelope(
+                request(world.now, number),
+                operator(),
+                world.now,
+                create_group(&format!("g{number}"), &[]),
+            );
             envelope.reads = reads.clone();
             world.execute(&envelope).outcome
         };
         let number = 100 + u64::from(target == absent);
-        assert_eq!(code(&try_with(&mut world, number)), None, "another object's change is none of ours");
+        assert_eq!(
+            code(&try_with(&mut world, number)),
+            None,
+            "another object's change is none of ours"
+        );
         world.ok(same);
         match try_with(&mut world, number + 10) {
             Outcome::Rejected(rejection) => {
@@ -221,7 +281,12 @@ fn a_batch_reads_what_was_there_before_it() {
     let world = World::acme();
     let endpoint = ObjectId::Endpoint(id("acme"), id("GET /v2/stores"));
     let again = endpoints(&[("GET", "/v2/stores", "Store", Class::Data)]);
-    let batch = [remove(endpoint.clone()), again, stores(&["late-1"]), allocate(&["late-1"], Some("Admin"))];
+    let batch = [
+        remove(endpoint.clone()),
+        again,
+        stores(&["late-1"]),
+        allocate(&["late-1"], Some("Admin")),
+    ];
     let previewed = preview(&world.state, &operator(), &batch, Tick(world.now), false);
     assert_eq!(previewed.rejected, None);
     for (id, revision) in &previewed.reads {
@@ -238,7 +303,8 @@ fn a_batch_reads_what_was_there_before_it() {
 #[test]
 fn a_reason_given_is_text_and_goes_into_the_audit() {
     let mut world = World::acme();
-    let mut envelope = envelope(request(world.now, 60), operator(), world.now, create_group("Why", &[]));
+    let mut envelope =
+        envelope(request(world.now, 60), operator(), world.now, create_group("Why", &[]));
     envelope.reason = Some("a\u{202e}b".into());
     assert_eq!(code(&world.execute(&envelope).outcome), Some(RejectionCode::TextInvalid));
     envelope.request_id = request(world.now, 61);

@@ -7,8 +7,16 @@ use bailiwick_policy::view::Viewer;
 
 use crate::world::*;
 
-fn restore(world: &mut World, incarnation: u64, retired_nodes: &[u64], operator: Option<Secret>) -> (u64, Vec<u64>) {
-    world.ok_as(Actor::System, Command::RestoreCluster { incarnation, retired_nodes: retired_nodes.to_vec(), operator });
+fn restore(
+    world: &mut World,
+    incarnation: u64,
+    retired_nodes: &[u64],
+    operator: Option<Secret>,
+) -> (u64, Vec<u64>) {
+    world.ok_as(
+        Actor::System,
+        Command::RestoreCluster { incarnation, retired_nodes: retired_nodes.to_vec(), operator },
+    );
     let cluster = world.state.cluster.as_ref().expect("a cluster");
     (cluster.incarnation, cluster.retired_nodes.clone())
 }
@@ -21,7 +29,10 @@ fn each_restoration_is_another_incarnation_whatever_the_clock_says() {
     assert_eq!(restore(&mut world, 1_000, &[], None), (1_001, vec![]));
     assert_eq!(restore(&mut world, 7, &[], None), (1_002, vec![]));
     let mut empty = World::empty();
-    let refused = empty.rejection_as(Actor::System, Command::RestoreCluster { incarnation: 2, retired_nodes: Vec::new(), operator: None });
+    let refused = empty.rejection_as(
+        Actor::System,
+        Command::RestoreCluster { incarnation: 2, retired_nodes: Vec::new(), operator: None },
+    );
     assert_eq!(refused.code, RejectionCode::ClusterUninitialised);
 }
 

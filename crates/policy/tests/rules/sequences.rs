@@ -22,14 +22,22 @@ const CONCEPTS: [&str; 3] = ["c1", "c2", "c3"];
 const RESOURCES: [&str; 4] = ["Customer", "Points", "Store", "Odd"];
 const METHODS: [&str; 5] = ["GET", "POST", "HEAD", "delete", "no method"];
 const PATHS: [&str; 7] = ["/v2/a", "v2/a/", "/v2/{x}", "/v2/{y}?q", "/v2/{x}/b", "/v2/{broken", ""];
-const NAMES: [&str; 8] = ["Kiosk", "KIOSK", "Kiosk\u{200b}", "Кiosk", "Lobby", "lobby", "pos", "Straße"];
-const GROUPS: [&str; 9] = ["POS", "Instore", "Admin", "kiosk", "Lobby", "lobby-2", "STRASSE", "pos", "nope"];
+const NAMES: [&str; 8] =
+    ["Kiosk", "KIOSK", "Kiosk\u{200b}", "Кiosk", "Lobby", "lobby", "pos", "Straße"];
+const GROUPS: [&str; 9] =
+    ["POS", "Instore", "Admin", "kiosk", "Lobby", "lobby-2", "STRASSE", "pos", "nope"];
 const CREDENTIALS: [&str; 5] = ["acme-ann", "beta-ann", "acme-gate", "operator-2", "extra"];
 pub const USERS: [&str; 4] = ["ann", "bob", "cat", "nobody"];
 const SETS: [&str; 5] = ["kiosk", "lobby", "strasse", "membercare-explore", "pos"];
-const MODULES: [&str; 5] =
-    ["Administration/Stores", "Administration/Access groups", "Administration/Users", "Administration/Places", "Member Care/Customer Cards"];
-const ACTORS: [&str; 6] = ["operator-1", "acme-ann", "beta-ann", "acme-gate", "operator-2", "nobody"];
+const MODULES: [&str; 5] = [
+    "Administration/Stores",
+    "Administration/Access groups",
+    "Administration/Users",
+    "Administration/Places",
+    "Member Care/Customer Cards",
+];
+const ACTORS: [&str; 6] =
+    ["operator-1", "acme-ann", "beta-ann", "acme-gate", "operator-2", "nobody"];
 
 /// A command, its actor, and the time since the previous command.
 #[derive(Clone, Debug)]
@@ -46,7 +54,11 @@ pub fn steps(most: usize) -> impl Strategy<Value = Vec<Step>> {
 pub fn step() -> impl Strategy<Value = Step> {
     let actor = prop_oneof![12 => Just(operator()), 3 => Just(by("acme-ann")), 1 => select(&ACTORS[..]).prop_map(by), 1 => Just(Actor::System)];
     let after_ms = prop_oneof![20 => 0u64..5_000, 1 => Just(13 * 60 * 60 * 1_000)];
-    (actor, command(), after_ms).prop_map(|(actor, command, after_ms)| Step { actor, command, after_ms })
+    (actor, command(), after_ms).prop_map(|(actor, command, after_ms)| Step {
+        actor,
+        command,
+        after_ms,
+    })
 }
 
 /// Executes a step.
@@ -55,11 +67,15 @@ pub fn play(world: &mut World, step: &Step) -> bailiwick_policy::execute::Execut
     world.try_as(step.actor.clone(), step.command.clone())
 }
 
-fn parsed<T: std::str::FromStr<Err: std::fmt::Debug> + std::fmt::Debug>(from: &'static [&'static str]) -> impl Strategy<Value = T> {
+fn parsed<T: std::str::FromStr<Err: std::fmt::Debug> + std::fmt::Debug>(
+    from: &'static [&'static str],
+) -> impl Strategy<Value = T> {
     select(from).prop_map(id)
 }
 
-fn field<T: Clone + std::fmt::Debug + 'static>(value: impl Strategy<Value = T> + 'static) -> impl Strategy<Value = Field<T>> {
+fn field<T: Clone + std::fmt::Debug + 'static>(
+    value: impl Strategy<Value = T> + 'static,
+) -> impl Strategy<Value = Field<T>> {
     prop_oneof![3 => Just(Field::Keep), 1 => Just(Field::Clear), 4 => value.prop_map(Field::To)]
 }
 
@@ -69,16 +85,28 @@ fn mode() -> impl Strategy<Value = PutMode> {
 
 fn grants() -> impl Strategy<Value = Vec<Grant>> {
     let levels = (0u8..4).prop_map(Levels::from_bits_truncate);
-    vec((parsed(&RESOURCES), select(&Class::ALL[..]), levels, option::weighted(0.15, narrow())), 0..5)
-        .prop_map(|cells| cells.into_iter().map(|(resource, class, levels, narrow)| Grant { resource, class, levels, narrow }).collect())
+    vec(
+        (parsed(&RESOURCES), select(&Class::ALL[..]), levels, option::weighted(0.15, narrow())),
+        0..5,
+    )
+    .prop_map(|cells| {
+        cells
+            .into_iter()
+            .map(|(resource, class, levels, narrow)| Grant { resource, class, levels, narrow })
+            .collect()
+    })
 }
 
 fn endpoint_id() -> impl Strategy<Value = EndpointId> {
-    select(&["GET /v2/a", "POST /v2/a", "GET /v2/{}", "POST /v2/{}", "GET /v2/{}/b", "HEAD /v2/a"][..]).prop_map(id)
+    select(
+        &["GET /v2/a", "POST /v2/a", "GET /v2/{}", "POST /v2/{}", "GET /v2/{}/b", "HEAD /v2/a"][..],
+    )
+    .prop_map(id)
 }
 
 fn narrow() -> impl Strategy<Value = Narrow> {
-    (any::<bool>(), vec(endpoint_id(), 1..3)).prop_map(|(only, ids)| if only { Narrow::Only(ids) } else { Narrow::Except(ids) })
+    (any::<bool>(), vec(endpoint_id(), 1..3))
+        .prop_map(|(only, ids)| if only { Narrow::Only(ids) } else { Narrow::Except(ids) })
 }
 
 fn group() -> impl Strategy<Value = GroupRef> {
@@ -92,11 +120,17 @@ fn name() -> impl Strategy<Value = Option<bailiwick_policy::name::Name>> {
 
 fn store_rows() -> impl Strategy<Value = Vec<StoreRow>> {
     let latitude = prop_oneof![9 => Just(Field::Keep), 1 => (-900_000_001i32..=900_000_001).prop_map(Field::To)];
-    let row = (parsed(&STORES), name(), field(parsed(&ZONES)), field(parsed(&CONCEPTS)), latitude).prop_map(
-        |(code, name, zone, concept, latitude_e7)| StoreRow { name, zone, concept, latitude_e7, ..StoreRow::new(code) },
-    );
+    let row = (parsed(&STORES), name(), field(parsed(&ZONES)), field(parsed(&CONCEPTS)), latitude)
+        .prop_map(|(code, name, zone, concept, latitude_e7)| StoreRow {
+            name,
+            zone,
+            concept,
+            latitude_e7,
+            ..StoreRow::new(code)
+        });
     // Rows with few fields are lawful more often.
-    let bare = (parsed(&STORES), name()).prop_map(|(code, name)| StoreRow { name, ..StoreRow::new(code) });
+    let bare =
+        (parsed(&STORES), name()).prop_map(|(code, name)| StoreRow { name, ..StoreRow::new(code) });
     vec(prop_oneof![bare, row], 0..4)
 }
 
@@ -104,9 +138,20 @@ fn endpoint_rows() -> impl Strategy<Value = Vec<EndpointRow>> {
     let method = prop_oneof![20 => select(&METHODS[..4]), 1 => select(&METHODS[..])];
     let path = prop_oneof![20 => select(&PATHS[..6]), 1 => select(&PATHS[..])];
     let level = option::of(select(&[Level::Read, Level::Write][..]));
-    let scopes = field(vec(select(&["order.order_read", "order.order_manage", "a.tenants_own"][..]).prop_map(id), 0..3));
-    let routes = (option::weighted(0.2, any::<bool>()), prop_oneof![3 => Just(Field::Keep), 1 => scopes]);
-    let row = (method, path, field(parsed(&RESOURCES)), option::of(select(&Class::ALL[..])), level, routes);
+    let scopes = field(vec(
+        select(&["order.order_read", "order.order_manage", "a.tenants_own"][..]).prop_map(id),
+        0..3,
+    ));
+    let routes =
+        (option::weighted(0.2, any::<bool>()), prop_oneof![3 => Just(Field::Keep), 1 => scopes]);
+    let row = (
+        method,
+        path,
+        field(parsed(&RESOURCES)),
+        option::of(select(&Class::ALL[..])),
+        level,
+        routes,
+    );
     let row = row.prop_map(|(method, path, resource, class, level, (open, scopes))| EndpointRow {
         resource,
         class,
@@ -154,12 +199,21 @@ fn kind() -> impl Strategy<Value = CredentialKind> {
 
 pub fn command() -> impl Strategy<Value = Command> {
     let org = || parsed::<OrgCode>(&ORGS);
-    let zone_rows = vec((parsed(&ZONES), name(), field(parsed(&ZONES))), 0..4)
-        .prop_map(|rows| rows.into_iter().map(|(code, name, parent)| ZoneRow { code, name, parent }).collect::<Vec<_>>());
-    let concept_rows = vec((parsed(&CONCEPTS), name(), field(parsed(&CONCEPTS))), 0..3)
-        .prop_map(|rows| rows.into_iter().map(|(code, name, parent)| ConceptRow { code, name, parent }).collect::<Vec<_>>());
+    let zone_rows = vec((parsed(&ZONES), name(), field(parsed(&ZONES))), 0..4).prop_map(|rows| {
+        rows.into_iter()
+            .map(|(code, name, parent)| ZoneRow { code, name, parent })
+            .collect::<Vec<_>>()
+    });
+    let concept_rows =
+        vec((parsed(&CONCEPTS), name(), field(parsed(&CONCEPTS))), 0..3).prop_map(|rows| {
+            rows.into_iter()
+                .map(|(code, name, parent)| ConceptRow { code, name, parent })
+                .collect::<Vec<_>>()
+        });
     let till_rows = vec((parsed(&STORES), parsed(&TILLS)), 0..5).prop_map(|rows| {
-        rows.into_iter().map(|(store, code)| TillRow { store, code, name: Field::Keep }).collect::<Vec<_>>()
+        rows.into_iter()
+            .map(|(store, code)| TillRow { store, code, name: Field::Keep })
+            .collect::<Vec<_>>()
     });
     let small = prop_oneof![
         2 => (org(), option::weighted(0.8, group())).prop_flat_map(|(org, group)| prop::bool::weighted(0.2).prop_map(move |observe| Command::SetDefault { org: org.clone(), group: group.clone(), observe })),
@@ -178,11 +232,31 @@ pub fn command() -> impl Strategy<Value = Command> {
         1 => parsed(&CREDENTIALS).prop_map(|id| Command::RevokeCredential { id }),
     ];
     let puts = prop_oneof![
-        (org(), mode(), store_rows()).prop_map(|(org, mode, rows)| Command::PutStores { org, mode, rows }),
-        (org(), mode(), till_rows).prop_map(|(org, mode, rows)| Command::PutTills { org, mode, rows }),
-        (org(), mode(), zone_rows).prop_map(|(org, mode, rows)| Command::PutZones { org, mode, rows }),
-        (org(), mode(), concept_rows).prop_map(|(org, mode, rows)| Command::PutConcepts { org, mode, rows }),
-        (org(), mode(), endpoint_rows()).prop_map(|(org, mode, rows)| Command::PutEndpoints { org, mode, rows }),
+        (org(), mode(), store_rows()).prop_map(|(org, mode, rows)| Command::PutStores {
+            org,
+            mode,
+            rows
+        }),
+        (org(), mode(), till_rows).prop_map(|(org, mode, rows)| Command::PutTills {
+            org,
+            mode,
+            rows
+        }),
+        (org(), mode(), zone_rows).prop_map(|(org, mode, rows)| Command::PutZones {
+            org,
+            mode,
+            rows
+        }),
+        (org(), mode(), concept_rows).prop_map(|(org, mode, rows)| Command::PutConcepts {
+            org,
+            mode,
+            rows
+        }),
+        (org(), mode(), endpoint_rows()).prop_map(|(org, mode, rows)| Command::PutEndpoints {
+            org,
+            mode,
+            rows
+        }),
     ];
     let groups = prop_oneof![
         2 => (org(), parsed(&NAMES), grants())
@@ -228,19 +302,29 @@ fn people() -> impl Strategy<Value = Command> {
     let org = || parsed::<OrgCode>(&ORGS);
     let grant = || {
         let actions = select(&["V", "VE", "VCEDA", "C", "-"][..]);
-        (parsed(&MODULES), actions).prop_map(|(module, actions)| ModuleGrant { module, actions: id(actions) })
+        (parsed(&MODULES), actions)
+            .prop_map(|(module, actions)| ModuleGrant { module, actions: id(actions) })
     };
-    let user_type = option::weighted(0.5, select(&[UserType::Standard, UserType::Standard, UserType::Admin, UserType::Owner][..]));
-    let email = field(select(&["a@x.example", "A@x.example", "b@x.example", "no"][..]).prop_map(std::sync::Arc::<str>::from));
-    let row = (parsed(&USERS), name(), user_type, email, field(places())).prop_map(|(id, name, user_type, email, places)| UserRow {
-        name,
-        user_type,
-        email,
-        places,
-        ..UserRow::new(id)
-    });
+    let user_type = option::weighted(
+        0.5,
+        select(&[UserType::Standard, UserType::Standard, UserType::Admin, UserType::Owner][..]),
+    );
+    let email = field(
+        select(&["a@x.example", "A@x.example", "b@x.example", "no"][..])
+            .prop_map(std::sync::Arc::<str>::from),
+    );
+    let row = (parsed(&USERS), name(), user_type, email, field(places())).prop_map(
+        |(id, name, user_type, email, places)| UserRow {
+            name,
+            user_type,
+            email,
+            places,
+            ..UserRow::new(id)
+        },
+    );
     let verb = select(&[Verb::Add, Verb::Add, Verb::Set, Verb::Remove][..]);
-    let assign = (parsed::<SetId>(&SETS), places()).prop_map(|(set, places)| Assign::new(set.as_str()).at(places));
+    let assign = (parsed::<SetId>(&SETS), places())
+        .prop_map(|(set, places)| Assign::new(set.as_str()).at(places));
     prop_oneof![
         3 => (org(), mode(), vec(row, 0..3)).prop_map(|(org, mode, rows)| Command::PutUsers { org, mode, rows }),
         2 => (org(), parsed(&NAMES), vec(grant(), 0..3))
@@ -259,12 +343,29 @@ pub fn world() -> World {
     for org in ["acme", "beta"] {
         let org = || id::<OrgCode>(org);
         let row = |method: &str, path: &str, resource: &str| endpoint_row(method, path, resource);
-        let rows = vec![row("GET", "/v2/a", "Customer"), row("POST", "/v2/a", "Customer"), row("POST", "/v2/{x}", "Points"), row("GET", "/v2/{x}/b", "Store")];
+        let rows = vec![
+            row("GET", "/v2/a", "Customer"),
+            row("POST", "/v2/a", "Customer"),
+            row("POST", "/v2/{x}", "Points"),
+            row("GET", "/v2/{x}/b", "Store"),
+        ];
         world.ok(Command::PutEndpoints { org: org(), mode: PutMode::Import, rows });
         world.ok(Command::SetDefault { org: org(), group: Some("POS".into()), observe: false });
-        world.ok(Command::PutStores { org: org(), mode: PutMode::Import, rows: vec![store_row("a"), store_row("north-1")] });
-        let till = |store: &str, code: &str| TillRow { store: id(store), code: id(code), name: Field::Keep };
-        world.ok(Command::PutTills { org: org(), mode: PutMode::Import, rows: vec![till("a", "t1"), till("north-1", "t1")] });
+        world.ok(Command::PutStores {
+            org: org(),
+            mode: PutMode::Import,
+            rows: vec![store_row("a"), store_row("north-1")],
+        });
+        let till = |store: &str, code: &str| TillRow {
+            store: id(store),
+            code: id(code),
+            name: Field::Keep,
+        };
+        world.ok(Command::PutTills {
+            org: org(),
+            mode: PutMode::Import,
+            rows: vec![till("a", "t1"), till("north-1", "t1")],
+        });
     }
     world
 }

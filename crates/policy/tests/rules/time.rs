@@ -29,7 +29,11 @@ fn reasoned(world: &mut World, command: Command) -> Executed {
 #[track_caller]
 fn broken(world: &mut World, stores: &[&str], group: &str, lasts_ms: u64) -> Executed {
     let executed = reasoned(world, break_glass(stores, group, lasts_ms));
-    assert!(matches!(executed.outcome, Outcome::Committed { changed: true, .. }), "{:?}", executed.outcome);
+    assert!(
+        matches!(executed.outcome, Outcome::Committed { changed: true, .. }),
+        "{:?}",
+        executed.outcome
+    );
     executed
 }
 
@@ -49,7 +53,11 @@ fn a_tick_that_flips_nothing_is_no_revision() {
     assert_eq!(world.state.clock, Tick(0));
     assert!(world.state.objects().eq(before.state.objects()));
     assert_eq!(world.state.next_flip(), None);
-    assert_eq!(world.no(Command::Tick { to: Tick(1) }), RejectionCode::Forbidden, "only the cluster's own");
+    assert_eq!(
+        world.no(Command::Tick { to: Tick(1) }),
+        RejectionCode::Forbidden,
+        "only the cluster's own"
+    );
 }
 
 /// Asks a question around bounds of one hour: before them, at their first moment, within, and at their end. The answer
@@ -57,7 +65,10 @@ fn a_tick_that_flips_nothing_is_no_revision() {
 #[track_caller]
 fn flips(mut world: World, question: impl Fn(&World) -> Reason, [outside, inside]: [Reason; 2]) {
     let start = world.now;
-    let (from, until) = (world.state.next_flip().expect("something flips").0, world.state.moments.iter().map(|(at, _)| at.0).max().expect("a moment"));
+    let (from, until) = (
+        world.state.next_flip().expect("something flips").0,
+        world.state.moments.iter().map(|(at, _)| at.0).max().expect("a moment"),
+    );
     assert_eq!(question(&world), outside);
     assert!(tick(&mut world, from - 1_001).row.is_none(), "not before the first moment");
     assert_eq!(question(&world), outside);
@@ -67,7 +78,10 @@ fn flips(mut world: World, question: impl Fn(&World) -> Reason, [outside, inside
     assert_eq!(question(&world), outside, "not before the tick");
     let revision = world.state.revision;
     let row = tick(&mut world, from + 10).row.expect("it flips");
-    assert_eq!((row.revision, row.org, row.command.as_ref()), (Revision(revision.0 + 1), None, "tick"));
+    assert_eq!(
+        (row.revision, row.org, row.command.as_ref()),
+        (Revision(revision.0 + 1), None, "tick")
+    );
     assert_eq!(question(&world), inside);
     assert!(tick(&mut world, from + 20_000).row.is_none(), "once");
     assert!(tick(&mut world, until - 1_001).row.is_none());
@@ -83,19 +97,41 @@ fn roles_of_applications_and_users_flip_at_the_ticks_revision() {
     world.ok(register("crm", Some(&[])));
     let mut assign = Assign::new("ora.advancedApplicationPrivilege");
     assign.bounds = an_hour(&world);
-    world.ok(Command::AssignRoles { org: id("acme"), application: id("crm"), verb: Verb::Add, roles: vec![assign] });
-    flips(world, |world| may(world, "application:crm", "GET /ccadmin/v1/orders"), [Reason::PrivilegeMissing, Reason::PermitPrivilege]);
+    world.ok(Command::AssignRoles {
+        org: id("acme"),
+        application: id("crm"),
+        verb: Verb::Add,
+        roles: vec![assign],
+    });
+    flips(
+        world,
+        |world| may(world, "application:crm", "GET /ccadmin/v1/orders"),
+        [Reason::PrivilegeMissing, Reason::PermitPrivilege],
+    );
 
     let mut world = with_bob();
     let mut assign = Assign::new("csAgent");
     assign.bounds = an_hour(&world);
-    world.ok(Command::AssignUserRoles { org: id("acme"), user: id("bob"), verb: Verb::Add, roles: vec![assign] });
-    flips(world, |world| may(world, "user:bob", "GET /ccadmin/v1/orders"), [Reason::PrivilegeMissing, Reason::PermitPrivilege]);
+    world.ok(Command::AssignUserRoles {
+        org: id("acme"),
+        user: id("bob"),
+        verb: Verb::Add,
+        roles: vec![assign],
+    });
+    flips(
+        world,
+        |world| may(world, "user:bob", "GET /ccadmin/v1/orders"),
+        [Reason::PrivilegeMissing, Reason::PermitPrivilege],
+    );
 }
 
 fn with_bob() -> World {
     let mut world = World::acme();
-    let bob = UserRow { name: Some(id("Bob")), places: Field::To(vec![Place::Org]), ..UserRow::new(id("bob")) };
+    let bob = UserRow {
+        name: Some(id("Bob")),
+        places: Field::To(vec![Place::Org]),
+        ..UserRow::new(id("bob"))
+    };
     world.ok(Command::PutUsers { org: id("acme"), mode: PutMode::Create, rows: vec![bob] });
     world
 }
@@ -109,7 +145,12 @@ fn edit_bob(world: &mut World, change: impl FnOnce(&mut UserMore)) {
 
 fn asks_for(world: &World, ask: bailiwick_policy::decision::Ask<'_>) -> Reason {
     use bailiwick_policy::decision::{Context, Request, Subject};
-    let request = Request { org: "acme", subject: Subject::User("bob"), ask, context: Context { place: Some("org"), ..Context::default() } };
+    let request = Request {
+        org: "acme",
+        subject: Subject::User("bob"),
+        ask,
+        context: Context { place: Some("org"), ..Context::default() },
+    };
     bailiwick_policy::reference::decide(&world.state, &request).reason
 }
 
@@ -117,8 +158,13 @@ fn asks_for(world: &World, ask: bailiwick_policy::decision::Ask<'_>) -> Reason {
 fn permission_sets_flip_at_the_ticks_revision() {
     let mut world = with_bob();
     let bounds = an_hour(&world);
-    edit_bob(&mut world, |more| more.sets = vec![SetGrant { set: id("engage-explore"), places: vec![Place::Org], bounds }]);
-    let module = bailiwick_policy::decision::Ask::Module { module: "Campaign/Workflow", action: bailiwick_policy::permission::Action::View };
+    edit_bob(&mut world, |more| {
+        more.sets = vec![SetGrant { set: id("engage-explore"), places: vec![Place::Org], bounds }]
+    });
+    let module = bailiwick_policy::decision::Ask::Module {
+        module: "Campaign/Workflow",
+        action: bailiwick_policy::permission::Action::View,
+    };
     flips(world, |world| asks_for(world, module), [Reason::PermissionMissing, Reason::PermitSet]);
 }
 
@@ -132,7 +178,11 @@ fn memberships_and_controls_of_groups_flip_at_the_ticks_revision() {
             name: id("Brands"),
             description: "".into(),
             audience: Audience::Employee,
-            controls: std::sync::Arc::new(vec![ControlGrant { control: id("BRANDS_VIEWER"), places: Vec::new(), bounds: control }]),
+            controls: std::sync::Arc::new(vec![ControlGrant {
+                control: id("BRANDS_VIEWER"),
+                places: Vec::new(),
+                bounds: control,
+            }]),
             meta: Meta::default(),
         }))
     };
@@ -145,7 +195,9 @@ fn memberships_and_controls_of_groups_flip_at_the_ticks_revision() {
     let mut world = with_bob();
     let bounds = an_hour(&world);
     world.state.put(&group(bounds));
-    edit_bob(&mut world, |more| more.groups = vec![Membership { group: id("brands"), bounds: Bounds::ALWAYS }]);
+    edit_bob(&mut world, |more| {
+        more.groups = vec![Membership { group: id("brands"), bounds: Bounds::ALWAYS }]
+    });
     flips(world, |world| asks_for(world, scope), [Reason::ScopeMissing, Reason::PermitScope]);
 }
 
@@ -159,11 +211,26 @@ fn app_19_a_key_expires_at_the_ticks_revision() {
     assert_eq!(asks(&world), Reason::PermitPrivilege);
     tick(&mut world, end + 1);
     assert_eq!(asks(&world), Reason::KeyExpired);
-    assert!(bailiwick_policy::view::Viewer::of_credential(&world.state, &id("key-60")).is_none(), "nor does it let in");
-    let call = bailiwick_policy::decision::Request::call("acme", bailiwick_policy::decision::Subject::Application("crm"), "GET", "/ccadmin/v1/orders");
+    assert!(
+        bailiwick_policy::view::Viewer::of_credential(&world.state, &id("key-60")).is_none(),
+        "nor does it let in"
+    );
+    let call = bailiwick_policy::decision::Request::call(
+        "acme",
+        bailiwick_policy::decision::Subject::Application("crm"),
+        "GET",
+        "/ccadmin/v1/orders",
+    );
     let context = bailiwick_policy::decision::Context { by_token: true, ..call.context };
-    let by_token = bailiwick_policy::reference::decide(&world.state, &bailiwick_policy::decision::Request { context, ..call });
-    assert_eq!(by_token.reason, Reason::PermitPrivilege, "a token of an identity provider is no key");
+    let by_token = bailiwick_policy::reference::decide(
+        &world.state,
+        &bailiwick_policy::decision::Request { context, ..call },
+    );
+    assert_eq!(
+        by_token.reason,
+        Reason::PermitPrivilege,
+        "a token of an identity provider is no key"
+    );
     world.ok(rotate("crm", 61, None, None));
     assert_eq!(asks(&world), Reason::PermitPrivilege);
 }
@@ -185,11 +252,20 @@ fn a_tick_never_passes_the_time_of_its_entry_nor_goes_back() {
 #[test]
 fn break_glass_goes_back_by_itself() {
     let mut world = World::acme();
-    world.ok(Command::Allocate { org: id("acme"), stores: vec![id("north-1")], tills: Vec::new(), group: Some("Instore".into()), observe: true });
+    world.ok(Command::Allocate {
+        org: id("acme"),
+        stores: vec![id("north-1")],
+        tills: Vec::new(),
+        group: Some("Instore".into()),
+        observe: true,
+    });
     let before = content(&world.state);
     let row = broken(&mut world, &["north-1", "south-1"], "Admin", HOUR).row.expect("a row");
     // Break-glass has its own command name in the audit, and its reason.
-    assert_eq!((row.command.as_ref(), row.reason.as_deref()), ("break-glass", Some("the till burns")));
+    assert_eq!(
+        (row.command.as_ref(), row.reason.as_deref()),
+        ("break-glass", Some("the till burns"))
+    );
     for till in ["till:north-1/t1", "till:south-1/t1"] {
         assert_eq!(may(&world, till, "DELETE /v2/webhooks/1"), Reason::PermitGroup, "{till}");
     }
@@ -198,7 +274,9 @@ fn break_glass_goes_back_by_itself() {
     assert!(tick(&mut world, end.0 - 1_001).row.is_none());
     let row = tick(&mut world, end.0).row.expect("it goes back");
     assert_eq!(row.actor, Actor::System);
-    let without_clock = |objects: Vec<Object>| -> Vec<Object> { objects.into_iter().filter(|object| !matches!(object, Object::Clock(_))).collect() };
+    let without_clock = |objects: Vec<Object>| -> Vec<Object> {
+        objects.into_iter().filter(|object| !matches!(object, Object::Clock(_))).collect()
+    };
     assert_eq!(without_clock(content(&world.state)), before, "observing or not, as it was");
     assert_eq!(may(&world, "till:south-1/t1", "GET /v2/webhooks"), Reason::ResourceNone);
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable, "time doesn't go back");
@@ -210,7 +288,12 @@ fn break_glass_again_keeps_what_was_there_before_the_first() {
     world.ok(allocate(&["north-1"], Some("Instore")));
     broken(&mut world, &["north-1"], "Admin", HOUR);
     world.now += 1_000;
-    let mut again = envelope(request(world.now, 701), operator(), world.now, break_glass(&["north-1"], "POS", 3 * HOUR));
+    let mut again = envelope(
+        request(world.now, 701),
+        operator(),
+        world.now,
+        break_glass(&["north-1"], "POS", 3 * HOUR),
+    );
     again.reason = Some("still burning".into());
     world.execute(&again);
     assert_eq!(world.acme_state().overrides.len(), 1);
@@ -232,7 +315,10 @@ fn break_glass_is_prolonged_to_a_week_in_all_and_ends_early_by_another() {
     match reasoned(&mut world, break_glass(&["north-1"], "POS", 6 * DAY)).outcome {
         Outcome::Rejected(no) => {
             let told = format!("until {} at the latest", bailiwick_policy::moment::moment(latest));
-            assert!(no.code == RejectionCode::LifetimeInvalid && no.message.ends_with(&told), "{no}");
+            assert!(
+                no.code == RejectionCode::LifetimeInvalid && no.message.ends_with(&told),
+                "{no}"
+            );
         }
         Outcome::Committed { .. } => unreachable!("it lasts for more than a week"),
     }
@@ -249,7 +335,10 @@ fn break_glass_is_prolonged_to_a_week_in_all_and_ends_early_by_another() {
 fn break_glass_doesnt_take_back_what_was_allocated_meanwhile() {
     for by_hand in [
         allocate(&["north-1"], Some("Instore")),
-        Command::PutAllocations { org: id("acme"), rows: vec![AllocationRow { store: id("north-1"), group: Some("Instore".into()) }] },
+        Command::PutAllocations {
+            org: id("acme"),
+            rows: vec![AllocationRow { store: id("north-1"), group: Some("Instore".into()) }],
+        },
     ] {
         let mut world = World::acme();
         broken(&mut world, &["north-1"], "Admin", HOUR);
@@ -286,7 +375,10 @@ fn ag_27_a_group_that_break_glass_goes_back_to_stays_active() {
     world.ok(allocate(&["north-1"], Some("Kiosk")));
     broken(&mut world, &["north-1"], "Admin", HOUR);
     let rejection = world.rejection(deactivate("Kiosk"));
-    assert_eq!((rejection.code, rejection.examples[0].as_ref()), (RejectionCode::GroupAllocated, "north-1"));
+    assert_eq!(
+        (rejection.code, rejection.examples[0].as_ref()),
+        (RejectionCode::GroupAllocated, "north-1")
+    );
     // If a store is removed meanwhile, the end of its break-glass is removed too.
     world.ok(Command::Remove { target: store_id("north-1"), force: true });
     assert!(world.acme_state().overrides.is_empty() && world.state.next_flip().is_none());
@@ -296,7 +388,9 @@ fn ag_27_a_group_that_break_glass_goes_back_to_stays_active() {
 #[test]
 fn break_glass_lasts_a_week_at_most_and_needs_a_reason() {
     let mut world = World::acme();
-    for (lasts, code) in [(0, RejectionCode::LifetimeInvalid), (7 * DAY + 1, RejectionCode::LifetimeInvalid)] {
+    for (lasts, code) in
+        [(0, RejectionCode::LifetimeInvalid), (7 * DAY + 1, RejectionCode::LifetimeInvalid)]
+    {
         match reasoned(&mut world, break_glass(&["north-1"], "Admin", lasts)).outcome {
             Outcome::Rejected(rejection) => assert_eq!(rejection.code, code),
             Outcome::Committed { .. } => unreachable!("{lasts} was accepted"),
@@ -305,7 +399,13 @@ fn break_glass_lasts_a_week_at_most_and_needs_a_reason() {
     }
     assert_eq!(world.no(break_glass(&["north-1"], "Admin", HOUR)), RejectionCode::ReasonRequired);
     // A reason is required to run the command, not to preview it.
-    let preview = bailiwick_policy::preview::preview(&world.state, &operator(), &[break_glass(&["north-1"], "Admin", HOUR)], Tick(world.now), false);
+    let preview = bailiwick_policy::preview::preview(
+        &world.state,
+        &operator(),
+        &[break_glass(&["north-1"], "Admin", HOUR)],
+        Tick(world.now),
+        false,
+    );
     assert!(preview.rejected.is_none() && preview.changes.len() == 2, "{:?}", preview.rejected);
 }
 
@@ -332,7 +432,8 @@ fn a_moment_that_the_clock_has_passed_limits_nothing_new_after_clocks_were_wrong
     world.ok(rotate("crm", 60, None, None));
     world.ok(crate::ac::create_user_group("Sellers"));
     let tonight = Bounds { not_before: None, not_after: Some(Tick(world.now + 8 * HOUR)) };
-    let orders = Assign { bounds: tonight, ..Assign::new("ORDERS_VIEWER").at(vec![id("store:north-1")]) };
+    let orders =
+        Assign { bounds: tonight, ..Assign::new("ORDERS_VIEWER").at(vec![id("store:north-1")]) };
     world.ok(crate::ac::controls("Sellers", Verb::Add, vec![orders]));
     let (right, wrong) = (world.now, world.now + 2 * DAY);
     tick(&mut world, wrong).row.expect("it ends");
@@ -340,11 +441,19 @@ fn a_moment_that_the_clock_has_passed_limits_nothing_new_after_clocks_were_wrong
 
     let agent = |from: Option<u64>, until: u64| {
         let bounds = Bounds { not_before: from.map(Tick), not_after: Some(Tick(until)) };
-        Command::AssignUserRoles { org: id("acme"), user: id("bob"), verb: Verb::Add, roles: vec![Assign { bounds, ..Assign::new("csAgent") }] }
+        Command::AssignUserRoles {
+            org: id("acme"),
+            user: id("bob"),
+            verb: Verb::Add,
+            roles: vec![Assign { bounds, ..Assign::new("csAgent") }],
+        }
     };
     for command in [agent(None, right + 8 * HOUR), agent(Some(right + HOUR), wrong + HOUR)] {
         let no = world.rejection(command);
-        assert!(no.code == RejectionCode::BoundsInvalid && no.message.contains("2880 minutes ahead"), "{no}");
+        assert!(
+            no.code == RejectionCode::BoundsInvalid && no.message.contains("2880 minutes ahead"),
+            "{no}"
+        );
     }
     world.ok(agent(None, wrong + HOUR));
     assert_eq!(may(&world, "user:bob", "GET /ccadmin/v1/orders"), Reason::PermitPrivilege);
@@ -352,7 +461,10 @@ fn a_moment_that_the_clock_has_passed_limits_nothing_new_after_clocks_were_wrong
     // What has ended is replaced, and a key that overlaps ends after the clock.
     world.ok(crate::ac::give_at("Sellers", "ORDERS_VIEWER", &["store:north-2"]));
     let warned = world.ok(rotate("crm", 61, None, Some(HOUR))).warnings;
-    assert!(warned.iter().any(|one| one.contains("`key-60` goes on letting in for 2940 min")), "{warned:?}");
+    assert!(
+        warned.iter().any(|one| one.contains("`key-60` goes on letting in for 2940 min")),
+        "{warned:?}"
+    );
 }
 
 /// An undo brings time limits back as they were, whatever the clock that judges them has passed since.
@@ -362,12 +474,20 @@ fn an_undo_tells_of_a_beginning_that_comes_too_early() {
     let (right, wrong) = (world.now, world.now + 2 * DAY);
     let agent = |verb: Verb, from: Option<u64>| {
         let bounds = Bounds { not_before: from.map(Tick), not_after: None };
-        Command::AssignUserRoles { org: id("acme"), user: id("bob"), verb, roles: vec![Assign { bounds, ..Assign::new("csAgent") }] }
+        Command::AssignUserRoles {
+            org: id("acme"),
+            user: id("bob"),
+            verb,
+            roles: vec![Assign { bounds, ..Assign::new("csAgent") }],
+        }
     };
     world.ok(agent(Verb::Add, Some(right + DAY)));
     tick(&mut world, wrong).row.expect("it begins");
     world.now = right;
     let taken = world.ok_row(agent(Verb::Remove, None));
     let told = world.ok(undo(&taken)).warnings;
-    assert!(told.iter().any(|line| line.contains("begin at once") && line.ends_with("`user:bob`")), "{told:?}");
+    assert!(
+        told.iter().any(|line| line.contains("begin at once") && line.ends_with("`user:bob`")),
+        "{told:?}"
+    );
 }

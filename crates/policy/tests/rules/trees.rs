@@ -17,14 +17,32 @@ fn placed() -> World {
     let mut world = World::acme();
     world.ok(zones(&[("europe", ""), ("de", "europe"), ("by", "de"), ("uk", "europe")]));
     world.ok(concepts(&[("shops", ""), ("express", "shops")]));
-    let row = |store: &str, zone: &str, concept: &str| StoreRow { zone: Field::To(id(zone)), concept: Field::To(id(concept)), ..StoreRow::new(id(store)) };
-    world.ok(put_stores(PutMode::Edit, vec![row("north-1", "by", "express"), row("north-2", "de", "shops"), row("south-1", "uk", "shops")]));
+    let row = |store: &str, zone: &str, concept: &str| StoreRow {
+        zone: Field::To(id(zone)),
+        concept: Field::To(id(concept)),
+        ..StoreRow::new(id(store))
+    };
+    world.ok(put_stores(
+        PutMode::Edit,
+        vec![
+            row("north-1", "by", "express"),
+            row("north-2", "de", "shops"),
+            row("south-1", "uk", "shops"),
+        ],
+    ));
     world
 }
 
 fn stores_in(world: &World, zone: &str, below: bool) -> Vec<String> {
-    let list_of = List::Stores { zone: Some(id(zone)), concept: None, group: None, active: None, below };
-    let query = ListQuery { org: Some(id("acme")), list: list_of, text: String::new(), anchor: Anchor::Start, limit: 100 };
+    let list_of =
+        List::Stores { zone: Some(id(zone)), concept: None, group: None, active: None, below };
+    let query = ListQuery {
+        org: Some(id("acme")),
+        list: list_of,
+        text: String::new(),
+        anchor: Anchor::Start,
+        limit: 100,
+    };
     let window = list(&world.state, &world.viewer("acme-ann"), &query);
     assert_eq!(window.total, Some(window.items.len() as u64));
     window.items.iter().map(Item::key).collect()
@@ -37,7 +55,10 @@ fn ag_37_a_zone_covers_all_below_it_stores_moved_in_later_too() {
     assert_eq!(stores_in(&world, "de", true), ["north-1", "north-2"]);
     assert_eq!(stores_in(&world, "de", false), ["north-2"]);
     world.ok(put_zones(PutMode::Edit, &[("by", "uk")]));
-    assert_eq!((stores_in(&world, "de", true), stores_in(&world, "uk", true)), (vec!["north-2".to_owned()], vec!["north-1".to_owned(), "south-1".to_owned()]));
+    assert_eq!(
+        (stores_in(&world, "de", true), stores_in(&world, "uk", true)),
+        (vec!["north-2".to_owned()], vec!["north-1".to_owned(), "south-1".to_owned()])
+    );
     let mut row = StoreRow::new(id("north-2"));
     row.zone = Field::To(id("by"));
     world.ok(put_stores(PutMode::Edit, vec![row]));
@@ -59,7 +80,8 @@ fn open(world: &World) -> Vec<&'static str> {
     let permits = |store: &&str| {
         let line = format!("till:{store}/t1 GET /v2/stores");
         let words: Vec<&str> = line.split(' ').collect();
-        let request = Request::call("acme", Subject::parse(words[0]).expect("a till"), words[1], words[2]);
+        let request =
+            Request::call("acme", Subject::parse(words[0]).expect("a till"), words[1], words[2]);
         let reason = world.check(&line);
         assert_eq!(bailiwick_policy::decide::decide(&index, &request).reason, reason);
         assert!(matches!(reason, Reason::PermitDefaultGroup | Reason::StoreInactive), "{reason}");
@@ -95,7 +117,10 @@ fn ag_37_resuming_a_zone_opens_nothing_that_was_suspended_by_itself() {
     world.ok(undo(&row));
     assert_eq!(open(&world), ["south-1"]);
     assert_eq!(world.no(suspend(zone("nowhere"))), RejectionCode::ZoneUnknown);
-    assert_eq!(world.no(resume(ObjectId::Concept(id("acme"), id("nowhere")))), RejectionCode::ConceptUnknown);
+    assert_eq!(
+        world.no(resume(ObjectId::Concept(id("acme"), id("nowhere")))),
+        RejectionCode::ConceptUnknown
+    );
 }
 
 #[test]
@@ -118,17 +143,44 @@ fn ag_37_a_store_opens_and_closes_with_where_it_lies() {
 fn ag_37_everything_says_which_place_closes_a_store() {
     let mut world = placed();
     world.ok(suspend(zone("de")));
-    let stores = List::Stores { zone: None, concept: None, group: None, active: Some(false), below: false };
-    let query = ListQuery { org: Some(id("acme")), list: stores, text: String::new(), anchor: Anchor::Start, limit: 100 };
+    let stores =
+        List::Stores { zone: None, concept: None, group: None, active: Some(false), below: false };
+    let query = ListQuery {
+        org: Some(id("acme")),
+        list: stores,
+        text: String::new(),
+        anchor: Anchor::Start,
+        limit: 100,
+    };
     let closed = list(&world.state, &world.viewer("acme-ann"), &query).items;
-    let by = |item: &Item| if let Item::Store { closed_by, .. } = item { closed_by.clone() } else { None };
-    assert_eq!(closed.iter().map(by).collect::<Vec<_>>(), [Some(Place::Zone(id("de"))), Some(Place::Zone(id("de")))], "north-1 lies below");
-    let below = |of: List| list(&world.state, &world.viewer("acme-ann"), &ListQuery { list: of, ..query.clone() }).items;
+    let by = |item: &Item| {
+        if let Item::Store { closed_by, .. } = item { closed_by.clone() } else { None }
+    };
+    assert_eq!(
+        closed.iter().map(by).collect::<Vec<_>>(),
+        [Some(Place::Zone(id("de"))), Some(Place::Zone(id("de")))],
+        "north-1 lies below"
+    );
+    let below = |of: List| {
+        list(&world.state, &world.viewer("acme-ann"), &ListQuery { list: of, ..query.clone() })
+            .items
+    };
     let is_closed = |item: &Item| matches!(item, Item::Zone { closed_by: Some(place), .. } | Item::Till { closed_by: Some(place), .. } if *place == Place::Zone(id("de")));
     assert!(below(List::Tills { store: Some(id("north-1")) }).iter().all(is_closed));
-    assert_eq!(below(List::Zones).iter().filter(|item| is_closed(item)).map(Item::key).collect::<Vec<_>>(), ["by", "de"]);
-    let only = |of: List, active: bool| below(List::Only { list: Box::new(of), active: Some(active), kind: None }).iter().map(Item::key).collect::<Vec<_>>();
-    assert_eq!((only(List::Zones, false), only(List::Zones, true)), (vec!["by".to_owned(), "de".to_owned()], vec!["europe".to_owned(), "uk".to_owned()]));
+    assert_eq!(
+        below(List::Zones).iter().filter(|item| is_closed(item)).map(Item::key).collect::<Vec<_>>(),
+        ["by", "de"]
+    );
+    let only = |of: List, active: bool| {
+        below(List::Only { list: Box::new(of), active: Some(active), kind: None })
+            .iter()
+            .map(Item::key)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(
+        (only(List::Zones, false), only(List::Zones, true)),
+        (vec!["by".to_owned(), "de".to_owned()], vec!["europe".to_owned(), "uk".to_owned()])
+    );
     let tills = || List::Tills { store: Some(id("north-1")) };
     assert!(only(tills(), true).is_empty() && !only(tills(), false).is_empty());
 
@@ -136,10 +188,17 @@ fn ag_37_everything_says_which_place_closes_a_store() {
     let explained = explain(&world.state, &Request::call("acme", till, "GET", "/v2/stores"));
     assert_eq!(explained.reason, Reason::StoreInactive);
     let lines = explained.lines().join("\n");
-    assert!(lines.contains("zone `de` is suspended") && lines.contains("resume zone `de`"), "{lines}");
+    assert!(
+        lines.contains("zone `de` is suspended") && lines.contains("resume zone `de`"),
+        "{lines}"
+    );
 
     let found = bailiwick_policy::lint::org(world.acme_state());
-    assert!(found.iter().any(|one| (&*one.code, &*one.place) == ("place_suspended", "zone:de") && one.text.contains("2 stores")), "{found:?}");
+    assert!(
+        found.iter().any(|one| (&*one.code, &*one.place) == ("place_suspended", "zone:de")
+            && one.text.contains("2 stores")),
+        "{found:?}"
+    );
 }
 
 #[test]
@@ -161,14 +220,22 @@ fn ag_37_who_may_edit_places_there_suspends_a_zone() {
 #[test]
 fn ag_37_stores_are_suspended_as_a_batch() {
     let mut world = placed();
-    let batch = |active: bool| Command::SetStoresActive { org: id("acme"), stores: vec![id("north-1"), id("north-2")], active };
+    let batch = |active: bool| Command::SetStoresActive {
+        org: id("acme"),
+        stores: vec![id("north-1"), id("north-2")],
+        active,
+    };
     let row = world.ok_row(batch(false));
     assert_eq!(row.changes.len(), 2);
     assert_eq!(world.check("till:north-1/t1 GET /v2/stores"), Reason::StoreInactive);
     assert_eq!(world.check("till:south-1/t1 GET /v2/stores"), Reason::PermitDefaultGroup);
     world.ok(batch(true));
     assert_eq!(world.check("till:north-1/t1 GET /v2/stores"), Reason::PermitDefaultGroup);
-    let unknown = Command::SetStoresActive { org: id("acme"), stores: vec![id("north-1"), id("nowhere")], active: false };
+    let unknown = Command::SetStoresActive {
+        org: id("acme"),
+        stores: vec![id("north-1"), id("nowhere")],
+        active: false,
+    };
     assert_eq!(world.no(unknown), RejectionCode::StoreUnknown);
     assert!(world.store("north-1").active, "all or none");
 }
@@ -179,9 +246,16 @@ fn ag_37_what_is_in_use_is_not_removed_and_a_removed_id_is_never_given_again() {
     let zone = |code: &str| ObjectId::Zone(id("acme"), id(code));
     assert_eq!(world.no(remove(zone("europe"))), RejectionCode::ZoneInUse);
     let rejection = world.rejection(remove(store_id("north-1")));
-    assert_eq!((rejection.code, &*rejection.examples[0]), (RejectionCode::StoreInUse, "till:north-1/t1"));
+    assert_eq!(
+        (rejection.code, &*rejection.examples[0]),
+        (RejectionCode::StoreInUse, "till:north-1/t1")
+    );
     let row = world.ok_row(Command::Remove { target: store_id("north-1"), force: true });
-    assert_eq!(row.changes.iter().filter(|c| c.after.is_none()).count(), 2, "the store and its till, in one entry");
+    assert_eq!(
+        row.changes.iter().filter(|c| c.after.is_none()).count(),
+        2,
+        "the store and its till, in one entry"
+    );
     assert_eq!(world.no(stores(&["north-1"])), RejectionCode::IdRetired);
     world.ok(remove(till_id("north-2", "t1")));
     assert_eq!(world.no(tills(&[("north-2", "t1")])), RejectionCode::IdRetired);
@@ -199,7 +273,8 @@ fn ag_25_a_moved_till_has_its_new_stores_group_and_the_history_keeps_both() {
     world.ok(allocate(&["south-1"], Some("Admin")));
     assert_eq!(world.check("till:north-1/t9 GET /v2/webhooks"), Reason::ResourceNone);
     let row = world.ok_row(move_till("north-1", "t9", "south-1"));
-    let ids: Vec<String> = row.changes.iter().filter_map(|c| c.id()).map(|id| id.to_string()).collect();
+    let ids: Vec<String> =
+        row.changes.iter().filter_map(|c| c.id()).map(|id| id.to_string()).collect();
     assert_eq!(ids, ["till:north-1/t9", "till:south-1/t9"]);
     assert_eq!(world.check("till:south-1/t9 GET /v2/webhooks"), Reason::PermitGroup);
     assert_eq!(world.check("till:north-1/t9 GET /v2/webhooks"), Reason::TillUnknown);

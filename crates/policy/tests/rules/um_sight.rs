@@ -19,7 +19,11 @@ use crate::sequences::{USERS, play, steps};
 use crate::world::*;
 
 fn opened(mut item: Item) -> Item {
-    if let Item::Zone { closed_by, .. } | Item::Concept { closed_by, .. } | Item::Store { closed_by, .. } | Item::Till { closed_by, .. } = &mut item {
+    if let Item::Zone { closed_by, .. }
+    | Item::Concept { closed_by, .. }
+    | Item::Store { closed_by, .. }
+    | Item::Till { closed_by, .. } = &mut item
+    {
         *closed_by = None;
     }
     item
@@ -50,7 +54,13 @@ fn lists() -> Vec<List> {
 }
 
 fn window(world: &World, credential: &str, of: List) -> Window {
-    let query = ListQuery { org: Some(id("acme")), list: of, text: String::new(), anchor: Anchor::Start, limit: 500 };
+    let query = ListQuery {
+        org: Some(id("acme")),
+        list: of,
+        text: String::new(),
+        anchor: Anchor::Start,
+        limit: 500,
+    };
     list(&world.state, &world.viewer(credential), &query)
 }
 
@@ -69,11 +79,18 @@ fn um_2_a_standard_user_sees_themselves_and_nothing_else() {
             _other => &[],
         };
         assert_eq!(seen.items.iter().map(Item::key).collect::<Vec<_>>(), expected, "{of:?}");
-        assert!(seen.total.is_none_or(|total| total == expected.len() as u64), "{of:?}: counts tell nothing");
+        assert!(
+            seen.total.is_none_or(|total| total == expected.len() as u64),
+            "{of:?}: counts tell nothing"
+        );
         assert!(!seen.more_before && !seen.more_after);
     }
     let viewer = world.viewer("acme-sid");
-    let own = [user_id("sid"), ObjectId::Credential(id("acme-sid")), ObjectId::Credential(id("sid-code"))];
+    let own = [
+        user_id("sid"),
+        ObjectId::Credential(id("acme-sid")),
+        ObjectId::Credential(id("sid-code")),
+    ];
     for object in world.state.objects() {
         let id = object.id();
         assert_eq!(visible(&viewer, &world.state, &id), own.contains(&id), "{id}");
@@ -86,18 +103,32 @@ fn um_2_a_standard_user_sees_themselves_and_nothing_else() {
 fn um_2_a_store_that_a_hidden_zone_closes_is_shown_as_closed() {
     let mut world = people();
     world.ok(suspend(zone_id("North")));
-    let stores = |active| List::Stores { zone: None, concept: None, group: None, active, below: false };
+    let stores =
+        |active| List::Stores { zone: None, concept: None, group: None, active, below: false };
     assert_eq!(keys(&world, "acme-sam", stores(Some(true))), Vec::<String>::new());
     assert_eq!(keys(&world, "acme-sam", stores(Some(false))), ["north-1", "north-2"]);
     let shown = window(&world, "acme-sam", stores(None)).items;
-    assert!(matches!(&shown[0], Item::Store { closed_by: Some(Place::Store(code)), .. } if code.as_str() == "north-1"), "{:?}", shown[0]);
+    assert!(
+        matches!(&shown[0], Item::Store { closed_by: Some(Place::Store(code)), .. } if code.as_str() == "north-1"),
+        "{:?}",
+        shown[0]
+    );
 }
 
 #[test]
 fn um_2_a_standard_user_checks_themselves_alone_unless_a_set_shows_more() {
     let world = people();
-    let may = |credential: &str, subject| world.viewer(credential).may_check(&world.state, "acme", subject, None);
-    let subjects = [Subject::User("sid"), Subject::User("sam"), Subject::Store("north-1"), Subject::Till("south-1/t1"), Subject::Application("erp"), Subject::User("who")];
+    let may = |credential: &str, subject| {
+        world.viewer(credential).may_check(&world.state, "acme", subject, None)
+    };
+    let subjects = [
+        Subject::User("sid"),
+        Subject::User("sam"),
+        Subject::Store("north-1"),
+        Subject::Till("south-1/t1"),
+        Subject::Application("erp"),
+        Subject::User("who"),
+    ];
     let row = |credential: &str| subjects.map(|subject| may(credential, subject));
     assert_eq!(row("acme-sid"), [true, false, false, false, false, false]);
     assert_eq!(row("acme-sam"), [false, true, true, false, false, false]);
@@ -107,15 +138,35 @@ fn um_2_a_standard_user_checks_themselves_alone_unless_a_set_shows_more() {
     assert_eq!(row("acme-gate"), [true; 6]);
     assert_eq!(row("operator-1"), [true; 6]);
     assert_eq!(row("beta-ann"), [false; 6]);
-    assert_eq!(row("erp-key"), [false, false, false, false, true, false], "an application asks about itself");
+    assert_eq!(
+        row("erp-key"),
+        [false, false, false, false, true, false],
+        "an application asks about itself"
+    );
     assert_eq!(row("sid-code"), [false; 6]);
 }
 
 #[test]
 fn um_2_an_answer_depends_only_on_places_that_its_asker_acts_at_or_sees() {
     let mut world = people();
-    world.ok(put_users(PutMode::Edit, vec![UserRow { places: Field::To(places(&["store:north-1", "zone:South"])), ..UserRow::new(id("sam")) }]));
-    let asked = ["org", "store:north-1", "till:north-1/t1", "store:north-2", "zone:North", "ZONE:South", "store:south-1", "store:south-9", "zone:Nowhere"];
+    world.ok(put_users(
+        PutMode::Edit,
+        vec![UserRow {
+            places: Field::To(places(&["store:north-1", "zone:South"])),
+            ..UserRow::new(id("sam"))
+        }],
+    ));
+    let asked = [
+        "org",
+        "store:north-1",
+        "till:north-1/t1",
+        "store:north-2",
+        "zone:North",
+        "ZONE:South",
+        "store:south-1",
+        "store:south-9",
+        "zone:Nowhere",
+    ];
     let row = |credential: &str, user| {
         let viewer = world.viewer(credential);
         asked.map(|place| viewer.may_check(&world.state, "acme", Subject::User(user), Some(place)))
@@ -130,12 +181,19 @@ fn um_2_an_answer_depends_only_on_places_that_its_asker_acts_at_or_sees() {
 #[test]
 fn um_2_a_set_shows_what_lies_at_its_places_and_the_bundles_of_its_kind() {
     let world = people();
-    let stores = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+    let stores =
+        List::Stores { zone: None, concept: None, group: None, active: None, below: false };
     assert_eq!(keys(&world, "acme-sam", stores.clone()), ["north-1", "north-2"]);
     assert_eq!(window(&world, "acme-sam", stores).total, Some(2), "what isn't seen isn't counted");
     assert_eq!(keys(&world, "acme-sam", List::Tills { store: None }), ["north-1/t1", "north-2/t1"]);
-    assert_eq!(keys(&world, "acme-sam", List::Groups { active: None }), ["Admin", "Instore", "POS", "old"]);
-    assert!(keys(&world, "acme-sam", List::Zones).is_empty() && keys(&world, "acme-sam", List::Sets).is_empty());
+    assert_eq!(
+        keys(&world, "acme-sam", List::Groups { active: None }),
+        ["Admin", "Instore", "POS", "old"]
+    );
+    assert!(
+        keys(&world, "acme-sam", List::Zones).is_empty()
+            && keys(&world, "acme-sam", List::Sets).is_empty()
+    );
     assert_eq!(keys(&world, "acme-sam", List::Users), ["sam"]);
     let counted = window(&world, "acme-sam", List::Groups { active: None }).items;
     let inherited = counted.iter().find_map(|item| match item {
@@ -150,18 +208,44 @@ fn um_2_a_set_shows_what_lies_at_its_places_and_the_bundles_of_its_kind() {
 fn um_2_a_grant_outside_the_users_own_places_warns() {
     let mut world = people();
     assert_eq!(world.ok(give("sam", "Care", "zone:South")).warnings.len(), 1);
-    world.ok(Command::CreateScope { org: id("acme"), id: id("desk.use"), description: "".into(), own: false });
-    world.ok(Command::CreateControl { org: id("acme"), name: id("Clerks"), description: "".into(), audience: None, scopes: vec![id("desk.use")] });
-    world.ok(Command::CreateUserGroup { org: id("acme"), name: id("Desk"), description: "".into(), audience: Audience::Employee });
+    world.ok(Command::CreateScope {
+        org: id("acme"),
+        id: id("desk.use"),
+        description: "".into(),
+        own: false,
+    });
+    world.ok(Command::CreateControl {
+        org: id("acme"),
+        name: id("Clerks"),
+        description: "".into(),
+        audience: None,
+        scopes: vec![id("desk.use")],
+    });
+    world.ok(Command::CreateUserGroup {
+        org: id("acme"),
+        name: id("Desk"),
+        description: "".into(),
+        audience: Audience::Employee,
+    });
     let control = |place: &str| Command::AssignControls {
-        org: id("acme"), group: "Desk".into(), verb: Verb::Set, controls: vec![Assign::new("clerks").at(places(&[place]))], users: Vec::new(),
+        org: id("acme"),
+        group: "Desk".into(),
+        verb: Verb::Set,
+        controls: vec![Assign::new("clerks").at(places(&[place]))],
+        users: Vec::new(),
     };
     let join = |verb, user: &str| Command::AssignMembers {
-        org: id("acme"), group: "Desk".into(), verb, users: vec![id(user)], bounds: Default::default(), applications: Vec::new(),
+        org: id("acme"),
+        group: "Desk".into(),
+        verb,
+        users: vec![id(user)],
+        bounds: Default::default(),
+        applications: Vec::new(),
     };
     assert!(world.ok(control("zone:South")).warnings.is_empty(), "nobody has it yet");
     let told = "access control `clerks` at zone:South has no effect for `user:sam`: it lies outside their own places";
-    let mut warns = |command| world.ok(command).warnings.iter().map(ToString::to_string).collect::<Vec<_>>();
+    let mut warns =
+        |command| world.ok(command).warnings.iter().map(ToString::to_string).collect::<Vec<_>>();
     assert_eq!(warns(join(Verb::Add, "sam")), [told]);
     assert!(warns(control("zone:North")).is_empty());
     assert_eq!(warns(control("zone:South")), [told]);
@@ -176,13 +260,24 @@ fn um_2_a_warning_names_no_user_whom_its_reader_does_not_see() {
     join(&mut world, "clerk", "nobody");
     join(&mut world, "sid", "nobody");
     let controls = vec![Assign::new("orders").at(places(&["zone:North-a"]))];
-    let command = Command::AssignControls { org: id("acme"), group: "nobody".into(), verb: Verb::Set, controls, users: Vec::new() };
-    let named = |warnings: &[Arc<str>]| ["clerk", "sid"].map(|user| warnings.iter().filter(|warning| warning.contains(&format!("`user:{user}`"))).count());
+    let command = Command::AssignControls {
+        org: id("acme"),
+        group: "nobody".into(),
+        verb: Verb::Set,
+        controls,
+        users: Vec::new(),
+    };
+    let named = |warnings: &[Arc<str>]| {
+        ["clerk", "sid"].map(|user| {
+            warnings.iter().filter(|warning| warning.contains(&format!("`user:{user}`"))).count()
+        })
+    };
     let made_by = |actor: &str| named(&world.clone().ok_as(by(actor), command.clone()).warnings);
     assert_eq!((made_by("acme-ann"), made_by("acme-nor")), ([1, 1], [1, 0]));
     world.ok_as(by("acme-ann"), approval(true));
     let proposal = world.proposed("acme-ann", command.clone());
-    let approved_by = |actor: &str| named(&world.clone().ok_as(by(actor), approve(proposal)).warnings);
+    let approved_by =
+        |actor: &str| named(&world.clone().ok_as(by(actor), approve(proposal)).warnings);
     assert_eq!((approved_by("acme-bob"), approved_by("acme-nor")), ([1, 1], [1, 0]));
 }
 
@@ -192,8 +287,15 @@ fn um_3_an_admin_sees_places_and_standard_users_within_their_own_and_all_bundles
     assert_eq!(keys(&world, "acme-nor", List::Users), ["nor", "sam"]);
     assert_eq!(keys(&world, "acme-nor", List::Zones), ["North", "North-a"]);
     assert!(keys(&world, "acme-nor", List::Sets).contains(&"care".to_owned()));
-    assert_eq!(keys(&world, "acme-nor", List::UserGroups), keys(&world, "acme-ann", List::UserGroups));
-    assert_eq!(keys(&world, "acme-adm", List::Users), ["adm", "cus", "sam", "sid"], "no other admin, and no owner");
+    assert_eq!(
+        keys(&world, "acme-nor", List::UserGroups),
+        keys(&world, "acme-ann", List::UserGroups)
+    );
+    assert_eq!(
+        keys(&world, "acme-adm", List::Users),
+        ["adm", "cus", "sam", "sid"],
+        "no other admin, and no owner"
+    );
     assert_eq!(keys(&world, "acme-adm", List::Zones), keys(&world, "acme-ann", List::Zones));
     assert!(keys(&world, "acme-adm", List::Applications).is_empty(), "that takes a set");
 }
@@ -202,11 +304,19 @@ fn um_3_an_admin_sees_places_and_standard_users_within_their_own_and_all_bundles
 fn owners_and_operators_see_everything_of_the_org() {
     let world = people();
     for of in lists().into_iter().filter(|of| !matches!(of, List::Orgs | List::Credentials)) {
-        assert_eq!(window(&world, "acme-ann", of.clone()), window(&world, "operator-1", of.clone()), "{of:?}");
+        assert_eq!(
+            window(&world, "acme-ann", of.clone()),
+            window(&world, "operator-1", of.clone()),
+            "{of:?}"
+        );
     }
     let viewer = world.viewer("acme-ann");
     assert!(viewer.sees_all(&world.state, "acme") && !viewer.sees_all(&world.state, "beta"));
-    assert!(["acme-adm", "acme-sam", "acme-gate", "erp-key"].iter().all(|credential| !world.viewer(credential).sees_all(&world.state, "acme")));
+    assert!(
+        ["acme-adm", "acme-sam", "acme-gate", "erp-key"]
+            .iter()
+            .all(|credential| !world.viewer(credential).sees_all(&world.state, "acme"))
+    );
 }
 
 #[test]
@@ -218,7 +328,10 @@ fn the_audit_is_seen_by_owners_and_where_it_is_held() {
     let south = world.ok_row(allocate(&["south-1"], Some("Admin")));
     let both = world.ok_row(allocate(&["north-1", "south-1"], None));
     let group = world.ok_row(create_group("New", &[]));
-    let leaves = world.ok_row(put_stores(PutMode::Edit, vec![StoreRow { zone: Field::To(id("South")), ..StoreRow::new(id("north-2")) }]));
+    let leaves = world.ok_row(put_stores(
+        PutMode::Edit,
+        vec![StoreRow { zone: Field::To(id("South")), ..StoreRow::new(id("north-2")) }],
+    ));
     let till = world.ok_row(remove(till_id("north-1", "t1")));
     let user = world.ok_row(give("sam", "Care", "zone:North"));
     let platform = world.ok_row(create_org("gamma"));
@@ -226,9 +339,15 @@ fn the_audit_is_seen_by_owners_and_where_it_is_held() {
     // How many changes of each entry are seen.
     let seen = |credential: &str| {
         let viewer = world.viewer(credential);
-        rows.map(|row| visible_part(&viewer, &world.state, row.clone()).map_or(0, |row| row.changes.len()))
+        rows.map(|row| {
+            visible_part(&viewer, &world.state, row.clone()).map_or(0, |row| row.changes.len())
+        })
     };
-    assert_eq!(seen("acme-nor"), [1, 0, 1, 0, 0, 1, 1, 0], "of what reaches beyond the North, the part there");
+    assert_eq!(
+        seen("acme-nor"),
+        [1, 0, 1, 0, 0, 1, 1, 0],
+        "of what reaches beyond the North, the part there"
+    );
     let mut whole = rows.map(|row| row.changes.len());
     assert_eq!(seen("operator-1"), whole);
     whole[7] = 0;
@@ -243,22 +362,34 @@ fn the_audit_is_seen_by_owners_and_where_it_is_held() {
 #[test]
 fn only_operators_see_the_hosts_of_identity_providers() {
     let mut world = people();
-    let hosts = world.ok_row(set_platform(&world, |platform| platform.issuer_hosts = vec!["login.rival.example".into()]));
+    let hosts = world.ok_row(set_platform(&world, |platform| {
+        platform.issuer_hosts = vec!["login.rival.example".into()]
+    }));
     let more = world.ok_row(set_platform(&world, |platform| {
         platform.issuer_hosts.clear();
         platform.endpoints.clear();
     }));
-    world.ok(set_platform(&world, |platform| platform.issuer_hosts = vec!["login.rival.example".into()]));
+    world.ok(set_platform(&world, |platform| {
+        platform.issuer_hosts = vec!["login.rival.example".into()]
+    }));
     // Whether the catalogue names the host, and whether each entry does.
     let told = |credential: &str| {
         let viewer = world.viewer(credential);
         let entry = |row: &AuditRow| {
             // A node leaves out what isn't about this org.
-            let changes = row.changes.iter().filter(|change| change.id() == Some(ObjectId::Platform)).cloned().collect();
-            visible_part(&viewer, &world.state, AuditRow { changes, ..row.clone() }).map(|row| format!("{row:?}"))
+            let changes = row
+                .changes
+                .iter()
+                .filter(|change| change.id() == Some(ObjectId::Platform))
+                .cloned()
+                .collect();
+            visible_part(&viewer, &world.state, AuditRow { changes, ..row.clone() })
+                .map(|row| format!("{row:?}"))
         };
-        let shown = item(&world.state, &viewer, &ObjectId::Platform).map(|item| format!("{item:?}"));
-        [shown, entry(&hosts), entry(&more)].map(|text| text.map(|text| text.contains("login.rival.example")))
+        let shown =
+            item(&world.state, &viewer, &ObjectId::Platform).map(|item| format!("{item:?}"));
+        [shown, entry(&hosts), entry(&more)]
+            .map(|text| text.map(|text| text.contains("login.rival.example")))
     };
     assert_eq!(told("operator-1"), [Some(true); 3]);
     assert_eq!(told("acme-ann"), [Some(false), None, Some(false)]);
@@ -279,7 +410,8 @@ fn an_auditor_of_a_place_sees_its_part_of_an_entry_and_hears_nothing_of_the_rest
     let seen = |row: &AuditRow| {
         let row = AuditRow { reason: Some("for the summer".into()), ..row.clone() };
         let seen = visible_part(&viewer, &world.state, row).expect("a part of it");
-        let objects: Vec<String> = seen.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
+        let objects: Vec<String> =
+            seen.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
         (objects.join(" "), seen.reason.is_some())
     };
     assert_eq!(seen(&both), ("store:north-1".to_owned(), false));

@@ -45,7 +45,10 @@ fn what_has_changed_since_is_a_conflict_that_names_it() {
     let row = world.ok_row(allocate(&["north-1", "south-1"], Some("Admin")));
     world.ok(allocate(&["south-1"], Some("Instore")));
     let rejection = world.rejection(undo(&row));
-    assert_eq!((rejection.code, &*rejection.examples[0]), (RejectionCode::Conflict, "store:south-1"));
+    assert_eq!(
+        (rejection.code, &*rejection.examples[0]),
+        (RejectionCode::Conflict, "store:south-1")
+    );
 }
 
 #[test]
@@ -67,7 +70,11 @@ fn what_is_not_lawful_any_more_is_not_undone() {
     world.ok(allocate(&["north-1"], Some("Kiosk")));
     let row = world.ok_row(allocate(&["north-1"], None));
     world.ok(deactivate("Kiosk"));
-    assert_eq!(world.no(undo(&row)), RejectionCode::GroupInactive, "the group it would give back is inactive");
+    assert_eq!(
+        world.no(undo(&row)),
+        RejectionCode::GroupInactive,
+        "the group it would give back is inactive"
+    );
     // The zone that the undo would restore is gone.
     world.ok(zones(&[("de", "")]));
     let to_zone = |zone: &str| put_stores_in(zone);
@@ -108,7 +115,8 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     let mut document = Document::of(world.acme_state());
     document.access_groups.get_mut("first").expect("a group").name = id("other");
     let file = |world: &World, document: &Document| {
-        let changes = document.changes(&world.state, world.acme_state(), false).expect("a good document");
+        let changes =
+            document.changes(&world.state, world.acme_state(), false).expect("a good document");
         Command::Apply { org: id("acme"), changes }
     };
     // `other` and `OTHER` count as the same name.
@@ -183,15 +191,28 @@ fn a_forged_inverse_is_refused() {
     };
     let retired = world.acme_state().retired.values().next().expect("the till's id").clone();
     let unretire = vec![Change { before: Some(Object::Retired(retired)), after: None }];
-    let retire = Retired { org: id("acme"), what: "store:south-1".into(), meta: bailiwick_policy::object::Meta::default() };
+    let retire = Retired {
+        org: id("acme"),
+        what: "store:south-1".into(),
+        meta: bailiwick_policy::object::Meta::default(),
+    };
     let cases = [
         (RejectionCode::BuiltinImmutable, group("POS", &|g| g.wildcard = true)),
         (RejectionCode::BuiltinImmutable, group("Admin", &|g| g.active = false)),
-        (RejectionCode::BuiltinImmutable, vec![Change { before: Some(Object::Group(World::acme().group("Admin").clone())), after: None }]),
+        (
+            RejectionCode::BuiltinImmutable,
+            vec![Change {
+                before: Some(Object::Group(World::acme().group("Admin").clone())),
+                after: None,
+            }],
+        ),
         (RejectionCode::GroupUnknown, store(&|s| s.group = Some(id("nope")))),
         (RejectionCode::ZoneUnknown, store(&|s| s.zone = Some(id("nope")))),
         (RejectionCode::IdRetired, unretire),
-        (RejectionCode::NotUndoable, vec![Change { before: None, after: Some(Object::Retired(retire.into())) }]),
+        (
+            RejectionCode::NotUndoable,
+            vec![Change { before: None, after: Some(Object::Retired(retire.into())) }],
+        ),
         (RejectionCode::NotUndoable, vec![Change { before: None, after: None }]),
         (RejectionCode::NothingNamed, Vec::new()),
     ];

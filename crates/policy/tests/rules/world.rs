@@ -40,7 +40,15 @@ pub fn request(made_at: u64, number: u64) -> RequestId {
 
 /// An envelope without reads, reason or job.
 pub fn envelope(request_id: RequestId, actor: Actor, now: u64, command: Command) -> Envelope {
-    Envelope { request_id, actor, proposed_at: Tick(now), reads: Vec::new(), reason: None, job: None, command }
+    Envelope {
+        request_id,
+        actor,
+        proposed_at: Tick(now),
+        reads: Vec::new(),
+        reason: None,
+        job: None,
+        command,
+    }
 }
 
 /// A cluster's state, its clock, and the number of requests so far.
@@ -71,8 +79,16 @@ impl World {
         for (number, org) in ["acme", "beta"].into_iter().enumerate() {
             let byte = 10 * (number as u8 + 1);
             world.ok(create_org(org));
-            world.ok(credential(&format!("{org}-ann"), CredentialKind::User { org: id(org), user: id("ann") }, byte));
-            world.ok(credential(&format!("{org}-gate"), CredentialKind::EnforcementPoint { org: id(org) }, byte + 1));
+            world.ok(credential(
+                &format!("{org}-ann"),
+                CredentialKind::User { org: id(org), user: id("ann") },
+                byte,
+            ));
+            world.ok(credential(
+                &format!("{org}-gate"),
+                CredentialKind::EnforcementPoint { org: id(org) },
+                byte + 1,
+            ));
         }
         world
     }
@@ -113,7 +129,9 @@ impl World {
     #[track_caller]
     fn done(&self, executed: Executed) -> Done {
         match executed.outcome {
-            Outcome::Committed { changed, warnings, revision } => Done { changed, warnings, revision },
+            Outcome::Committed { changed, warnings, revision } => {
+                Done { changed, warnings, revision }
+            }
             Outcome::Rejected(rejection) => unreachable!("refused: {rejection}"),
         }
     }
@@ -192,7 +210,9 @@ pub struct Done {
 #[track_caller]
 pub fn check_in(state: &State, org: &str, line: &str) -> Reason {
     let words: Vec<&str> = line.split(' ').collect();
-    let [subject, method, path] = words.as_slice() else { unreachable!("`{line}` is not SUBJECT METHOD PATH") };
+    let [subject, method, path] = words.as_slice() else {
+        unreachable!("`{line}` is not SUBJECT METHOD PATH")
+    };
     let subject = Subject::parse(subject).expect("a subject");
     reference::decide(state, &Request::call(org, subject, method, path)).reason
 }
@@ -241,7 +261,10 @@ pub fn stores(codes: &[&str]) -> Command {
 }
 
 pub fn put_tills(mode: PutMode, tills: &[(&str, &str)]) -> Command {
-    let rows = tills.iter().map(|(store, code)| TillRow { store: id(store), code: id(code), name: Field::Keep }).collect();
+    let rows = tills
+        .iter()
+        .map(|(store, code)| TillRow { store: id(store), code: id(code), name: Field::Keep })
+        .collect();
     Command::PutTills { org: id("acme"), mode, rows }
 }
 
@@ -256,7 +279,11 @@ pub fn zone_row(code: &str, parent: &str) -> ZoneRow {
 
 /// Creates or edits zones, each given as `(code, parent)`. A blank parent means none.
 pub fn put_zones(mode: PutMode, zones: &[(&str, &str)]) -> Command {
-    Command::PutZones { org: id("acme"), mode, rows: zones.iter().map(|(code, parent)| zone_row(code, parent)).collect() }
+    Command::PutZones {
+        org: id("acme"),
+        mode,
+        rows: zones.iter().map(|(code, parent)| zone_row(code, parent)).collect(),
+    }
 }
 
 pub fn zones(zones: &[(&str, &str)]) -> Command {
@@ -267,7 +294,11 @@ pub fn put_concepts(mode: PutMode, concepts: &[(&str, &str)]) -> Command {
     let rows = concepts
         .iter()
         .map(|(code, parent)| zone_row(code, parent))
-        .map(|row| ConceptRow { code: id(row.code.as_str()), name: row.name, parent: parent_concept(&row.parent) })
+        .map(|row| ConceptRow {
+            code: id(row.code.as_str()),
+            name: row.name,
+            parent: parent_concept(&row.parent),
+        })
         .collect();
     Command::PutConcepts { org: id("acme"), mode, rows }
 }
@@ -300,16 +331,29 @@ pub fn endpoints(rows: &[(&str, &str, &str, Class)]) -> Command {
 
 /// An endpoint with a level that isn't its method's.
 pub fn endpoint_of_level(method: &str, path: &str, resource: &str, level: Level) -> Command {
-    put_endpoints(PutMode::Import, vec![EndpointRow { level: Some(level), ..endpoint_row(method, path, resource) }])
+    put_endpoints(
+        PutMode::Import,
+        vec![EndpointRow { level: Some(level), ..endpoint_row(method, path, resource) }],
+    )
 }
 
 pub fn grant(resource: &str, class: Class, levels: &str) -> Grant {
-    Grant { resource: id(resource), class, levels: levels.parse::<Levels>().expect("levels"), narrow: None }
+    Grant {
+        resource: id(resource),
+        class,
+        levels: levels.parse::<Levels>().expect("levels"),
+        narrow: None,
+    }
 }
 
 /// Creates a group with cells of the Data API, each given as `(resource, levels)`.
 pub fn create_group(name: &str, cells: &[(&str, &str)]) -> Command {
-    Command::CreateGroup { org: id("acme"), name: id(name), description: "".into(), grants: data(cells) }
+    Command::CreateGroup {
+        org: id("acme"),
+        name: id(name),
+        description: "".into(),
+        grants: data(cells),
+    }
 }
 
 pub fn data(cells: &[(&str, &str)]) -> Vec<Grant> {
@@ -317,11 +361,25 @@ pub fn data(cells: &[(&str, &str)]) -> Vec<Grant> {
 }
 
 pub fn edit_group(group: &str, cells: &[(&str, &str)]) -> Command {
-    Command::EditGroup { org: id("acme"), group: group.into(), name: None, description: None, cells: data(cells), widen: Vec::new() }
+    Command::EditGroup {
+        org: id("acme"),
+        group: group.into(),
+        name: None,
+        description: None,
+        cells: data(cells),
+        widen: Vec::new(),
+    }
 }
 
 pub fn rename_group(group: &str, name: &str) -> Command {
-    Command::EditGroup { org: id("acme"), group: group.into(), name: Some(id(name)), description: None, cells: Vec::new(), widen: Vec::new() }
+    Command::EditGroup {
+        org: id("acme"),
+        group: group.into(),
+        name: Some(id(name)),
+        description: None,
+        cells: Vec::new(),
+        widen: Vec::new(),
+    }
 }
 
 pub fn acme() -> ObjectId {
@@ -361,9 +419,21 @@ pub fn reactivate(group: &str) -> Command {
 }
 
 /// Narrows a cell of a group.
-pub fn narrowed(group: &str, resource: &str, levels: &str, narrow: bailiwick_policy::access::Narrow) -> Command {
+pub fn narrowed(
+    group: &str,
+    resource: &str,
+    levels: &str,
+    narrow: bailiwick_policy::access::Narrow,
+) -> Command {
     let cell = Grant { narrow: Some(narrow), ..grant(resource, Class::Data, levels) };
-    Command::EditGroup { org: id("acme"), group: group.into(), name: None, description: None, cells: vec![cell], widen: Vec::new() }
+    Command::EditGroup {
+        org: id("acme"),
+        group: group.into(),
+        name: None,
+        description: None,
+        cells: vec![cell],
+        widen: Vec::new(),
+    }
 }
 
 pub fn move_till(from: &str, till: &str, to: &str) -> Command {

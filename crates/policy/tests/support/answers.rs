@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::decision::{Ask, Context, EntityAction, Obligations, Request, Subject, Verdict};
+use bailiwick_policy::decision::{
+    Ask, Context, EntityAction, Obligations, Request, Subject, Verdict,
+};
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::Impact;
@@ -43,10 +45,15 @@ pub struct Answers<'a> {
 fn open(org: &OrgState, place: &str) -> Option<bool> {
     let (kind, id) = place.split_once(':').unwrap_or((place, ""));
     match kind {
-        "zone" | "concept" | "store" => place.parse::<Place>().ok().filter(|place| place.is_known(org)).map(|place| org.is_place_open(&place)),
+        "zone" | "concept" | "store" => place
+            .parse::<Place>()
+            .ok()
+            .filter(|place| place.is_known(org))
+            .map(|place| org.is_place_open(&place)),
         "till" => {
             let (store, till) = id.split_once('/').expect("STORE/TILL");
-            let till = org.tills.get(&(store.parse().expect("a code"), till.parse().expect("a code")))?;
+            let till =
+                org.tills.get(&(store.parse().expect("a code"), till.parse().expect("a code")))?;
             let store = org.stores.get(store)?;
             Some(till.active && org.is_open(store))
         }
@@ -55,23 +62,41 @@ fn open(org: &OrgState, place: &str) -> Option<bool> {
 }
 
 /// Calls, one for each pair of endpoints that answer it before and after the change. Each is a method and a path.
-pub fn reached(before: &State, after: &State, org: &str) -> BTreeMap<[Option<String>; 2], (String, String)> {
+pub fn reached(
+    before: &State,
+    after: &State,
+    org: &str,
+) -> BTreeMap<[Option<String>; 2], (String, String)> {
     let states = [before, after];
     let orgs = states.map(|state| state.orgs.get(org).expect("the org"));
-    let own = orgs.iter().flat_map(|org| org.endpoints.values().filter(|endpoint| endpoint.matchable).map(|endpoint| endpoint.id.to_string()));
-    let platform = states.into_iter().flat_map(|state| state.platform.endpoints.iter().map(|endpoint| endpoint.id.to_string()));
+    let own = orgs.iter().flat_map(|org| {
+        org.endpoints
+            .values()
+            .filter(|endpoint| endpoint.matchable)
+            .map(|endpoint| endpoint.id.to_string())
+    });
+    let platform = states
+        .into_iter()
+        .flat_map(|state| state.platform.endpoints.iter().map(|endpoint| endpoint.id.to_string()));
     let ids: BTreeSet<String> = own.chain(platform).collect();
-    let split: Vec<(&str, Vec<Part<'_>>)> =
-        ids.iter().filter_map(|id| id.split_once(' ')).map(|(method, template)| (method, canonical_segments(template).collect())).collect();
+    let split: Vec<(&str, Vec<Part<'_>>)> = ids
+        .iter()
+        .filter_map(|id| id.split_once(' '))
+        .map(|(method, template)| (method, canonical_segments(template).collect()))
+        .collect();
     fn part<'a>(parts: &[Part<'a>], at: usize) -> Option<Part<'a>> {
         parts.get(at).or(parts.last().filter(|last| **last == Part::Tail)).copied()
     }
     let mut paths: BTreeSet<(&str, String)> = BTreeSet::new();
     for (method, left) in &split {
-        for (_, right) in split.iter().filter(|(other, _)| other == method || [*other, *method].iter().all(|one| ["GET", "HEAD"].contains(one))) {
+        for (_, right) in split.iter().filter(|(other, _)| {
+            other == method || [*other, *method].iter().all(|one| ["GET", "HEAD"].contains(one))
+        }) {
             // A path that both templates match, and a longer one in case both have a tail. Where templates meet, `%7C` stands for any value.
             for length in [left.len().max(right.len()), 9] {
-                let meeting = (0..length).map(|at| part(left, at)?.meet(part(right, at)?)).collect::<Option<Vec<_>>>();
+                let meeting = (0..length)
+                    .map(|at| part(left, at)?.meet(part(right, at)?))
+                    .collect::<Option<Vec<_>>>();
                 let whole = left.len() <= length && right.len() <= length;
                 let Some(segments) = meeting.filter(|_| whole) else { continue };
                 let path = example(&format!("/{}", segments.join("/")), "").replace("%7C", "any-1");
@@ -84,7 +109,11 @@ pub fn reached(before: &State, after: &State, org: &str) -> BTreeMap<[Option<Str
     }
     let mut found = BTreeMap::new();
     for (method, path) in paths {
-        let reached = [0, 1].map(|side| MatchedEndpoint::find(&states[side].platform, orgs[side], method, &path).ok().map(|called| called.id().to_string()));
+        let reached = [0, 1].map(|side| {
+            MatchedEndpoint::find(&states[side].platform, orgs[side], method, &path)
+                .ok()
+                .map(|called| called.id().to_string())
+        });
         found.entry(reached).or_insert((method.to_owned(), path));
     }
     found
@@ -95,32 +124,76 @@ impl<'a> Answers<'a> {
     pub fn new(before: &'a State, after: &'a State, org: &'a str) -> Self {
         let orgs = [before, after].map(|state| state.orgs.get(org).expect("the org"));
         let calls = reached(before, after, org).into_iter().flat_map(|(ids, (method, path))| {
-            let call = |query: &str| Asked::Call(method.clone(), format!("{path}{query}"), ids.iter().flatten().cloned().collect());
+            let call = |query: &str| {
+                Asked::Call(
+                    method.clone(),
+                    format!("{path}{query}"),
+                    ids.iter().flatten().cloned().collect(),
+                )
+            };
             [call(""), call("?type=extension")]
         });
         let mut asked: BTreeSet<Asked> = calls.collect();
         for state in [before, after] {
             let platform = &state.platform;
-            asked.extend(platform.modules.iter().flat_map(|module| Action::ALL.map(|action| Asked::Module(module.id.to_string(), action))));
+            asked.extend(platform.modules.iter().flat_map(|module| {
+                Action::ALL.map(|action| Asked::Module(module.id.to_string(), action))
+            }));
             asked.extend(platform.scopes.iter().map(|scope| Asked::Scope(scope.id.to_string())));
-            let entities = platform.scopes.iter().map(|scope| scope.entity.to_string()).chain(platform.domains.iter().map(|domain| domain.id.to_string()));
-            let actions = [EntityAction::View, EntityAction::Read, EntityAction::Create, EntityAction::Manage];
+            let entities = platform
+                .scopes
+                .iter()
+                .map(|scope| scope.entity.to_string())
+                .chain(platform.domains.iter().map(|domain| domain.id.to_string()));
+            let actions = [
+                EntityAction::View,
+                EntityAction::Read,
+                EntityAction::Create,
+                EntityAction::Manage,
+            ];
             let custom = state.orgs[org].entities.keys().map(ToString::to_string);
-            asked.extend(entities.chain(custom).flat_map(|entity| actions.map(|action| Asked::Entity(entity.clone(), action))));
-            let made = state.orgs[org].entities.keys().flat_map(|entity| ScopeLevel::ALL.map(|level| generated(entity, level)));
-            asked.extend(state.orgs[org].scopes.keys().cloned().chain(made.flatten()).map(|scope| Asked::Scope(scope.to_string())));
+            asked.extend(
+                entities
+                    .chain(custom)
+                    .flat_map(|entity| actions.map(|action| Asked::Entity(entity.clone(), action))),
+            );
+            let made = state.orgs[org]
+                .entities
+                .keys()
+                .flat_map(|entity| ScopeLevel::ALL.map(|level| generated(entity, level)));
+            asked.extend(
+                state.orgs[org]
+                    .scopes
+                    .keys()
+                    .cloned()
+                    .chain(made.flatten())
+                    .map(|scope| Asked::Scope(scope.to_string())),
+            );
         }
         let places = orgs.iter().flat_map(|org| {
             let zones = org.zones.keys().map(|code| format!("zone:{code}"));
             let concepts = org.concepts.keys().map(|code| format!("concept:{code}"));
             let stores = org.stores.keys().map(|code| format!("store:{code}"));
-            zones.chain(concepts).chain(stores).chain(org.tills.keys().map(|(store, till)| format!("till:{store}/{till}")))
+            zones
+                .chain(concepts)
+                .chain(stores)
+                .chain(org.tills.keys().map(|(store, till)| format!("till:{store}/{till}")))
         });
-        let (same, flipping): (BTreeSet<String>, BTreeSet<String>) =
-            places.partition(|place| open(orgs[0], place).unwrap_or(false) == open(orgs[1], place).unwrap_or(false) && open(orgs[0], place).is_some() == open(orgs[1], place).is_some());
-        let flipping = flipping.into_iter().filter(|place| open(orgs[0], place).unwrap_or(false) != open(orgs[1], place).unwrap_or(false)).collect();
+        let (same, flipping): (BTreeSet<String>, BTreeSet<String>) = places.partition(|place| {
+            open(orgs[0], place).unwrap_or(false) == open(orgs[1], place).unwrap_or(false)
+                && open(orgs[0], place).is_some() == open(orgs[1], place).is_some()
+        });
+        let flipping = flipping
+            .into_iter()
+            .filter(|place| {
+                open(orgs[0], place).unwrap_or(false) != open(orgs[1], place).unwrap_or(false)
+            })
+            .collect();
         // At a place that doesn't exist only open endpoints are permitted, just as at a closed one.
-        let places = [None, Some("org".to_owned()), Some("store:nowhere".to_owned())].into_iter().chain(same.into_iter().map(Some)).collect();
+        let places = [None, Some("org".to_owned()), Some("store:nowhere".to_owned())]
+            .into_iter()
+            .chain(same.into_iter().map(Some))
+            .collect();
         Self { before, after, org, asked: asked.into_iter().collect(), places, flipping }
     }
 
@@ -134,26 +207,52 @@ impl<'a> Answers<'a> {
     pub fn subjects(&self) -> BTreeSet<String> {
         let of = |state: &State| -> Vec<String> {
             let org = &state.orgs[self.org];
-            let places = org.stores.keys().map(|code| format!("store:{code}")).chain(org.tills.keys().map(|(store, till)| format!("till:{store}/{till}")));
-            let people = org.users.keys().map(|id| format!("user:{id}")).chain(org.applications.keys().map(|id| format!("application:{id}")));
+            let places = org
+                .stores
+                .keys()
+                .map(|code| format!("store:{code}"))
+                .chain(org.tills.keys().map(|(store, till)| format!("till:{store}/{till}")));
+            let people = org
+                .users
+                .keys()
+                .map(|id| format!("user:{id}"))
+                .chain(org.applications.keys().map(|id| format!("application:{id}")));
             places.chain(people).collect()
         };
         [self.before, self.after].into_iter().flat_map(of).collect()
     }
 
     /// The obligations of a permit, or `None` for a denial. A permit that holds at no place counts as a denial.
-    fn answer(&self, state: &State, request: &Request<'_>) -> Option<(Obligations, BTreeSet<&str>)> {
+    fn answer(
+        &self,
+        state: &State,
+        request: &Request<'_>,
+    ) -> Option<(Obligations, BTreeSet<&str>)> {
         let decision = decide(state, request);
         let org = &state.orgs[self.org];
-        let limits = if decision.obligations.contains(Obligations::PLACES) { places(state, request) } else { Vec::new() };
-        let covered = |place: &&str| place.parse::<Place>().is_ok_and(|place| limits.iter().any(|limit| limit.covers(org, &place)));
-        let limited: BTreeSet<&str> = self.places.iter().flatten().map(String::as_str).filter(covered).collect();
+        let limits = if decision.obligations.contains(Obligations::PLACES) {
+            places(state, request)
+        } else {
+            Vec::new()
+        };
+        let covered = |place: &&str| {
+            place
+                .parse::<Place>()
+                .is_ok_and(|place| limits.iter().any(|limit| limit.covers(org, &place)))
+        };
+        let limited: BTreeSet<&str> =
+            self.places.iter().flatten().map(String::as_str).filter(covered).collect();
         let somewhere = !decision.obligations.contains(Obligations::PLACES) || !limits.is_empty();
-        (decision.verdict() == Verdict::Permit && somewhere).then_some((decision.obligations, limited))
+        (decision.verdict() == Verdict::Permit && somewhere)
+            .then_some((decision.obligations, limited))
     }
 
     /// Describes the first wanted question to which a subject gets different answers before and after.
-    pub fn differing(&self, subject: &str, mut wanted: impl FnMut(&Asked, Option<&str>) -> bool) -> Option<String> {
+    pub fn differing(
+        &self,
+        subject: &str,
+        mut wanted: impl FnMut(&Asked, Option<&str>) -> bool,
+    ) -> Option<String> {
         let subject = Subject::parse(subject).expect("a subject");
         let (me, is_place) = match subject {
             Subject::User(id) => (id.to_owned(), false),
@@ -177,9 +276,15 @@ impl<'a> Answers<'a> {
                 let instances = [(false, None), (true, None), (true, Some(me.as_str()))];
                 let count = if is_place || matches!(ask, Ask::Module { .. }) { 1 } else { 3 };
                 for (instance, created_by) in instances.into_iter().take(count) {
-                    let context = Context { place: place.as_deref(), instance, created_by, ..Context::default() };
+                    let context = Context {
+                        place: place.as_deref(),
+                        instance,
+                        created_by,
+                        ..Context::default()
+                    };
                     let request = Request { org: self.org, subject, ask, context };
-                    let (was, is) = (self.answer(self.before, &request), self.answer(self.after, &request));
+                    let (was, is) =
+                        (self.answer(self.before, &request), self.answer(self.after, &request));
                     if was != is {
                         return Some(format!("{request:?}: {was:?}, then {is:?}"));
                     }
@@ -198,18 +303,28 @@ impl<'a> Answers<'a> {
                 Asked::Entity(entity, _) => opened.as_ref().is_some_and(|of| of.as_str() == entity),
                 Asked::Call(..) | Asked::Module(..) => false,
             },
-            (What::Permission(permission), Asked::Module(module, action)) => permission.module.as_str() == module && permission.action == *action,
+            (What::Permission(permission), Asked::Module(module, action)) => {
+                permission.module.as_str() == module && permission.action == *action
+            }
             (What::Node(node), Asked::Entity(entity, EntityAction::View)) => **node == **entity,
             (What::Endpoint(id), Asked::Call(_, _, names)) => names.contains(id.as_str()),
-            (What::Permission(_) | What::Node(_) | What::Endpoint(_) | What::StandardUsers, _) => false,
+            (What::Permission(_) | What::Node(_) | What::Endpoint(_) | What::StandardUsers, _) => {
+                false
+            }
         }
     }
 
     /// The places at which a subject manages standard users, as an admin. No question is about that.
     fn managed(&self, state: &State, subject: &str) -> BTreeSet<&str> {
         let user = subject.strip_prefix("user:").filter(|_| state.orgs[self.org].org.active);
-        let admin = user.and_then(|user| AdminRights::of(state, self.org, user)).filter(AdminRights::is_admin);
-        let reaches = |place: &&str| place.parse::<Place>().is_ok_and(|place| admin.as_ref().is_some_and(|admin| admin.reaches(&place)));
+        let admin = user
+            .and_then(|user| AdminRights::of(state, self.org, user))
+            .filter(AdminRights::is_admin);
+        let reaches = |place: &&str| {
+            place
+                .parse::<Place>()
+                .is_ok_and(|place| admin.as_ref().is_some_and(|admin| admin.reaches(&place)))
+        };
         self.places.iter().flatten().map(String::as_str).filter(reaches).collect()
     }
 }
@@ -224,11 +339,24 @@ pub fn exact(
     (stride, first): (usize, usize),
 ) -> Result<(), TestCaseError> {
     let clock = before.clock.max(after.clock);
-    let moments: BTreeSet<Tick> = before.moments.iter().chain(&after.moments).map(|(moment, _)| *moment).filter(|moment| *moment > clock).collect();
-    let later: Vec<(State, State)> = moments.iter().map(|moment| (advance(before, *moment), advance(after, *moment))).collect();
+    let moments: BTreeSet<Tick> = before
+        .moments
+        .iter()
+        .chain(&after.moments)
+        .map(|(moment, _)| *moment)
+        .filter(|moment| *moment > clock)
+        .collect();
+    let later: Vec<(State, State)> =
+        moments.iter().map(|moment| (advance(before, *moment), advance(after, *moment))).collect();
     let now = Answers::new(before, after, org);
     let both_open = [before, after].iter().all(|state| state.orgs[org].org.active);
-    prop_assert_eq!(found.places.is_empty(), now.flipping.is_empty() || !both_open, "{:?} flip: {:?}", now.flipping, found.places);
+    prop_assert_eq!(
+        found.places.is_empty(),
+        now.flipping.is_empty() || !both_open,
+        "{:?} flip: {:?}",
+        now.flipping,
+        found.places
+    );
     let mut places_differ = false;
     // Break-glass is the only thing about stores and tills that ends by itself.
     let has_ends = [before, after].iter().any(|state| !state.orgs[org].overrides.is_empty());
@@ -238,21 +366,49 @@ pub fn exact(
     for subject in now.subjects() {
         let is_place = subject.starts_with("store:") || subject.starts_with("till:");
         if is_place {
-            let differ = |(was, is): &(State, State)| Answers::new(was, is, org).differing(&subject, |_, _| true).is_some();
-            places_differ = places_differ || now.differing(&subject, |_, _| true).is_some() || (has_ends && later.iter().any(differ));
+            let differ = |(was, is): &(State, State)| {
+                Answers::new(was, is, org).differing(&subject, |_, _| true).is_some()
+            };
+            places_differ = places_differ
+                || now.differing(&subject, |_, _| true).is_some()
+                || (has_ends && later.iter().any(differ));
             continue;
         }
-        let rows: Vec<_> = found.people.iter().filter(|row| row.examples.iter().any(|id| **id == *subject)).collect();
+        let rows: Vec<_> = found
+            .people
+            .iter()
+            .filter(|row| row.examples.iter().any(|id| **id == *subject))
+            .collect();
         for row in &rows {
-            for told in row.lost_examples.iter().chain(&row.gained_examples).filter(|told| told.what != What::StandardUsers) {
-                let about = |answers: &Answers<'_>| answers.differing(&subject, |asked, _| Answers::is_about(told, asked));
+            for told in row
+                .lost_examples
+                .iter()
+                .chain(&row.gained_examples)
+                .filter(|told| told.what != What::StandardUsers)
+            {
+                let about = |answers: &Answers<'_>| {
+                    answers.differing(&subject, |asked, _| Answers::is_about(told, asked))
+                };
                 let now = [(before.clone(), after.clone())];
-                let differs = if row.later { &later[..] } else { &now }.iter().any(|(was, is)| about(&Answers::new(was, is, org).everywhere()).is_some());
-                prop_assert!(differs, "{} is told of {:?}, and no answer differs: {:?}", subject, told, row);
+                let differs = if row.later { &later[..] } else { &now }
+                    .iter()
+                    .any(|(was, is)| about(&Answers::new(was, is, org).everywhere()).is_some());
+                prop_assert!(
+                    differs,
+                    "{} is told of {:?}, and no answer differs: {:?}",
+                    subject,
+                    told,
+                    row
+                );
             }
         }
         if rows.is_empty() {
-            prop_assert_eq!(now.managed(before, &subject), now.managed(after, &subject), "{} is not told of whom they manage", subject);
+            prop_assert_eq!(
+                now.managed(before, &subject),
+                now.managed(after, &subject),
+                "{} is not told of whom they manage",
+                subject
+            );
             let mut number = first;
             let mut some = |_: &Asked, place: Option<&str>| {
                 number += 1;
@@ -260,10 +416,20 @@ pub fn exact(
             };
             prop_assert_eq!(now.differing(&subject, &mut some), None, "{} is not told", subject);
             for (was, is) in &later {
-                prop_assert_eq!(Answers::new(was, is, org).differing(&subject, &mut some), None, "{} is not told, later", subject);
+                prop_assert_eq!(
+                    Answers::new(was, is, org).differing(&subject, &mut some),
+                    None,
+                    "{} is not told, later",
+                    subject
+                );
             }
         } else if rows.iter().all(|row| row.later) {
-            prop_assert_eq!(now.differing(&subject, |_, place| is_told_apart(place)), None, "{} is told for later only", subject);
+            prop_assert_eq!(
+                now.differing(&subject, |_, place| is_told_apart(place)),
+                None,
+                "{} is told for later only",
+                subject
+            );
         }
     }
     prop_assert_eq!(!found.rows.is_empty(), places_differ, "{:#?}", found.rows);

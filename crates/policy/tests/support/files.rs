@@ -1,6 +1,9 @@
 //! Policy files with one field each, made from the documents of an org, for property tests over every kind of object.
 
-#![expect(clippy::indexing_slicing, reason = "a test that reaches beyond its own fixtures is to fail there")]
+#![expect(
+    clippy::indexing_slicing,
+    reason = "a test that reaches beyond its own fixtures is to fail there"
+)]
 
 use std::collections::BTreeSet;
 
@@ -19,19 +22,32 @@ pub fn exported(org: &OrgState) -> Value {
 }
 
 /// The changes that a file would make in an org.
-pub fn changes(state: &State, org: &OrgState, file: &Value, prune: bool) -> Result<Vec<Change>, BadDocument> {
-    let file: PolicyFile = serde_json::from_value(file.clone()).unwrap_or_else(|why| unreachable!("{why}: {file}"));
+pub fn changes(
+    state: &State,
+    org: &OrgState,
+    file: &Value,
+    prune: bool,
+) -> Result<Vec<Change>, BadDocument> {
+    let file: PolicyFile =
+        serde_json::from_value(file.clone()).unwrap_or_else(|why| unreachable!("{why}: {file}"));
     Document::from_file(file, org, prune)?.changes(state, org, prune)
 }
 
 /// The paths to all objects of a document: `["stores", "north-1", "tills", "t1"]`.
 fn objects(document: &Value) -> Vec<Vec<String>> {
     let mut all = vec![vec!["org".to_owned()]];
-    for (section, parts) in document.as_object().into_iter().flatten().filter(|(section, _)| *section != "org") {
+    for (section, parts) in
+        document.as_object().into_iter().flatten().filter(|(section, _)| *section != "org")
+    {
         for (key, part) in parts.as_object().into_iter().flatten() {
             all.push(vec![section.clone(), key.clone()]);
-            let tills = part.get("tills").and_then(Value::as_object).into_iter().flat_map(Map::keys);
-            all.extend(tills.map(|till| vec![section.clone(), key.clone(), "tills".to_owned(), till.clone()]));
+            let tills =
+                part.get("tills").and_then(Value::as_object).into_iter().flat_map(Map::keys);
+            all.extend(
+                tills.map(|till| {
+                    vec![section.clone(), key.clone(), "tills".to_owned(), till.clone()]
+                }),
+            );
         }
     }
     all
@@ -52,7 +68,11 @@ pub struct OneField {
 impl OneField {
     /// Chooses an object and a field by the given numbers. The new value is the one that an object of the same kind has
     /// in `other`.
-    pub fn drawn(document: &Value, other: &Value, [object, field, emptied]: [usize; 3]) -> Option<Self> {
+    pub fn drawn(
+        document: &Value,
+        other: &Value,
+        [object, field, emptied]: [usize; 3],
+    ) -> Option<Self> {
         let all = objects(document);
         let kinds: BTreeSet<&String> = all.iter().map(|path| &path[0]).collect();
         let kind = kinds.iter().nth(object % kinds.len())?;
@@ -62,7 +82,8 @@ impl OneField {
         let donors: Vec<Vec<String>> = objects(other).iter().filter(like).cloned().collect();
         let donor = at(&mut other.clone(), donors.get(field % donors.len().max(1))?).clone();
         let Value::Object(fields) = donor else { return Some(Self { path, value: donor }) };
-        let fields: Vec<(String, Value)> = fields.into_iter().filter(|(field, _)| field != "tills").collect();
+        let fields: Vec<(String, Value)> =
+            fields.into_iter().filter(|(field, _)| field != "tills").collect();
         let (name, value) = fields.get((field / donors.len()) % fields.len().max(1))?.clone();
         let value = if emptied % 3 == 0 && !NEEDED.contains(&&*name) { Value::Null } else { value };
         path.push(name);
@@ -71,7 +92,10 @@ impl OneField {
 
     /// The file with nothing but this field.
     pub fn file(&self) -> Value {
-        self.path.iter().rev().fold(self.value.clone(), |within, key| json!({ key.as_str(): within }))
+        self.path
+            .iter()
+            .rev()
+            .fold(self.value.clone(), |within, key| json!({ key.as_str(): within }))
     }
 
     /// The document as it must be after the file was applied.
@@ -86,7 +110,9 @@ impl OneField {
 /// and whether an absent group observes.
 pub fn settled(document: &Value) -> Value {
     match document {
-        Value::String(text) => json!(text.replace("_read_own", "_readOwn").replace("_manage_own", "_manageOwn")),
+        Value::String(text) => {
+            json!(text.replace("_read_own", "_readOwn").replace("_manage_own", "_manageOwn"))
+        }
         Value::Array(all) => {
             let mut all: Vec<Value> = all.iter().map(settled).collect();
             all.sort_by_key(Value::to_string);
@@ -96,8 +122,18 @@ pub fn settled(document: &Value) -> Value {
         Value::Object(fields) => {
             let mut fields = fields.clone();
             // A control that is assigned for the org also holds at the places in it.
-            for control in fields.get_mut("controls").and_then(Value::as_array_mut).into_iter().flatten().filter_map(Value::as_object_mut) {
-                if control.get("at").and_then(Value::as_array).is_some_and(|at| at.contains(&json!("org"))) {
+            for control in fields
+                .get_mut("controls")
+                .and_then(Value::as_array_mut)
+                .into_iter()
+                .flatten()
+                .filter_map(Value::as_object_mut)
+            {
+                if control
+                    .get("at")
+                    .and_then(Value::as_array)
+                    .is_some_and(|at| at.contains(&json!("org")))
+                {
                     control.remove("at");
                 }
             }
@@ -109,9 +145,15 @@ pub fn settled(document: &Value) -> Value {
             }
             // Leaves out what follows from an endpoint's method and template.
             for (key, endpoint) in &mut fields {
-                if let (Some((method, template)), Value::Object(endpoint)) = (key.split_once(' '), endpoint) {
+                if let (Some((method, template)), Value::Object(endpoint)) =
+                    (key.split_once(' '), endpoint)
+                {
                     let level = serde_json::to_value(Level::of_method(method)).expect("a word");
-                    let implied = [("level", level), ("class", json!("data")), ("instance", json!(template.contains('{')))];
+                    let implied = [
+                        ("level", level),
+                        ("class", json!("data")),
+                        ("instance", json!(template.contains('{'))),
+                    ];
                     endpoint.retain(|field, value| !implied.contains(&(field, value.clone())));
                 }
             }

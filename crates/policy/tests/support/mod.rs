@@ -22,13 +22,16 @@ pub use answers::*;
 pub use people::*;
 
 pub const ORGS: [&str; 2] = ["acme", "beta"];
-pub const STORES: [&str; 5] = ["north-1", "north-2", "s", "1158", "a.very_long-store.code-of-exactly-fifty-characters"];
-pub const TILLS: [&str; 4] = ["t1", "T2", "9", "a-till-with-a-code-that-does-not-fit-sixteen-bytes"];
+pub const STORES: [&str; 5] =
+    ["north-1", "north-2", "s", "1158", "a.very_long-store.code-of-exactly-fifty-characters"];
+pub const TILLS: [&str; 4] =
+    ["t1", "T2", "9", "a-till-with-a-code-that-does-not-fit-sixteen-bytes"];
 pub const GROUPS: [&str; 4] = ["POS", "Instore", "Admin", "custom"];
 pub const RESOURCES: [&str; 4] = ["Customer", "Points", "User groups", "User Groups"];
 pub const METHODS: [&str; 7] = ["GET", "POST", "HEAD", "OPTIONS", "DELETE", "PURGE", "BREW"];
 /// `aaaaaaaa` fills a word of the matcher, and `aaaaaaaab` starts the next.
-pub const LITERALS: [&str; 9] = ["a", "b", "customers", "aaaaaaaa", "aaaaaaaab", "aaaaaaaac", "A", "a.b", "é%20b"];
+pub const LITERALS: [&str; 9] =
+    ["a", "b", "customers", "aaaaaaaa", "aaaaaaaab", "aaaaaaaac", "A", "a.b", "é%20b"];
 
 /// An org with these fields, and the others empty.
 pub fn org(code: &str, active: bool, default: Option<&str>) -> Object {
@@ -70,10 +73,22 @@ pub fn till(org: &str, store: &str, code: &str, active: bool) -> Object {
 
 pub fn resource(org: &str, id: &str) -> Object {
     let description = Arc::from("");
-    Object::Resource(Arc::new(Resource { org: org.parse().unwrap(), id: id.parse().unwrap(), description, meta: Meta::default() }))
+    Object::Resource(Arc::new(Resource {
+        org: org.parse().unwrap(),
+        id: id.parse().unwrap(),
+        description,
+        meta: Meta::default(),
+    }))
 }
 
-pub fn endpoint(org: &str, method: &str, path: &str, resource: Option<&str>, class: Class, level: Level) -> Object {
+pub fn endpoint(
+    org: &str,
+    method: &str,
+    path: &str,
+    resource: Option<&str>,
+    class: Class,
+    level: Level,
+) -> Object {
     let template = template(path).expect("a template");
     Object::Endpoint(Arc::new(Endpoint {
         org: org.parse().unwrap(),
@@ -90,11 +105,22 @@ pub fn endpoint(org: &str, method: &str, path: &str, resource: Option<&str>, cla
     }))
 }
 
-pub fn group(org: &str, id: &str, active: bool, wildcard: bool, grants: &[(&str, Class, Levels)]) -> Object {
+pub fn group(
+    org: &str,
+    id: &str,
+    active: bool,
+    wildcard: bool,
+    grants: &[(&str, Class, Levels)],
+) -> Object {
     let mut grants: Vec<Grant> = grants
         .iter()
         .filter(|(.., levels)| !levels.is_empty())
-        .map(|(resource, class, levels)| Grant { resource: resource.parse().unwrap(), class: *class, levels: *levels, narrow: None })
+        .map(|(resource, class, levels)| Grant {
+            resource: resource.parse().unwrap(),
+            class: *class,
+            levels: *levels,
+            narrow: None,
+        })
         .collect();
     grants.sort_by(|left, right| (&left.resource, left.class).cmp(&(&right.resource, right.class)));
     grants.dedup_by(|left, right| (&left.resource, left.class) == (&right.resource, right.class));
@@ -138,7 +164,8 @@ fn narrow() -> impl Strategy<Value = Option<Narrow>> {
         let template = template(&path).expect("a template");
         format!("{method} {}", template.canonical).parse::<EndpointId>().unwrap()
     });
-    let named = (prop::bool::ANY, vec(endpoint, 1..4)).prop_map(|(only, ids)| if only { Narrow::Only(ids) } else { Narrow::Except(ids) });
+    let named = (prop::bool::ANY, vec(endpoint, 1..4))
+        .prop_map(|(only, ids)| if only { Narrow::Only(ids) } else { Narrow::Except(ids) });
     option::weighted(0.4, named)
 }
 
@@ -213,8 +240,15 @@ pub fn play(state: &mut State, acts: &[Act]) -> Vec<Change> {
     let mut changes = Vec::new();
     for act in acts {
         let change = match act {
-            Act::Put(object) if !matches!(object, Object::Org(_)) && object.org().is_some_and(|org| !state.orgs.contains_key(org)) => continue,
-            Act::Put(object) => Change { before: state.get(&object.id()), after: Some(object.clone()) },
+            Act::Put(object)
+                if !matches!(object, Object::Org(_))
+                    && object.org().is_some_and(|org| !state.orgs.contains_key(org)) =>
+            {
+                continue;
+            }
+            Act::Put(object) => {
+                Change { before: state.get(&object.id()), after: Some(object.clone()) }
+            }
             Act::Remove(id) => match state.get(id) {
                 Some(before) => Change { before: Some(before), after: None },
                 None => continue,
@@ -228,16 +262,20 @@ pub fn play(state: &mut State, acts: &[Act]) -> Vec<Change> {
 
 /// A state that has both orgs, and maybe much else.
 pub fn state() -> impl Strategy<Value = State> {
-    (vec(object(), 0..120), option::of((platform(), clock(), vec(people_object(), 0..80)))).prop_map(|(objects, people)| {
-        let mut state = State::default();
-        let people = people.map(|(platform, clock, people)| [platform, clock].into_iter().chain(people));
-        let resources = RESOURCES.iter().flat_map(|id| ORGS.map(|of| resource(of, id)));
-        let orgs = ORGS.map(|code| org(code, true, Some("POS")));
-        for object in orgs.into_iter().chain(resources).chain(objects).chain(people.into_iter().flatten()) {
-            state.put(&object);
-        }
-        state
-    })
+    (vec(object(), 0..120), option::of((platform(), clock(), vec(people_object(), 0..80))))
+        .prop_map(|(objects, people)| {
+            let mut state = State::default();
+            let people =
+                people.map(|(platform, clock, people)| [platform, clock].into_iter().chain(people));
+            let resources = RESOURCES.iter().flat_map(|id| ORGS.map(|of| resource(of, id)));
+            let orgs = ORGS.map(|code| org(code, true, Some("POS")));
+            for object in
+                orgs.into_iter().chain(resources).chain(objects).chain(people.into_iter().flatten())
+            {
+                state.put(&object);
+            }
+            state
+        })
 }
 
 /// The path of a request: well formed more often than not.
@@ -250,9 +288,16 @@ pub fn path() -> impl Strategy<Value = String> {
         4 => "[abAB]{1,2}[;:.-][abAB]{0,2}",
         4 => "(a|A|b|%61|%2561)(;x|%3Bx|%253Bx|%5Cb|%5C|%20|\\.|\\.b|:b|%3Ab|-b){0,2}",
     ];
-    (vec(segment, 0..3), prop::bool::weighted(0.1), prop::bool::weighted(0.95)).prop_map(|(segments, tail, head)| {
-        format!("{}{}{}", if head { "/" } else { "" }, segments.join("/"), if tail { "/" } else { "" })
-    })
+    (vec(segment, 0..3), prop::bool::weighted(0.1), prop::bool::weighted(0.95)).prop_map(
+        |(segments, tail, head)| {
+            format!(
+                "{}{}{}",
+                if head { "/" } else { "" },
+                segments.join("/"),
+                if tail { "/" } else { "" }
+            )
+        },
+    )
 }
 
 /// A request that owns its text.
@@ -276,10 +321,18 @@ impl Question {
 
 /// Every subject that a state may have, and some invalid ones.
 pub fn subjects() -> Vec<String> {
-    let mut subjects: Vec<String> =
-        ["store:nobody", "store:", "store:north-1/t1", "till:north-1", "till:", "till:/", "till:a/b/t1", "till:/t1"]
-            .map(str::to_owned)
-            .into();
+    let mut subjects: Vec<String> = [
+        "store:nobody",
+        "store:",
+        "store:north-1/t1",
+        "till:north-1",
+        "till:",
+        "till:/",
+        "till:a/b/t1",
+        "till:/t1",
+    ]
+    .map(str::to_owned)
+    .into();
     for store in STORES {
         subjects.push(format!("store:{store}"));
         subjects.push(format!("till:{store}/"));
@@ -290,6 +343,10 @@ pub fn subjects() -> Vec<String> {
 
 pub fn question() -> impl Strategy<Value = Question> {
     let org = prop_oneof![12 => select(&ORGS[..]), 1 => Just("nobody")];
-    (org, select(subjects()), method(), path())
-        .prop_map(|(org, subject, method, path)| Question { org, subject, method, path })
+    (org, select(subjects()), method(), path()).prop_map(|(org, subject, method, path)| Question {
+        org,
+        subject,
+        method,
+        path,
+    })
 }

@@ -104,7 +104,10 @@ fn action() -> impl Strategy<Value = Action> {
 }
 
 fn grants() -> impl Strategy<Value = Vec<ModuleGrant>> {
-    let one = (select(&MODULES[..]), 1u8..32).prop_map(|(module, actions)| ModuleGrant { module: id(module), actions: Actions::from_bits_truncate(actions) });
+    let one = (select(&MODULES[..]), 1u8..32).prop_map(|(module, actions)| ModuleGrant {
+        module: id(module),
+        actions: Actions::from_bits_truncate(actions),
+    });
     vec(one, 0..5).prop_map(|mut grants| {
         grants.sort();
         grants.dedup_by(|left, right| left.module == right.module);
@@ -114,17 +117,35 @@ fn grants() -> impl Strategy<Value = Vec<ModuleGrant>> {
 
 fn zone(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Object {
     let parent = parent.filter(|parent| *parent > code).map(id);
-    Object::Zone(Arc::new(Zone { org: id(of), code: id(code), name: id(code), parent, meta: Meta::default(), suspended }))
+    Object::Zone(Arc::new(Zone {
+        org: id(of),
+        code: id(code),
+        name: id(code),
+        parent,
+        meta: Meta::default(),
+        suspended,
+    }))
 }
 
 fn concept(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Object {
     let parent = parent.filter(|parent| *parent > code).map(id);
-    Object::Concept(Arc::new(Concept { org: id(of), code: id(code), name: id(code), parent, meta: Meta::default(), suspended }))
+    Object::Concept(Arc::new(Concept {
+        org: id(of),
+        code: id(code),
+        name: id(code),
+        parent,
+        meta: Meta::default(),
+        suspended,
+    }))
 }
 
 /// All zones and concepts, each at the top.
 pub fn sites(of: &str) -> Vec<Object> {
-    ZONES.iter().map(|code| zone(of, code, None, false)).chain(CONCEPTS.iter().map(|code| concept(of, code, None, false))).collect()
+    ZONES
+        .iter()
+        .map(|code| zone(of, code, None, false))
+        .chain(CONCEPTS.iter().map(|code| concept(of, code, None, false)))
+        .collect()
 }
 
 fn sited(mut object: Object, zone: Option<&str>, concept: Option<&str>) -> Object {
@@ -145,18 +166,42 @@ fn routed(mut object: Object, routes: Routes) -> Object {
 }
 
 fn routes() -> impl Strategy<Value = Routes> {
-    let permission = (select(&MODULES[..]), action()).prop_map(|(module, action)| Permission { module: id(module), action });
+    let permission = (select(&MODULES[..]), action())
+        .prop_map(|(module, action)| Permission { module: id(module), action });
     let permissions = prop_oneof![2 => Just(Vec::new()), 1 => vec(permission, 1..3)];
-    (prop::bool::weighted(0.1), ids(&SCOPES, 3), prop::bool::weighted(0.3), permissions, any::<bool>())
-        .prop_map(|(open, scopes, all_scopes, permissions, instance)| Routes { open, scopes, all_scopes, permissions, instance })
+    (
+        prop::bool::weighted(0.1),
+        ids(&SCOPES, 3),
+        prop::bool::weighted(0.3),
+        permissions,
+        any::<bool>(),
+    )
+        .prop_map(|(open, scopes, all_scopes, permissions, instance)| Routes {
+            open,
+            scopes,
+            all_scopes,
+            permissions,
+            instance,
+        })
 }
 
 /// An endpoint that can be reached by scopes and permissions, with or without a resource.
 pub fn routed_endpoint() -> impl Strategy<Value = Object> {
     let resource = prop_oneof![2 => Just(None), 1 => select(&RESOURCES[..]).prop_map(Some)];
-    (select(&ORGS[..]), super::method(), path_template(), resource, any::<bool>(), routes()).prop_map(|(of, method, path, resource, read, routes)| {
-        routed(endpoint(of, method, &path, resource, Class::Data, if read { Level::Read } else { Level::Write }), routes)
-    })
+    (select(&ORGS[..]), super::method(), path_template(), resource, any::<bool>(), routes())
+        .prop_map(|(of, method, path, resource, read, routes)| {
+            routed(
+                endpoint(
+                    of,
+                    method,
+                    &path,
+                    resource,
+                    Class::Data,
+                    if read { Level::Read } else { Level::Write },
+                ),
+                routes,
+            )
+        })
 }
 
 fn user_type() -> impl Strategy<Value = UserType> {
@@ -164,10 +209,22 @@ fn user_type() -> impl Strategy<Value = UserType> {
 }
 
 fn user() -> impl Strategy<Value = Object> {
-    let member = (select(&USER_GROUPS[..]), bounds()).prop_map(|(group, bounds)| Membership { group: id(group), bounds });
-    let set = (select(&SETS[..]), places(0), bounds()).prop_map(|(set, places, bounds)| SetGrant { set: id(set), places, bounds });
-    let role = (select(&ROLES[..]), bounds()).prop_map(|(role, bounds)| RoleGrant { role: id(role), bounds });
-    let more = (audience(), prop_oneof![Just(vec![Place::Org]), places(0)], vec(member, 0..3), vec(set, 0..4), vec(role, 0..3));
+    let member = (select(&USER_GROUPS[..]), bounds())
+        .prop_map(|(group, bounds)| Membership { group: id(group), bounds });
+    let set = (select(&SETS[..]), places(0), bounds()).prop_map(|(set, places, bounds)| SetGrant {
+        set: id(set),
+        places,
+        bounds,
+    });
+    let role = (select(&ROLES[..]), bounds())
+        .prop_map(|(role, bounds)| RoleGrant { role: id(role), bounds });
+    let more = (
+        audience(),
+        prop_oneof![Just(vec![Place::Org]), places(0)],
+        vec(member, 0..3),
+        vec(set, 0..4),
+        vec(role, 0..3),
+    );
     let more = more.prop_map(|(audience, places, mut groups, mut sets, mut roles)| {
         groups.sort();
         groups.dedup_by(|left, right| left.group == right.group);
@@ -176,34 +233,70 @@ fn user() -> impl Strategy<Value = Object> {
         roles.dedup_by(|left, right| left.role == right.role);
         UserMore { audience, places, groups, sets, roles, ..UserMore::default() }
     });
-    (select(&ORGS[..]), select(&USERS[..]), user_type(), super::active(), more).prop_map(|(of, user, user_type, active, more)| {
-        let blank = User { org: id(of), id: id(user), name: id(user), user_type, active, meta: Meta::default(), more: None };
-        Object::User(Arc::new(blank.with_more(more)))
-    })
+    (select(&ORGS[..]), select(&USERS[..]), user_type(), super::active(), more).prop_map(
+        |(of, user, user_type, active, more)| {
+            let blank = User {
+                org: id(of),
+                id: id(user),
+                name: id(user),
+                user_type,
+                active,
+                meta: Meta::default(),
+                more: None,
+            };
+            Object::User(Arc::new(blank.with_more(more)))
+        },
+    )
 }
 
 fn user_group() -> impl Strategy<Value = Object> {
-    let control = (select(&CONTROLS[..]), places(0), bounds()).prop_map(|(control, places, bounds)| ControlGrant { control: id(control), places, bounds });
-    (select(&ORGS[..]), select(&USER_GROUPS[..]), audience(), vec(control, 0..4)).prop_map(|(of, group, audience, mut controls)| {
-        controls.sort();
-        controls.dedup_by(|left, right| left.control == right.control);
-        let (id, name) = (id(group), id(group));
-        Object::UserGroup(Arc::new(UserGroup { org: of.parse().unwrap(), id, name, description: "".into(), audience, controls: Arc::new(controls), meta: Meta::default() }))
-    })
+    let control =
+        (select(&CONTROLS[..]), places(0), bounds()).prop_map(|(control, places, bounds)| {
+            ControlGrant { control: id(control), places, bounds }
+        });
+    (select(&ORGS[..]), select(&USER_GROUPS[..]), audience(), vec(control, 0..4)).prop_map(
+        |(of, group, audience, mut controls)| {
+            controls.sort();
+            controls.dedup_by(|left, right| left.control == right.control);
+            let (id, name) = (id(group), id(group));
+            Object::UserGroup(Arc::new(UserGroup {
+                org: of.parse().unwrap(),
+                id,
+                name,
+                description: "".into(),
+                audience,
+                controls: Arc::new(controls),
+                meta: Meta::default(),
+            }))
+        },
+    )
 }
 
 fn application() -> impl Strategy<Value = Object> {
-    let role = (select(&ROLES[..]), bounds()).prop_map(|(role, bounds)| RoleGrant { role: id(role), bounds });
+    let role = (select(&ROLES[..]), bounds())
+        .prop_map(|(role, bounds)| RoleGrant { role: id(role), bounds });
     let group = option::of(select(&GROUPS[..]));
-    (select(&ORGS[..]), select(&APPLICATIONS[..]), any::<bool>(), super::active(), vec(role, 0..3), ids(&SCOPES, 4), group).prop_map(
-        |(of, application, extension, active, mut roles, scopes, group)| {
+    (
+        select(&ORGS[..]),
+        select(&APPLICATIONS[..]),
+        any::<bool>(),
+        super::active(),
+        vec(role, 0..3),
+        ids(&SCOPES, 4),
+        group,
+    )
+        .prop_map(|(of, application, extension, active, mut roles, scopes, group)| {
             roles.sort();
             roles.dedup_by(|left, right| left.role == right.role);
             Object::Application(Arc::new(Application {
                 org: id(of),
                 id: id(application),
                 name: id(application),
-                kind: if extension { ApplicationType::Extension } else { ApplicationType::Application },
+                kind: if extension {
+                    ApplicationType::Extension
+                } else {
+                    ApplicationType::Application
+                },
                 active,
                 roles: Arc::new(roles),
                 inert_roles: Arc::default(),
@@ -213,22 +306,22 @@ fn application() -> impl Strategy<Value = Object> {
                 external: false,
                 meta: Meta::default(),
             }))
-        },
-    )
+        })
 }
 
 fn key() -> impl Strategy<Value = Object> {
-    (select(&ORGS[..]), select(&APPLICATIONS[..]), 0u8..3, prop::bool::weighted(0.3), bounds()).prop_map(|(of, application, number, revoked, bounds)| {
-        Object::Credential(Arc::new(Credential {
-            id: id(&format!("{of}-{application}-{number}")),
-            label: id("key"),
-            kind: CredentialKind::Application { org: id(of), application: id(application) },
-            secret: Secret::TokenHash([number; 32]),
-            revoked,
-            meta: Meta::default(),
-            bounds,
-        }))
-    })
+    (select(&ORGS[..]), select(&APPLICATIONS[..]), 0u8..3, prop::bool::weighted(0.3), bounds())
+        .prop_map(|(of, application, number, revoked, bounds)| {
+            Object::Credential(Arc::new(Credential {
+                id: id(&format!("{of}-{application}-{number}")),
+                label: id("key"),
+                kind: CredentialKind::Application { org: id(of), application: id(application) },
+                secret: Secret::TokenHash([number; 32]),
+                revoked,
+                meta: Meta::default(),
+                bounds,
+            }))
+        })
 }
 
 /// Any object that concerns users and applications.
@@ -296,16 +389,17 @@ pub fn platform() -> impl Strategy<Value = Object> {
     .into_iter()
     .map(scope)
     .collect();
-    let endpoint = |template: &str, method: &str, alone: Option<&str>, privileges: &[&str], by_type: bool| {
-        let shape = bailiwick_policy::path::template(template).unwrap();
-        PlatformEndpoint {
-            id: id(&format!("{method} {}", shape.canonical)),
-            template: shape.shown.into(),
-            endpoint_privilege: alone.map(id),
-            privileges: privileges.iter().map(|privilege| id(privilege)).collect(),
-            by_type,
-        }
-    };
+    let endpoint =
+        |template: &str, method: &str, alone: Option<&str>, privileges: &[&str], by_type: bool| {
+            let shape = bailiwick_policy::path::template(template).unwrap();
+            PlatformEndpoint {
+                id: id(&format!("{method} {}", shape.canonical)),
+                template: shape.shown.into(),
+                endpoint_privilege: alone.map(id),
+                privileges: privileges.iter().map(|privilege| id(privilege)).collect(),
+                by_type,
+            }
+        };
     let endpoints = vec![
         endpoint("/a", "POST", Some("endpoint.getSites"), &["advanced"], false),
         endpoint("/a/{id}", "GET", None, &["agent", "extensions"], true),
@@ -314,7 +408,10 @@ pub fn platform() -> impl Strategy<Value = Object> {
         endpoint("/{id}", "GET", None, &["agent", "gone"], false),
         endpoint("/{id}/b", "POST", None, &["extensions"], true),
     ];
-    let modules = MODULES[..5].iter().zip([31, 15, 7, 31, 3]).map(|(module, offered)| Module { id: id(module), offered: Actions::from_bits_truncate(offered) });
+    let modules = MODULES[..5].iter().zip([31, 15, 7, 31, 3]).map(|(module, offered)| Module {
+        id: id(module),
+        offered: Actions::from_bits_truncate(offered),
+    });
     let rest = (
         subsequence(scopes, 3..=6),
         subsequence(endpoints, 3..=6),
@@ -331,12 +428,25 @@ pub fn platform() -> impl Strategy<Value = Object> {
             text if text.starts_with("endpoint") => PrivilegeKind::Endpoint,
             _other => PrivilegeKind::Application,
         };
-        let role = |of: &str, rights: Vec<PrivilegeId>| PlatformRole { id: id(of), name: name(of), description: "".into(), rights, internal: of == "agent" };
+        let role = |of: &str, rights: Vec<PrivilegeId>| PlatformRole {
+            id: id(of),
+            name: name(of),
+            description: "".into(),
+            rights,
+            internal: of == "agent",
+        };
         Object::Platform(Arc::new(Platform {
             version,
             modules,
-            sets: vec![StandardSet { id: id("standard"), name: name("standard"), description: "".into(), grants }],
-            domains: ["sales", "stores"].map(|domain| Domain { id: id(domain), name: name(domain) }).into(),
+            sets: vec![StandardSet {
+                id: id("standard"),
+                name: name("standard"),
+                description: "".into(),
+                grants,
+            }],
+            domains: ["sales", "stores"]
+                .map(|domain| Domain { id: id(domain), name: name(domain) })
+                .into(),
             controls: vec![PlatformControl {
                 id: id("orders"),
                 name: name("orders"),
@@ -346,9 +456,19 @@ pub fn platform() -> impl Strategy<Value = Object> {
                 scopes: scopes.iter().take(2).map(|scope| scope.id.clone()).collect(),
             }],
             scopes,
-            default_scopes: vec![(Audience::Employee, defaults), (Audience::Customer, vec![id("sales.order_readOwn")])],
-            privileges: PRIVILEGES[..4].iter().map(|p| Privilege { id: id(p), description: "".into(), kind: kind(p) }).collect(),
-            roles: vec![role("advanced", rights), role("agent", vec![id("agent")]), role("extensions", vec![id("extensions")])],
+            default_scopes: vec![
+                (Audience::Employee, defaults),
+                (Audience::Customer, vec![id("sales.order_readOwn")]),
+            ],
+            privileges: PRIVILEGES[..4]
+                .iter()
+                .map(|p| Privilege { id: id(p), description: "".into(), kind: kind(p) })
+                .collect(),
+            roles: vec![
+                role("advanced", rights),
+                role("agent", vec![id("agent")]),
+                role("extensions", vec![id("extensions")]),
+            ],
             endpoints,
             ..Platform::default()
         }))
@@ -405,11 +525,32 @@ impl Inquiry {
 /// Users and applications that a state may have, and some unknown ones.
 pub fn people() -> Vec<String> {
     let users = USERS.iter().chain(&["nobody", ""]).map(|user| format!("user:{user}"));
-    users.chain(APPLICATIONS.iter().chain(&["nobody"]).map(|application| format!("application:{application}"))).collect()
+    users
+        .chain(
+            APPLICATIONS
+                .iter()
+                .chain(&["nobody"])
+                .map(|application| format!("application:{application}")),
+        )
+        .collect()
 }
 
 fn place_text() -> impl Strategy<Value = Option<String>> {
-    const ODD: [&str; 13] = ["", "org", "ORG ", "org:acme", "zone:", "zone:nowhere", "till:north-1", "store:nobody", "Zone:z1", "concept:c1x", "STORE:s", " Till:s/t1", "place"];
+    const ODD: [&str; 13] = [
+        "",
+        "org",
+        "ORG ",
+        "org:acme",
+        "zone:",
+        "zone:nowhere",
+        "till:north-1",
+        "store:nobody",
+        "Zone:z1",
+        "concept:c1x",
+        "STORE:s",
+        " Till:s/t1",
+        "place",
+    ];
     prop_oneof![
         4 => Just(None),
         3 => select(&STORES[..]).prop_map(|code| Some(format!("store:{code}"))),
@@ -421,7 +562,9 @@ fn place_text() -> impl Strategy<Value = Option<String>> {
 }
 
 fn other() -> impl Strategy<Value = Other> {
-    let entity = select(&[EntityAction::View, EntityAction::Read, EntityAction::Create, EntityAction::Manage][..]);
+    let entity = select(
+        &[EntityAction::View, EntityAction::Read, EntityAction::Create, EntityAction::Manage][..],
+    );
     prop_oneof![
         3 => (select(&MODULES[..]), action()).prop_map(|(module, action)| Other::Module(module, action)),
         3 => select(&SCOPES[..]).prop_map(|scope| Other::Scope(scope.to_owned())),
@@ -435,12 +578,37 @@ pub fn inquiry() -> impl Strategy<Value = Inquiry> {
     let subject = prop_oneof![6 => select(people()), 1 => select(subjects())];
     let query = prop_oneof![4 => Just(""), 1 => select(&["?type=extension", "?type=application", "?type=x", "?type=extension&type=extension"][..])];
     let path = prop_oneof![1 => super::path(), 2 => select(&["/a", "/a/b", "/a/widget", "/customers", "/customers/b", "/b", "/zz", "/zz/b", "/widget/b", "/a/%77idget"][..]).prop_map(str::to_owned)];
-    let call = (question(), subject, path, query).prop_map(|(call, subject, path, query)| Question { subject, path: format!("{path}{query}"), ..call });
-    let whom = || option::of(select(&["ann", "user:ann", "bob", "application:widget", "widget", "till-sync"][..]));
+    let call = (question(), subject, path, query).prop_map(|(call, subject, path, query)| {
+        Question { subject, path: format!("{path}{query}"), ..call }
+    });
+    let whom = || {
+        option::of(select(
+            &["ann", "user:ann", "bob", "application:widget", "widget", "till-sync"][..],
+        ))
+    };
     let body = option::weighted(0.3, select(&["extension", "application", "Extension"][..]));
-    (call, option::of(other()), place_text(), any::<bool>(), whom(), whom(), body, prop::bool::weighted(0.2)).prop_map(
-        |(call, other, place, instance, created_by, assigned_to, body_type, by_token)| Inquiry {
-            call, other, place, instance, created_by, assigned_to, body_type, by_token,
-        },
+    (
+        call,
+        option::of(other()),
+        place_text(),
+        any::<bool>(),
+        whom(),
+        whom(),
+        body,
+        prop::bool::weighted(0.2),
     )
+        .prop_map(
+            |(call, other, place, instance, created_by, assigned_to, body_type, by_token)| {
+                Inquiry {
+                    call,
+                    other,
+                    place,
+                    instance,
+                    created_by,
+                    assigned_to,
+                    body_type,
+                    by_token,
+                }
+            },
+        )
 }

@@ -1,7 +1,10 @@
 //! A year of a retailer in memory. After any lawful changes, an export creates the same org again. Undoing the changes
 //! in reverse order restores the first state.
 
-#![expect(clippy::indexing_slicing, reason = "a test that reaches beyond its own fixtures is to fail there")]
+#![expect(
+    clippy::indexing_slicing,
+    reason = "a test that reaches beyond its own fixtures is to fail there"
+)]
 
 #[path = "../support/files.rs"]
 mod files;
@@ -36,7 +39,15 @@ fn lived(seed: u64) -> (Year, Mirror, BTreeMap<String, usize>) {
         year.mirror.at(now);
         year.go_on();
         let command = &year.done.last().expect("something was done").row.command;
-        *kinds.entry(command.split(' ').take_while(|word| word.parse::<u64>().is_err()).collect::<Vec<_>>().join(" ")).or_default() += 1;
+        *kinds
+            .entry(
+                command
+                    .split(' ')
+                    .take_while(|word| word.parse::<u64>().is_err())
+                    .collect::<Vec<_>>()
+                    .join(" "),
+            )
+            .or_default() += 1;
     }
     // Break-glass of the last minutes ends.
     let now = year.mirror.now + 600_000;
@@ -48,8 +59,14 @@ fn lived(seed: u64) -> (Year, Mirror, BTreeMap<String, usize>) {
 fn made_anew(of: &Mirror) -> Mirror {
     let document = Document::of(&of.state.orgs[ORG]);
     let mut fresh = Mirror::new("year", of.now);
-    fresh.operate(Command::CreateOrg { org: org(), name: "Another".parse().expect("a name"), owner: "owner".parse().expect("an id"), owner_name: "Owner".parse().expect("a name") });
-    let changes = document.changes(&fresh.state, &fresh.state.orgs[ORG], true).expect("a good document");
+    fresh.operate(Command::CreateOrg {
+        org: org(),
+        name: "Another".parse().expect("a name"),
+        owner: "owner".parse().expect("an id"),
+        owner_name: "Owner".parse().expect("a name"),
+    });
+    let changes =
+        document.changes(&fresh.state, &fresh.state.orgs[ORG], true).expect("a good document");
     // In several entries, as the command line splits them.
     for batch in changes.chunks(100) {
         let executed = fresh.operate(Command::Apply { org: org(), changes: batch.to_vec() });
@@ -61,8 +78,18 @@ fn made_anew(of: &Mirror) -> Mirror {
 #[track_caller]
 fn same(a: &Mirror, b: &Mirror) {
     let (a, b) = (a.content(), b.content());
-    let differ: Vec<_> = a.iter().filter(|object| !b.contains(object)).chain(b.iter().filter(|object| !a.contains(object))).take(6).collect();
-    assert!(differ.is_empty() && a.len() == b.len(), "{} and {} objects, that differ: {differ:#?}", a.len(), b.len());
+    let differ: Vec<_> = a
+        .iter()
+        .filter(|object| !b.contains(object))
+        .chain(b.iter().filter(|object| !a.contains(object)))
+        .take(6)
+        .collect();
+    assert!(
+        differ.is_empty() && a.len() == b.len(),
+        "{} and {} objects, that differ: {differ:#?}",
+        a.len(),
+        b.len()
+    );
 }
 
 fn a_year(seed: u64) -> BTreeMap<String, usize> {
@@ -72,8 +99,14 @@ fn a_year(seed: u64) -> BTreeMap<String, usize> {
     for at in (0..year.done.len()).rev() {
         let Err(no) = year.undo(at) else { continue };
         let command = year.done[at].row.command.clone();
-        let excuse = year.excuse(at).unwrap_or_else(|| unreachable!("seed {seed}, change {at}, {command}: {no}"));
-        assert!(excuse.codes().contains(&no.code), "seed {seed}, {command}, {}: {no}", excuse.words());
+        let excuse = year
+            .excuse(at)
+            .unwrap_or_else(|| unreachable!("seed {seed}, change {at}, {command}: {no}"));
+        assert!(
+            excuse.codes().contains(&no.code),
+            "seed {seed}, {command}, {}: {no}",
+            excuse.words()
+        );
         *excused.entry(excuse).or_default() += 1;
     }
     same(&year.mirror, &before);
@@ -92,14 +125,66 @@ fn a_year_is_exported_and_applied_to_the_same_content_and_undone_to_where_it_beg
     }
     // Every kind of command must have occurred.
     let wanted = [
-        "allocate", "import allocations", "access-group create", "access-group edit", "access-group deactivate", "access-group reactivate",
-        "default", "apply", "suspend stores", "resume stores", "break-glass", "zone create", "zone edit", "concept create", "concept edit", "store edit", "import stores", "till create", "till edit",
-        "till move", "suspend", "resume", "endpoint edit", "import endpoints", "resource create", "user create", "user edit", "import users", "user sets",
-        "user roles", "user invite", "credential revoke", "user-group create", "user-group edit", "user-group members", "user-group controls",
-        "permission-set create", "permission-set edit", "access-control create", "access-control edit", "role create", "role edit", "scope create",
-        "entity create", "application register", "application edit", "application roles", "application rotate-key", "org settings", "org edit", "undo",
-        "zone remove", "concept remove", "endpoint remove", "permission-set remove", "access-control remove", "user-group remove", "role remove",
-        "scope remove", "entity remove",
+        "allocate",
+        "import allocations",
+        "access-group create",
+        "access-group edit",
+        "access-group deactivate",
+        "access-group reactivate",
+        "default",
+        "apply",
+        "suspend stores",
+        "resume stores",
+        "break-glass",
+        "zone create",
+        "zone edit",
+        "concept create",
+        "concept edit",
+        "store edit",
+        "import stores",
+        "till create",
+        "till edit",
+        "till move",
+        "suspend",
+        "resume",
+        "endpoint edit",
+        "import endpoints",
+        "resource create",
+        "user create",
+        "user edit",
+        "import users",
+        "user sets",
+        "user roles",
+        "user invite",
+        "credential revoke",
+        "user-group create",
+        "user-group edit",
+        "user-group members",
+        "user-group controls",
+        "permission-set create",
+        "permission-set edit",
+        "access-control create",
+        "access-control edit",
+        "role create",
+        "role edit",
+        "scope create",
+        "entity create",
+        "application register",
+        "application edit",
+        "application roles",
+        "application rotate-key",
+        "org settings",
+        "org edit",
+        "undo",
+        "zone remove",
+        "concept remove",
+        "endpoint remove",
+        "permission-set remove",
+        "access-control remove",
+        "user-group remove",
+        "role remove",
+        "scope remove",
+        "entity remove",
     ];
     let missing: Vec<&str> = wanted.into_iter().filter(|kind| !kinds.contains_key(*kind)).collect();
     assert!(missing.is_empty(), "never done: {missing:?}; done: {kinds:?}");
@@ -118,25 +203,47 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
     let mut dice = Dice::new(9);
     // Values come from other objects of the kind; descriptions are often alike.
     let mut others = files::exported(&year.mirror.state.orgs[ORG]);
-    others["resources"].as_object_mut().expect("resources").values_mut().for_each(|resource| *resource = "Of another org".into());
-    others["scopes"].as_object_mut().expect("scopes").values_mut().for_each(|scope| scope["description"] = "Of another org".into());
+    others["resources"]
+        .as_object_mut()
+        .expect("resources")
+        .values_mut()
+        .for_each(|resource| *resource = "Of another org".into());
+    others["scopes"]
+        .as_object_mut()
+        .expect("scopes")
+        .values_mut()
+        .for_each(|scope| scope["description"] = "Of another org".into());
     let (mut applied, mut equal) = (BTreeMap::<String, usize>::new(), 0);
     for _draw in 0..400 {
         let mut mirror = year.mirror.clone();
         let present = files::exported(&mirror.state.orgs[ORG]);
         let draw = [dice.below(1 << 20), dice.below(1 << 20), dice.below(1 << 20)];
         let Some(one) = files::OneField::drawn(&present, &others, draw) else { continue };
-        let changes = files::changes(&mirror.state, &mirror.state.orgs[ORG], &one.file(), false).expect("a good document");
+        let changes = files::changes(&mirror.state, &mirror.state.orgs[ORG], &one.file(), false)
+            .expect("a good document");
         if changes.is_empty() {
             equal += 1;
             assert_eq!(one.laid_over(&present), files::settled(&present), "{one:?}");
             continue;
         }
-        let Outcome::Committed { .. } = mirror.operate(Command::Apply { org: org(), changes }).outcome else { continue };
-        assert_eq!(files::settled(&files::exported(&mirror.state.orgs[ORG])), one.laid_over(&present), "{one:?}");
+        let Outcome::Committed { .. } =
+            mirror.operate(Command::Apply { org: org(), changes }).outcome
+        else {
+            continue;
+        };
+        assert_eq!(
+            files::settled(&files::exported(&mirror.state.orgs[ORG])),
+            one.laid_over(&present),
+            "{one:?}"
+        );
         *applied.entry(one.path[0].clone()).or_default() += 1;
     }
     let kinds = files::exported(&year.mirror.state.orgs[ORG]);
-    let missing: Vec<&String> = kinds.as_object().expect("sections").keys().filter(|kind| !applied.contains_key(*kind)).collect();
+    let missing: Vec<&String> = kinds
+        .as_object()
+        .expect("sections")
+        .keys()
+        .filter(|kind| !applied.contains_key(*kind))
+        .collect();
     assert!(missing.is_empty() && equal > 0, "never applied: {missing:?}; applied: {applied:?}");
 }

@@ -157,9 +157,9 @@ pub enum OutcomeReply {
 
 /// A command as it travels.
 pub fn encode_command(command: &Command) -> Result<ByteBuf, ApiError> {
-    rmp_serde::to_vec_named(command)
-        .map(ByteBuf::from)
-        .map_err(|error| ApiError::new(ApiError::BAD_REQUEST, format!("the command can't be encoded: {error}")))
+    rmp_serde::to_vec_named(command).map(ByteBuf::from).map_err(|error| {
+        ApiError::new(ApiError::BAD_REQUEST, format!("the command can't be encoded: {error}"))
+    })
 }
 
 /// Levels of lists and structures that a command may have, one within the other. A command can hold a command, and changes
@@ -178,9 +178,13 @@ pub fn decode_command(bytes: &[u8]) -> Result<Command, ApiError> {
         (Ok(command), None) => Ok(command),
         (Ok::<Command, _>(_), Some(field)) => Err(ApiError::new(
             ApiError::BAD_REQUEST,
-            format!("this node doesn't know field `{field}` of the command: ask a newer node, or use an older client"),
+            format!(
+                "this node doesn't know field `{field}` of the command: ask a newer node, or use an older client"
+            ),
         )),
-        (Err(error), _) => Err(ApiError::new(ApiError::BAD_REQUEST, format!("the command can't be read: {error}"))),
+        (Err(error), _) => {
+            Err(ApiError::new(ApiError::BAD_REQUEST, format!("the command can't be read: {error}")))
+        }
     }
 }
 
@@ -189,13 +193,19 @@ mod tests {
     use std::sync::Arc;
 
     use bailiwick_policy::ids::Tick;
-    use bailiwick_policy::object::{Audience, ControlGrant, Membership, Meta, Object, User, UserGroup, UserMore, UserType};
+    use bailiwick_policy::object::{
+        Audience, ControlGrant, Membership, Meta, Object, User, UserGroup, UserMore, UserType,
+    };
     use bailiwick_policy::place::{Bounds, Place};
 
     use super::*;
 
     fn proposed(command: Command) -> Command {
-        Command::Propose { org: "acme".parse().expect("a code"), command: Box::new(command), lasts_ms: None }
+        Command::Propose {
+            org: "acme".parse().expect("a code"),
+            command: Box::new(command),
+            lasts_ms: None,
+        }
     }
 
     /// The deepest that a command honestly gets: a document proposed, with assignments at places and for a time.
@@ -204,7 +214,11 @@ mod tests {
         let org = || "acme".parse().expect("a code");
         let bounds = Bounds { not_before: Some(Tick(1)), not_after: Some(Tick(2)) };
         let places = vec![Place::Store("north-7".parse().expect("a code"))];
-        let control = ControlGrant { control: "orders".parse().expect("an id"), places: places.clone(), bounds };
+        let control = ControlGrant {
+            control: "orders".parse().expect("an id"),
+            places: places.clone(),
+            bounds,
+        };
         let group = UserGroup {
             org: org(),
             id: "pickers".parse().expect("an id"),
@@ -214,7 +228,11 @@ mod tests {
             controls: Arc::new(vec![control]),
             meta: Meta::default(),
         };
-        let more = UserMore { places, groups: vec![Membership { group: group.id.clone(), bounds }], ..UserMore::default() };
+        let more = UserMore {
+            places,
+            groups: vec![Membership { group: group.id.clone(), bounds }],
+            ..UserMore::default()
+        };
         let user = User {
             org: org(),
             id: "ann".parse().expect("an id"),
@@ -225,7 +243,9 @@ mod tests {
             more: Some(Arc::new(more)),
         };
         let objects = [Object::UserGroup(Arc::new(group)), Object::User(Arc::new(user))];
-        let changes = objects.map(|object| Change { before: Some(object.clone()), after: Some(object) }).to_vec();
+        let changes = objects
+            .map(|object| Change { before: Some(object.clone()), after: Some(object) })
+            .to_vec();
         let command = proposed(Command::Apply { org: org(), changes });
         let bytes = encode_command(&command).expect("it encodes");
         assert_eq!(decode_command(&bytes), Ok(command));

@@ -31,7 +31,11 @@ pub struct CheckRequest {
     pub context: CheckContext,
     /// Commands, encoded, that are taken as done by the asker: the answer is the one that there would be then. Only an
     /// explanation takes them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "bounded::<PREVIEW_COMMANDS_MAX, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "bounded::<PREVIEW_COMMANDS_MAX, _, _>"
+    )]
     pub given: Vec<ByteBuf>,
     /// Whether it is a test of the policy. Nobody makes the call, so nodes record neither a use nor a denial.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -127,7 +131,11 @@ pub struct CheckManyRequest {
     #[serde(default)]
     pub at: At,
     /// What the asker knows beside: nothing at all, or of each check in their order.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "bounded::<CHECKS_MAX, _, _>")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "bounded::<CHECKS_MAX, _, _>"
+    )]
     pub contexts: Vec<CheckContext>,
 }
 
@@ -183,12 +191,26 @@ mod tests {
             ..CheckReply::default()
         };
         assert!(reply("permit", &[]).permits_fully());
-        for other in [reply("permit", &["mask"]), reply("deny", &[]), reply("indeterminate", &[]), CheckReply::default()] {
+        for other in [
+            reply("permit", &["mask"]),
+            reply("deny", &[]),
+            reply("indeterminate", &[]),
+            CheckReply::default(),
+        ] {
             assert!(!other.permits_fully(), "{other:?}");
         }
-        let answers = ["permit", "permit", "deny", "indeterminate"].map(|decision| (decision.to_owned(), String::new())).to_vec();
-        let many = CheckManyReply { answers, obligations: vec![(1, vec!["mask".to_owned()])], ..CheckManyReply::default() };
-        assert_eq!([0, 1, 2, 3, 4].map(|place| many.permits_fully(place)), [true, false, false, false, false]);
+        let answers = ["permit", "permit", "deny", "indeterminate"]
+            .map(|decision| (decision.to_owned(), String::new()))
+            .to_vec();
+        let many = CheckManyReply {
+            answers,
+            obligations: vec![(1, vec!["mask".to_owned()])],
+            ..CheckManyReply::default()
+        };
+        assert_eq!(
+            [0, 1, 2, 3, 4].map(|place| many.permits_fully(place)),
+            [true, false, false, false, false]
+        );
     }
 
     #[test]
@@ -199,8 +221,16 @@ mod tests {
             contexts: Vec<[(); 0]>,
             at: At,
         }
-        let sent = |contexts| Sent { checks: Vec::new(), contexts: vec![[]; contexts], at: At::Linearizable };
-        for (given, kept) in [(CHECKS_MAX, CHECKS_MAX), (CHECKS_MAX + 1, CHECKS_MAX + 1), (8_000_000, CHECKS_MAX + 1)] {
+        let sent = |contexts| Sent {
+            checks: Vec::new(),
+            contexts: vec![[]; contexts],
+            at: At::Linearizable,
+        };
+        for (given, kept) in [
+            (CHECKS_MAX, CHECKS_MAX),
+            (CHECKS_MAX + 1, CHECKS_MAX + 1),
+            (8_000_000, CHECKS_MAX + 1),
+        ] {
             let read: CheckManyRequest = decode(&encode(&sent(given)).unwrap()).unwrap();
             assert_eq!((read.contexts.len(), read.at), (kept, At::Linearizable), "{given}");
         }
@@ -216,11 +246,21 @@ mod tests {
             resource: String,
             at: At,
         }
-        let older = Older { org: None, subject: "till:s/t".into(), action: "GET".into(), resource: "/v2/x".into(), at: At::Local };
+        let older = Older {
+            org: None,
+            subject: "till:s/t".into(),
+            action: "GET".into(),
+            resource: "/v2/x".into(),
+            at: At::Local,
+        };
         let read: CheckRequest = decode(&encode(&older).unwrap()).unwrap();
         assert!(read.context.is_blank());
         assert_eq!(encode(&read).unwrap(), encode(&older).unwrap());
-        let context = CheckContext { place: Some("zone:North".into()), instance: true, ..CheckContext::default() };
+        let context = CheckContext {
+            place: Some("zone:North".into()),
+            instance: true,
+            ..CheckContext::default()
+        };
         let newer = CheckRequest { context, ..read };
         assert_eq!(decode::<CheckRequest>(&encode(&newer).unwrap()).unwrap(), newer);
         assert_eq!(decode::<Older>(&encode(&newer).unwrap()).unwrap(), older);

@@ -85,9 +85,16 @@ mod tests {
             grant: &'static str,
             times: u64,
         }
-        let row: UsageRow = decode(&encode(&Newer { kind: "owner", grant: "user `ann` as owner", times: 7 }).unwrap()).unwrap();
+        let row: UsageRow = decode(
+            &encode(&Newer { kind: "owner", grant: "user `ann` as owner", times: 7 }).unwrap(),
+        )
+        .unwrap();
         assert_eq!((row.kind.as_str(), row.first, row.last), ("owner", None, None));
-        let request = UsageRequest { of: Some("user:bob".into()), unused_days: Some(30), ..UsageRequest::default() };
+        let request = UsageRequest {
+            of: Some("user:bob".into()),
+            unused_days: Some(30),
+            ..UsageRequest::default()
+        };
         assert_eq!(decode::<UsageRequest>(&encode(&request).unwrap()).unwrap(), request);
     }
 }

@@ -18,7 +18,10 @@ async fn a_certificate_lets_in_and_names_its_bearer() {
     let door = open_callers(&pki, Limits::default()).await;
     let (alice, fingerprint) = pki.operator("alice");
     let connected = call_door(&door, &pki.ca(), Some(&alice), toy()).await.unwrap();
-    assert_eq!((connected.hello.node, connected.hello.cluster.as_str(), connected.hello.protocol), (1, "demo", 1));
+    assert_eq!(
+        (connected.hello.node, connected.hello.cluster.as_str(), connected.hello.protocol),
+        (1, "demo", 1)
+    );
     let client = client(connected);
     assert_eq!(client.echo(soon(), "hello".into()).await.unwrap(), "hello");
     assert!(client.who(soon()).await.unwrap().contains(&hex(&fingerprint)));
@@ -29,7 +32,9 @@ async fn a_token_lets_in_and_only_its_hash_is_known() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits::default()).await;
     let token = Token::generate();
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(Some(token.clone()))).await.unwrap());
+    let client = client(
+        call_door(&door, &pki.ca(), None, toy().with_token(Some(token.clone()))).await.unwrap(),
+    );
     let who = client.who(soon()).await.unwrap();
     assert!(who.contains(&hex(&token.hash())) && !who.contains(token.reveal()), "{who}");
 }
@@ -39,7 +44,9 @@ async fn who_proves_nothing_is_refused_and_told_so() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits::default()).await;
     match call_door(&door, &pki.ca(), None, toy()).await {
-        Err(ConnectError::Refused { refusal, .. }) => assert_eq!(refusal.code, RefusalCode::CREDENTIAL),
+        Err(ConnectError::Refused { refusal, .. }) => {
+            assert_eq!(refusal.code, RefusalCode::CREDENTIAL)
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -56,19 +63,32 @@ async fn a_certificate_that_has_expired_or_is_of_another_authority_is_not_believ
     }
     // The client doesn't trust a node of another authority either.
     match call_door(&door, &other.ca(), None, toy().with_token(token())).await {
-        Err(ConnectError::Tls { cause, .. }) => assert!(cause.contains("UnknownIssuer") || cause.contains("BadSignature"), "{cause}"),
+        Err(ConnectError::Tls { cause, .. }) => {
+            assert!(cause.contains("UnknownIssuer") || cause.contains("BadSignature"), "{cause}")
+        }
         other => panic!("{other:?}"),
     }
-    within("only failures are counted", until("failures", || door.stats.failed_total.load(std::sync::atomic::Ordering::Relaxed) == 3)).await;
+    within(
+        "only failures are counted",
+        until("failures", || {
+            door.stats.failed_total.load(std::sync::atomic::Ordering::Relaxed) == 3
+        }),
+    )
+    .await;
 }
 
 #[tokio::test]
 async fn an_unknown_service_is_refused_with_those_there_are() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits::default()).await;
-    match call_door(&door, &pki.ca(), None, ClientHello::new("tod", "test").with_token(token())).await {
+    match call_door(&door, &pki.ca(), None, ClientHello::new("tod", "test").with_token(token()))
+        .await
+    {
         Err(ConnectError::Refused { refusal, .. }) => {
-            assert_eq!((refusal.code, refusal.services), (RefusalCode::SERVICE, vec!["toy".to_owned(), "game".to_owned()]));
+            assert_eq!(
+                (refusal.code, refusal.services),
+                (RefusalCode::SERVICE, vec!["toy".to_owned(), "game".to_owned()])
+            );
         }
         other => panic!("{other:?}"),
     }
@@ -80,7 +100,9 @@ async fn a_newer_client_is_told_to_wait_for_the_node() {
     let door = open_callers(&pki, Limits::default()).await;
     let hello = ClientHello { protocol_min: 2, protocol_max: 7, ..toy() };
     match call_door(&door, &pki.ca(), None, hello.with_token(token())).await {
-        Err(ConnectError::Refused { refusal, .. }) => assert!(refusal.message.ends_with("upgrade the node"), "{refusal}"),
+        Err(ConnectError::Refused { refusal, .. }) => {
+            assert!(refusal.message.ends_with("upgrade the node"), "{refusal}")
+        }
         other => panic!("{other:?}"),
     }
 }

@@ -35,7 +35,8 @@ async fn one_connection_too_many_is_told_to_try_another_node() {
 async fn requests_above_the_limit_wait_at_the_client_and_all_are_answered() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits { in_flight_max: 4, ..Limits::default() }).await;
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     let answers = join_all((0..100).map(|n| {
         let client = client.clone();
         async move {
@@ -55,7 +56,10 @@ async fn a_client_that_ignores_the_limit_is_refused_and_those_under_way_are_answ
     let greedy = ToyClient::new(tarpc::client::Config::default(), connected.transport()).spawn();
     let all = join_all((0..50).map(|_| greedy.wait(soon(), 2_000)));
     let answers = within("all are answered", all).await;
-    let refused = answers.iter().filter(|answer| matches!(answer, Err(tarpc::client::RpcError::Server(_)))).count();
+    let refused = answers
+        .iter()
+        .filter(|answer| matches!(answer, Err(tarpc::client::RpcError::Server(_))))
+        .count();
     let served = answers.iter().filter(|answer| answer.is_ok()).count();
     assert_eq!((served, refused), (8, 42));
     assert_eq!(greedy.echo(soon(), "still here".into()).await.unwrap(), "still here");
@@ -65,7 +69,8 @@ async fn a_client_that_ignores_the_limit_is_refused_and_those_under_way_are_answ
 async fn a_long_request_does_not_hold_up_the_others() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits { in_flight_max: 2, ..Limits::default() }).await;
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     let long = tokio::spawn({
         let client = client.clone();
         async move { client.wait(soon(), 60_000).await }
@@ -83,7 +88,8 @@ async fn a_long_request_does_not_hold_up_the_others() {
 async fn a_deadline_ends_the_handler() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits { in_flight_max: 1, ..Limits::default() }).await;
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     let late = client.wait(context_within(Duration::from_millis(50)), 60_000).await;
     assert!(matches!(late, Err(tarpc::client::RpcError::DeadlineExceeded)), "{late:?}");
     assert_eq!(client.echo(soon(), "next".into()).await.unwrap(), "next");
@@ -93,7 +99,8 @@ async fn a_deadline_ends_the_handler() {
 async fn a_door_that_closes_answers_what_is_under_way_and_lets_nobody_in() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits::default()).await;
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     client.echo(soon(), "in".into()).await.unwrap();
     let under_way = tokio::spawn({
         let client = client.clone();
@@ -110,8 +117,10 @@ async fn a_door_that_closes_answers_what_is_under_way_and_lets_nobody_in() {
 #[tokio::test]
 async fn a_stop_waits_for_nobody_beyond_its_grace() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits { grace: Duration::from_millis(100), ..Limits::default() }).await;
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let door =
+        open_callers(&pki, Limits { grace: Duration::from_millis(100), ..Limits::default() }).await;
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     client.echo(soon(), "in".into()).await.unwrap();
     let stuck = tokio::spawn(async move { client.wait(soon(), 60_000).await });
     until("it stands", || door.stats.connections.load(Ordering::Relaxed) == 1).await;
@@ -123,8 +132,10 @@ async fn a_stop_waits_for_nobody_beyond_its_grace() {
 #[tokio::test]
 async fn a_connection_on_which_nothing_moves_is_given_up() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits { idle_max: Duration::from_secs(1), ..Limits::default() }).await;
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let door =
+        open_callers(&pki, Limits { idle_max: Duration::from_secs(1), ..Limits::default() }).await;
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     for _ in 0..5 {
         client.wait(soon(), 250).await.unwrap();
     }

@@ -10,7 +10,8 @@ use bailiwick_rpc::tls::{NodeFiles, PeerTls, caller_client_config};
 use crate::toy::*;
 
 async fn call(door: &Open, from: &PeerTls, addressed: u64) -> Result<Connected, ConnectError> {
-    connect(&Tcp, &door.addr, from.client_config(), from.server_name(addressed).unwrap(), &toy()).await
+    connect(&Tcp, &door.addr, from.client_config(), from.server_name(addressed).unwrap(), &toy())
+        .await
 }
 
 #[tokio::test]
@@ -26,7 +27,9 @@ async fn a_node_that_is_not_the_one_addressed_is_not_believed() {
     let pki = Pki::new("demo");
     let door = open_peers(pki.peer_tls(1)).await;
     match call(&door, &pki.peer_tls(3), 2).await {
-        Err(ConnectError::Tls { cause, .. }) => assert!(cause.contains("n2.demo.bailiwick.internal"), "{cause}"),
+        Err(ConnectError::Tls { cause, .. }) => {
+            assert!(cause.contains("n2.demo.bailiwick.internal"), "{cause}")
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -37,7 +40,11 @@ async fn an_authority_that_signs_for_two_clusters_does_not_join_them() {
     // afterwards.
     let (ours, theirs) = (Pki::new("demo"), Pki::new("else"));
     let both = ours.folder.join("both.pem");
-    std::fs::write(&both, format!("{}{}", ours.authority.certificate_pem(), theirs.authority.certificate_pem())).unwrap();
+    std::fs::write(
+        &both,
+        format!("{}{}", ours.authority.certificate_pem(), theirs.authority.certificate_pem()),
+    )
+    .unwrap();
     let files = NodeFiles { ca: both.clone(), ..ours.node(1) };
     let door = open_peers(Arc::new(PeerTls::load(&files, "demo", 1).unwrap())).await;
     let stranger = theirs.node(3).own;
@@ -58,11 +65,23 @@ async fn an_operator_is_no_node_and_nobody_comes_without_a_certificate() {
     let door = open_peers(pki.peer_tls(1)).await;
     let name = || pki.peer_tls(2).server_name(1).unwrap();
     let (alice, _) = pki.operator("alice");
-    match connect(&Tcp, &door.addr, caller_client_config(&pki.ca(), Some(&alice)).unwrap(), name(), &toy()).await {
-        Err(ConnectError::Refused { refusal, .. }) => assert!(refusal.message.contains("names no node"), "{refusal}"),
+    match connect(
+        &Tcp,
+        &door.addr,
+        caller_client_config(&pki.ca(), Some(&alice)).unwrap(),
+        name(),
+        &toy(),
+    )
+    .await
+    {
+        Err(ConnectError::Refused { refusal, .. }) => {
+            assert!(refusal.message.contains("names no node"), "{refusal}")
+        }
         other => panic!("{other:?}"),
     }
-    match connect(&Tcp, &door.addr, caller_client_config(&pki.ca(), None).unwrap(), name(), &toy()).await {
+    match connect(&Tcp, &door.addr, caller_client_config(&pki.ca(), None).unwrap(), name(), &toy())
+        .await
+    {
         Err(ConnectError::Tls { .. }) => {}
         other => panic!("{other:?}"),
     }
@@ -72,6 +91,11 @@ async fn an_operator_is_no_node_and_nobody_comes_without_a_certificate() {
 async fn a_nodes_own_certificate_must_be_its_own() {
     let pki = Pki::new("demo");
     let told = PeerTls::load(&pki.node(3), "demo", 2).unwrap_err().to_string();
-    assert!(told.contains("it names `n3.demo.bailiwick.internal`, this node is `n2.demo.bailiwick.internal`"), "{told}");
+    assert!(
+        told.contains(
+            "it names `n3.demo.bailiwick.internal`, this node is `n2.demo.bailiwick.internal`"
+        ),
+        "{told}"
+    );
     assert!(PeerTls::load(&pki.node(3), "else", 3).is_err());
 }

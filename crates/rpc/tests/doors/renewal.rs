@@ -41,15 +41,29 @@ async fn both_doors_and_calls_to_other_nodes_take_the_new_certificate() {
 
     // Another authority takes over: the files change under the same names.
     let new = other.node(1);
-    for (from, to) in [(&new.ca, &files.ca), (&new.own.certificate, &files.own.certificate), (&new.own.key, &files.own.key)] {
+    for (from, to) in [
+        (&new.ca, &files.ca),
+        (&new.own.certificate, &files.own.certificate),
+        (&new.own.key, &files.own.key),
+    ] {
         fs::copy(from, to).unwrap();
     }
     assert!(tls.renew().unwrap());
     call_door(&callers, &other.ca(), None, toy()).await.unwrap();
     let second = other.peer_tls(2);
-    connect(&Tcp, &peers.addr, second.client_config(), second.server_name(1).unwrap(), &toy()).await.unwrap();
+    connect(&Tcp, &peers.addr, second.client_config(), second.server_name(1).unwrap(), &toy())
+        .await
+        .unwrap();
     let door_of_second = open_peers(second.clone()).await;
-    connect(&Tcp, &door_of_second.addr, tls.peers().client_config(), second.server_name(2).unwrap(), &toy()).await.unwrap();
+    connect(
+        &Tcp,
+        &door_of_second.addr,
+        tls.peers().client_config(),
+        second.server_name(2).unwrap(),
+        &toy(),
+    )
+    .await
+    .unwrap();
     assert_eq!(before.echo(soon(), "still here".into()).await.unwrap(), "still here");
     assert_eq!(tls.callers().server_config().send_tls13_tickets, 0);
 }
@@ -94,7 +108,10 @@ async fn a_link_that_is_turned_to_another_folder_counts() {
     }
     let (link, turned) = (pki.folder.join("now"), pki.folder.join("next"));
     std::os::unix::fs::symlink("first", &link).unwrap();
-    let own = bailiwick_rpc::tls::KeyFiles { certificate: link.join("tls.pem"), key: link.join("tls.key") };
+    let own = bailiwick_rpc::tls::KeyFiles {
+        certificate: link.join("tls.pem"),
+        key: link.join("tls.key"),
+    };
     let tls = load(&NodeFiles { ca: pki.ca(), own });
     assert!(tls.expiry().notice(now).is_some_and(|told| told.contains("ends in ")));
     std::os::unix::fs::symlink("second", &turned).unwrap();

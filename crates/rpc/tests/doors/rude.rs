@@ -76,7 +76,11 @@ struct SentDuration {
 }
 
 fn request<T>(id: u64, message: T) -> Sent<T> {
-    Sent::Request { context: SentContext { deadline: SentDuration { secs: u64::MAX, nanos: u32::MAX } }, id, message }
+    Sent::Request {
+        context: SentContext { deadline: SentDuration { secs: u64::MAX, nanos: u32::MAX } },
+        id,
+        message,
+    }
 }
 
 #[derive(Serialize)]
@@ -128,13 +132,20 @@ async fn a_frame_too_large_ends_its_connection_only() {
 async fn messages_too_large_fail_their_own_calls_either_way() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits::default()).await;
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     let sent = client.measure(soon(), vec![0; FRAME_BYTES_MAX + 1].into()).await.unwrap_err();
     assert!(format!("{sent:?}").contains("TooLarge"), "{sent:?}");
     let answered = client.sized(soon(), FRAME_BYTES_MAX).await.unwrap_err();
     assert!(format!("{answered:?}").contains("at most 8388608"), "{answered:?}");
-    assert_eq!(client.sized(soon(), FRAME_BYTES_MAX - 1000).await.unwrap().len(), FRAME_BYTES_MAX - 1000);
-    assert_eq!(client.measure(soon(), vec![0; FRAME_BYTES_MAX - 1000].into()).await.unwrap(), FRAME_BYTES_MAX - 1000);
+    assert_eq!(
+        client.sized(soon(), FRAME_BYTES_MAX - 1000).await.unwrap().len(),
+        FRAME_BYTES_MAX - 1000
+    );
+    assert_eq!(
+        client.measure(soon(), vec![0; FRAME_BYTES_MAX - 1000].into()).await.unwrap(),
+        FRAME_BYTES_MAX - 1000
+    );
 }
 
 #[tokio::test]
@@ -150,7 +161,8 @@ async fn answers_that_nobody_reads_have_so_much_room_together() {
         let length = within("an answer", io.read_u32()).await.unwrap();
         unread.push((io, length));
     }
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     let refused = client.sized(soon(), BYTES).await.unwrap_err();
     assert!(format!("{refused:?}").contains("take all the room"), "{refused:?}");
     assert_eq!(client.sized(soon(), 1_000).await.unwrap().len(), 1_000);
@@ -170,7 +182,8 @@ async fn many_answers_on_one_connection_have_no_more_room_than_a_few_large_ones(
     for id in 0..REQUESTS {
         send(&mut greedy, &pack(&request(id, Method::Sized { bytes: BYTES }))).await;
     }
-    let client = client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client =
+        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     within("all room is taken", async { while client.sized(soon(), BYTES).await.is_ok() {} }).await;
     for _ in 0..REQUESTS {
         receive(&mut greedy).await.unwrap();
@@ -182,7 +195,11 @@ async fn many_answers_on_one_connection_have_no_more_room_than_a_few_large_ones(
 async fn a_request_that_was_held_back_has_less_time_left() {
     let pki = Pki::new("demo");
     let door = open_callers(&pki, Limits::default()).await;
-    let client = client(call_door(&door, &pki.ca(), None, ClientHello::new("game", "test").with_token(token())).await.unwrap());
+    let client = client(
+        call_door(&door, &pki.ca(), None, ClientHello::new("game", "test").with_token(token()))
+            .await
+            .unwrap(),
+    );
     for _ in 0..2 {
         let left = client.time_left(context_within(PATIENCE)).await.unwrap();
         assert!(left <= PATIENCE - PAUSE && !left.is_zero(), "{left:?}");
@@ -197,7 +214,8 @@ async fn a_garbage_preface_is_told_what_is_wanted() {
     for garbage in [b"GET / HTTP/1.1".to_vec(), vec![], vec![0xc1], pack(&stranger)] {
         let mut io = raw(&pki, &door).await;
         send(&mut io, &garbage).await;
-        match rmp_serde::from_slice(&within("an answer", receive(&mut io)).await.unwrap()).unwrap() {
+        match rmp_serde::from_slice(&within("an answer", receive(&mut io)).await.unwrap()).unwrap()
+        {
             ServerHello::Refused(refusal) => assert_eq!(refusal.code, RefusalCode::PREFACE),
             ServerHello::Accepted(hello) => panic!("{hello:?}"),
         }
@@ -207,7 +225,9 @@ async fn a_garbage_preface_is_told_what_is_wanted() {
     io.write_u32(PREFACE_BYTES_MAX as u32 + 1).await.unwrap();
     io.flush().await.unwrap();
     match rmp_serde::from_slice(&within("an answer", receive(&mut io)).await.unwrap()).unwrap() {
-        ServerHello::Refused(refusal) => assert!(refusal.message.contains("65537 bytes"), "{refusal}"),
+        ServerHello::Refused(refusal) => {
+            assert!(refusal.message.contains("65537 bytes"), "{refusal}")
+        }
         ServerHello::Accepted(hello) => panic!("{hello:?}"),
     }
     someone_polite_is_served(&pki, &door).await;
@@ -234,7 +254,11 @@ async fn a_handshake_or_a_preface_has_its_time_and_no_more() {
     let pki = Pki::new("demo");
     // The polite one must keep to it too, on a busy machine as well.
     let short = Duration::from_secs(1);
-    let door = open_callers(&pki, Limits { handshake_timeout: short, preface_timeout: short, ..Limits::default() }).await;
+    let door = open_callers(
+        &pki,
+        Limits { handshake_timeout: short, preface_timeout: short, ..Limits::default() },
+    )
+    .await;
     let mut silent = TcpStream::connect(&door.addr).await.unwrap();
     assert_eq!(within("cut off", silent.read(&mut [0; 1])).await.unwrap(), 0);
     let mut mute = raw(&pki, &door).await;

@@ -14,7 +14,9 @@ use bailiwick_rpc::identity::{CallerIdentity, PeerIdentity};
 use bailiwick_rpc::net::{Net, Tcp};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler, Limits, NodeName, Stats, serve_connections};
-use bailiwick_rpc::tls::{CallerTls, KeyFiles, NodeFiles, PeerTls, ServerTls, caller_client_config, server_name_of};
+use bailiwick_rpc::tls::{
+    CallerTls, KeyFiles, NodeFiles, PeerTls, ServerTls, caller_client_config, server_name_of,
+};
 use bailiwick_rpc::token::Token;
 use bailiwick_rpc::transport::{MessageMemory, Pacer};
 use futures::future::BoxFuture;
@@ -96,7 +98,11 @@ impl<I: Debug + Send + Sync + 'static> Handler<I> for ToyHandler<I> {
     }
     fn serve(&self, mut connection: Connection<I>, (): ()) -> BoxFuture<'static, ()> {
         let pacer = (connection.hello.service == "game").then(|| Arc::new(Slow) as Arc<dyn Pacer>);
-        connection.memory = Some(MessageMemory { rooms: vec![self.room.clone()], reader: Handle::current(), pacer });
+        connection.memory = Some(MessageMemory {
+            rooms: vec![self.room.clone()],
+            reader: Handle::current(),
+            pacer,
+        });
         let server = ToyServer(format!("{:?}", connection.who));
         Box::pin(connection.run(server.serve()))
     }
@@ -112,7 +118,8 @@ impl Pki {
     pub fn new(cluster: &str) -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let folder = std::env::temp_dir().join(format!("bailiwick-doors-{}-{number}", std::process::id()));
+        let folder =
+            std::env::temp_dir().join(format!("bailiwick-doors-{}-{number}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let authority = Authority::create(cluster).unwrap();
         authority.write(&folder).unwrap();
@@ -145,7 +152,10 @@ impl Pki {
     pub fn expired_operator(&self) -> KeyFiles {
         let day = Duration::from_secs(24 * 3600);
         let now = SystemTime::now();
-        self.keep(&self.authority.issue_operator_for("late", (now - 2 * day, now - day)).unwrap(), "late")
+        self.keep(
+            &self.authority.issue_operator_for("late", (now - 2 * day, now - day)).unwrap(),
+            "late",
+        )
     }
 }
 
@@ -163,13 +173,26 @@ pub struct Open {
     pub task: JoinHandle<()>,
 }
 
-pub async fn open<T: ServerTls>(tls: Arc<T>, limits: Limits, admit: fn(&T::Identity) -> Result<(), Refusal>) -> Open {
+pub async fn open<T: ServerTls>(
+    tls: Arc<T>,
+    limits: Limits,
+    admit: fn(&T::Identity) -> Result<(), Refusal>,
+) -> Open {
     let listener = Tcp.bind("127.0.0.1:0").await.unwrap();
     let addr = listener.local_addr().unwrap();
     let (stats, stop) = (Arc::new(Stats::default()), CancellationToken::new());
-    let us = NodeName { node: 1, cluster: "demo".into(), version: "0".into(), folder: String::new() };
+    let us =
+        NodeName { node: 1, cluster: "demo".into(), version: "0".into(), folder: String::new() };
     let handler = Arc::new(ToyHandler { admit, room: Arc::new(Semaphore::new(LARGE_KIB_MAX)) });
-    let task = tokio::spawn(serve_connections(listener, tls, limits, us, handler, stats.clone(), stop.clone()));
+    let task = tokio::spawn(serve_connections(
+        listener,
+        tls,
+        limits,
+        us,
+        handler,
+        stats.clone(),
+        stop.clone(),
+    ));
     Open { addr, stats, stop, task }
 }
 
@@ -189,7 +212,12 @@ pub async fn open_peers(tls: Arc<PeerTls>) -> Open {
     open(tls, Limits::default(), |_: &PeerIdentity| Ok(())).await
 }
 
-pub async fn call_door(open: &Open, ca: &std::path::Path, own: Option<&KeyFiles>, hello: ClientHello) -> Result<Connected, ConnectError> {
+pub async fn call_door(
+    open: &Open,
+    ca: &std::path::Path,
+    own: Option<&KeyFiles>,
+    hello: ClientHello,
+) -> Result<Connected, ConnectError> {
     let tls = caller_client_config(ca, own).unwrap();
     connect(&Tcp, &open.addr, tls, server_name_of(&open.addr).unwrap(), &hello).await
 }

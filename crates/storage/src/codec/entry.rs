@@ -67,7 +67,9 @@ pub fn decode_entry(bytes: &[u8]) -> Result<Entry, Fault> {
     let payload = match record.body {
         ReadBody::Blank => EntryPayload::Blank,
         ReadBody::Envelope(bytes) => EntryPayload::Normal(Payload(Bytes::from(bytes.into_vec()))),
-        ReadBody::Membership(membership) => EntryPayload::Membership(membership.into_membership(PLACE)?),
+        ReadBody::Membership(membership) => {
+            EntryPayload::Membership(membership.into_membership(PLACE)?)
+        }
     };
     Ok(Entry { log_id: record.id.into(), payload })
 }

@@ -71,7 +71,13 @@ mod tests {
     fn an_unknown_version_halts_the_node() {
         let mut bytes = encode_envelope(&sample::envelope(1)).bytes().to_vec();
         bytes[1] = 2;
-        assert_eq!(decode_envelope(&Payload::from_bytes(bytes.into())).unwrap_err().kind, FaultKind::Newer);
-        assert_eq!(decode_envelope(&Payload::from_bytes(Bytes::new())).unwrap_err().kind, FaultKind::Corrupt);
+        assert_eq!(
+            decode_envelope(&Payload::from_bytes(bytes.into())).unwrap_err().kind,
+            FaultKind::Newer
+        );
+        assert_eq!(
+            decode_envelope(&Payload::from_bytes(Bytes::new())).unwrap_err().kind,
+            FaultKind::Corrupt
+        );
     }
 }

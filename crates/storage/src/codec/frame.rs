@@ -19,21 +19,41 @@ pub(crate) fn wrap(version: u16, payload: &[u8]) -> Vec<u8> {
 }
 
 /// Takes the payload out of a frame whose version is at most `newest`. `place` names the key family in a fault.
-pub(crate) fn unwrap<'a>(place: &str, newest: u16, bytes: &'a [u8]) -> Result<(u16, &'a [u8]), Fault> {
-    let Some((&[format, v0, v1, c0, c1, c2, c3], payload)) = bytes.split_first_chunk::<HEAD_BYTES>() else {
-        return Err(Fault::corrupt(place, format_args!("{} bytes are too few for a frame", bytes.len())));
+pub(crate) fn unwrap<'a>(
+    place: &str,
+    newest: u16,
+    bytes: &'a [u8],
+) -> Result<(u16, &'a [u8]), Fault> {
+    let Some((&[format, v0, v1, c0, c1, c2, c3], payload)) =
+        bytes.split_first_chunk::<HEAD_BYTES>()
+    else {
+        return Err(Fault::corrupt(
+            place,
+            format_args!("{} bytes are too few for a frame", bytes.len()),
+        ));
     };
     let version = u16::from_be_bytes([v0, v1]);
     let stored = u32::from_be_bytes([c0, c1, c2, c3]);
     let found = checksum(format, version, payload);
     if stored != found {
-        return Err(Fault::corrupt(place, format_args!("checksum {found:08x} where {stored:08x} was written")));
+        return Err(Fault::corrupt(
+            place,
+            format_args!("checksum {found:08x} where {stored:08x} was written"),
+        ));
     }
     if format != FORMAT {
-        return Err(Fault::new(FaultKind::Newer, place, format_args!("format {format} where {FORMAT} is known")));
+        return Err(Fault::new(
+            FaultKind::Newer,
+            place,
+            format_args!("format {format} where {FORMAT} is known"),
+        ));
     }
     if version == 0 || version > newest {
-        return Err(Fault::new(FaultKind::Newer, place, format_args!("version {version} where 1 to {newest} are known")));
+        return Err(Fault::new(
+            FaultKind::Newer,
+            place,
+            format_args!("version {version} where 1 to {newest} are known"),
+        ));
     }
     Ok((version, payload))
 }

@@ -7,6 +7,6 @@ pub(crate) mod frame;
 pub(crate) mod record;
 pub(crate) mod strict;
 
-pub use entry::{decode_entry, encode_entry};
 pub(crate) use entry::judge_entry;
+pub use entry::{decode_entry, encode_entry};
 pub use envelope::{ENVELOPE_VERSION, decode_envelope, encode_envelope};

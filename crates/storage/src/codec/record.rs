@@ -23,7 +23,10 @@ impl From<LogId> for LogIdRecord {
 
 impl From<LogIdRecord> for LogId {
     fn from(record: LogIdRecord) -> Self {
-        Self { leader_id: LeaderId { term: record.term, node_id: record.node }, index: record.index }
+        Self {
+            leader_id: LeaderId { term: record.term, node_id: record.node },
+            index: record.index,
+        }
     }
 }
 
@@ -43,7 +46,10 @@ impl From<Vote> for VoteRecord {
 
 impl From<VoteRecord> for Vote {
     fn from(record: VoteRecord) -> Self {
-        Self { leader_id: LeaderId { term: record.term, node_id: record.node }, committed: record.committed }
+        Self {
+            leader_id: LeaderId { term: record.term, node_id: record.node },
+            committed: record.committed,
+        }
     }
 }
 
@@ -70,15 +76,21 @@ impl From<&Membership> for MembershipRecord {
             peer: node.peer.clone(),
             client: node.client.clone(),
         };
-        Self { voters: membership.get_joint_config().clone(), nodes: membership.nodes().map(node).collect() }
+        Self {
+            voters: membership.get_joint_config().clone(),
+            nodes: membership.nodes().map(node).collect(),
+        }
     }
 }
 
 impl MembershipRecord {
     /// What Raft makes of it; a voter without an address is a fault.
     pub(crate) fn into_membership(self, place: &str) -> Result<Membership, Fault> {
-        let nodes: BTreeMap<u64, PeerNode> =
-            self.nodes.into_iter().map(|n| (n.id, PeerNode { peer: n.peer, client: n.client })).collect();
+        let nodes: BTreeMap<u64, PeerNode> = self
+            .nodes
+            .into_iter()
+            .map(|n| (n.id, PeerNode { peer: n.peer, client: n.client }))
+            .collect();
         Membership::new(self.voters, nodes).map_err(|e| Fault::corrupt(place, e))
     }
 }
@@ -102,6 +114,9 @@ impl From<&StoredMembership> for StoredMembershipRecord {
 impl StoredMembershipRecord {
     /// What Raft makes of it.
     pub(crate) fn into_stored(self, place: &str) -> Result<StoredMembership, Fault> {
-        Ok(StoredMembership::new(self.log_id.map(LogId::from), self.membership.into_membership(place)?))
+        Ok(StoredMembership::new(
+            self.log_id.map(LogId::from),
+            self.membership.into_membership(place)?,
+        ))
     }
 }

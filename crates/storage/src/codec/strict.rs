@@ -8,7 +8,8 @@ use crate::fault::{Fault, FaultKind};
 
 /// Named fields: for the log and for metadata, where versions differ and room doesn't matter.
 pub(crate) fn to_named<T: Serialize>(value: &T) -> Vec<u8> {
-    rmp_serde::to_vec_named(value).expect("plain values without maps of unknown length always encode")
+    rmp_serde::to_vec_named(value)
+        .expect("plain values without maps of unknown length always encode")
 }
 
 /// Positions: for rows in bulk.
@@ -25,11 +26,18 @@ pub(crate) fn from_slice<T: DeserializeOwned>(place: &str, bytes: &[u8]) -> Resu
     })
     .map_err(|e| Fault::corrupt(place, e))?;
     if let Some(field) = ignored {
-        return Err(Fault::new(FaultKind::Newer, place, format_args!("field `{field}` is unknown here")));
+        return Err(Fault::new(
+            FaultKind::Newer,
+            place,
+            format_args!("field `{field}` is unknown here"),
+        ));
     }
     let read = decoder.position();
     if read != bytes.len() as u64 {
-        return Err(Fault::corrupt(place, format_args!("{} bytes where {read} were expected", bytes.len())));
+        return Err(Fault::corrupt(
+            place,
+            format_args!("{} bytes where {read} were expected", bytes.len()),
+        ));
     }
     Ok(value)
 }
@@ -64,7 +72,10 @@ mod tests {
     #[test]
     fn what_was_written_is_read_under_both_layouts() {
         let value = Now { kept: 7, inner: vec![Inner::One { a: 1 }] };
-        assert_eq!(from_slice::<Now>("here", &to_named(&value)), Ok(Now { kept: 7, inner: vec![Inner::One { a: 1 }] }));
+        assert_eq!(
+            from_slice::<Now>("here", &to_named(&value)),
+            Ok(Now { kept: 7, inner: vec![Inner::One { a: 1 }] })
+        );
         assert_eq!(from_slice::<Now>("here", &to_positional(&value)), Ok(value));
     }
 

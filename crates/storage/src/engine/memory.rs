@@ -32,7 +32,11 @@ impl MemoryEngine {
     /// What is left after the loss of power at this moment, as an engine of its own.
     pub fn after_power_loss(&self) -> Self {
         let inner = self.inner();
-        Self(Mutex::new(Inner { live: inner.durable.clone(), durable: inner.durable.clone(), ..Inner::default() }))
+        Self(Mutex::new(Inner {
+            live: inner.durable.clone(),
+            durable: inner.durable.clone(),
+            ..Inner::default()
+        }))
     }
 
     /// The next write or flush fails with this, having written nothing.
@@ -94,7 +98,8 @@ fn apply(rows: &mut Rows, batch: Batch) {
             },
             Op::Delete(space, key) => drop(rows.remove(&(space, key))),
             Op::DeleteRange(space, from, to) => {
-                let gone: Vec<_> = range(rows, space, &from, &to).map(|(key, _)| key.clone()).collect();
+                let gone: Vec<_> =
+                    range(rows, space, &from, &to).map(|(key, _)| key.clone()).collect();
                 for key in gone {
                     rows.remove(&key);
                 }
@@ -123,11 +128,20 @@ impl Engine for MemoryEngine {
         Ok(self.inner().live.get(&(space, key.to_vec())).cloned())
     }
 
-    fn scan(&self, space: Space, from: &[u8], to: &[u8], order: Order, visit: Visitor<'_>) -> Result<(), Fault> {
+    fn scan(
+        &self,
+        space: Space,
+        from: &[u8],
+        to: &[u8],
+        order: Order,
+        visit: Visitor<'_>,
+    ) -> Result<(), Fault> {
         // Copied out, so that a visitor may call the engine again.
         let mut rows: Vec<(Vec<u8>, Vec<u8>)> = {
             let inner = self.inner();
-            range(&inner.live, space, from, to).map(|((_, key), value)| (key.clone(), value.clone())).collect()
+            range(&inner.live, space, from, to)
+                .map(|((_, key), value)| (key.clone(), value.clone()))
+                .collect()
         };
         if order == Order::Down {
             rows.reverse();

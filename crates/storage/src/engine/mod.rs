@@ -29,7 +29,13 @@ impl Database {
     pub fn spaces(self) -> &'static [Space] {
         match self {
             Self::Raft => &[Space::Log, Space::Marks],
-            Self::State => &[Space::Objects, Space::Audit, Space::AuditIndex, Space::Requests, Space::Watermark],
+            Self::State => &[
+                Space::Objects,
+                Space::Audit,
+                Space::AuditIndex,
+                Space::Requests,
+                Space::Watermark,
+            ],
             Self::Usage => &[Space::Usage],
         }
     }
@@ -146,7 +152,14 @@ pub trait Engine: Send + Sync + 'static {
     /// One value.
     fn get(&self, space: Space, key: &[u8]) -> Result<Option<Vec<u8>>, Fault>;
     /// Rows from `from` up to, not including, `to`.
-    fn scan(&self, space: Space, from: &[u8], to: &[u8], order: Order, visit: Visitor<'_>) -> Result<(), Fault>;
+    fn scan(
+        &self,
+        space: Space,
+        from: &[u8],
+        to: &[u8],
+        order: Order,
+        visit: Visitor<'_>,
+    ) -> Result<(), Fault>;
     /// Writes a batch.
     fn write(&self, batch: Batch, sync: bool) -> Result<(), Fault>;
     /// Makes everything written so far survive the loss of power.

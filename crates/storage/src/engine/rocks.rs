@@ -82,7 +82,11 @@ impl RocksEngine {
             Database::State | Database::Usage => DBRecoveryMode::PointInTime,
         };
         match Self::open_in(path, which, new, mode) {
-            Err(fault) if which == Database::Raft && fault.kind == FaultKind::Corrupt && write_ahead::is_only_torn(path).unwrap_or(false) => {
+            Err(fault)
+                if which == Database::Raft
+                    && fault.kind == FaultKind::Corrupt
+                    && write_ahead::is_only_torn(path).unwrap_or(false) =>
+            {
                 tracing::warn!(path = %path.display(), "a loss of power has torn the last write, which was confirmed to nobody: it is left out");
                 Self::open_in(path, which, new, DBRecoveryMode::PointInTime)
             }
@@ -90,7 +94,12 @@ impl RocksEngine {
         }
     }
 
-    fn open_in(path: &Path, which: Database, new: bool, mode: DBRecoveryMode) -> Result<Self, Fault> {
+    fn open_in(
+        path: &Path,
+        which: Database,
+        new: bool,
+        mode: DBRecoveryMode,
+    ) -> Result<Self, Fault> {
         let mut options = Options::default();
         options.create_if_missing(new);
         options.create_missing_column_families(new);
@@ -111,15 +120,20 @@ impl RocksEngine {
             ColumnFamilyDescriptor::new(space.name(), family)
         });
         let default = ColumnFamilyDescriptor::new("default", Options::default());
-        let db = DB::open_cf_descriptors(&options, path, families.chain([default])).map_err(|e| fault(path, &e))?;
+        let db = DB::open_cf_descriptors(&options, path, families.chain([default]))
+            .map_err(|e| fault(path, &e))?;
         let folder = Folder { path: path.to_owned(), retired: AtomicBool::new(false) };
         Ok(Self { db, folder })
     }
 
     fn family(&self, space: Space) -> Result<&ColumnFamily, Fault> {
-        self.db
-            .cf_handle(space.name())
-            .ok_or_else(|| Fault::new(FaultKind::Missing, self.place(), format_args!("no key space `{}`", space.name())))
+        self.db.cf_handle(space.name()).ok_or_else(|| {
+            Fault::new(
+                FaultKind::Missing,
+                self.place(),
+                format_args!("no key space `{}`", space.name()),
+            )
+        })
     }
 
     fn fault(&self, error: &rocksdb::Error) -> Fault {
@@ -152,7 +166,14 @@ impl Engine for RocksEngine {
         self.db.get_cf(self.family(space)?, key).map_err(|e| self.fault(&e))
     }
 
-    fn scan(&self, space: Space, from: &[u8], to: &[u8], order: Order, visit: Visitor<'_>) -> Result<(), Fault> {
+    fn scan(
+        &self,
+        space: Space,
+        from: &[u8],
+        to: &[u8],
+        order: Order,
+        visit: Visitor<'_>,
+    ) -> Result<(), Fault> {
         if from >= to {
             return Ok(());
         }
@@ -178,7 +199,9 @@ impl Engine for RocksEngine {
             match op {
                 Op::Put(space, key, value) => write.put_cf(self.family(*space)?, key, value),
                 Op::Delete(space, key) => write.delete_cf(self.family(*space)?, key),
-                Op::DeleteRange(space, from, to) => write.delete_range_cf(self.family(*space)?, from, to),
+                Op::DeleteRange(space, from, to) => {
+                    write.delete_range_cf(self.family(*space)?, from, to)
+                }
             }
         }
         let mut options = WriteOptions::default();
@@ -230,7 +253,8 @@ mod tests {
         // The keys that are there after sectors around a place are lost, or bits flipped, in a copy.
         let after = |at: f64, value: fn(u8) -> u8| {
             let copy = tempfile::tempdir().unwrap();
-            for file in std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path()) {
+            for file in std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path())
+            {
                 let mut bytes = std::fs::read(&file).unwrap();
                 if file.extension().is_some_and(|end| end == "log") && !bytes.is_empty() {
                     let from = (bytes.len() as f64 * at) as usize / 4_096 * 4_096;
@@ -243,7 +267,11 @@ mod tests {
         };
         assert_eq!(after(0.5, |byte| byte), Ok([true, true, true]));
         assert_eq!(after(0.9, |_| 0), Ok([true, true, false]), "torn");
-        assert_eq!(after(0.9, |byte| byte ^ 1), Err(FaultKind::Corrupt), "rotten, and it may have been confirmed");
+        assert_eq!(
+            after(0.9, |byte| byte ^ 1),
+            Err(FaultKind::Corrupt),
+            "rotten, and it may have been confirmed"
+        );
         assert_eq!(after(0.5, |_| 0), Err(FaultKind::Corrupt), "another batch follows");
     }
 
@@ -252,9 +280,15 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         drop(RocksEngine::create(folder.path(), Database::Raft).unwrap());
         let files = std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path());
-        let options = files.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("OPTIONS-")).max().unwrap();
+        let options = files
+            .filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("OPTIONS-"))
+            .max()
+            .unwrap();
         let told = std::fs::read_to_string(options).unwrap();
-        for option in [format!("keep_log_file_num={INFO_LOGS_KEPT}\n"), format!("max_log_file_size={INFO_LOG_BYTES_MAX}\n")] {
+        for option in [
+            format!("keep_log_file_num={INFO_LOGS_KEPT}\n"),
+            format!("max_log_file_size={INFO_LOG_BYTES_MAX}\n"),
+        ] {
             assert!(told.contains(&option), "no {option} in {told}");
         }
     }

@@ -20,8 +20,11 @@ fn record(log: &[u8], at: usize) -> Option<usize> {
     let &[c0, c1, c2, c3, l0, l1, kind] = log.get(at..)?.first_chunk()?;
     let length = HEADER + usize::from(u16::from_le_bytes([l0, l1]));
     // RocksDB masks checksums, since they may be of data with checksums.
-    let sum = crc32c::crc32c(log.get(at + HEADER - 1..at + length)?).rotate_right(15).wrapping_add(0xa282_ead8);
-    (kind != 0 && at % BLOCK + length <= BLOCK && sum == u32::from_le_bytes([c0, c1, c2, c3])).then_some(length)
+    let sum = crc32c::crc32c(log.get(at + HEADER - 1..at + length)?)
+        .rotate_right(15)
+        .wrapping_add(0xa282_ead8);
+    (kind != 0 && at % BLOCK + length <= BLOCK && sum == u32::from_le_bytes([c0, c1, c2, c3]))
+        .then_some(length)
 }
 
 /// Where the whole records end, from the first on.
@@ -43,17 +46,25 @@ fn whole(log: &[u8]) -> usize {
 /// Whether a log ends with a torn batch: some of its sectors never reached the disk and read as zeros, and no other batch follows.
 fn is_torn(log: &[u8]) -> bool {
     let end = whole(log);
-    let is_blank = |from: usize, to: usize| to >= from + HEADER && log.get(from..to).is_some_and(|bytes| bytes.iter().all(|byte| *byte == 0));
+    let is_blank = |from: usize, to: usize| {
+        to >= from + HEADER
+            && log.get(from..to).is_some_and(|bytes| bytes.iter().all(|byte| *byte == 0))
+    };
     let first = end.next_multiple_of(SECTOR);
-    let is_missing = is_blank(end, first) || (first..log.len()).step_by(SECTOR).any(|at| is_blank(at, at + SECTOR));
-    let begins = |at: usize| log.get(at + HEADER - 1).is_some_and(|kind| BEGINS.contains(kind)) && record(log, at).is_some();
+    let is_missing = is_blank(end, first)
+        || (first..log.len()).step_by(SECTOR).any(|at| is_blank(at, at + SECTOR));
+    let begins = |at: usize| {
+        log.get(at + HEADER - 1).is_some_and(|kind| BEGINS.contains(kind))
+            && record(log, at).is_some()
+    };
     is_missing && !(end + 1..log.len()).any(begins)
 }
 
 /// Whether nothing is wrong with the write-ahead logs in a folder, but for the last batch, which is torn. No write that waits for the disk
 /// was confirmed then.
 pub(super) fn is_only_torn(folder: &Path) -> io::Result<bool> {
-    let mut logs: Vec<PathBuf> = std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
+    let mut logs: Vec<PathBuf> =
+        std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
     // Their names are numbers of the same length; RocksDB's own log is `LOG`.
     logs.retain(|path| path.extension().is_some_and(|end| end == "log"));
     logs.sort();

@@ -34,7 +34,8 @@ pub(crate) fn key(revision: Revision) -> [u8; 8] {
 
 /// The revision of a key.
 pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
-    let bytes = key.try_into().map_err(|_length| Fault::corrupt(PLACE, "a key is not a revision"))?;
+    let bytes =
+        key.try_into().map_err(|_length| Fault::corrupt(PLACE, "a key is not a revision"))?;
     Ok(Revision(u64::from_be_bytes(bytes)))
 }
 
@@ -53,7 +54,10 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Chained, Fault> {
     let (_version, head, body) = open(value)?;
     let row: AuditRow = strict::from_slice(PLACE, body)?;
     if self::key(row.revision) != key {
-        return Err(Fault::corrupt(PLACE, format_args!("row {} lies under another revision", row.revision)));
+        return Err(Fault::corrupt(
+            PLACE,
+            format_args!("row {} lies under another revision", row.revision),
+        ));
     }
     Ok(Chained { head, row, value: value.to_vec() })
 }

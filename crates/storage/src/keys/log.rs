@@ -17,7 +17,9 @@ pub(crate) fn value(entry: &Entry) -> Vec<u8> {
 /// The index of a row whose checksum is right. What the entry says isn't looked at.
 pub(crate) fn judge(key: &[u8], value: &[u8]) -> Result<u64, Fault> {
     codec::judge_entry(value)?;
-    let index = key.try_into().map_err(|_length| Fault::corrupt("log entry", format_args!("a key has {} bytes", key.len())))?;
+    let index = key.try_into().map_err(|_length| {
+        Fault::corrupt("log entry", format_args!("a key has {} bytes", key.len()))
+    })?;
     Ok(u64::from_be_bytes(index))
 }
 
@@ -25,7 +27,10 @@ pub(crate) fn judge(key: &[u8], value: &[u8]) -> Result<u64, Fault> {
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Entry, Fault> {
     let entry = codec::decode_entry(value)?;
     if key != self::key(entry.log_id.index) {
-        return Err(Fault::corrupt("log entry", format_args!("entry {} lies under another index", entry.log_id.index)));
+        return Err(Fault::corrupt(
+            "log entry",
+            format_args!("entry {} lies under another index", entry.log_id.index),
+        ));
     }
     Ok(entry)
 }

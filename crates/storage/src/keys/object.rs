@@ -52,7 +52,9 @@ pub(crate) fn key(id: &ObjectId) -> Vec<u8> {
         ObjectId::Group(org, id) => join(GROUP, &[org.as_str(), id.as_str()]),
         ObjectId::User(org, id) => join(USER, &[org.as_str(), id.as_str()]),
         ObjectId::Store(org, code) => join(STORE, &[org.as_str(), code.as_str()]),
-        ObjectId::Till(org, store, code) => join(TILL, &[org.as_str(), store.as_str(), code.as_str()]),
+        ObjectId::Till(org, store, code) => {
+            join(TILL, &[org.as_str(), store.as_str(), code.as_str()])
+        }
         ObjectId::Credential(id) => join(CREDENTIAL, &[id.as_str()]),
         ObjectId::Retired(org, what) => join(RETIRED, &[org.as_str(), what]),
         ObjectId::Scope(org, id) => join(SCOPE, &[org.as_str(), id.as_str()]),
@@ -148,7 +150,10 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Object, Fault> {
         unknown => return Err(Fault::corrupt(PLACE, format_args!("kind {unknown} is unknown"))),
     };
     if self::key(&object.id()) != key {
-        return Err(Fault::corrupt(PLACE, format_args!("`{}` lies under another key", object.id())));
+        return Err(Fault::corrupt(
+            PLACE,
+            format_args!("`{}` lies under another key", object.id()),
+        ));
     }
     Ok(object)
 }
@@ -190,7 +195,9 @@ mod tests {
         for kind in [ZONE, CONCEPT, RESOURCE, ENDPOINT, GROUP, USER, STORE, TILL] {
             assert!(org < &keys[at(kind)]);
         }
-        for object in sample::later_objects().iter().filter(|object| object.id().org().is_some_and(|org| object.id() != ObjectId::Org(org.clone()))) {
+        for object in sample::later_objects().iter().filter(|object| {
+            object.id().org().is_some_and(|org| object.id() != ObjectId::Org(org.clone()))
+        }) {
             assert!(*org < key(&object.id()), "{}", object.id());
         }
         assert!(keys[at(STORE)] < keys[at(TILL)]);
@@ -202,16 +209,23 @@ mod tests {
         for object in sample::objects().iter().chain(&sample::later_objects()) {
             lived.put(object);
         }
-        let mut rows: Vec<_> = lived.objects().map(|object| (key(&object.id()), value(&object))).collect();
+        let mut rows: Vec<_> =
+            lived.objects().map(|object| (key(&object.id()), value(&object))).collect();
         rows.sort();
         let mut read = State::default();
         for (key, value) in &rows {
             read.put(&decode(key, value).unwrap());
         }
         assert_eq!(format!("{read:#?}"), format!("{lived:#?}"));
-        assert_eq!((read.clock, read.platform.version, read.moments.len()), (Tick(1_700_000_000_900), 7, 9));
+        assert_eq!(
+            (read.clock, read.platform.version, read.moments.len()),
+            (Tick(1_700_000_000_900), 7, 9)
+        );
         let org = read.orgs.get("acme").unwrap();
-        assert!(read.valid_keys_of(org.applications.get("erp").unwrap()).next().is_some(), "the key came before its application");
+        assert!(
+            read.valid_keys_of(org.applications.get("erp").unwrap()).next().is_some(),
+            "the key came before its application"
+        );
     }
 
     proptest! {

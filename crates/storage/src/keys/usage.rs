@@ -28,13 +28,22 @@ pub(crate) fn value(mark: UsageMark) -> Vec<u8> {
 
 /// The org, the grant and the mark of a row.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<(String, String, UsageMark), Fault> {
-    let text = std::str::from_utf8(key).map_err(|why| Fault::corrupt(PLACE, format_args!("a key is no text: {why}")))?;
-    let (org, grant) = text.split_once('\0').ok_or_else(|| Fault::corrupt(PLACE, "a key has no zero between org and grant"))?;
+    let text = std::str::from_utf8(key)
+        .map_err(|why| Fault::corrupt(PLACE, format_args!("a key is no text: {why}")))?;
+    let (org, grant) = text
+        .split_once('\0')
+        .ok_or_else(|| Fault::corrupt(PLACE, "a key has no zero between org and grant"))?;
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let [a, b, c, d, e, f, g, h] = payload else { return Err(length(payload, 8)) };
-    let mark = UsageMark { first: u32::from_be_bytes([*a, *b, *c, *d]), last: u32::from_be_bytes([*e, *f, *g, *h]) };
+    let mark = UsageMark {
+        first: u32::from_be_bytes([*a, *b, *c, *d]),
+        last: u32::from_be_bytes([*e, *f, *g, *h]),
+    };
     if mark.first > mark.last {
-        return Err(Fault::corrupt(PLACE, format_args!("a grant was used first at {} and last at {}", mark.first, mark.last)));
+        return Err(Fault::corrupt(
+            PLACE,
+            format_args!("a grant was used first at {} and last at {}", mark.first, mark.last),
+        ));
     }
     Ok((org.to_owned(), grant.to_owned(), mark))
 }
@@ -47,7 +56,9 @@ pub(crate) fn window(window: UsageWindow) -> Vec<u8> {
 /// The window of its value.
 pub(crate) fn decode_window(value: &[u8]) -> Result<UsageWindow, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
-    let halves = payload.split_first_chunk::<8>().and_then(|(since, rest)| Some((since, <[u8; 8]>::try_from(rest).ok()?)));
+    let halves = payload
+        .split_first_chunk::<8>()
+        .and_then(|(since, rest)| Some((since, <[u8; 8]>::try_from(rest).ok()?)));
     let (since, missed) = halves.ok_or_else(|| length(payload, 16))?;
     Ok(UsageWindow { since: Tick(u64::from_be_bytes(*since)), missed: u64::from_be_bytes(missed) })
 }
@@ -80,8 +91,14 @@ mod tests {
     fn nonsense_is_damage() {
         let mark = UsageMark { first: 5, last: 9 };
         assert!(decode(b"acme", &value(mark)).is_err(), "no zero");
-        assert!(decode(&key("acme", "07\tbob"), &value(UsageMark { first: 9, last: 5 })).is_err(), "last before first");
-        assert!(decode(&key("acme", "07\tbob"), &window(UsageWindow::default())).is_err(), "another length");
+        assert!(
+            decode(&key("acme", "07\tbob"), &value(UsageMark { first: 9, last: 5 })).is_err(),
+            "last before first"
+        );
+        assert!(
+            decode(&key("acme", "07\tbob"), &window(UsageWindow::default())).is_err(),
+            "another length"
+        );
         assert!(decode_window(&value(mark)).is_err());
     }
 }

@@ -13,8 +13,8 @@ use bailiwick_policy::plan::RULES;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use tokio::sync::oneshot;
 
-pub(crate) use shared::LogShared;
 use shared::Found;
+pub(crate) use shared::LogShared;
 use writer::{Done, Request, Writer};
 
 use crate::engine::{Database, Engine, Order, Space, Visit};
@@ -60,14 +60,18 @@ pub(crate) fn found<E: Engine>(engine: &E) -> Result<(), Fault> {
 
 /// Tells what a newer version wrote from what is damaged: both can't be read.
 pub(crate) fn perhaps_newer<E: Engine>(engine: &E, fault: Fault) -> Fault {
-    let is_newer = fault.kind == FaultKind::Corrupt && rules(engine).is_ok_and(|written| written > RULES);
+    let is_newer =
+        fault.kind == FaultKind::Corrupt && rules(engine).is_ok_and(|written| written > RULES);
     Fault { kind: if is_newer { FaultKind::Newer } else { fault.kind }, ..fault }
 }
 
 /// Returns the rules by which the commands of a log were applied.
 fn rules<E: Engine>(engine: &E) -> Result<u32, Fault> {
     let place = format!("{} mark `rules`", engine.place());
-    let written = engine.get(Space::Marks, keys::rules::KEY)?.map(|value| keys::rules::decode(&place, &value)).transpose()?;
+    let written = engine
+        .get(Space::Marks, keys::rules::KEY)?
+        .map(|value| keys::rules::decode(&place, &value))
+        .transpose()?;
     Ok(written.unwrap_or(keys::rules::FIRST))
 }
 
@@ -82,7 +86,8 @@ pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Resu
     let mut left = 0u64;
     let from = applied.map_or(0, |id| id.index.saturating_add(1));
     engine.scan(Space::Log, &keys::log::key(from), keys::END, Order::Up, &mut |key, value| {
-        left += u64::from(matches!(keys::log::decode(key, value)?.payload, EntryPayload::Normal(_)));
+        left +=
+            u64::from(matches!(keys::log::decode(key, value)?.payload, EntryPayload::Normal(_)));
         Ok(Visit::On)
     })?;
     if left > 0 {
@@ -105,14 +110,20 @@ pub(crate) fn load<E: Engine>(engine: &E) -> Result<LogShared, Fault> {
     };
     let committed = mark(keys::mark::COMMITTED, "committed")?;
     let purged = mark(keys::mark::PURGED, "purged")?;
-    let vote = engine.get(Space::Marks, keys::vote::KEY)?.map(|value| keys::vote::decode(&value)).transpose();
-    let vote = vote.map_err(|fault| Fault { place: format!("{} vote", engine.place()), ..fault })?;
+    let vote = engine
+        .get(Space::Marks, keys::vote::KEY)?
+        .map(|value| keys::vote::decode(&value))
+        .transpose();
+    let vote =
+        vote.map_err(|fault| Fault { place: format!("{} vote", engine.place()), ..fault })?;
     let shared = LogShared::new(vote, committed, purged);
     let here = |fault| Fault { place: format!("{} log", engine.place()), ..fault };
     engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Up, &mut |key, value| {
         let index = keys::log::judge(key, value).map_err(here)?;
         // Mark and deletion of a purge are one batch, so an entry below the mark is a fault like a hole.
-        shared.load(index, value.len() as u64).map_err(|cause| here(Fault::corrupt("log", cause)))?;
+        shared
+            .load(index, value.len() as u64)
+            .map_err(|cause| here(Fault::corrupt("log", cause)))?;
         Ok(Visit::On)
     })?;
     engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Down, &mut |key, value| {
@@ -129,7 +140,7 @@ impl<E: Engine> LogStore<E> {
         engine: Arc<E>,
         shared: LogShared,
         marks: Arc<Marks>,
-            health: Health,
+        health: Health,
         driver: Driver,
     ) -> Result<(Self, LogHandle<E>), Fault> {
         debug_assert_eq!(Database::Raft.spaces(), &[Space::Log, Space::Marks]);
@@ -171,7 +182,11 @@ impl<E: Engine> LogStore<E> {
     async fn append_entries(&self, entries: Vec<Entry>, done: Done) -> Result<(), Fault> {
         self.core.health.check()?;
         self.wait_for_jump().await?;
-        let Some(seq) = self.core.shared.append(&entries).map_err(|cause| Fault::new(FaultKind::Misuse, "log", cause))?
+        let Some(seq) = self
+            .core
+            .shared
+            .append(&entries)
+            .map_err(|cause| Fault::new(FaultKind::Misuse, "log", cause))?
         else {
             done(Ok(()));
             return Ok(());
@@ -199,18 +214,31 @@ impl<E: Engine> Core<E> {
         }
         let mut entries = Vec::new();
         let mut next = from;
-        self.engine.scan(Space::Log, &keys::log::key(from), &keys::log::key(disk_to), Order::Up, &mut |key, value| {
-            let entry = keys::log::decode(key, value)?;
-            // Entries may have been purged while this was read, at the beginning only.
-            if entry.log_id.index != next && !(entries.is_empty() && entry.log_id.index > next) {
-                return Err(Fault::corrupt("log", format_args!("entry {next} is missing before {}", entry.log_id.index)));
-            }
-            next = entry.log_id.index + 1;
-            entries.push(entry);
-            Ok(Visit::On)
-        })?;
+        self.engine.scan(
+            Space::Log,
+            &keys::log::key(from),
+            &keys::log::key(disk_to),
+            Order::Up,
+            &mut |key, value| {
+                let entry = keys::log::decode(key, value)?;
+                // Entries may have been purged while this was read, at the beginning only.
+                if entry.log_id.index != next && !(entries.is_empty() && entry.log_id.index > next)
+                {
+                    return Err(Fault::corrupt(
+                        "log",
+                        format_args!("entry {next} is missing before {}", entry.log_id.index),
+                    ));
+                }
+                next = entry.log_id.index + 1;
+                entries.push(entry);
+                Ok(Visit::On)
+            },
+        )?;
         if next != disk_to && self.shared.first() < disk_to {
-            return Err(Fault::corrupt("log", format_args!("entry {next} is missing before {disk_to}")));
+            return Err(Fault::corrupt(
+                "log",
+                format_args!("entry {next} is missing before {disk_to}"),
+            ));
         }
         entries.append(&mut tail);
         Ok(entries)
@@ -222,7 +250,10 @@ impl<C: Types, E: Engine> RaftLogReader<C> for LogReader<E> {
         &mut self,
         range: RB,
     ) -> Result<Vec<Entry>, io::Error> {
-        self.core.entries(range).inspect_err(|fault| self.core.health.fail(fault)).map_err(io::Error::from)
+        self.core
+            .entries(range)
+            .inspect_err(|fault| self.core.health.fail(fault))
+            .map_err(io::Error::from)
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -230,10 +261,17 @@ impl<C: Types, E: Engine> RaftLogReader<C> for LogReader<E> {
     }
 
     /// At most some entries and some bytes at a time: an append between peers is limited in bytes.
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
+    async fn limited_get_log_entries(
+        &mut self,
+        start: u64,
+        end: u64,
+    ) -> Result<Vec<Entry>, io::Error> {
         let mut end = end.min(start.saturating_add(READ_ENTRIES_MAX));
         end = self.core.shared.limit(start, end, READ_BYTES_MAX);
-        self.core.entries(start..end).inspect_err(|fault| self.core.health.fail(fault)).map_err(io::Error::from)
+        self.core
+            .entries(start..end)
+            .inspect_err(|fault| self.core.health.fail(fault))
+            .map_err(io::Error::from)
     }
 }
 
@@ -277,7 +315,8 @@ impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
         I::IntoIter: Send,
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
-        let done: Done = Box::new(move |result| callback.io_completed(result.map_err(io::Error::from)));
+        let done: Done =
+            Box::new(move |result| callback.io_completed(result.map_err(io::Error::from)));
         self.append_entries(entries, done).await.map_err(io::Error::from)
     }
 

@@ -59,7 +59,9 @@ pub(crate) fn bytes_of(entry: &Entry) -> u64 {
     let payload = match &entry.payload {
         EntryPayload::Blank => 0,
         EntryPayload::Normal(payload) => payload.len() as u64,
-        EntryPayload::Membership(membership) => membership.nodes().count() as u64 * ENTRY_OVERHEAD_BYTES,
+        EntryPayload::Membership(membership) => {
+            membership.nodes().count() as u64 * ENTRY_OVERHEAD_BYTES
+        }
     };
     payload + ENTRY_OVERHEAD_BYTES
 }
@@ -100,7 +102,8 @@ impl LogShared {
     /// Notes how long a synced write took.
     pub(crate) fn note_sync(&self, took: Duration) {
         self.syncs.fetch_add(1, Ordering::Relaxed);
-        self.sync_us.fetch_add(u64::try_from(took.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+        self.sync_us
+            .fetch_add(u64::try_from(took.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
     /// How many writes were synced, and how many microseconds they took, all together.
@@ -117,7 +120,9 @@ impl LogShared {
     pub(crate) fn load(&self, index: u64, bytes: u64) -> Result<(), String> {
         let mut inner = self.inner();
         if index != inner.next() {
-            let purged = inner.purged.map_or("none was purged".to_owned(), |purged| format!("those up to {} were purged", purged.index));
+            let purged = inner.purged.map_or("none was purged".to_owned(), |purged| {
+                format!("those up to {} were purged", purged.index)
+            });
             return Err(format!("entry {index} where {} comes next, and {purged}", inner.next()));
         }
         let logged = inner.logged_before(u64::MAX);
@@ -236,9 +241,11 @@ impl LogShared {
         let from = from.max(inner.first);
         let to = to.min(inner.next());
         let tail_first = inner.tail_first();
-        let skip = usize::try_from(from.max(tail_first).saturating_sub(tail_first)).unwrap_or(usize::MAX);
+        let skip =
+            usize::try_from(from.max(tail_first).saturating_sub(tail_first)).unwrap_or(usize::MAX);
         let take = usize::try_from(to.saturating_sub(from.max(tail_first))).unwrap_or(usize::MAX);
-        let tail = inner.tail.iter().skip(skip).take(take).map(|(entry, _)| entry.clone()).collect();
+        let tail =
+            inner.tail.iter().skip(skip).take(take).map(|(entry, _)| entry.clone()).collect();
         Found { from, disk_to: to.min(tail_first), tail }
     }
 
@@ -273,7 +280,8 @@ impl LogShared {
         let end = inner.logged_before(upto.saturating_add(1));
         let mut keep_from = (upto.saturating_add(1)).saturating_sub(entries_max);
         if end.saturating_sub(inner.start) > bytes_max {
-            let too_far = inner.ends.partition_point(|before| end.saturating_sub(*before) > bytes_max);
+            let too_far =
+                inner.ends.partition_point(|before| end.saturating_sub(*before) > bytes_max);
             keep_from = keep_from.max(inner.first + too_far as u64 + 1);
         }
         (keep_from > inner.first).then(|| keep_from - 1)
@@ -304,7 +312,8 @@ impl Inner {
 
     /// Bytes that were logged before an entry.
     fn logged_before(&self, index: u64) -> u64 {
-        let entries = usize::try_from(index.min(self.next()).saturating_sub(self.first)).unwrap_or(usize::MAX);
+        let entries = usize::try_from(index.min(self.next()).saturating_sub(self.first))
+            .unwrap_or(usize::MAX);
         entries.checked_sub(1).and_then(|last| self.ends.get(last)).copied().unwrap_or(self.start)
     }
 
@@ -337,7 +346,9 @@ impl Inner {
     }
 
     fn evict(&mut self, synced: u64) {
-        while self.tail_bytes > TAIL_BYTES_MAX && self.tail.front().is_some_and(|(_, seq)| *seq <= synced) {
+        while self.tail_bytes > TAIL_BYTES_MAX
+            && self.tail.front().is_some_and(|(_, seq)| *seq <= synced)
+        {
             if let Some((entry, _)) = self.tail.pop_front() {
                 self.tail_bytes = self.tail_bytes.saturating_sub(bytes_of(&entry));
             }
@@ -358,7 +369,8 @@ mod tests {
     /// Entries 5 to 9, of 100 bytes each.
     fn five() -> LogShared {
         let shared = LogShared::new(None, None, Some(sample::log_id(1, 1, 4)));
-        let entries: Vec<Entry> = (5..10).map(|index| sample::entry(1, 1, index, vec![0; 36])).collect();
+        let entries: Vec<Entry> =
+            (5..10).map(|index| sample::entry(1, 1, index, vec![0; 36])).collect();
         shared.append(&entries).unwrap();
         shared
     }
@@ -367,7 +379,10 @@ mod tests {
     fn bytes_are_counted_from_any_entry_on() {
         let shared = five();
         let after = |index| shared.bytes_after(index);
-        assert_eq!([after(None), after(Some(4)), after(Some(7)), after(Some(9)), after(Some(99))], [500, 500, 200, 0, 0]);
+        assert_eq!(
+            [after(None), after(Some(4)), after(Some(7)), after(Some(9)), after(Some(99))],
+            [500, 500, 200, 0, 0]
+        );
         shared.truncate(9, Some(sample::log_id(1, 1, 8)));
         assert_eq!(after(None), 400);
         shared.purge(sample::log_id(1, 1, 6));

@@ -12,8 +12,8 @@ use crate::failpoint;
 use crate::fault::Fault;
 use crate::health::Health;
 use crate::keys;
-use crate::progress::Marks;
 use crate::planted_bugs::{self, Planted};
+use crate::progress::Marks;
 use crate::types::{Entry, LogId, Vote};
 use crate::worker::Step;
 
@@ -62,13 +62,22 @@ pub(crate) struct Writer<E: Engine> {
 
 /// Turns requests into one batch behind the last entry on disk. A purge that the flushed state doesn't cover is held back, and answered: the
 /// entries are already out of sight.
-fn plan(requests: Vec<Request>, last: Option<LogId>, held: &mut Option<LogId>, flushed: Option<u64>) -> Plan {
+fn plan(
+    requests: Vec<Request>,
+    last: Option<LogId>,
+    held: &mut Option<LogId>,
+    flushed: Option<u64>,
+) -> Plan {
     let mut plan = Plan { last, ..Plan::default() };
     for request in requests {
         match request {
             Request::Append { seq, entries, done } => {
                 for entry in &entries {
-                    plan.batch.put(Space::Log, keys::log::key(entry.log_id.index), keys::log::value(entry));
+                    plan.batch.put(
+                        Space::Log,
+                        keys::log::key(entry.log_id.index),
+                        keys::log::value(entry),
+                    );
                     plan.last = Some(entry.log_id);
                 }
                 plan.seq = Some(seq);
@@ -100,7 +109,11 @@ fn plan(requests: Vec<Request>, last: Option<LogId>, held: &mut Option<LogId>, f
 
 fn release(plan: &mut Plan, held: &mut Option<LogId>, flushed: Option<u64>) {
     if let Some(upto) = held.take_if(|upto| flushed >= Some(upto.index)) {
-        plan.batch.delete_range(Space::Log, keys::log::key(0), keys::log::key(upto.index.saturating_add(1)));
+        plan.batch.delete_range(
+            Space::Log,
+            keys::log::key(0),
+            keys::log::key(upto.index.saturating_add(1)),
+        );
         plan.batch.put(Space::Marks, keys::mark::PURGED, keys::mark::value(Some(upto)));
         plan.purged = Some(upto);
         plan.last = plan.last.filter(|last| last.index > upto.index).or(Some(upto));
@@ -108,7 +121,12 @@ fn release(plan: &mut Plan, held: &mut Option<LogId>, flushed: Option<u64>) {
 }
 
 impl<E: Engine> Writer<E> {
-    pub(crate) fn new(engine: Arc<E>, shared: Arc<LogShared>, marks: Arc<Marks>, health: Health) -> Self {
+    pub(crate) fn new(
+        engine: Arc<E>,
+        shared: Arc<LogShared>,
+        marks: Arc<Marks>,
+        health: Health,
+    ) -> Self {
         let (committed, (_, last)) = (shared.committed(), shared.ends());
         Self { engine, shared, marks, health, held: None, last, committed }
     }
@@ -135,7 +153,13 @@ impl<E: Engine> Writer<E> {
         Ok(())
     }
 
-    fn write(&mut self, mut batch: Batch, last: Option<LogId>, votes: bool, purges: bool) -> Result<(), Fault> {
+    fn write(
+        &mut self,
+        mut batch: Batch,
+        last: Option<LogId>,
+        votes: bool,
+        purges: bool,
+    ) -> Result<(), Fault> {
         self.health.check()?;
         if batch.is_empty() {
             // What was acknowledged is known to be so when the process has been killed, even if nothing was logged after it.
@@ -164,7 +188,8 @@ impl<E: Engine> Step for Writer<E> {
     const NAME: &'static str = "log writer";
 
     fn step(&mut self, requests: Vec<Request>) {
-        let Plan { batch, last, seq, purged, votes, done } = plan(requests, self.last, &mut self.held, self.marks.flushed());
+        let Plan { batch, last, seq, purged, votes, done } =
+            plan(requests, self.last, &mut self.held, self.marks.flushed());
         // Without anything to log, at most the committed mark is written, and not synced.
         let is_synced = !batch.is_empty();
         self.shared.write_begins_or_ends();
@@ -212,14 +237,23 @@ mod tests {
     }
 
     fn append(seq: u64, index: u64) -> Request {
-        Request::Append { seq, entries: vec![sample::entry(1, 1, index, b"x".to_vec())], done: nobody() }
+        Request::Append {
+            seq,
+            entries: vec![sample::entry(1, 1, index, b"x".to_vec())],
+            done: nobody(),
+        }
     }
 
     #[test]
     fn everything_asked_for_is_one_batch_in_its_order() {
         let mut held = None;
         let vote = crate::types::Vote::new(2, 1);
-        let requests = vec![append(1, 4), Request::Vote { vote, done: nobody() }, Request::Truncate { last: Some(sample::log_id(1, 1, 3)), done: nobody() }, append(2, 4)];
+        let requests = vec![
+            append(1, 4),
+            Request::Vote { vote, done: nobody() },
+            Request::Truncate { last: Some(sample::log_id(1, 1, 3)), done: nobody() },
+            append(2, 4),
+        ];
         let plan = plan(requests, None, &mut held, None);
         let kinds: Vec<_> = plan
             .batch
@@ -253,7 +287,12 @@ mod tests {
     fn a_mark_that_is_not_synced_is_no_sync() {
         let engine = MemoryDisk::new().unwrap().raft();
         let shared = Arc::new(crate::log::load(&*engine).unwrap());
-        let mut writer = Writer::new(engine.clone(), shared.clone(), Arc::new(Marks::new(None)), Health::default());
+        let mut writer = Writer::new(
+            engine.clone(),
+            shared.clone(),
+            Arc::new(Marks::new(None)),
+            Health::default(),
+        );
         let (_, before) = engine.counts();
         writer.step(vec![append(1, 0)]);
         shared.set_committed(Some(sample::log_id(1, 1, 0)));
@@ -268,9 +307,11 @@ mod tests {
         let disk = MemoryDisk::new().unwrap();
         let engine = disk.raft();
         let shared = Arc::new(crate::log::load(&*engine).unwrap());
-        let mut writer = Writer::new(engine, shared.clone(), Arc::new(Marks::new(None)), Health::default());
+        let mut writer =
+            Writer::new(engine, shared.clone(), Arc::new(Marks::new(None)), Health::default());
         let entry = |index| sample::entry(1, 1, index, b"x".to_vec());
-        let append = |index| Request::Append { seq: index, entries: vec![entry(index)], done: nobody() };
+        let append =
+            |index| Request::Append { seq: index, entries: vec![entry(index)], done: nobody() };
         shared.append(&[entry(0)]).unwrap();
         shared.append(&[entry(1)]).unwrap();
         shared.set_committed(Some(entry(1).log_id));

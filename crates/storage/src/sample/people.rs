@@ -39,9 +39,22 @@ pub(super) fn more() -> UserMore {
         places: vec![Place::Zone(id("north")), Place::Store(id("north-7"))],
         designation: Some(Designation { name: "Store manager".into(), level: PlaceLevel::Store }),
         groups: vec![Membership { group: id("pickers"), bounds: Bounds::ALWAYS }],
-        sets: vec![SetGrant { set: id("care"), places: vec![Place::Org, Place::Concept(id("express"))], bounds: bounds(1_700_000_100_000) }],
-        roles: vec![RoleGrant { role: id("reporting"), bounds: Bounds { not_before: None, not_after: Some(Tick(1_700_000_200_000)) } }],
-        profile: Profile { title: Some("Dr".into()), first: Some("Ann".into()), middle: None, last: Some("Onymous".into()), mobile: None },
+        sets: vec![SetGrant {
+            set: id("care"),
+            places: vec![Place::Org, Place::Concept(id("express"))],
+            bounds: bounds(1_700_000_100_000),
+        }],
+        roles: vec![RoleGrant {
+            role: id("reporting"),
+            bounds: Bounds { not_before: None, not_after: Some(Tick(1_700_000_200_000)) },
+        }],
+        profile: Profile {
+            title: Some("Dr".into()),
+            first: Some("Ann".into()),
+            middle: None,
+            last: Some("Onymous".into()),
+            mobile: None,
+        },
     }
 }
 
@@ -52,8 +65,25 @@ fn grants() -> Vec<ModuleGrant> {
 /// One of each kind, with the name of its golden file.
 pub(super) fn objects() -> Vec<(&'static str, Object)> {
     vec![
-        ("object-scope-v1", Object::Scope(Arc::new(Scope { org: org(), id: id("audit.read all"), description: "with a blank".into(), own: true, meta: meta() }))),
-        ("object-entity-v1", Object::Entity(Arc::new(Entity { org: org(), id: id("ticket"), name: id("Ticket"), meta: meta() }))),
+        (
+            "object-scope-v1",
+            Object::Scope(Arc::new(Scope {
+                org: org(),
+                id: id("audit.read all"),
+                description: "with a blank".into(),
+                own: true,
+                meta: meta(),
+            })),
+        ),
+        (
+            "object-entity-v1",
+            Object::Entity(Arc::new(Entity {
+                org: org(),
+                id: id("ticket"),
+                name: id("Ticket"),
+                meta: meta(),
+            })),
+        ),
         (
             "object-access-control-v1",
             Object::Control(Arc::new(Control {
@@ -100,7 +130,10 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
                 id: id("exporter"),
                 name: id("Exporter"),
                 description: "".into(),
-                rights: Arc::new(vec![id("endpoint.ccadmin.executeExport"), id("ora.extensionsPrivilege")]),
+                rights: Arc::new(vec![
+                    id("endpoint.ccadmin.executeExport"),
+                    id("ora.extensionsPrivilege"),
+                ]),
                 meta: meta(),
             })),
         ),
@@ -134,10 +167,17 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-settings-v1",
-            Object::Settings(Arc::new(Settings { contact: Some("poc@example.com".into()), least_privilege_registration: true, ..Settings::blank(org(), meta()) })),
+            Object::Settings(Arc::new(Settings {
+                contact: Some("poc@example.com".into()),
+                least_privilege_registration: true,
+                ..Settings::blank(org(), meta())
+            })),
         ),
         ("object-platform-v1", Object::Platform(Arc::new(platform()))),
-        ("object-clock-v1", Object::Clock(Arc::new(Clock { tick: Tick(1_700_000_000_900), meta: meta() }))),
+        (
+            "object-clock-v1",
+            Object::Clock(Arc::new(Clock { tick: Tick(1_700_000_000_900), meta: meta() })),
+        ),
     ]
 }
 
@@ -145,7 +185,15 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
 pub(super) fn credentials() -> Vec<(&'static str, Object)> {
     let credential = |name: &str, kind, bounds| {
         let secret = Secret::TokenHash([u8::try_from(name.len()).unwrap(); 32]);
-        Object::Credential(Arc::new(Credential { id: id(name), label: id("made later"), kind, secret, revoked: false, meta: meta(), bounds }))
+        Object::Credential(Arc::new(Credential {
+            id: id(name),
+            label: id("made later"),
+            kind,
+            secret,
+            revoked: false,
+            meta: meta(),
+            bounds,
+        }))
     };
     let key = CredentialKind::Application { org: org(), application: id("erp") };
     let code = CredentialKind::Invitation { org: org(), user: id("ann") };
@@ -166,8 +214,16 @@ fn platform() -> Platform {
             wildcard: false,
             grants: vec![Grant::whole(id("Customer"), Class::Data, Levels::R)],
         }],
-        modules: vec![Module { id: id(PROFILE), offered: Actions::V | Actions::C | Actions::E | Actions::D }],
-        sets: vec![StandardSet { id: id("explore"), name: id("Explore"), description: "".into(), grants: grants() }],
+        modules: vec![Module {
+            id: id(PROFILE),
+            offered: Actions::V | Actions::C | Actions::E | Actions::D,
+        }],
+        sets: vec![StandardSet {
+            id: id("explore"),
+            name: id("Explore"),
+            description: "".into(),
+            grants: grants(),
+        }],
         scopes: vec![PlatformScope {
             id: id("order.order_manage"),
             domain: id("orders"),
@@ -186,7 +242,11 @@ fn platform() -> Platform {
             scopes: vec![id("order.order_manage")],
         }],
         default_scopes: vec![(Audience::Employee, vec![id("order.order_read")])],
-        privileges: vec![Privilege { id: id("ora.extensionsPrivilege"), description: "extensions".into(), kind: PrivilegeKind::Endpoint }],
+        privileges: vec![Privilege {
+            id: id("ora.extensionsPrivilege"),
+            description: "extensions".into(),
+            kind: PrivilegeKind::Endpoint,
+        }],
         roles: vec![PlatformRole {
             id: id("reporting"),
             name: id("Reporting"),
@@ -210,23 +270,39 @@ fn platform() -> Platform {
 
 /// Commands with the shapes that came with these: bounds, places, verbs, a whole catalogue.
 pub(super) fn commands() -> Vec<Command> {
-    let row = UserRow { email: Field::To("ann@example.com".into()), places: Field::To(vec![Place::Org]), ..UserRow::new(id("ann")) };
+    let row = UserRow {
+        email: Field::To("ann@example.com".into()),
+        places: Field::To(vec![Place::Org]),
+        ..UserRow::new(id("ann"))
+    };
     vec![
         Command::PutUsers { org: org(), mode: PutMode::Import, rows: vec![row] },
         Command::AssignSets {
             org: org(),
             user: id("ann"),
             verb: Verb::Add,
-            sets: vec![Assign { bounds: bounds(1_700_000_100_000), ..Assign::new("care").at(vec![Place::Org]) }],
+            sets: vec![Assign {
+                bounds: bounds(1_700_000_100_000),
+                ..Assign::new("care").at(vec![Place::Org])
+            }],
             permissions: Vec::new(),
         },
         Command::RotateKey {
             org: org(),
             application: id("erp"),
-            key: NewKey { id: id("erp-key-2"), secret: Secret::TokenHash([3; 32]), lasts_ms: Some(86_400_000) },
+            key: NewKey {
+                id: id("erp-key-2"),
+                secret: Secret::TokenHash([3; 32]),
+                lasts_ms: Some(86_400_000),
+            },
             overlap_ms: Some(60_000),
         },
-        Command::EditSettings { org: org(), contact: Field::Clear, least_privilege_registration: None, approval_required: None },
+        Command::EditSettings {
+            org: org(),
+            contact: Field::Clear,
+            least_privilege_registration: None,
+            approval_required: None,
+        },
         Command::SetPlatform { platform: Box::new(platform()) },
         Command::Tick { to: Tick(1_700_000_000_900) },
     ]

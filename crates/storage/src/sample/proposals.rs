@@ -29,15 +29,29 @@ pub(crate) fn proposal(command: Command) -> Object {
 
 /// Each with the name of its golden file, the proposal first.
 pub(crate) fn objects() -> Vec<(&'static str, Object)> {
-    let allocate = Command::Allocate { org: org(), stores: vec![id("north-7")], tills: Vec::new(), group: Some("pos".into()), observe: true };
+    let allocate = Command::Allocate {
+        org: org(),
+        stores: vec![id("north-7")],
+        tills: Vec::new(),
+        group: Some("pos".into()),
+        observe: true,
+    };
     let settings = Settings { approval_required: true, ..Settings::blank(org(), meta()) };
-    vec![("object-proposal-v1", proposal(allocate)), ("object-settings-v1-approval", Object::Settings(Arc::new(settings)))]
+    vec![
+        ("object-proposal-v1", proposal(allocate)),
+        ("object-settings-v1-approval", Object::Settings(Arc::new(settings))),
+    ]
 }
 
 /// The commands that make and settle one.
 pub(super) fn commands() -> Vec<Command> {
     let proposal = RequestId(9);
-    let inner = Command::EditSettings { org: org(), contact: Field::Keep, least_privilege_registration: None, approval_required: Some(false) };
+    let inner = Command::EditSettings {
+        org: org(),
+        contact: Field::Keep,
+        least_privilege_registration: None,
+        approval_required: Some(false),
+    };
     vec![
         inner.clone(),
         Command::Propose { org: org(), command: Box::new(inner), lasts_ms: Some(60_000) },

@@ -26,7 +26,10 @@ pub(crate) const AUDIT_BYTES_MAX: u64 = if cfg!(test) { 64 << 10 } else { 1 << 3
 const BUFFER_BYTES: usize = 1 << 20;
 
 /// Builds a snapshot of a view and publishes it, unless a newer one is there.
-pub(crate) async fn build<E: Engine>(shared: &Arc<Shared<E>>, view: Arc<View>) -> Result<Snapshot, Fault> {
+pub(crate) async fn build<E: Engine>(
+    shared: &Arc<Shared<E>>,
+    view: Arc<View>,
+) -> Result<Snapshot, Fault> {
     if let Some(present) = shared.snapshots.current()
         && present.meta.last_log_id >= view.applied
     {
@@ -34,7 +37,8 @@ pub(crate) async fn build<E: Engine>(shared: &Arc<Shared<E>>, view: Arc<View>) -
     }
     // Before the state is flushed, which takes room too.
     let folder = shared.snapshots.folder();
-    disk::spare(folder, shared.snapshots.expected()).map_err(|e| Fault::io(folder.display().to_string(), &e))?;
+    disk::spare(folder, shared.snapshots.expected())
+        .map_err(|e| Fault::io(folder.display().to_string(), &e))?;
     if let Some(index) = view.applied_index() {
         shared.marks.want(index);
         tokio::select! {
@@ -77,7 +81,9 @@ fn write<E: Engine>(shared: &Shared<E>, view: &View) -> Result<SnapshotFile, Fau
     let place = temporary.0.display().to_string();
     let fault = |e| Fault::io(&place, &e);
     let applied = match view.applied {
-        Some(id) if planted_bugs::has(Planted::SnapshotAhead) => Some(LogId { index: id.index.saturating_add(1), ..id }),
+        Some(id) if planted_bugs::has(Planted::SnapshotAhead) => {
+            Some(LogId { index: id.index.saturating_add(1), ..id })
+        }
         applied => applied,
     };
     let mark = mark_of(&view.state, applied, &view.membership);
@@ -97,5 +103,12 @@ fn write<E: Engine>(shared: &Shared<E>, view: &View) -> Result<SnapshotFile, Fau
     let meta = SnapshotMeta { last_log_id: applied, last_membership: view.membership.clone() };
     failpoint::at("snapshot_write.after");
     let path = temporary.0.clone();
-    store.adopt(SnapshotFile { path, file: Arc::new(file), len, digest, meta, _temporary: Some(Arc::new(temporary)) })
+    store.adopt(SnapshotFile {
+        path,
+        file: Arc::new(file),
+        len,
+        digest,
+        meta,
+        _temporary: Some(Arc::new(temporary)),
+    })
 }

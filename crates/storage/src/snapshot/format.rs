@@ -92,9 +92,19 @@ pub(crate) struct Writer<W: Write> {
 
 impl<W: Write> Writer<W> {
     /// Writes the state, and ends what is under the digest.
-    pub(crate) fn state(place: &str, out: W, state: &State, mark: &Watermark) -> Result<(Self, [u8; 32]), Fault> {
-        let mut writer =
-            Self { out, place: place.to_owned(), hash: Sha256::new(), kind: HEAD, block: Vec::with_capacity(BLOCK_BYTES) };
+    pub(crate) fn state(
+        place: &str,
+        out: W,
+        state: &State,
+        mark: &Watermark,
+    ) -> Result<(Self, [u8; 32]), Fault> {
+        let mut writer = Self {
+            out,
+            place: place.to_owned(),
+            hash: Sha256::new(),
+            kind: HEAD,
+            block: Vec::with_capacity(BLOCK_BYTES),
+        };
         let [v0, v1] = VERSION.to_be_bytes();
         writer.raw(&[MAGIC.as_slice(), &[FORMAT, v0, v1]].concat())?;
         let objects: u64 = state.objects().map(|_| 1).sum();
@@ -106,7 +116,11 @@ impl<W: Write> Writer<W> {
         };
         writer.write_block(HEAD, &strict::to_named(&head))?;
         for object in state.objects() {
-            writer.record(OBJECTS, &keys::object::key(&object.id()), &keys::object::value(&object))?;
+            writer.record(
+                OBJECTS,
+                &keys::object::key(&object.id()),
+                &keys::object::value(&object),
+            )?;
         }
         for (id, recorded) in &state.requests {
             writer.record(REQUESTS, &keys::request::key(*id), &keys::request::value(recorded))?;
@@ -119,7 +133,10 @@ impl<W: Write> Writer<W> {
 
     /// Begins the audit rows: from which revision on, and the head of the chain before it.
     pub(crate) fn audit(&mut self, floor: Revision, head: [u8; 32]) -> Result<(), Fault> {
-        self.write_block(AUDIT_HEAD, &strict::to_named(&AuditHeadRecord { floor, head: head.to_vec().into() }))
+        self.write_block(
+            AUDIT_HEAD,
+            &strict::to_named(&AuditHeadRecord { floor, head: head.to_vec().into() }),
+        )
     }
 
     /// Adds an audit row as it lies on disk.
@@ -142,7 +159,11 @@ impl<W: Write> Writer<W> {
         }
         let lengths = u16::try_from(key.len()).ok().zip(u32::try_from(value.len()).ok());
         let Some((key_len, value_len)) = lengths else {
-            return Err(Fault::new(FaultKind::Misuse, &self.place, "a record is too large for a snapshot"));
+            return Err(Fault::new(
+                FaultKind::Misuse,
+                &self.place,
+                "a record is too large for a snapshot",
+            ));
         };
         for part in [key_len.to_be_bytes().as_slice(), key, &value_len.to_be_bytes(), value] {
             self.bytes(part)?;
@@ -152,7 +173,9 @@ impl<W: Write> Writer<W> {
 
     /// Adds bytes to the present block, and closes each that they fill.
     fn bytes(&mut self, mut bytes: &[u8]) -> Result<(), Fault> {
-        while let Some((fits, rest)) = bytes.split_at_checked(BLOCK_BYTES.saturating_sub(self.block.len())) {
+        while let Some((fits, rest)) =
+            bytes.split_at_checked(BLOCK_BYTES.saturating_sub(self.block.len()))
+        {
             self.block.extend_from_slice(fits);
             self.end_block()?;
             bytes = rest;
@@ -227,7 +250,11 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
         Ok(())
     })?;
     if (objects, requests) != (head.objects, head.requests) {
-        let cause = format_args!("{objects} objects and {requests} requests where {} and {} were written", head.objects, head.requests).to_string();
+        let cause = format_args!(
+            "{objects} objects and {requests} requests where {} and {} were written",
+            head.objects, head.requests
+        )
+        .to_string();
         return Err(Fault::corrupt(place, cause));
     }
     let empty = begin(&summary.mark);
@@ -240,7 +267,10 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
         ..state
     };
     if content_hash(&state).as_slice() != head.content.as_slice() {
-        return Err(Fault::corrupt(place, "the content hash of what was read is not the one that was written"));
+        return Err(Fault::corrupt(
+            place,
+            "the content hash of what was read is not the one that was written",
+        ));
     }
     Ok(Contents { state, summary })
 }
@@ -248,7 +278,10 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
 /// Receives records: kind of block, key, value.
 type OnRecord<'a> = &'a mut dyn FnMut(u8, &[u8], &[u8]) -> Result<(), Fault>;
 
-fn scan_state(blocks: &mut Blocks<'_, impl Read>, on_record: OnRecord<'_>) -> Result<(Summary, HeadRecord), Fault> {
+fn scan_state(
+    blocks: &mut Blocks<'_, impl Read>,
+    on_record: OnRecord<'_>,
+) -> Result<(Summary, HeadRecord), Fault> {
     let place = blocks.place;
     let corrupt = |cause: &str| Fault::corrupt(place, cause);
     let (kind, payload, _) = blocks.next()?;
@@ -265,7 +298,9 @@ fn scan_state(blocks: &mut Blocks<'_, impl Read>, on_record: OnRecord<'_>) -> Re
         match kind {
             OBJECTS | REQUESTS if kind >= last_kind => records.take(kind, &payload, on_record)?,
             DIGEST if payload.as_slice() == digest_before.as_slice() => break digest_before,
-            DIGEST => return Err(corrupt("the digest of what was read is not the one that was written")),
+            DIGEST => {
+                return Err(corrupt("the digest of what was read is not the one that was written"));
+            }
             _other => return Err(corrupt("a block is out of its order")),
         }
         last_kind = kind;
@@ -274,7 +309,11 @@ fn scan_state(blocks: &mut Blocks<'_, impl Read>, on_record: OnRecord<'_>) -> Re
     Ok((Summary { mark, digest }, head))
 }
 
-fn scan(place: &str, source: impl Read, on_record: OnRecord<'_>) -> Result<(Summary, HeadRecord), Fault> {
+fn scan(
+    place: &str,
+    source: impl Read,
+    on_record: OnRecord<'_>,
+) -> Result<(Summary, HeadRecord), Fault> {
     let corrupt = |cause: &str| Fault::corrupt(place, cause);
     let mut blocks = Blocks::open(place, source)?;
     let (mut summary, head) = scan_state(&mut blocks, on_record)?;
@@ -284,8 +323,11 @@ fn scan(place: &str, source: impl Read, on_record: OnRecord<'_>) -> Result<(Summ
         return Err(corrupt("the audit does not begin with its head"));
     }
     let audit_head: AuditHeadRecord = strict::from_slice(place, &payload)?;
-    let mut chain: [u8; 32] =
-        audit_head.head.as_slice().try_into().map_err(|_length| corrupt("the audit's first head is too short"))?;
+    let mut chain: [u8; 32] = audit_head
+        .head
+        .as_slice()
+        .try_into()
+        .map_err(|_length| corrupt("the audit's first head is too short"))?;
     summary.mark.audit_floor = (audit_head.floor, chain);
     let mut records = Records { place, kind: AUDIT_HEAD, bytes: Vec::new() };
     let mut rows = 0u64;
@@ -325,7 +367,11 @@ struct Blocks<'a, R: Read> {
 impl<'a, R: Read> Blocks<'a, R> {
     /// Reads the opening of a file.
     fn open(place: &'a str, source: R) -> Result<Self, Fault> {
-        let mut blocks = Self { place, source: BufReader::with_capacity(BLOCK_BYTES, source), hash: Some(Sha256::new()) };
+        let mut blocks = Self {
+            place,
+            source: BufReader::with_capacity(BLOCK_BYTES, source),
+            hash: Some(Sha256::new()),
+        };
         let opening: [u8; 11] = blocks.exact()?;
         blocks.hashed(&opening);
         let Some((magic, [format, v0, v1])) = opening.split_first_chunk::<8>() else {
@@ -336,7 +382,10 @@ impl<'a, R: Read> Blocks<'a, R> {
         }
         let version = u16::from_be_bytes([*v0, *v1]);
         if *format != FORMAT || !(1..=VERSION).contains(&version) {
-            let cause = format_args!("format {format}, version {version} where {FORMAT}, up to {VERSION} are known").to_string();
+            let cause = format_args!(
+                "format {format}, version {version} where {FORMAT}, up to {VERSION} are known"
+            )
+            .to_string();
             return Err(Fault::new(FaultKind::Newer, place, cause));
         }
         Ok(blocks)
@@ -352,14 +401,18 @@ impl<'a, R: Read> Blocks<'a, R> {
         }
         let mut payload = Vec::new();
         let source = &mut self.source;
-        source.take(u64::from(length)).read_to_end(&mut payload).map_err(|e| Fault::io(self.place, &e))?;
+        source
+            .take(u64::from(length))
+            .read_to_end(&mut payload)
+            .map_err(|e| Fault::io(self.place, &e))?;
         if payload.len() != length as usize {
             return Err(Fault::corrupt(self.place, "it ends in the middle of a block"));
         }
         if checksum(kind, length, &payload) != u32::from_be_bytes([c0, c1, c2, c3]) {
             return Err(Fault::corrupt(self.place, "the checksum of a block is wrong"));
         }
-        let digest = self.hash.take_if(|_| kind == DIGEST).map_or([0; 32], |hash| hash.finalize().into());
+        let digest =
+            self.hash.take_if(|_| kind == DIGEST).map_or([0; 32], |hash| hash.finalize().into());
         self.hashed(&head);
         self.hashed(&payload);
         Ok((kind, payload, digest))
@@ -407,7 +460,10 @@ impl Records<'_> {
         self.bytes.extend_from_slice(payload);
         let mut rest = self.bytes.as_slice();
         while let Some((key, value, after)) = record(rest) {
-            on_record(kind, key, value).map_err(|fault| Fault { place: format!("{} {}", self.place, fault.place), ..fault })?;
+            on_record(kind, key, value).map_err(|fault| Fault {
+                place: format!("{} {}", self.place, fault.place),
+                ..fault
+            })?;
             rest = after;
         }
         let done = self.bytes.len() - rest.len();
@@ -417,7 +473,11 @@ impl Records<'_> {
 
     /// No more of this kind comes.
     fn end(&self) -> Result<(), Fault> {
-        if self.bytes.is_empty() { Ok(()) } else { Err(Fault::corrupt(self.place, "a record is cut short")) }
+        if self.bytes.is_empty() {
+            Ok(())
+        } else {
+            Err(Fault::corrupt(self.place, "a record is cut short"))
+        }
     }
 }
 
@@ -442,7 +502,9 @@ mod tests {
             state.put(&object);
         }
         for (n, recorded) in sample::recorded(2).into_iter().enumerate() {
-            state.requests.insert(bailiwick_policy::ids::RequestId(n as u128 + 1), Arc::new(recorded));
+            state
+                .requests
+                .insert(bailiwick_policy::ids::RequestId(n as u128 + 1), Arc::new(recorded));
         }
         let rows: Vec<_> = (1..=3)
             .map(|n| {
@@ -454,7 +516,8 @@ mod tests {
             })
             .collect();
         let membership = sample::stored_membership(2);
-        let mark = crate::state::persist::mark_of(&state, Some(sample::log_id(3, 1, 9)), &membership);
+        let mark =
+            crate::state::persist::mark_of(&state, Some(sample::log_id(3, 1, 9)), &membership);
         let (mut writer, _) = Writer::state("here", Vec::new(), &state, &mark).unwrap();
         writer.audit(Revision(0), [0; 32]).unwrap();
         for row in &rows {
@@ -498,7 +561,10 @@ mod tests {
     fn a_row_of_any_size_is_written_and_read() {
         let mut state = State::default();
         let reason = "x".repeat(40 << 20);
-        let large = keys::audit::chain(&[0; 32], AuditRow { reason: Some(reason.as_str().into()), ..sample::audit_row(1) });
+        let large = keys::audit::chain(
+            &[0; 32],
+            AuditRow { reason: Some(reason.as_str().into()), ..sample::audit_row(1) },
+        );
         let last = keys::audit::chain(&large.head, sample::audit_row(2));
         (state.history, state.audit_rows, state.revision) = (last.head, 2, Revision(2));
         let mark = crate::state::persist::mark_of(&state, None, &sample::stored_membership(2));

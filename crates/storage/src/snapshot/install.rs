@@ -37,7 +37,9 @@ pub(crate) async fn install<E: Engine>(
     let (tx, rx) = oneshot::channel();
     let replaced = Box::new(Replaced { engine, mark: installed.mark.clone() });
     shared.persister.send(Request::Replace(replaced, tx)).await?;
-    rx.await.map_err(|_gone| Fault::new(FaultKind::Stopped, "state persister", "it ended during an installation"))?;
+    rx.await.map_err(|_gone| {
+        Fault::new(FaultKind::Stopped, "state persister", "it ended during an installation")
+    })?;
     Ok(installed)
 }
 
@@ -65,7 +67,11 @@ fn replace<E: Engine>(
     }
 }
 
-fn fill<E: Engine>(engine: &E, meta: &SnapshotMeta, file: &SnapshotFile) -> Result<Installed, Fault> {
+fn fill<E: Engine>(
+    engine: &E,
+    meta: &SnapshotMeta,
+    file: &SnapshotFile,
+) -> Result<Installed, Fault> {
     let place = file.path().display().to_string();
     let mut filler = Filler { engine, batch: Batch::default(), bytes: 0 };
     let source = std::fs::File::open(file.path()).map_err(|e| Fault::io(&place, &e))?;
@@ -82,13 +88,24 @@ fn fill<E: Engine>(engine: &E, meta: &SnapshotMeta, file: &SnapshotFile) -> Resu
         return Err(Fault::corrupt(place, "its digest has changed since it was received"));
     }
     if mark.applied != meta.last_log_id || mark.membership != meta.last_membership {
-        return Err(Fault::corrupt(place, "its last entry or membership is not the one it was announced with"));
+        return Err(Fault::corrupt(
+            place,
+            "its last entry or membership is not the one it was announced with",
+        ));
     }
     for object in contents.state.objects() {
-        filler.put(Space::Objects, keys::object::key(&object.id()), keys::object::value(&object))?;
+        filler.put(
+            Space::Objects,
+            keys::object::key(&object.id()),
+            keys::object::value(&object),
+        )?;
     }
     for (id, recorded) in &contents.state.requests {
-        filler.put(Space::Requests, keys::request::key(*id).to_vec(), keys::request::value(recorded))?;
+        filler.put(
+            Space::Requests,
+            keys::request::key(*id).to_vec(),
+            keys::request::value(recorded),
+        )?;
     }
     mark.installed = mark.applied;
     filler.put(Space::Watermark, watermark::KEY.to_vec(), watermark::value(&mark))?;

@@ -70,18 +70,33 @@ impl SnapshotFile {
     pub fn read_at(&self, offset: u64, max: usize) -> Result<Bytes, Fault> {
         let left = usize::try_from(self.len.saturating_sub(offset)).unwrap_or(usize::MAX);
         let mut bytes = vec![0; left.min(max)];
-        self.file.read_exact_at(&mut bytes, offset).map_err(|e| Fault::io(self.path.display().to_string(), &e))?;
+        self.file
+            .read_exact_at(&mut bytes, offset)
+            .map_err(|e| Fault::io(self.path.display().to_string(), &e))?;
         Ok(bytes.into())
     }
 
     /// Opens a file, and judges it by one of the functions of `format`.
-    pub(crate) fn open(path: &Path, judge: impl FnOnce(&str, &File) -> Result<format::Summary, Fault>) -> Result<Self, Fault> {
+    pub(crate) fn open(
+        path: &Path,
+        judge: impl FnOnce(&str, &File) -> Result<format::Summary, Fault>,
+    ) -> Result<Self, Fault> {
         let place = path.display().to_string();
         let file = File::open(path).map_err(|e| Fault::io(&place, &e))?;
         let len = file.metadata().map_err(|e| Fault::io(&place, &e))?.len();
         let judged = judge(&place, &file)?;
-        let meta = SnapshotMeta { last_log_id: judged.mark.applied, last_membership: judged.mark.membership };
-        Ok(Self { path: path.to_owned(), file: Arc::new(file), len, digest: judged.digest, meta, _temporary: None })
+        let meta = SnapshotMeta {
+            last_log_id: judged.mark.applied,
+            last_membership: judged.mark.membership,
+        };
+        Ok(Self {
+            path: path.to_owned(),
+            file: Arc::new(file),
+            len,
+            digest: judged.digest,
+            meta,
+            _temporary: None,
+        })
     }
 }
 
@@ -172,7 +187,14 @@ impl SnapshotStore {
                     found = Some(file);
                 }
                 // The disk may also fail to read it, and what is damaged may look like a newer version's.
-                Err(fault) if matches!(fault.kind, FaultKind::Corrupt | FaultKind::Io | FaultKind::Newer) => damaged = Some((last_index(&newest), fault)),
+                Err(fault)
+                    if matches!(
+                        fault.kind,
+                        FaultKind::Corrupt | FaultKind::Io | FaultKind::Newer
+                    ) =>
+                {
+                    damaged = Some((last_index(&newest), fault))
+                }
                 Err(fault) => return Err(fault),
             }
         }
@@ -214,13 +236,17 @@ impl SnapshotStore {
     /// Notes that a snapshot couldn't be written or received, and will be tried again.
     pub(crate) fn note(&self, fault: &Fault) {
         tracing::warn!(place = fault.place, cause = fault.cause, "no snapshot: it is tried again");
-        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), fault.clone()));
+        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((Instant::now(), fault.clone()));
     }
 
     /// What was noted lately, unless a snapshot was adopted since.
     pub(crate) fn trouble(&self) -> Option<Fault> {
         let trouble = self.trouble.lock().unwrap_or_else(PoisonError::into_inner);
-        trouble.as_ref().filter(|(at, _)| at.elapsed() < TROUBLE_TOLD).map(|(_, fault)| fault.clone())
+        trouble
+            .as_ref()
+            .filter(|(at, _)| at.elapsed() < TROUBLE_TOLD)
+            .map(|(_, fault)| fault.clone())
     }
 
     /// Makes a finished file the present one, unless one is that is as new; the present one afterwards.
@@ -232,7 +258,11 @@ impl SnapshotStore {
         {
             return Ok(present.clone());
         }
-        let file = if file.path.parent() == Some(self.folder.as_path()) { file } else { self.copy(&file)? };
+        let file = if file.path.parent() == Some(self.folder.as_path()) {
+            file
+        } else {
+            self.copy(&file)?
+        };
         let to = self.folder.join(name(file.meta.last_log_id));
         failpoint::at("rename.before");
         if let Err(fault) = disk::publish(file.path(), &to) {
@@ -245,8 +275,11 @@ impl SnapshotStore {
         self.current.store(Some(Arc::new(file.clone())));
         *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = None;
         // The one before, and one that was damaged. Whoever still sends it holds it open.
-        let others = fs::read_dir(&self.folder).into_iter().flatten().flatten().map(|entry| entry.path());
-        others.filter(|path| *path != file.path && path.extension().is_some_and(|e| e == FINISHED)).for_each(|path| remove(&path));
+        let others =
+            fs::read_dir(&self.folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        others
+            .filter(|path| *path != file.path && path.extension().is_some_and(|e| e == FINISHED))
+            .for_each(|path| remove(&path));
         Ok(file)
     }
 
@@ -257,7 +290,11 @@ impl SnapshotStore {
         std::io::copy(&mut from, &mut to).and_then(|_| to.sync_all()).map_err(fault)?;
         let copied = SnapshotFile::open(&temporary.0, |place, file| format::skim(place, file))?;
         if copied.digest != file.digest {
-            return Err(Fault::new(FaultKind::Corrupt, temporary.0.display().to_string(), "the copy is not the original"));
+            return Err(Fault::new(
+                FaultKind::Corrupt,
+                temporary.0.display().to_string(),
+                "the copy is not the original",
+            ));
         }
         Ok(SnapshotFile { _temporary: Some(Arc::new(temporary)), ..copied })
     }
@@ -266,7 +303,10 @@ impl SnapshotStore {
 fn name(id: Option<LogId>) -> String {
     match id {
         Some(id) => {
-            format!("{:020}-{:020}-{:020}.{FINISHED}", id.index, id.leader_id.term, id.leader_id.node_id)
+            format!(
+                "{:020}-{:020}-{:020}.{FINISHED}",
+                id.index, id.leader_id.term, id.leader_id.node_id
+            )
         }
         None => format!("empty.{FINISHED}"),
     }
@@ -302,9 +342,17 @@ mod tests {
         // Who reads this file waits until somebody writes to it.
         let path = folder.path().join("slow");
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
-        let meta = SnapshotMeta { last_log_id: Some(sample::log_id(1, 1, 9)), ..SnapshotMeta::default() };
+        let meta =
+            SnapshotMeta { last_log_id: Some(sample::log_id(1, 1, 9)), ..SnapshotMeta::default() };
         let file = Arc::new(File::open("/dev/null").unwrap());
-        let slow = SnapshotFile { path: path.clone(), file, len: 0, digest: [0; 32], meta, _temporary: None };
+        let slow = SnapshotFile {
+            path: path.clone(),
+            file,
+            len: 0,
+            digest: [0; 32],
+            meta,
+            _temporary: None,
+        };
         let adopting = thread::spawn({
             let store = store.clone();
             move || store.adopt(slow)

@@ -64,8 +64,13 @@ impl Receiving {
     /// Ends the file, syncs it and judges all of it. What comes back may be installed.
     pub fn finish(self) -> Result<SnapshotFile, Fault> {
         self.expect(self.len)?;
-        self.file.set_len(self.len).and_then(|()| self.file.sync_all()).map_err(|e| Fault::io(self.place(), &e))?;
-        let file = SnapshotFile::open(&self.temporary.0, |place, file| Ok(format::read(place, file, &mut |_, _| Ok(()))?.summary))?;
+        self.file
+            .set_len(self.len)
+            .and_then(|()| self.file.sync_all())
+            .map_err(|e| Fault::io(self.place(), &e))?;
+        let file = SnapshotFile::open(&self.temporary.0, |place, file| {
+            Ok(format::read(place, file, &mut |_, _| Ok(()))?.summary)
+        })?;
         Ok(SnapshotFile { _temporary: Some(Arc::new(self.temporary)), ..file })
     }
 

@@ -40,7 +40,11 @@ impl MemoryHome {
 impl Home<MemoryEngine> for MemoryHome {
     fn current(&self) -> Result<Option<Arc<MemoryEngine>>, Fault> {
         match self.current.lock().unwrap_or_else(PoisonError::into_inner).clone() {
-            Some(engine) if engine.is_retired() => Err(Fault::new(FaultKind::Missing, "memory", "the generation that the pointer names is missing")),
+            Some(engine) if engine.is_retired() => Err(Fault::new(
+                FaultKind::Missing,
+                "memory",
+                "the generation that the pointer names is missing",
+            )),
             current => Ok(current),
         }
     }
@@ -86,7 +90,9 @@ mod folder {
             let place = path.display().to_string();
             let Some(bytes) = disk::read_if_there(&path)? else { return Ok(None) };
             let (_version, payload) = frame::unwrap(&place, VERSION, &bytes)?;
-            let number = payload.try_into().map_err(|_length| Fault::corrupt(&place, "it is not a number"))?;
+            let number = payload
+                .try_into()
+                .map_err(|_length| Fault::corrupt(&place, "it is not a number"))?;
             Ok(Some(u64::from_be_bytes(number)))
         }
 
@@ -130,7 +136,10 @@ mod folder {
         fn publish(&self, generation: u64, _engine: &Arc<RocksEngine>) -> Result<(), Fault> {
             disk::sync_folder(&self.path(generation))?;
             disk::sync_folder(&self.folder)?;
-            disk::write_whole(&self.folder.join(POINTER), &frame::wrap(VERSION, &generation.to_be_bytes()))
+            disk::write_whole(
+                &self.folder.join(POINTER),
+                &frame::wrap(VERSION, &generation.to_be_bytes()),
+            )
         }
     }
 }

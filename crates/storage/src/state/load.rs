@@ -19,7 +19,8 @@ pub(crate) struct Loaded {
 
 /// Reads a generation.
 pub(crate) fn load<E: Engine>(engine: &E) -> Result<Loaded, Fault> {
-    let place = |fault: Fault| Fault { place: format!("{} {}", engine.place(), fault.place), ..fault };
+    let place =
+        |fault: Fault| Fault { place: format!("{} {}", engine.place(), fault.place), ..fault };
     let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
         Fault::new(FaultKind::Missing, engine.place(), "the state's watermark is missing")
     })?;
@@ -56,7 +57,10 @@ fn check_content<E: Engine>(engine: &E, mark: &Watermark, state: &State) -> Resu
     let Some(value) = engine.get(Space::Watermark, keys::content::KEY)? else { return Ok(()) };
     let (applied, content) = keys::content::decode(&value)?;
     if Some(applied) == mark.applied && content_hash(state) != content {
-        return Err(Fault::corrupt("objects", "the content hash is not the one with which the state was closed"));
+        return Err(Fault::corrupt(
+            "objects",
+            "the content hash is not the one with which the state was closed",
+        ));
     }
     Ok(())
 }
@@ -64,12 +68,21 @@ fn check_content<E: Engine>(engine: &E, mark: &Watermark, state: &State) -> Resu
 /// The last row kept makes the head that the watermark names. (The whole chain is judged on demand.)
 fn check_audit_end<E: Engine>(engine: &E, mark: &Watermark) -> Result<(), Fault> {
     let mut head = mark.audit_floor.1;
-    engine.scan(Space::Audit, &keys::audit::key(mark.audit_floor.0), keys::END, Order::Down, &mut |key, value| {
-        head = keys::audit::decode(key, value)?.head;
-        Ok(Visit::Stop)
-    })?;
+    engine.scan(
+        Space::Audit,
+        &keys::audit::key(mark.audit_floor.0),
+        keys::END,
+        Order::Down,
+        &mut |key, value| {
+            head = keys::audit::decode(key, value)?.head;
+            Ok(Visit::Stop)
+        },
+    )?;
     if head != mark.history {
-        return Err(Fault::corrupt("audit", "the last row does not make the head that the watermark names"));
+        return Err(Fault::corrupt(
+            "audit",
+            "the last row does not make the head that the watermark names",
+        ));
     }
     Ok(())
 }

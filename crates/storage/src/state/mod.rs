@@ -26,10 +26,12 @@ use crate::health::Health;
 use crate::keys;
 use crate::keys::watermark::Watermark;
 use crate::log::LogShared;
-use crate::progress::Marks;
 use crate::planted_bugs::{self, Planted};
+use crate::progress::Marks;
 use crate::snapshot::{self, Installed, SnapshotFile, SnapshotStore};
-use crate::types::{Entry, EntryPayload, LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, Types};
+use crate::types::{
+    Entry, EntryPayload, LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, Types,
+};
 use crate::views::{View, Views};
 use crate::worker::{Driver, Step, Worker};
 use generations::Home;
@@ -42,7 +44,8 @@ const BATCH_MAX: usize = 1_024;
 const RECORD_COST_BYTES: usize = 256;
 
 /// After how long a snapshot that couldn't be written is tried again.
-const SNAPSHOT_RETRY: Duration = if cfg!(test) { Duration::from_millis(20) } else { Duration::from_secs(15) };
+const SNAPSHOT_RETRY: Duration =
+    if cfg!(test) { Duration::from_millis(20) } else { Duration::from_secs(15) };
 
 /// The state machine. Given to Raft, which owns it and applies one batch at a time.
 pub struct StateMachine<E: Engine> {
@@ -109,7 +112,12 @@ pub(crate) struct Shared<E: Engine> {
 
 impl Work {
     fn new(state: State, mark: &Watermark) -> Self {
-        Self { index: Index::build(&state), state, applied: mark.applied, membership: mark.membership.clone() }
+        Self {
+            index: Index::build(&state),
+            state,
+            applied: mark.applied,
+            membership: mark.membership.clone(),
+        }
     }
 
     fn view(&self) -> View {
@@ -124,7 +132,10 @@ impl Work {
 
     fn apply_all(&mut self, entries: &[Entry]) -> Result<Applied, Fault> {
         let mut written = Written::default();
-        let replies = entries.iter().map(|entry| self.apply(entry, &mut written)).collect::<Result<_, _>>()?;
+        let replies = entries
+            .iter()
+            .map(|entry| self.apply(entry, &mut written))
+            .collect::<Result<_, _>>()?;
         written.mark(&self.state, self.applied, &self.membership);
         Ok(Applied { replies, written, view: self.view() })
     }
@@ -147,8 +158,9 @@ impl Work {
                 Ok(Reply::Membership { revision: self.state.revision })
             }
             EntryPayload::Normal(payload) => {
-                let envelope = codec::decode_envelope(payload)
-                    .map_err(|fault| fault.while_doing(format_args!("applying entry {}", entry.log_id.index)))?;
+                let envelope = codec::decode_envelope(payload).map_err(|fault| {
+                    fault.while_doing(format_args!("applying entry {}", entry.log_id.index))
+                })?;
                 let executed = execute(&mut self.state, &envelope);
                 let mut row_bytes = 0;
                 if let Some(row) = executed.row {
@@ -161,8 +173,12 @@ impl Work {
                 let indexed = self.index.written();
                 self.index.apply(&self.state, &executed.changes);
                 // A changed object is written to the state, and one record of its own to the index.
-                let others = (self.index.written() - indexed).saturating_sub(2 * executed.changes.len() as u64);
-                let cost_bytes = row_bytes + usize::try_from(others).unwrap_or(usize::MAX).saturating_mul(RECORD_COST_BYTES);
+                let others = (self.index.written() - indexed)
+                    .saturating_sub(2 * executed.changes.len() as u64);
+                let cost_bytes = row_bytes
+                    + usize::try_from(others)
+                        .unwrap_or(usize::MAX)
+                        .saturating_mul(RECORD_COST_BYTES);
                 if planted_bugs::has(Planted::DropRequestIds)
                     && let Some(id) = executed.recorded
                 {
@@ -188,15 +204,25 @@ impl Work {
 
 impl<E: Engine> StateMachine<E> {
     pub(crate) fn new(loaded: Loaded, index: Index, shared: Arc<Shared<E>>) -> Result<Self, Fault> {
-        let work = Work { state: loaded.state, index, applied: loaded.mark.applied, membership: loaded.mark.membership };
+        let work = Work {
+            state: loaded.state,
+            index,
+            applied: loaded.mark.applied,
+            membership: loaded.mark.membership,
+        };
         Ok(Self { work: Worker::start(shared.driver, work, shared.health.clone())?, shared })
     }
 
     /// Asks the thread that has the private copy.
-    async fn ask<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> Result<T, Fault> {
+    async fn ask<T>(
+        &self,
+        request: impl FnOnce(oneshot::Sender<T>) -> Request,
+    ) -> Result<T, Fault> {
         let (tx, rx) = oneshot::channel();
         self.work.send(request(tx)).await?;
-        rx.await.map_err(|_gone| Fault::new(FaultKind::Stopped, Work::NAME, "the thread ended without an answer"))
+        rx.await.map_err(|_gone| {
+            Fault::new(FaultKind::Stopped, Work::NAME, "the thread ended without an answer")
+        })
     }
 
     /// The handle by which everybody reads.
@@ -204,7 +230,11 @@ impl<E: Engine> StateMachine<E> {
         self.shared.views.clone()
     }
 
-    async fn apply_all<R>(&mut self, batch: Vec<(Entry, Option<R>)>, answer: impl Fn(R, Reply)) -> Result<(), Fault> {
+    async fn apply_all<R>(
+        &mut self,
+        batch: Vec<(Entry, Option<R>)>,
+        answer: impl Fn(R, Reply),
+    ) -> Result<(), Fault> {
         let Some((last, _)) = batch.last() else { return Ok(()) };
         // The leader commits without its own flush, so what is committed may not be on this disk yet. What callers
         // have seen here must still be here after a restart.
@@ -215,7 +245,8 @@ impl<E: Engine> StateMachine<E> {
         }
         failpoint::at("apply_batch.before");
         let (entries, responders): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
-        let Applied { replies, written, view } = self.ask(|answer| Request::Apply(entries, answer)).await??;
+        let Applied { replies, written, view } =
+            self.ask(|answer| Request::Apply(entries, answer)).await??;
         // Rows before the view: whoever sees the revision finds its row.
         self.shared.pending.add(&written.rows);
         let row_bytes = written.rows.iter().map(|chained| chained.value.len() as u64).sum();
@@ -275,14 +306,26 @@ impl<C: Types, E: Engine> RaftStateMachine<C> for StateMachine<E> {
 
     /// openraft forces a snapshot only while a node starts: then a full disk is an error at once. Later the builder waits for room.
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder<E>> {
-        Some(SnapshotBuilder { view: self.shared.views.load(), shared: self.shared.clone(), patient: !force })
+        Some(SnapshotBuilder {
+            view: self.shared.views.load(),
+            shared: self.shared.clone(),
+            patient: !force,
+        })
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder<E> {
-        SnapshotBuilder { view: self.shared.views.load(), shared: self.shared.clone(), patient: false }
+        SnapshotBuilder {
+            view: self.shared.views.load(),
+            shared: self.shared.clone(),
+            patient: false,
+        }
     }
 
-    async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotFile) -> Result<(), io::Error> {
+    async fn install_snapshot(
+        &mut self,
+        meta: &SnapshotMeta,
+        snapshot: SnapshotFile,
+    ) -> Result<(), io::Error> {
         let result = self.install(meta, snapshot).await;
         result.inspect_err(|fault| self.shared.health.fail(fault)).map_err(io::Error::from)
     }
@@ -307,12 +350,20 @@ impl<C: Types, E: Engine> RaftSnapshotBuilder<C> for SnapshotBuilder<E> {
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         loop {
             match snapshot::build(&self.shared, self.view.clone()).await {
-                Err(fault) if self.patient && fault.kind.may_pass() && self.shared.health.fault().is_none() => {
+                Err(fault)
+                    if self.patient
+                        && fault.kind.may_pass()
+                        && self.shared.health.fault().is_none() =>
+                {
                     self.shared.snapshots.note(&fault);
                     C::sleep(SNAPSHOT_RETRY).await;
                     self.view = self.shared.views.load();
                 }
-                result => return result.inspect_err(|fault| self.shared.health.fail(fault)).map_err(io::Error::from),
+                result => {
+                    return result
+                        .inspect_err(|fault| self.shared.health.fail(fault))
+                        .map_err(io::Error::from);
+                }
             }
         }
     }

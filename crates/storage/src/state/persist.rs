@@ -38,13 +38,22 @@ pub(crate) struct Written {
 
 impl Written {
     /// Says how far the state has come with it.
-    pub(crate) fn mark(&mut self, state: &State, applied: Option<LogId>, membership: &StoredMembership) {
+    pub(crate) fn mark(
+        &mut self,
+        state: &State,
+        applied: Option<LogId>,
+        membership: &StoredMembership,
+    ) {
         self.mark = mark_of(state, applied, membership);
     }
 }
 
 /// The watermark of a state. What a snapshot left (`installed`, `audit_floor`) the writer adds.
-pub(crate) fn mark_of(state: &State, applied: Option<LogId>, membership: &StoredMembership) -> Watermark {
+pub(crate) fn mark_of(
+    state: &State,
+    applied: Option<LogId>,
+    membership: &StoredMembership,
+) -> Watermark {
     Watermark {
         applied,
         membership: membership.clone(),
@@ -134,7 +143,11 @@ impl Coalesced {
         }
         for (id, recorded) in &self.requests {
             match recorded {
-                Some(recorded) => batch.put(Space::Requests, keys::request::key(*id), keys::request::value(recorded)),
+                Some(recorded) => batch.put(
+                    Space::Requests,
+                    keys::request::key(*id),
+                    keys::request::value(recorded),
+                ),
                 None => batch.delete(Space::Requests, keys::request::key(*id)),
             }
         }
@@ -161,9 +174,15 @@ impl<E: Engine> Persister<E> {
     fn write(&mut self, mut coalesced: Coalesced) -> Result<(), Fault> {
         let Some(mark) = coalesced.mark.take() else { return Ok(()) };
         self.health.check()?;
-        let mark = Watermark { installed: self.mark.installed, audit_floor: self.mark.audit_floor, ..mark };
+        let mark = Watermark {
+            installed: self.mark.installed,
+            audit_floor: self.mark.audit_floor,
+            ..mark
+        };
         let engine = self.present.load();
-        engine.write(coalesced.batch(&mark), false).map_err(|fault| fault.while_doing("writing the state"))?;
+        engine
+            .write(coalesced.batch(&mark), false)
+            .map_err(|fault| fault.while_doing("writing the state"))?;
         self.pending.written(&coalesced.rows);
         self.marks.set_persisted(mark.applied.map(|id| id.index));
         self.mark = mark;
@@ -171,7 +190,8 @@ impl<E: Engine> Persister<E> {
     }
 
     fn sync_due(&self) -> bool {
-        self.synced.is_some_and(|at| at.elapsed() >= SYNC_EVERY) && self.marks.flushed() != self.marks.persisted()
+        self.synced.is_some_and(|at| at.elapsed() >= SYNC_EVERY)
+            && self.marks.flushed() != self.marks.persisted()
     }
 
     fn flush(&mut self) -> Result<(), Fault> {
@@ -187,7 +207,13 @@ impl<E: Engine> Persister<E> {
         let view = self.views.load();
         match view.applied {
             // It may be there: nothing was applied since the last start.
-            Some(applied) if self.present.load().get(Space::Watermark, keys::content::KEY)?.is_some_and(|known| keys::content::decode(&known).is_ok_and(|(of, _)| of == applied)) => Ok(()),
+            Some(applied)
+                if self.present.load().get(Space::Watermark, keys::content::KEY)?.is_some_and(
+                    |known| keys::content::decode(&known).is_ok_and(|(of, _)| of == applied),
+                ) =>
+            {
+                Ok(())
+            }
             Some(applied) if view.applied == self.mark.applied => {
                 let mut batch = Batch::default();
                 let value = keys::content::value(applied, content_hash(&view.state));
@@ -264,10 +290,17 @@ mod tests {
     #[test]
     fn a_request_id_that_is_used_again_in_the_same_batch_is_kept() {
         let id = RequestId(7);
-        let outcome = Outcome::Committed { revision: bailiwick_policy::ids::Revision(3), changed: true, warnings: Vec::new() };
+        let outcome = Outcome::Committed {
+            revision: bailiwick_policy::ids::Revision(3),
+            changed: true,
+            warnings: Vec::new(),
+        };
         let recorded = Arc::new(Recorded { actor: Actor::System, at: Tick(1), outcome });
         let mut coalesced = Coalesced::default();
-        coalesced.add(Written { requests: vec![(id, None), (id, Some(recorded))], ..Written::default() });
+        coalesced.add(Written {
+            requests: vec![(id, None), (id, Some(recorded))],
+            ..Written::default()
+        });
         let batch = coalesced.batch(&Watermark::default());
         let kept = batch.ops.iter().any(|op| matches!(op, Op::Put(Space::Requests, key, _) if *key == keys::request::key(id).to_vec()));
         assert!(kept, "{:?}", batch.ops);
@@ -278,8 +311,11 @@ mod tests {
         let before = sample::store("north-7", "North", true);
         let after = sample::store("north-7", "North", false);
         let mut coalesced = Coalesced::default();
-        for (before, after) in [(None, Some(before.clone())), (Some(before.clone()), Some(after.clone()))] {
-            coalesced.add(Written { changes: vec![Change { before, after }], ..Written::default() });
+        for (before, after) in
+            [(None, Some(before.clone())), (Some(before.clone()), Some(after.clone()))]
+        {
+            coalesced
+                .add(Written { changes: vec![Change { before, after }], ..Written::default() });
         }
         let batch = coalesced.batch(&Watermark::default());
         let key = keys::object::key(&after.id());

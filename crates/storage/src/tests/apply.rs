@@ -56,8 +56,14 @@ async fn a_retry_with_the_same_id_applies_once() {
 
     commit(&mut store, vec![rename(5, request(3), "Early")]).await;
     let twice = print(&view(&store));
-    assert_eq!((once.0, once.1, once.2, once.3, once.4), (twice.0, twice.1, twice.2, twice.3, twice.4));
-    assert_eq!(view(&store).state.orgs.get("acme").unwrap().stores.get("s2").unwrap().name.as_str(), "Late");
+    assert_eq!(
+        (once.0, once.1, once.2, once.3, once.4),
+        (twice.0, twice.1, twice.2, twice.3, twice.4)
+    );
+    assert_eq!(
+        view(&store).state.orgs.get("acme").unwrap().stores.get("s2").unwrap().name.as_str(),
+        "Late"
+    );
 }
 
 /// The leader commits without its own flush. What a caller has seen must be there after a restart, so apply waits.
@@ -85,7 +91,9 @@ async fn a_failed_sync_is_fatal_and_never_tried_again() {
     disk.raft().fail_next(crate::Fault::new(FaultKind::Full, "log", "no space"));
     let failed = RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(2)]).await;
     assert!(failed.unwrap_err().to_string().contains("no space"));
-    let after = RaftLogStorage::<TypeConfig>::save_vote(&mut store.log, &crate::Vote::new(9, 1)).await.unwrap_err();
+    let after = RaftLogStorage::<TypeConfig>::save_vote(&mut store.log, &crate::Vote::new(9, 1))
+        .await
+        .unwrap_err();
 
     assert_eq!(after.kind(), std::io::ErrorKind::StorageFull, "{after}");
     assert_eq!(disk.raft().counts().0, writes, "nothing is written after the first fault");
@@ -98,7 +106,9 @@ async fn an_entry_that_is_not_understood_halts_the_node() {
     commit_range(&mut store, 0..2).await;
     let unknown = Payload::from_bytes(vec![0, 9, 0x80].into());
     let entry = Entry { log_id: log_id(1, 1, 2), payload: EntryPayload::Normal(unknown) };
-    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry.clone()]).await.unwrap();
+    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry.clone()])
+        .await
+        .unwrap();
 
     let error = apply(&mut store, vec![entry]).await.unwrap_err();
     assert!(error.to_string().contains("applying entry 2: version 9"), "{error}");
@@ -110,17 +120,27 @@ async fn an_entry_that_is_not_understood_halts_the_node() {
 async fn one_entry_is_not_applied_twice() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..3).await;
-    assert!(apply(&mut store, vec![entry(2)]).await.unwrap_err().to_string().contains("has been applied"));
+    assert!(
+        apply(&mut store, vec![entry(2)])
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("has been applied")
+    );
 }
 
 #[tokio::test]
 async fn rejections_and_memberships_raise_no_revision() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..3).await;
-    let refused = Command::Suspend { target: bailiwick_policy::ids::ObjectId::Store(id("acme"), id("nowhere")) };
+    let refused = Command::Suspend {
+        target: bailiwick_policy::ids::ObjectId::Store(id("acme"), id("nowhere")),
+    };
     let refused = carrying(3, request(3), Actor::Credential(operator()), refused);
-    let membership =
-        Entry { log_id: log_id(1, 1, 4), payload: EntryPayload::Membership(crate::sample::membership()) };
+    let membership = Entry {
+        log_id: log_id(1, 1, 4),
+        payload: EntryPayload::Membership(crate::sample::membership()),
+    };
     commit(&mut store, vec![refused, membership]).await;
 
     let seen = view(&store);
@@ -137,7 +157,9 @@ async fn appends_that_wait_together_share_a_sync() {
     for index in 0..200u64 {
         let (done, synced) = TypeConfig::oneshot();
         let callback = IOFlushed::<TypeConfig>::signal(done);
-        RaftLogStorage::<TypeConfig>::append(&mut store.log, [entry(index)], callback).await.unwrap();
+        RaftLogStorage::<TypeConfig>::append(&mut store.log, [entry(index)], callback)
+            .await
+            .unwrap();
         let tx = tx.clone();
         tokio::spawn(async move {
             synced.await.unwrap().unwrap();

@@ -49,7 +49,10 @@ async fn a_rotten_audit_row_is_found_by_reading_it_and_by_judging_the_chain() {
     let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
     assert_eq!(store.audit.verify().unwrap_err().kind, FaultKind::Corrupt);
     assert!(store.audit.rows(bailiwick_policy::ids::Revision(1), 10).is_err());
-    assert!(store.audit.rows(bailiwick_policy::ids::Revision(1), 2).is_ok(), "rows behind a page aren't read");
+    assert!(
+        store.audit.rows(bailiwick_policy::ids::Revision(1), 2).is_ok(),
+        "rows behind a page aren't read"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -107,7 +110,11 @@ async fn a_state_older_than_the_purged_log_is_refused() {
     disk.raft().write(batch.clone(), true).unwrap();
     let mut state = Batch::default();
     state.put(Space::Watermark, keys::watermark::KEY, keys::watermark::value(&Default::default()));
-    state.delete_range(Space::Audit, keys::audit::key(bailiwick_policy::ids::Revision(0)), keys::END);
+    state.delete_range(
+        Space::Audit,
+        keys::audit::key(bailiwick_policy::ids::Revision(0)),
+        keys::END,
+    );
     disk.state().unwrap().unwrap().write(state, true).unwrap();
     assert!(refused(&disk).to_string().contains("was purged"));
 }
@@ -126,7 +133,8 @@ mod on_disk {
     async fn made(folder: &Path) {
         let mut store = Storage::open(folder, &expected()).unwrap();
         commit_range(&mut store, 0..40).await;
-        let mut builder = RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
+        let mut builder =
+            RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
         RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await.unwrap();
         commit_range(&mut store, 40..50).await;
         store.storage.close();
@@ -178,17 +186,27 @@ mod on_disk {
                         }
                         Ok(mut store) => {
                             let Opened { log, machine, .. } = &mut store;
-                            let started = openraft::StorageHelper::<TypeConfig, _, _>::new(log, machine)
-                                .with_id(1)
-                                .get_initial_state()
-                                .await;
+                            let started =
+                                openraft::StorageHelper::<TypeConfig, _, _>::new(log, machine)
+                                    .with_id(1)
+                                    .get_initial_state()
+                                    .await;
                             if started.is_ok() {
-                                assert_eq!(print(&view(&store)), whole, "{} byte {at}", path.display());
+                                assert_eq!(
+                                    print(&view(&store)),
+                                    whole,
+                                    "{} byte {at}",
+                                    path.display()
+                                );
                             }
                         }
                     }
                     if ["identity", "state/current"].contains(&kind) {
-                        assert!(Storage::open(copied.path(), &expected()).is_err(), "{} byte {at}", path.display());
+                        assert!(
+                            Storage::open(copied.path(), &expected()).is_err(),
+                            "{} byte {at}",
+                            path.display()
+                        );
                     }
                 }
             }
@@ -215,7 +233,11 @@ mod on_disk {
             let folder = tempfile::tempdir().unwrap();
             made(folder.path()).await;
             let path = folder.path().join(part);
-            if path.is_dir() { std::fs::remove_dir_all(&path).unwrap() } else { std::fs::remove_file(&path).unwrap() }
+            if path.is_dir() {
+                std::fs::remove_dir_all(&path).unwrap()
+            } else {
+                std::fs::remove_file(&path).unwrap()
+            }
             let fault = Storage::open(folder.path(), &expected()).err().expect(part);
             assert_eq!(fault.kind, FaultKind::Missing, "{fault}");
             assert!(fault.place.contains(part.split('/').next().unwrap()), "{fault}");

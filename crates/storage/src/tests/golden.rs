@@ -30,7 +30,8 @@ pub(super) fn golden(name: &str, written: &[u8]) -> Vec<u8> {
 /// What an older version wrote, or this one.
 fn kept(name: &str) -> Vec<u8> {
     let path = path(name);
-    std::fs::read(&path).unwrap_or_else(|e| panic!("{}: {e}; run with GOLDEN_ADD=1 to add it", path.display()))
+    std::fs::read(&path)
+        .unwrap_or_else(|e| panic!("{}: {e}; run with GOLDEN_ADD=1 to add it", path.display()))
 }
 
 fn path(name: &str) -> PathBuf {
@@ -39,7 +40,9 @@ fn path(name: &str) -> PathBuf {
 
 #[test]
 fn log_entries() {
-    for (entry, name) in sample::entries().iter().zip(["entry-blank-v1", "entry-envelope-v1", "entry-membership-v1"]) {
+    for (entry, name) in
+        sample::entries().iter().zip(["entry-blank-v1", "entry-envelope-v1", "entry-membership-v1"])
+    {
         assert_eq!(decode_entry(&golden(name, &encode_entry(entry))), Ok(entry.clone()));
     }
 }
@@ -63,7 +66,10 @@ fn an_object_of_every_kind() {
         let name = format!("object-{}-v1", object.id().kind());
         let key = keys::object::key(&object.id());
         assert_eq!(golden(&format!("{name}-key"), &key), key);
-        assert_eq!(keys::object::decode(&key, &golden(&name, &keys::object::value(&object))), Ok(object));
+        assert_eq!(
+            keys::object::decode(&key, &golden(&name, &keys::object::value(&object))),
+            Ok(object)
+        );
     }
 }
 
@@ -73,10 +79,15 @@ fn an_object_of_every_kind() {
 fn objects_with_what_they_got_later() {
     for (name, object) in sample::later() {
         let key = keys::object::key(&object.id());
-        assert_eq!(keys::object::decode(&key, &golden(name, &keys::object::value(&object))), Ok(object));
+        assert_eq!(
+            keys::object::decode(&key, &golden(name, &keys::object::value(&object))),
+            Ok(object)
+        );
     }
     let first: Vec<_> = sample::objects().iter().map(|object| object.id().kind()).collect();
-    for (name, object) in sample::later().into_iter().filter(|(_, object)| !first.contains(&object.id().kind())) {
+    for (name, object) in
+        sample::later().into_iter().filter(|(_, object)| !first.contains(&object.id().kind()))
+    {
         let key = keys::object::key(&object.id());
         assert_eq!(golden(&format!("{name}-key"), &key), key);
     }
@@ -97,7 +108,10 @@ fn suspended_places() {
             _other => continue,
         };
         let key = keys::object::key(&object.id());
-        assert_eq!(keys::object::decode(&key, &golden(name, &keys::object::value(&object))), Ok(object));
+        assert_eq!(
+            keys::object::decode(&key, &golden(name, &keys::object::value(&object))),
+            Ok(object)
+        );
     }
 }
 
@@ -107,7 +121,10 @@ fn proposals() {
     let all = sample::proposals::objects();
     for (name, object) in &all {
         let key = keys::object::key(&object.id());
-        assert_eq!(keys::object::decode(&key, &golden(name, &keys::object::value(object))).as_ref(), Ok(object));
+        assert_eq!(
+            keys::object::decode(&key, &golden(name, &keys::object::value(object))).as_ref(),
+            Ok(object)
+        );
     }
     let (_, proposal) = &all[0];
     let key = keys::object::key(&proposal.id());
@@ -123,13 +140,19 @@ fn proposals() {
 fn issuers_of_tokens() {
     for (name, object) in sample::issuers::objects() {
         let key = keys::object::key(&object.id());
-        assert_eq!(keys::object::decode(&key, &golden(name, &keys::object::value(&object))), Ok(object));
+        assert_eq!(
+            keys::object::decode(&key, &golden(name, &keys::object::value(&object))),
+            Ok(object)
+        );
     }
 }
 
 #[test]
 fn an_audit_row_about_every_kind() {
-    let changes = sample::later_objects().into_iter().map(|object| Change { before: None, after: Some(object) }).collect();
+    let changes = sample::later_objects()
+        .into_iter()
+        .map(|object| Change { before: None, after: Some(object) })
+        .collect();
     let chained = keys::audit::chain(&[3; 32], AuditRow { changes, ..sample::audit_row(8) });
     let value = golden("audit-v1-every-kind", &chained.value);
     assert_eq!(keys::audit::decode(&keys::audit::key(Revision(8)), &value), Ok(chained));
@@ -146,7 +169,9 @@ fn an_audit_row() {
 
 #[test]
 fn outcomes_of_requests() {
-    for (recorded, name) in sample::recorded(9).into_iter().zip(["request-committed-v1", "request-rejected-v1"]) {
+    for (recorded, name) in
+        sample::recorded(9).into_iter().zip(["request-committed-v1", "request-rejected-v1"])
+    {
         let id = RequestId(77);
         let value = golden(name, &keys::request::value(&recorded));
         assert_eq!(keys::request::decode(&keys::request::key(id), &value), Ok((id, recorded)));
@@ -169,7 +194,10 @@ fn mark() -> Watermark {
 
 #[test]
 fn the_watermark() {
-    assert_eq!(keys::watermark::decode(&golden("watermark-v1", &keys::watermark::value(&mark()))), Ok(mark()));
+    assert_eq!(
+        keys::watermark::decode(&golden("watermark-v1", &keys::watermark::value(&mark()))),
+        Ok(mark())
+    );
 }
 
 #[test]
@@ -214,7 +242,12 @@ fn a_snapshot_of_every_kind() {
     }
     golden("snapshot-v2-every-kind", &snapshot(&state, &mark(), &[]));
     for name in SNAPSHOTS {
-        let read = format::read("golden", kept(&format!("{name}-every-kind")).as_slice(), &mut |_, _| Ok(())).unwrap().state;
+        let read =
+            format::read("golden", kept(&format!("{name}-every-kind")).as_slice(), &mut |_, _| {
+                Ok(())
+            })
+            .unwrap()
+            .state;
         assert_eq!(format!("{read:?}"), format!("{state:?}"));
         assert_eq!((read.clock, read.platform.version), (Tick(1_700_000_000_900), 7));
     }
@@ -224,7 +257,10 @@ fn a_snapshot_of_every_kind() {
 #[test]
 fn a_snapshot_with_a_row_of_several_blocks() {
     let reason = "why ".repeat(1 << 20);
-    let row = keys::audit::chain(&[0; 32], AuditRow { reason: Some(reason.as_str().into()), ..sample::audit_row(1) });
+    let row = keys::audit::chain(
+        &[0; 32],
+        AuditRow { reason: Some(reason.as_str().into()), ..sample::audit_row(1) },
+    );
     let mark = Watermark { history: row.head, audit_rows: 1, revision: Revision(1), ..mark() };
     let bytes = snapshot(&crate::state::load::begin(&mark), &mark, &[row]);
     golden("snapshot-v2-long-row-sha256", &Sha256::digest(&bytes));
@@ -237,13 +273,22 @@ fn marks_of_usage() {
     let key = keys::usage::key("acme", "07\tbob\tstaff");
     assert_eq!(golden("usage-v1-key", &key), key);
     let value = golden("usage-v1", &keys::usage::value(mark));
-    assert_eq!(keys::usage::decode(&key, &value), Ok(("acme".to_owned(), "07\tbob\tstaff".to_owned(), mark)));
+    assert_eq!(
+        keys::usage::decode(&key, &value),
+        Ok(("acme".to_owned(), "07\tbob\tstaff".to_owned(), mark))
+    );
     let window = crate::UsageWindow { since: Tick(1_700_000_000_000), missed: 3 };
-    assert_eq!(keys::usage::decode_window(&golden("usage-window-v1", &keys::usage::window(window))), Ok(window));
+    assert_eq!(
+        keys::usage::decode_window(&golden("usage-window-v1", &keys::usage::window(window))),
+        Ok(window)
+    );
 }
 
 #[test]
 fn the_identity() {
     let identity = Identity::new(&IdentityExpectation { cluster: "c1".into(), node: 2 });
-    assert_eq!(Identity::decode("identity", &golden("identity-v1", &identity.encode())), Ok(identity));
+    assert_eq!(
+        Identity::decode("identity", &golden("identity-v1", &identity.encode())),
+        Ok(identity)
+    );
 }

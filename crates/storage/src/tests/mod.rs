@@ -35,14 +35,30 @@ fn log<E: Engine>(store: &mut Opened<E>) -> &mut (impl RaftLogStorage<TypeConfig
 /// The entry at an index: the first makes the cluster, the second an org, each after it a store.
 fn entry(index: u64) -> Entry {
     let command = match index {
-        0 => Command::InitCluster { cluster: "c1".into(), operator: Secret::CertificateFingerprint([7; 32]) },
-        1 => Command::CreateOrg { org: id("acme"), name: id("Acme"), owner: id("ann"), owner_name: id("Ann") },
+        0 => Command::InitCluster {
+            cluster: "c1".into(),
+            operator: Secret::CertificateFingerprint([7; 32]),
+        },
+        1 => Command::CreateOrg {
+            org: id("acme"),
+            name: id("Acme"),
+            owner: id("ann"),
+            owner_name: id("Ann"),
+        },
         n => {
-            let row = StoreRow { name: Some(id(&format!("Store {n}"))), ..StoreRow::new(id(&format!("s{n}"))) };
+            let row = StoreRow {
+                name: Some(id(&format!("Store {n}"))),
+                ..StoreRow::new(id(&format!("s{n}")))
+            };
             Command::PutStores { org: id("acme"), mode: PutMode::Create, rows: vec![row] }
         }
     };
-    carrying(index, request(index), if index == 0 { Actor::System } else { Actor::Credential(operator()) }, command)
+    carrying(
+        index,
+        request(index),
+        if index == 0 { Actor::System } else { Actor::Credential(operator()) },
+        command,
+    )
 }
 
 /// Whom the first entry lets in.
@@ -70,12 +86,17 @@ fn carrying(index: u64, request_id: RequestId, actor: Actor, command: Command) -
 /// What Raft does with committed entries: append, wait for the sync, remember the commit, apply.
 async fn commit<E: Engine>(store: &mut Opened<E>, entries: Vec<Entry>) {
     let last = entries.last().unwrap().log_id;
-    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, entries.clone()).await.unwrap();
+    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, entries.clone())
+        .await
+        .unwrap();
     log(store).save_committed(Some(last)).await.unwrap();
     apply(store, entries).await.unwrap();
 }
 
-async fn apply<E: Engine>(store: &mut Opened<E>, entries: Vec<Entry>) -> Result<(), std::io::Error> {
+async fn apply<E: Engine>(
+    store: &mut Opened<E>,
+    entries: Vec<Entry>,
+) -> Result<(), std::io::Error> {
     let items = futures::stream::iter(entries.into_iter().map(|entry| Ok((entry, None))));
     RaftStateMachine::<TypeConfig>::apply(&mut store.machine, items).await
 }
@@ -89,13 +110,24 @@ async fn commit_range<E: Engine>(store: &mut Opened<E>, range: std::ops::Range<u
 /// What Raft does at a start: everything committed that the state lacks is applied again.
 async fn recover<E: Engine>(store: &mut Opened<E>) {
     let Opened { log, machine, .. } = store;
-    openraft::StorageHelper::<TypeConfig, _, _>::new(log, machine).with_id(1).get_initial_state().await.unwrap();
+    openraft::StorageHelper::<TypeConfig, _, _>::new(log, machine)
+        .with_id(1)
+        .get_initial_state()
+        .await
+        .unwrap();
 }
 
 /// All by which two states are told apart.
 fn print(view: &View) -> (u64, [u8; 32], [u8; 32], u64, usize, Option<u64>) {
     let state = &view.state;
-    (state.revision.0, content_hash(state), state.history, state.audit_rows, state.requests.len(), view.applied_index())
+    (
+        state.revision.0,
+        content_hash(state),
+        state.history,
+        state.audit_rows,
+        state.requests.len(),
+        view.applied_index(),
+    )
 }
 
 fn memory() -> (MemoryDisk, Opened<MemoryEngine>) {

@@ -80,11 +80,18 @@ fn forget_rules(disk: &MemoryDisk) {
 }
 
 fn rules_of(disk: &MemoryDisk) -> Option<u32> {
-    disk.raft().get(Space::Marks, keys::rules::KEY).unwrap().map(|value| keys::rules::decode("rules", &value).unwrap())
+    disk.raft()
+        .get(Space::Marks, keys::rules::KEY)
+        .unwrap()
+        .map(|value| keys::rules::decode("rules", &value).unwrap())
 }
 
 fn run(state: &mut State, n: u64, command: Command) -> Outcome {
-    let EntryPayload::Normal(bytes) = carrying(n, request(n), Actor::Credential(operator()), command).payload else { unreachable!("a command") };
+    let EntryPayload::Normal(bytes) =
+        carrying(n, request(n), Actor::Credential(operator()), command).payload
+    else {
+        unreachable!("a command")
+    };
     execute(state, &crate::decode_envelope(&bytes).unwrap()).outcome
 }
 
@@ -94,11 +101,22 @@ async fn what_todays_rules_would_refuse_opens_and_works() {
     let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
     let mut state = view(&store).state.clone();
     let acme = state.orgs.get("acme").unwrap();
-    for (reference, expected) in [("Kiosk", "kiosk"), ("Kiosk\u{200b}", "kiosk-2"), ("\u{3164}", "group")] {
-        assert_eq!(acme.group(reference).map(|group| group.id.as_str()), Some(expected), "{reference:?}");
+    for (reference, expected) in
+        [("Kiosk", "kiosk"), ("Kiosk\u{200b}", "kiosk-2"), ("\u{3164}", "group")]
+    {
+        assert_eq!(
+            acme.group(reference).map(|group| group.id.as_str()),
+            Some(expected),
+            "{reference:?}"
+        );
     }
-    let (_, Object::Endpoint(verb)) = objects().remove(3) else { unreachable!("the endpoint is the last") };
-    assert_eq!(acme.endpoints.get(&verb.id).map(|endpoint| &*endpoint.template), Some("/v2/returns/{id}:cancel"));
+    let (_, Object::Endpoint(verb)) = objects().remove(3) else {
+        unreachable!("the endpoint is the last")
+    };
+    assert_eq!(
+        acme.endpoints.get(&verb.id).map(|endpoint| &*endpoint.template),
+        Some("/v2/returns/{id}:cancel")
+    );
     // It is answered about, by the index as by the state.
     let request = Request::call("acme", Subject::Store("s2"), "POST", "/v2/returns/7:cancel");
     let answer = bailiwick_policy::decide::decide(&view(&store).index, &request);
@@ -114,11 +132,23 @@ async fn what_todays_rules_would_refuse_opens_and_works() {
         widen: Vec::new(),
     };
     for (n, group) in (10..).zip(["kiosk", "kiosk-2", "group"]) {
-        assert!(matches!(run(&mut state, n, edit(group, None)), Outcome::Committed { changed: true, .. }), "{group}");
+        assert!(
+            matches!(
+                run(&mut state, n, edit(group, None)),
+                Outcome::Committed { changed: true, .. }
+            ),
+            "{group}"
+        );
     }
     let refused = run(&mut state, 20, edit("kiosk-2", Some("KIOSK")));
-    assert!(matches!(&refused, Outcome::Rejected(no) if no.code == RejectionCode::NameTaken), "{refused:?}");
-    assert!(matches!(run(&mut state, 21, edit("kiosk-2", Some("Kiosk north"))), Outcome::Committed { changed: true, .. }));
+    assert!(
+        matches!(&refused, Outcome::Rejected(no) if no.code == RejectionCode::NameTaken),
+        "{refused:?}"
+    );
+    assert!(matches!(
+        run(&mut state, 21, edit("kiosk-2", Some("Kiosk north"))),
+        Outcome::Committed { changed: true, .. }
+    ));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -145,7 +175,11 @@ async fn a_command_that_waits_to_be_applied_by_other_rules_is_refused_with_what_
     let fault = Storage::open_disk(&disk, Driver::Thread).err().unwrap();
     assert_eq!(fault.kind, FaultKind::Rules);
     let told = fault.to_string();
-    assert!(told.contains("1 of its commands wait") && told.contains("stop all of them cleanly, then start all with this one"), "{told}");
+    assert!(
+        told.contains("1 of its commands wait")
+            && told.contains("stop all of them cleanly, then start all with this one"),
+        "{told}"
+    );
     assert_eq!(rules_of(&disk), None, "nothing was changed");
 }
 

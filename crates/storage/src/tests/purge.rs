@@ -19,7 +19,9 @@ fn on_disk(disk: &MemoryDisk) -> Vec<u64> {
 async fn a_purge_past_what_is_persisted_waits_and_the_entries_stay() {
     let (disk, mut store) = memory();
     commit_range(&mut store, 0..5).await;
-    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, (5..10).map(entry)).await.unwrap();
+    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, (5..10).map(entry))
+        .await
+        .unwrap();
 
     // Five entries more than have been applied: Raft wouldn't, and the store doesn't either.
     log(&mut store).purge(log_id(1, 1, 7)).await.unwrap();
@@ -72,7 +74,9 @@ async fn truncating_past_the_end_changes_nothing() {
 async fn a_truncated_tail_is_gone_after_a_restart() {
     let (disk, mut store) = memory();
     commit_range(&mut store, 0..3).await;
-    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, (3..9).map(entry)).await.unwrap();
+    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, (3..9).map(entry))
+        .await
+        .unwrap();
     log(&mut store).truncate_after(Some(log_id(1, 1, 4))).await.unwrap();
     let mut other = entry(5);
     other.log_id = log_id(2, 2, 5);
@@ -87,6 +91,8 @@ async fn a_truncated_tail_is_gone_after_a_restart() {
 async fn a_hole_is_refused() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..3).await;
-    let refused = RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(5)]).await.unwrap_err();
+    let refused = RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(5)])
+        .await
+        .unwrap_err();
     assert!(refused.to_string().contains("entry 5 where 3 comes next"), "{refused}");
 }

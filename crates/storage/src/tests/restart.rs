@@ -15,7 +15,11 @@ async fn a_clean_restart_keeps_everything() {
     drop(store);
 
     let mut again = Storage::open_disk(&disk, Driver::Thread).unwrap();
-    assert_eq!(print(&view(&again)), print(&before), "closing wrote it all, nothing had to be repeated");
+    assert_eq!(
+        print(&view(&again)),
+        print(&before),
+        "closing wrote it all, nothing had to be repeated"
+    );
     assert_eq!(view(&again).state.requests, before.state.requests, "request ids survive");
     assert_eq!(again.audit.verify().unwrap().rows, 20);
     commit_range(&mut again, 20..22).await;
@@ -35,7 +39,11 @@ async fn after_power_loss_the_log_repeats_what_the_state_had_not_flushed() {
     let left = disk.after_power_loss().unwrap();
 
     let mut again = Storage::open_disk(&left, Driver::Thread).unwrap();
-    assert_eq!(view(&again).applied_index(), Some(9), "what was not flushed is gone from the state");
+    assert_eq!(
+        view(&again).applied_index(),
+        Some(9),
+        "what was not flushed is gone from the state"
+    );
     recover(&mut again).await;
     assert_eq!(print(&view(&again)), before, "and comes back from the log, to the same hashes");
     assert_eq!(again.audit.verify().unwrap().rows, 25);
@@ -51,7 +59,8 @@ async fn power_loss_at_any_moment_converges() {
         }
         RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(8)]).await.unwrap();
         let before = print(&view(&store));
-        let mut again = Storage::open_disk(&disk.after_power_loss().unwrap(), Driver::Thread).unwrap();
+        let mut again =
+            Storage::open_disk(&disk.after_power_loss().unwrap(), Driver::Thread).unwrap();
         recover(&mut again).await;
         assert_eq!(print(&view(&again)), before, "flushed to {flushed}");
     }
@@ -75,7 +84,9 @@ async fn the_audit_reads_the_same_on_its_way_to_the_disk_and_there() {
     commit_range(&mut store, 0..12).await;
     let org = AuditSubject::Org(id("acme"));
     let page = AuditPage { from: Revision(u64::MAX), order: Order::Down, max: 4 };
-    let read = |store: &Opened<MemoryEngine>| (store.audit.rows(Revision(1), 100).unwrap(), store.audit.of(&org, page).unwrap());
+    let read = |store: &Opened<MemoryEngine>| {
+        (store.audit.rows(Revision(1), 100).unwrap(), store.audit.of(&org, page).unwrap())
+    };
     let early = read(&store);
     store.storage.flush_to(11).await.unwrap();
     assert_eq!(read(&store), early);
@@ -88,15 +99,47 @@ async fn the_audit_reads_the_same_on_its_way_to_the_disk_and_there() {
 async fn rows_about_several_subjects_are_read_in_order_and_once() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..12).await;
-    let store_of = |code| AuditSubject::Object(bailiwick_policy::ids::ObjectId::Store(id("acme"), id(code)));
+    let store_of =
+        |code| AuditSubject::Object(bailiwick_policy::ids::ObjectId::Store(id("acme"), id(code)));
     let all = store.audit.rows(Revision(0), 100).unwrap();
-    assert_eq!(all.iter().map(|row| row.revision.0).collect::<Vec<_>>(), (1..=12).collect::<Vec<_>>());
-    for subjects in [vec![], vec![store_of("s5"), store_of("s3")], vec![store_of("s4"), AuditSubject::Org(id("acme"))], vec![store_of("s99")]] {
-        for (from, max) in (0..15).flat_map(|from| [0, 1, 3, 100].map(|max| (Revision(from), max))) {
-            let about = |order| -> Vec<_> { store.audit.about(&subjects, AuditPage { from, order, max }).unwrap().map(Result::unwrap).collect() };
-            let wanted = || all.iter().filter(|row| subjects.is_empty() || subjects.iter().any(|subject| subject.has(row)));
-            assert_eq!(about(Order::Up), wanted().filter(|row| row.revision >= from).take(max).cloned().collect::<Vec<_>>());
-            assert_eq!(about(Order::Down), wanted().rev().filter(|row| row.revision <= from).take(max).cloned().collect::<Vec<_>>());
+    assert_eq!(
+        all.iter().map(|row| row.revision.0).collect::<Vec<_>>(),
+        (1..=12).collect::<Vec<_>>()
+    );
+    for subjects in [
+        vec![],
+        vec![store_of("s5"), store_of("s3")],
+        vec![store_of("s4"), AuditSubject::Org(id("acme"))],
+        vec![store_of("s99")],
+    ] {
+        for (from, max) in (0..15).flat_map(|from| [0, 1, 3, 100].map(|max| (Revision(from), max)))
+        {
+            let about = |order| -> Vec<_> {
+                store
+                    .audit
+                    .about(&subjects, AuditPage { from, order, max })
+                    .unwrap()
+                    .map(Result::unwrap)
+                    .collect()
+            };
+            let wanted = || {
+                all.iter().filter(|row| {
+                    subjects.is_empty() || subjects.iter().any(|subject| subject.has(row))
+                })
+            };
+            assert_eq!(
+                about(Order::Up),
+                wanted().filter(|row| row.revision >= from).take(max).cloned().collect::<Vec<_>>()
+            );
+            assert_eq!(
+                about(Order::Down),
+                wanted()
+                    .rev()
+                    .filter(|row| row.revision <= from)
+                    .take(max)
+                    .cloned()
+                    .collect::<Vec<_>>()
+            );
         }
     }
 }
@@ -149,13 +192,19 @@ mod on_disk {
         commit_range(&mut store, 0..10).await;
         store.storage.flush_to(9).await.unwrap();
         commit_range(&mut store, 10..20).await;
-        RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(20)]).await.unwrap();
+        RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(20)])
+            .await
+            .unwrap();
         store.storage.persisted_to(19).await.unwrap();
         copy(folder.path(), killed.path());
         let before = print(&view(&store));
 
         let mut again = Storage::open(killed.path(), &node(1)).unwrap();
-        assert_eq!(view(&again).applied_index(), Some(19), "only a loss of power takes what wasn't synced");
+        assert_eq!(
+            view(&again).applied_index(),
+            Some(19),
+            "only a loss of power takes what wasn't synced"
+        );
         recover(&mut again).await;
         assert_eq!(print(&view(&again)), before);
     }

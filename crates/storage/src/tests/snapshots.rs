@@ -14,12 +14,17 @@ use crate::types::Snapshot;
 const BOUND: std::time::Duration = std::time::Duration::from_secs(20);
 
 async fn build<E: Engine>(store: &mut Opened<E>) -> Snapshot {
-    let mut builder = RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
+    let mut builder =
+        RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
     RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await.unwrap()
 }
 
 /// What the network does, in chunks.
-fn send(file: &SnapshotFile, to: &Storage, spoil: impl Fn(u64, Vec<u8>) -> Vec<u8>) -> Result<SnapshotFile, crate::Fault> {
+fn send(
+    file: &SnapshotFile,
+    to: &Storage,
+    spoil: impl Fn(u64, Vec<u8>) -> Vec<u8>,
+) -> Result<SnapshotFile, crate::Fault> {
     let mut receiving = Receiving::create(to.snapshot_folder())?;
     while receiving.len() < file.len() {
         let chunk = file.read_at(receiving.len(), 1_000)?;
@@ -28,7 +33,11 @@ fn send(file: &SnapshotFile, to: &Storage, spoil: impl Fn(u64, Vec<u8>) -> Vec<u
     receiving.finish()
 }
 
-async fn install<E: Engine>(store: &mut Opened<E>, snapshot: &Snapshot, file: SnapshotFile) -> Result<(), std::io::Error> {
+async fn install<E: Engine>(
+    store: &mut Opened<E>,
+    snapshot: &Snapshot,
+    file: SnapshotFile,
+) -> Result<(), std::io::Error> {
     RaftStateMachine::<TypeConfig>::install_snapshot(&mut store.machine, &snapshot.meta, file).await
 }
 
@@ -47,7 +56,10 @@ async fn round_trip<E: Engine>(mut from: Opened<E>, mut to: Opened<E>) -> Opened
     assert!(got.state.objects().eq(sent.state.objects()));
     assert_eq!(got.state.requests, sent.state.requests);
     assert_eq!(to.audit.verify().unwrap().rows, 30);
-    assert_eq!(to.audit.rows(Revision(1), 100).unwrap(), from.audit.rows(Revision(1), 100).unwrap());
+    assert_eq!(
+        to.audit.rows(Revision(1), 100).unwrap(),
+        from.audit.rows(Revision(1), 100).unwrap()
+    );
     assert_eq!(to.storage.flushed(), Some(29), "an installed state is on disk");
 
     // Raft purges up to the snapshot and goes on behind it.
@@ -90,10 +102,15 @@ async fn a_node_that_got_a_part_of_the_audit_knows_from_where_on() {
     assert!((2..300).contains(&floor.0), "{floor}");
     assert_eq!(again.audit.verify().unwrap().rows, 304 - floor.0);
     assert_eq!(again.audit.rows(floor, 10).unwrap(), from.audit.rows(floor, 10).unwrap());
-    let at = |store: &Opened<MemoryEngine>, revision: u64| store.audit.state_at(Revision(revision)).unwrap().map(|state| content_hash(&state));
+    let at = |store: &Opened<MemoryEngine>, revision: u64| {
+        store.audit.state_at(Revision(revision)).unwrap().map(|state| content_hash(&state))
+    };
     // To undo its oldest row gives the state before that.
     for revision in [floor.0 - 1, floor.0, 303] {
-        assert!(at(&again, revision).is_some() && at(&again, revision) == at(&from, revision), "{revision}");
+        assert!(
+            at(&again, revision).is_some() && at(&again, revision) == at(&from, revision),
+            "{revision}"
+        );
     }
     assert_eq!(at(&again, floor.0 - 2), None);
 }
@@ -167,7 +184,10 @@ async fn an_older_snapshot_never_takes_the_place_of_a_newer() {
     let newer = build(&mut store).await;
     let late = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut early).await.unwrap();
     assert_eq!(late.meta, newer.meta);
-    let current = RaftStateMachine::<TypeConfig>::get_current_snapshot(&mut store.machine).await.unwrap().unwrap();
+    let current = RaftStateMachine::<TypeConfig>::get_current_snapshot(&mut store.machine)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(current.meta, newer.meta);
 }
 
@@ -223,7 +243,8 @@ fn make_unreadable(path: &Path) {
 /// What can happen to a file.
 type Damage = fn(&Path);
 /// Each with the fault that is found then.
-const DAMAGES: [(Damage, FaultKind); 2] = [(flip_a_bit, FaultKind::Corrupt), (make_unreadable, FaultKind::Io)];
+const DAMAGES: [(Damage, FaultKind); 2] =
+    [(flip_a_bit, FaultKind::Corrupt), (make_unreadable, FaultKind::Io)];
 
 /// Other nodes may lack what was purged from the log, so the next one is there before Raft begins.
 #[tokio::test(flavor = "multi_thread")]
@@ -240,7 +261,10 @@ async fn a_damaged_snapshot_of_what_the_state_has_is_made_anew() {
         damage(&damaged);
 
         let mut again = Storage::open_disk(&disk, Driver::Thread).unwrap();
-        assert!(again.storage.snapshot().is_none() && damaged.exists(), "who only reads changes nothing");
+        assert!(
+            again.storage.snapshot().is_none() && damaged.exists(),
+            "who only reads changes nothing"
+        );
         recover(&mut again).await;
         assert_eq!(print(&view(&again)), before);
         let snapshot = again.storage.snapshot().expect("another snapshot");
@@ -284,9 +308,13 @@ async fn a_snapshot_that_cannot_be_written_is_told_and_written_later() {
     commit_range(&mut store, 0..5).await;
     let folder = store.storage.snapshot_folder().to_owned();
     std::fs::remove_dir_all(&folder).unwrap();
-    let builder = RaftStateMachine::<TypeConfig>::try_create_snapshot_builder(&mut store.machine, false).await;
+    let builder =
+        RaftStateMachine::<TypeConfig>::try_create_snapshot_builder(&mut store.machine, false)
+            .await;
     let mut builder = builder.unwrap();
-    let building = tokio::spawn(async move { RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await });
+    let building = tokio::spawn(async move {
+        RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await
+    });
     let told = async {
         while store.storage.snapshot_trouble().is_none() {
             tokio::task::yield_now().await;
@@ -308,7 +336,8 @@ async fn a_snapshot_that_cannot_be_written_is_told_and_written_later() {
     }
 
     std::fs::create_dir(&folder).unwrap();
-    let built = tokio::time::timeout(BOUND, building).await.expect("written in time").unwrap().unwrap();
+    let built =
+        tokio::time::timeout(BOUND, building).await.expect("written in time").unwrap().unwrap();
     assert_eq!(built.meta.last_log_id, Some(log_id(1, 1, 8)), "of the state as it is by now");
     assert_eq!(store.storage.snapshot_trouble(), None);
 }
@@ -319,7 +348,11 @@ async fn a_state_whose_pointer_may_name_it_is_not_removed() {
     commit_range(&mut from, 0..10).await;
     let snapshot = build(&mut from).await;
     let (disk, mut to) = memory();
-    disk.fail_after_next_install(crate::Fault::new(FaultKind::Io, "state", "the folder can't be synced"));
+    disk.fail_after_next_install(crate::Fault::new(
+        FaultKind::Io,
+        "state",
+        "the folder can't be synced",
+    ));
     let file = send(&snapshot.snapshot, &to.storage, |_, chunk| chunk).unwrap();
     install(&mut to, &snapshot, file).await.unwrap_err();
     to.storage.close();

@@ -13,10 +13,15 @@ use crate::worker::Driver;
 
 struct Memory(Driver);
 
-impl StoreBuilder<TypeConfig, LogStore<MemoryEngine>, StateMachine<MemoryEngine>, Storage> for Memory {
+impl StoreBuilder<TypeConfig, LogStore<MemoryEngine>, StateMachine<MemoryEngine>, Storage>
+    for Memory
+{
     async fn build(
         &self,
-    ) -> Result<(Storage, LogStore<MemoryEngine>, StateMachine<MemoryEngine>), StorageError<TypeConfig>> {
+    ) -> Result<
+        (Storage, LogStore<MemoryEngine>, StateMachine<MemoryEngine>),
+        StorageError<TypeConfig>,
+    > {
         let Opened { log, machine, storage, .. } =
             Storage::open_disk(&MemoryDisk::new().unwrap(), self.0).unwrap();
         Ok((storage, log, machine))
@@ -45,10 +50,14 @@ mod rocks {
     impl StoreBuilder<TypeConfig, LogStore<RocksEngine>, StateMachine<RocksEngine>, Guard> for Rocks {
         async fn build(
             &self,
-        ) -> Result<(Guard, LogStore<RocksEngine>, StateMachine<RocksEngine>), StorageError<TypeConfig>> {
+        ) -> Result<
+            (Guard, LogStore<RocksEngine>, StateMachine<RocksEngine>),
+            StorageError<TypeConfig>,
+        > {
             let folder = tempfile::tempdir().unwrap();
             let expected = IdentityExpectation { cluster: "c1".into(), node: 1 };
-            let Opened { log, machine, storage, .. } = Storage::open(folder.path(), &expected).unwrap();
+            let Opened { log, machine, storage, .. } =
+                Storage::open(folder.path(), &expected).unwrap();
             Ok(((storage, folder), log, machine))
         }
     }

@@ -64,7 +64,8 @@ struct Set {
 impl Set {
     fn is_due(&self) -> bool {
         let is_good = self.keys.is_some() && self.fault.is_none() && !self.wanted;
-        self.asked.is_none_or(|asked| asked.elapsed() >= if is_good { RENEW_EVERY } else { AGAIN_AFTER })
+        self.asked
+            .is_none_or(|asked| asked.elapsed() >= if is_good { RENEW_EVERY } else { AGAIN_AFTER })
     }
 
     /// Takes in what its address has just given. Returns whether the keys are others than before.
@@ -94,13 +95,17 @@ type Fetched = Result<(Arc<[PublicKey]>, Option<String>), String>;
 
 /// Reads a set as issuers publish it.
 fn published(text: &[u8]) -> Fetched {
-    let set: KeySet = serde_json::from_slice(text).map_err(|why| format!("it sends no JSON Web Key Set: {why}"))?;
+    let set: KeySet = serde_json::from_slice(text)
+        .map_err(|why| format!("it sends no JSON Web Key Set: {why}"))?;
     let (keys, others) = set.read();
     if keys.len() > KEYS_MAX {
         return Err(format!("it sends {} keys: at most {KEYS_MAX} are looked at", keys.len()));
     }
     // An issuer that withdraws a key means it, also if nodes can't use the new one.
-    let fault = others.first().filter(|_why| keys.is_empty()).map(|why| format!("none of its keys can be used: {why}"));
+    let fault = others
+        .first()
+        .filter(|_why| keys.is_empty())
+        .map(|why| format!("none of its keys can be used: {why}"));
     Ok((keys.into(), fault))
 }
 
@@ -128,7 +133,13 @@ impl IssuerKeys {
             warn!(file = %file.display(), %why, "the keys of issuers can't be read: they are fetched again");
             BTreeMap::new()
         });
-        Ok(Self { authorities: authorities.map(Path::to_owned), sets: Mutex::new(sets), wanted: Notify::new(), asked: watch::Sender::new(0), file: Mutex::new(file) })
+        Ok(Self {
+            authorities: authorities.map(Path::to_owned),
+            sets: Mutex::new(sets),
+            wanted: Notify::new(),
+            asked: watch::Sender::new(0),
+            file: Mutex::new(file),
+        })
     }
 
     fn sets(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Set>> {
@@ -154,7 +165,9 @@ impl IssuerKeys {
             set.asked
         };
         self.wanted.notify_one();
-        let is_asked = |_count: &u64| self.sets().get(url).is_none_or(|set| set.asked != before && !set.wanted);
+        let is_asked = |_count: &u64| {
+            self.sets().get(url).is_none_or(|set| set.asked != before && !set.wanted)
+        };
         // Too late is as good as not at all: what is known is what counts.
         drop(timeout(WAIT, asked.wait_for(is_asked)).await);
         self.present(url)
@@ -168,25 +181,38 @@ impl IssuerKeys {
 
     /// The addresses to ask now: those that issuers name and nodes may call. What nobody names any more is forgotten.
     fn due(&self, state: &State) -> Vec<Arc<str>> {
-        let named = state.orgs.values().flat_map(|org| org.issuers()).filter_map(|issuer| match &issuer.keys {
-            KeySource::Url(url) => Some(url).filter(|url| host_of(url).is_ok_and(|host| state.platform.allows_host(host))),
-            KeySource::Fixed(_) => None,
+        let named = state.orgs.values().flat_map(|org| org.issuers()).filter_map(|issuer| {
+            match &issuer.keys {
+                KeySource::Url(url) => Some(url)
+                    .filter(|url| host_of(url).is_ok_and(|host| state.platform.allows_host(host))),
+                KeySource::Fixed(_) => None,
+            }
         });
         let named: BTreeSet<&Arc<str>> = named.collect();
         let mut sets = self.sets();
         sets.retain(|url, _| named.contains(url));
-        named.into_iter().filter(|url| sets.entry((*url).clone()).or_default().is_due()).cloned().collect()
+        named
+            .into_iter()
+            .filter(|url| sets.entry((*url).clone()).or_default().is_due())
+            .cloned()
+            .collect()
     }
 
     async fn fetch(&self, url: &str) -> Fetched {
-        let body = timeout(FETCH_MAX, self.get(url)).await.map_err(|_late| format!("it didn't answer within {} s", FETCH_MAX.as_secs()))??;
+        let body = timeout(FETCH_MAX, self.get(url))
+            .await
+            .map_err(|_late| format!("it didn't answer within {} s", FETCH_MAX.as_secs()))??;
         published(&body)
     }
 
     /// What an address answers with status 200. A redirection is no answer.
     async fn get(&self, url: &str) -> Result<Bytes, String> {
         let host = host_of(url)?;
-        let path = url.strip_prefix("https://").and_then(|rest| rest.strip_prefix(host)).filter(|path| !path.is_empty()).unwrap_or("/");
+        let path = url
+            .strip_prefix("https://")
+            .and_then(|rest| rest.strip_prefix(host))
+            .filter(|path| !path.is_empty())
+            .unwrap_or("/");
         let address = if host.contains(':') { host.to_owned() } else { format!("{host}:443") };
         let name = server_name_of(&address).map_err(|why| why.to_string())?;
         // Read again each time, since authorities are replaced while the node runs.
@@ -195,26 +221,40 @@ impl IssuerKeys {
         let tls = tls.map_err(ServeError::from).flatten().map_err(|why| why.to_string())?;
         let stream = dial(&address).await.map_err(|why| why.to_string())?;
         let stream = tls.connect(name, stream).await.map_err(|why| why.to_string())?;
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|why| chain(&why))?;
+        let (mut sender, connection) =
+            http1::handshake(TokioIo::new(stream)).await.map_err(|why| chain(&why))?;
         // Ends with this call.
         let mut task = JoinSet::new();
         task.spawn(connection);
-        let request = Request::get(path).header(HOST, host).header(ACCEPT, "application/json").header(USER_AGENT, "bailiwick");
+        let request = Request::get(path)
+            .header(HOST, host)
+            .header(ACCEPT, "application/json")
+            .header(USER_AGENT, "bailiwick");
         let request = request.body(Empty::<Bytes>::new()).map_err(|why| why.to_string())?;
         let response = sender.send_request(request).await.map_err(|why| chain(&why))?;
         if response.status() != 200 {
             return Err(format!("it answers with status {}", response.status()));
         }
-        let body = Limited::new(response.into_body(), SET_BYTES_MAX).collect().await.map_err(|why| chain(&*why))?;
+        let body = Limited::new(response.into_body(), SET_BYTES_MAX)
+            .collect()
+            .await
+            .map_err(|why| chain(&*why))?;
         Ok(body.to_bytes())
     }
 
     /// Writes the last good sets into their file.
     fn write(&self) {
         let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
-        let good: BTreeMap<Arc<str>, Arc<[PublicKey]>> = self.sets().iter().filter_map(|(url, set)| Some((url.clone(), set.keys.clone()?))).collect();
+        let good: BTreeMap<Arc<str>, Arc<[PublicKey]>> = self
+            .sets()
+            .iter()
+            .filter_map(|(url, set)| Some((url.clone(), set.keys.clone()?)))
+            .collect();
         let beside = file.with_extension("new");
-        let written = serde_json::to_vec(&good).map_err(io::Error::from).and_then(|text| fs::write(&beside, text)).and_then(|()| fs::rename(&beside, &*file));
+        let written = serde_json::to_vec(&good)
+            .map_err(io::Error::from)
+            .and_then(|text| fs::write(&beside, text))
+            .and_then(|()| fs::rename(&beside, &*file));
         if let Err(why) = written {
             warn!(file = %file.display(), %why, "the keys of issuers can't be written");
         }
@@ -243,10 +283,13 @@ fn connector(authorities: Option<&Path>) -> Result<TlsConnector, ServeError> {
             }
         }
         // A system without any is one whose orgs give their keys as files.
-        None => drop(roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs)),
+        None => {
+            drop(roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs))
+        }
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+    let config =
+        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     Ok(TlsConnector::from(Arc::new(config.with_root_certificates(roots).with_no_client_auth())))
 }
 
@@ -257,7 +300,10 @@ fn read(file: &Path) -> io::Result<BTreeMap<Arc<str>, Set>> {
         text => text?,
     };
     let sets: BTreeMap<Arc<str>, Arc<[PublicKey]>> = serde_json::from_slice(&text)?;
-    Ok(sets.into_iter().map(|(url, keys)| (url, Set { keys: Some(keys), ..Set::default() })).collect())
+    Ok(sets
+        .into_iter()
+        .map(|(url, keys)| (url, Set { keys: Some(keys), ..Set::default() }))
+        .collect())
 }
 
 /// An error with what caused it: by itself, it says only that something failed.
@@ -316,12 +362,17 @@ mod tests {
             (set.keys.as_ref().map(|keys| keys.len()), set.fault.is_some())
         };
         let number = "x".repeat(43);
-        let good = format!(r#"{{"keys": [{{"kty": "EC", "crv": "P-256", "x": "{number}", "y": "{number}"}}]}}"#);
+        let good = format!(
+            r#"{{"keys": [{{"kty": "EC", "crv": "P-256", "x": "{number}", "y": "{number}"}}]}}"#
+        );
         assert_eq!(keys_after(&good), (Some(1), false));
         for error in ["<html>Please sign in</html>", r#"{"error": "unavailable"}"#, ""] {
             assert_eq!(keys_after(error), (Some(1), true), "{error}");
         }
-        assert_eq!(keys_after(r#"{"keys": [{"kty": "EC", "crv": "P-521", "x": "x", "y": "y"}]}"#), (Some(0), true));
+        assert_eq!(
+            keys_after(r#"{"keys": [{"kty": "EC", "crv": "P-521", "x": "x", "y": "y"}]}"#),
+            (Some(0), true)
+        );
         assert_eq!(keys_after(&good), (Some(1), false));
         assert_eq!(keys_after(r#"{"keys": []}"#), (Some(0), false));
     }
@@ -329,7 +380,10 @@ mod tests {
     #[tokio::test]
     async fn authorities_are_read_again_for_each_fetch() {
         let folder = tempfile::tempdir().unwrap();
-        let file = bailiwick_rpc::certs::Authority::create("issuers").unwrap().write(folder.path()).unwrap();
+        let file = bailiwick_rpc::certs::Authority::create("issuers")
+            .unwrap()
+            .write(folder.path())
+            .unwrap();
         let keys = IssuerKeys::new(Some(&file), folder.path()).unwrap();
         fs::remove_file(&file).unwrap();
         let told = keys.fetch("https://127.0.0.1:1/keys").await.unwrap_err();

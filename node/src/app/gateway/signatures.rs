@@ -38,10 +38,14 @@ fn without_zeros(number: &[u8]) -> Vec<u8> {
 
 fn verifier(algorithm: Algorithm, key: &DecodingKey) -> Result<Box<dyn JwtVerifier>> {
     let rsa = |by: &'static RsaParameters| match key.kind() {
-        DecodingKeyKind::RsaModulusExponent { n, e } => Ok(Key::Rsa { n: without_zeros(n), e: without_zeros(e), by }),
+        DecodingKeyKind::RsaModulusExponent { n, e } => {
+            Ok(Key::Rsa { n: without_zeros(n), e: without_zeros(e), by })
+        }
         DecodingKeyKind::SecretOrDer(_) => Err(Error::from(ErrorKind::InvalidKeyFormat)),
     };
-    let other = |by: &'static dyn VerificationAlgorithm| key.try_get_as_bytes().map(|key| Key::Other { key: key.to_vec(), by });
+    let other = |by: &'static dyn VerificationAlgorithm| {
+        key.try_get_as_bytes().map(|key| Key::Other { key: key.to_vec(), by })
+    };
     let key = match algorithm {
         Algorithm::RS256 => rsa(&RSA_PKCS1_2048_8192_SHA256)?,
         Algorithm::RS384 => rsa(&RSA_PKCS1_2048_8192_SHA384)?,
@@ -58,7 +62,11 @@ fn verifier(algorithm: Algorithm, key: &DecodingKey) -> Result<Box<dyn JwtVerifi
 }
 
 impl Verifier<Vec<u8>> for ByRing {
-    fn verify(&self, message: &[u8], signature: &Vec<u8>) -> std::result::Result<(), signature::Error> {
+    fn verify(
+        &self,
+        message: &[u8],
+        signature: &Vec<u8>,
+    ) -> std::result::Result<(), signature::Error> {
         let verified = match &self.key {
             Key::Rsa { n, e, by } => RsaPublicKeyComponents { n, e }.verify(by, message, signature),
             Key::Other { key, by } => UnparsedPublicKey::new(*by, key).verify(message, signature),
@@ -88,7 +96,12 @@ mod tests {
             qzzFtaNE80xcCbsLoJ3UA4xByw4axRFJfyOZ_OHF1Zct_AzWynMvfk1bQlmsEQDYYueG-LcHEJNGnN59ezNBC7LAaIciAMZyEJjptg";
         let key = DecodingKey::from_rsa_components(MODULUS, "AQAB").expect("a key");
         install();
-        let verified = |message: &[u8]| jsonwebtoken::crypto::verify(SIGNATURE, message, &key, Algorithm::RS256).ok();
-        assert_eq!([verified(b"a message"), verified(b"another message")], [Some(true), Some(false)]);
+        let verified = |message: &[u8]| {
+            jsonwebtoken::crypto::verify(SIGNATURE, message, &key, Algorithm::RS256).ok()
+        };
+        assert_eq!(
+            [verified(b"a message"), verified(b"another message")],
+            [Some(true), Some(false)]
+        );
     }
 }

@@ -6,7 +6,9 @@
 use std::time::Duration;
 
 use bailiwick_policy::ids::{OrgCode, Tick};
-use bailiwick_policy::issuer::{Algorithm, Issuer, KeyNumbers, KeySource, PublicKey, TokenSubject, host_of};
+use bailiwick_policy::issuer::{
+    Algorithm, Issuer, KeyNumbers, KeySource, PublicKey, TokenSubject, host_of,
+};
 use bailiwick_policy::state::OrgState;
 use bailiwick_policy::view::Viewer;
 use jsonwebtoken::errors::ErrorKind;
@@ -39,36 +41,65 @@ pub fn is_token(text: &str) -> bool {
 
 impl App {
     /// Whom a token names.
-    pub(super) async fn subject_of_token(&self, gateway: &Viewer, org: &OrgCode, token: &str) -> Result<String, Refusal> {
+    pub(super) async fn subject_of_token(
+        &self,
+        gateway: &Viewer,
+        org: &OrgCode,
+        token: &str,
+    ) -> Result<String, Refusal> {
         let refused = |why: String| match self.readiness() {
             Ok(()) => Refusal::caller(CREDENTIAL_REFUSED, why),
             // The issuer, its keys or the user may have been changed since.
-            Err(stale) => Refusal { outcome: Outcome::Indeterminate, reason: "state_unavailable", message: format!("{why}, as far as this node knows, but {stale}") },
+            Err(stale) => Refusal {
+                outcome: Outcome::Indeterminate,
+                reason: "state_unavailable",
+                message: format!("{why}, as far as this node knows, but {stale}"),
+            },
         };
         let view = self.views.load();
-        let Some(state) = view.state.orgs.get(org) else { return Err(refused("the org is gone".to_owned())) };
+        let Some(state) = view.state.orgs.get(org) else {
+            return Err(refused("the org is gone".to_owned()));
+        };
         let (issuer, header) = issuer(state, token).map_err(refused)?;
         let url = match &issuer.keys {
             KeySource::Fixed(keys) => {
-                let claims = verified(issuer, &header, keys, (token, self.time())).map_err(refused)?;
+                let claims =
+                    verified(issuer, &header, keys, (token, self.time())).map_err(refused)?;
                 return named(state, &issuer.subject, &claims).map_err(refused);
             }
             KeySource::Url(url) => url,
         };
         if !host_of(url).is_ok_and(|host| view.state.platform.allows_host(host)) {
-            return Err(refused(format!("the keys of issuer `{}` are at a host that nodes may not call any more", issuer.id)));
+            return Err(refused(format!(
+                "the keys of issuer `{}` are at a host that nodes may not call any more",
+                issuer.id
+            )));
         }
         let judged = |keys: &[PublicKey]| verified(issuer, &header, keys, (token, self.time()));
         // If its key is known by its name, that decides. Otherwise the token may have been signed with a new one.
-        let decides = |key: &PublicKey| header.key.is_some() && key.id.is_some() && header.may_be_of(key);
-        let claims = match self.issuer_keys.present(url).map(|keys| (judged(&keys), keys.iter().any(decides))) {
+        let decides =
+            |key: &PublicKey| header.key.is_some() && key.id.is_some() && header.may_be_of(key);
+        let claims = match self
+            .issuer_keys
+            .present(url)
+            .map(|keys| (judged(&keys), keys.iter().any(decides)))
+        {
             Some((Ok(claims), _)) => claims,
             Some((Err(why), true)) => return Err(refused(why)),
             Some((Err(_), false)) | None => {
                 // Waiting for that takes a turn, since anybody can name a key.
-                let _turn = self.admission.enter(gateway, token.len(), Work::Remote).await.map_err(|error| Refusal::of(error, Refusal::malformed))?;
-                let missing = || Refusal { outcome: Outcome::Indeterminate, reason: "issuer_unavailable", message: format!("issuer `{}` has not given its keys yet", issuer.id) };
-                judged(&self.issuer_keys.renewed(url).await.ok_or_else(missing)?).map_err(refused)?
+                let _turn = self
+                    .admission
+                    .enter(gateway, token.len(), Work::Remote)
+                    .await
+                    .map_err(|error| Refusal::of(error, Refusal::malformed))?;
+                let missing = || Refusal {
+                    outcome: Outcome::Indeterminate,
+                    reason: "issuer_unavailable",
+                    message: format!("issuer `{}` has not given its keys yet", issuer.id),
+                };
+                judged(&self.issuer_keys.renewed(url).await.ok_or_else(missing)?)
+                    .map_err(refused)?
             }
         };
         named(state, &issuer.subject, &claims).map_err(refused)
@@ -88,19 +119,27 @@ impl Header {
             (Some(named), Some(id)) => **named == **id,
             (None, _) | (_, None) => true,
         };
-        is_named && self.algorithm.fits(&key.numbers) && key.algorithm.is_none_or(|only| only == self.algorithm)
+        is_named
+            && self.algorithm.fits(&key.numbers)
+            && key.algorithm.is_none_or(|only| only == self.algorithm)
     }
 }
 
 /// The one issuer of the org whose a token claims to be.
 fn issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), String> {
     if token.len() > TOKEN_BYTES_MAX {
-        return Err(format!("the token has {} bytes: {TOKEN_BYTES_MAX} are looked at", token.len()));
+        return Err(format!(
+            "the token has {} bytes: {TOKEN_BYTES_MAX} are looked at",
+            token.len()
+        ));
     }
-    let header = jsonwebtoken::decode_header(token).map_err(|why| format!("the token can't be read: {why}"))?;
-    let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token).map_err(|why| format!("the token can't be read: {why}"))?;
+    let header = jsonwebtoken::decode_header(token)
+        .map_err(|why| format!("the token can't be read: {why}"))?;
+    let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token)
+        .map_err(|why| format!("the token can't be read: {why}"))?;
     check_purpose(header.typ.as_deref(), &claims)?;
-    let name = claims.get("iss").and_then(Value::as_str).ok_or("the token doesn't say who made it")?;
+    let name =
+        claims.get("iss").and_then(Value::as_str).ok_or("the token doesn't say who made it")?;
     let is_for = |audience: &str| match claims.get("aud") {
         Some(Value::String(one)) => one == audience,
         Some(Value::Array(several)) => several.iter().any(|one| one.as_str() == Some(audience)),
@@ -113,12 +152,22 @@ fn issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), St
     let mut meant = known.filter(|issuer| issuer.audiences.iter().any(|audience| is_for(audience)));
     let issuer = match (meant.next(), meant.next()) {
         (Some(one), None) => one,
-        (None, _) => return Err("the token is meant for others: its audience isn't one of the issuer's here".to_owned()),
-        (Some(_), Some(_)) => return Err("the token is meant for two issuers here, so it could name two callers".to_owned()),
+        (None, _) => {
+            return Err(
+                "the token is meant for others: its audience isn't one of the issuer's here"
+                    .to_owned(),
+            );
+        }
+        (Some(_), Some(_)) => {
+            return Err(
+                "the token is meant for two issuers here, so it could name two callers".to_owned()
+            );
+        }
     };
     let named = format!("{:?}", header.alg);
     let algorithm = issuer.algorithms.iter().find(|allowed| allowed.as_str() == named);
-    let algorithm = *algorithm.ok_or_else(|| format!("issuer `{}` doesn't sign by {named}", issuer.id))?;
+    let algorithm =
+        *algorithm.ok_or_else(|| format!("issuer `{}` doesn't sign by {named}", issuer.id))?;
     Ok((issuer, Header { algorithm, key: header.kid }))
 }
 
@@ -128,7 +177,10 @@ fn check_purpose(kind: Option<&str>, claims: &Claims) -> Result<(), String> {
     let kind = kind.strip_prefix("application/").unwrap_or(&kind);
     // A token that tells of an event, such as a logout, need not have a type (RFC 8417).
     if OTHER_TYPES.contains(&kind) || claims.get("events").is_some_and(Value::is_object) {
-        return Err("this is no access token: its `typ` or its `events` say that it has another purpose".to_owned());
+        return Err(
+            "this is no access token: its `typ` or its `events` say that it has another purpose"
+                .to_owned(),
+        );
     }
     if claims.contains_key("cnf") {
         return Err("the token is bound to a key or certificate of its holder (`cnf`), which nodes can't check: have the issuer give tokens without it".to_owned());
@@ -139,7 +191,12 @@ fn check_purpose(kind: Option<&str>, claims: &Claims) -> Result<(), String> {
 /// Fails unless it is the token's time. That is by the clocks of most nodes: this machine's own may be wrong.
 fn check_time(claims: &Claims, leeway_s: u32, now: Tick) -> Result<(), String> {
     let (now_s, leeway_s) = (Duration::from_millis(now.0).as_secs_f64(), f64::from(leeway_s));
-    let moment = |claim: &str| claims.get(claim).map(|at| at.as_f64().ok_or_else(|| format!("the token's `{claim}` is no time"))).transpose();
+    let moment = |claim: &str| {
+        claims
+            .get(claim)
+            .map(|at| at.as_f64().ok_or_else(|| format!("the token's `{claim}` is no time")))
+            .transpose()
+    };
     if moment("exp")?.is_none_or(|end_s| end_s + leeway_s <= now_s) {
         return Err("the token has expired".to_owned());
     }
@@ -150,7 +207,12 @@ fn check_time(claims: &Claims, leeway_s: u32, now: Tick) -> Result<(), String> {
 }
 
 /// The claims of a token that the issuer has signed, that is meant for us, and whose time it is.
-fn verified(issuer: &Issuer, header: &Header, keys: &[PublicKey], (token, now): (&str, Tick)) -> Result<Claims, String> {
+fn verified(
+    issuer: &Issuer,
+    header: &Header,
+    keys: &[PublicKey],
+    (token, now): (&str, Tick),
+) -> Result<Claims, String> {
     let mut rules = Validation::new(library(header.algorithm));
     rules.validate_exp = false;
     rules.set_issuer(&[&*issuer.issuer]);
@@ -158,12 +220,17 @@ fn verified(issuer: &Issuer, header: &Header, keys: &[PublicKey], (token, now): 
     rules.set_required_spec_claims(&["exp", "iss", "aud"]);
     let mut why = format!("issuer `{}` has no key that the token could be signed with", issuer.id);
     for key in keys.iter().filter(|key| header.may_be_of(key) && key.signs_for(&issuer.issuer)) {
-        let read = decoding_key(key).and_then(|key| jsonwebtoken::decode::<Claims>(token, &key, &rules));
+        let read =
+            decoding_key(key).and_then(|key| jsonwebtoken::decode::<Claims>(token, &key, &rules));
         match read {
-            Ok(token) => return check_time(&token.claims, issuer.leeway_s, now).map(|()| token.claims),
+            Ok(token) => {
+                return check_time(&token.claims, issuer.leeway_s, now).map(|()| token.claims);
+            }
             Err(error) => {
                 why = match error.kind() {
-                    ErrorKind::InvalidSignature => format!("issuer `{}` has not signed the token", issuer.id),
+                    ErrorKind::InvalidSignature => {
+                        format!("issuer `{}` has not signed the token", issuer.id)
+                    }
                     _other => format!("the token isn't believed: {error}"),
                 };
             }
@@ -175,7 +242,9 @@ fn verified(issuer: &Issuer, header: &Header, keys: &[PublicKey], (token, now): 
 fn decoding_key(key: &PublicKey) -> jsonwebtoken::errors::Result<DecodingKey> {
     match &key.numbers {
         KeyNumbers::Rsa { n, e } => DecodingKey::from_rsa_components(n, e),
-        KeyNumbers::P256 { x, y } | KeyNumbers::P384 { x, y } => DecodingKey::from_ec_components(x, y),
+        KeyNumbers::P256 { x, y } | KeyNumbers::P384 { x, y } => {
+            DecodingKey::from_ec_components(x, y)
+        }
         KeyNumbers::Ed25519 { x } => DecodingKey::from_ed_components(x),
     }
 }
@@ -199,11 +268,15 @@ fn library(algorithm: Algorithm) -> jsonwebtoken::Algorithm {
 /// `@clients` behind it. Where it names an account of the application, Keycloak adds `clientHost`, and Entra can add `idtyp`.
 fn is_own(claims: &Claims, application: &str) -> bool {
     let names_itself = match claims.get("sub") {
-        Some(sub) => sub.as_str().is_some_and(|sub| sub.strip_suffix("@clients").unwrap_or(sub) == application),
+        Some(sub) => sub
+            .as_str()
+            .is_some_and(|sub| sub.strip_suffix("@clients").unwrap_or(sub) == application),
         // Keycloak can leave `sub` out of people's tokens as well, and AD FS does. These have a session, or the time of signing in.
         None => !claims.contains_key("sid") && !claims.contains_key("auth_time"),
     };
-    names_itself || claims.contains_key("clientHost") || claims.get("idtyp").is_some_and(|kind| *kind == "app")
+    names_itself
+        || claims.contains_key("clientHost")
+        || claims.get("idtyp").is_some_and(|kind| *kind == "app")
 }
 
 /// Whether a verification claim is present with any value other than true.
@@ -211,7 +284,9 @@ fn is_denied(claims: &Claims, claim: &str) -> bool {
     match claims.get(claim) {
         None | Some(Value::Bool(true)) => false,
         // Some issuers send booleans as strings.
-        Some(Value::String(text)) => text != "true" && !(claim == ENTRA_EMAIL_VERIFIED && text == "1"),
+        Some(Value::String(text)) => {
+            text != "true" && !(claim == ENTRA_EMAIL_VERIFIED && text == "1")
+        }
         Some(_) => true,
     }
 }
@@ -225,11 +300,15 @@ fn is_email_claim(claim: &str) -> bool {
 fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<String, String> {
     let text = |claim: &str| match claims.get(claim) {
         Some(Value::String(text)) if !text.is_empty() => Ok(text.as_str()),
-        Some(_) | None => Err(format!("the token has no text as `{claim}`, which is to say who calls")),
+        Some(_) | None => {
+            Err(format!("the token has no text as `{claim}`, which is to say who calls"))
+        }
     };
     // No such issuer can be set any more, but an older one may be there.
     if let Some(claim) = subject.self_described_claim() {
-        return Err(format!("people choose their `{claim}` themselves: have the issuer's tokens name the caller by another claim"));
+        return Err(format!(
+            "people choose their `{claim}` themselves: have the issuer's tokens name the caller by another claim"
+        ));
     }
     match subject {
         TokenSubject::User(claim) => {
@@ -245,20 +324,25 @@ fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<Stri
                 return Ok(format!("user:{user}"));
             }
             if subject.is_chosen() && text("email") != Ok(user) {
-                return Err(format!("`{claim}` looks like an e-mail address, and need not be the caller's: have the issuer's `--user` name `email`"));
+                return Err(format!(
+                    "`{claim}` looks like an e-mail address, and need not be the caller's: have the issuer's `--user` name `email`"
+                ));
             }
             // An unverified address is whatever its user typed in.
             if is_denied(claims, "email_verified") || is_denied(claims, ENTRA_EMAIL_VERIFIED) {
                 return Err("the issuer has not verified the e-mail address".to_owned());
             }
-            let id = org.user_with_email(user).ok_or("no user has the e-mail address of the token")?;
+            let id =
+                org.user_with_email(user).ok_or("no user has the e-mail address of the token")?;
             Ok(format!("user:{id}"))
         }
         TokenSubject::Till { store, till } => Ok(format!("till:{}/{}", text(store)?, text(till)?)),
         TokenSubject::Application(claim) => {
             let application = text(claim)?;
             if CLIENT_CLAIMS.contains(&&**claim) && !is_own(claims, application) {
-                return Err(format!("`{claim}` also names the application through which a person signed in, and nothing shows that this token is the application's own"));
+                return Err(format!(
+                    "`{claim}` also names the application through which a person signed in, and nothing shows that this token is the application's own"
+                ));
             }
             Ok(format!("application:{application}"))
         }
@@ -294,7 +378,9 @@ mod tests {
 
     #[test]
     fn a_token_counts_from_its_beginning_to_its_end() {
-        let at = |more: Value| check_time(&claims(&more), 60, Tick(1_000_000)).map_err(|why| why.contains("expired"));
+        let at = |more: Value| {
+            check_time(&claims(&more), 60, Tick(1_000_000)).map_err(|why| why.contains("expired"))
+        };
         assert_eq!(at(json!({"exp": 941})), Ok(()));
         assert_eq!(at(json!({"exp": 940.0})), Err(true));
         assert_eq!(at(json!({"exp": "2000"})), Err(false));
@@ -315,7 +401,10 @@ mod tests {
             (json!({"sub": "ann", "idtyp": "user"}), false),
             (json!({"sub": null}), false),
             (json!({"sid": "8a41"}), false),
-            (json!({"appid": "erp", "email": "ann@example.com", "auth_time": "2026-02-13T08:27:46.918Z"}), false),
+            (
+                json!({"appid": "erp", "email": "ann@example.com", "auth_time": "2026-02-13T08:27:46.918Z"}),
+                false,
+            ),
         ] {
             assert_eq!(is_own(&claims(&more), "erp"), own, "{more}");
         }

@@ -10,7 +10,10 @@ use crate::config::InitialMember;
 /// Where a member is reached. The log keeps the addresses that it was added with; one that moved since has its new ones in the configuration.
 pub fn present(configured: &[InitialMember], id: u64, logged: &PeerNode) -> PeerNode {
     let moved = configured.iter().find(|member| member.id == id);
-    moved.map_or_else(|| logged.clone(), |member| PeerNode { peer: member.peer.clone(), client: member.client.clone() })
+    moved.map_or_else(
+        || logged.clone(),
+        |member| PeerNode { peer: member.peer.clone(), client: member.client.clone() },
+    )
 }
 
 /// Whom an address stands for.
@@ -29,7 +32,11 @@ pub fn reach(address: &str) -> Option<Reach> {
     let (host, port) = address.rsplit_once(':')?;
     port.parse::<u16>().ok().filter(|port| *port > 0)?;
     server_name_of(address).ok()?;
-    let host = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.').to_ascii_lowercase();
+    let host = host
+        .trim_start_matches('[')
+        .trim_end_matches(']')
+        .trim_end_matches('.')
+        .to_ascii_lowercase();
     Some(match host.parse::<IpAddr>().map(|ip| ip.to_canonical()) {
         Ok(ip) if ip.is_unspecified() => Reach::Nowhere,
         Ok(ip) if ip.is_loopback() => Reach::SameMachine,
@@ -43,10 +50,15 @@ pub fn fault<'a>(address: &str, others: impl IntoIterator<Item = &'a str>) -> Op
     let shown = address.escape_debug();
     match reach(address) {
         None => Some(format!("`{shown}` is no address: write HOST:PORT")),
-        Some(Reach::Nowhere) => Some(format!("`{shown}` is where a node listens, and nobody can call it: write the machine's own name or address")),
+        Some(Reach::Nowhere) => Some(format!(
+            "`{shown}` is where a node listens, and nobody can call it: write the machine's own name or address"
+        )),
         Some(Reach::SameMachine) => {
-            let elsewhere = others.into_iter().find(|other| reach(other) == Some(Reach::Everywhere))?;
-            Some(format!("`{shown}` is another machine to each that calls it, and there is a node at `{elsewhere}`: write the machine's own name or address"))
+            let elsewhere =
+                others.into_iter().find(|other| reach(other) == Some(Reach::Everywhere))?;
+            Some(format!(
+                "`{shown}` is another machine to each that calls it, and there is a node at `{elsewhere}`: write the machine's own name or address"
+            ))
         }
         Some(Reach::Everywhere) => None,
     }
@@ -58,10 +70,18 @@ mod tests {
 
     #[test]
     fn addresses_stand_for_one_machine_for_each_or_for_none() {
-        for everywhere in ["10.0.0.4:7400", "db4.example:7400", "[fd00::4]:7400", "localhost.example:7400"] {
+        for everywhere in
+            ["10.0.0.4:7400", "db4.example:7400", "[fd00::4]:7400", "localhost.example:7400"]
+        {
             assert_eq!(reach(everywhere), Some(Reach::Everywhere), "{everywhere}");
         }
-        for same in ["localhost:7400", "LocalHost.:7400", "127.0.1.1:7400", "[::1]:7400", "[::ffff:127.0.0.1]:7400"] {
+        for same in [
+            "localhost:7400",
+            "LocalHost.:7400",
+            "127.0.1.1:7400",
+            "[::1]:7400",
+            "[::ffff:127.0.0.1]:7400",
+        ] {
             assert_eq!(reach(same), Some(Reach::SameMachine), "{same}");
         }
         for nowhere in ["0.0.0.0:7400", "[::]:7400"] {
@@ -75,7 +95,10 @@ mod tests {
     #[test]
     fn a_nodes_own_machine_is_an_address_only_where_all_are_on_it() {
         assert_eq!(fault("localhost:7404", ["127.0.0.1:7401", "127.0.0.1:7402"]), None);
-        assert!(fault("localhost:7400", ["10.0.0.1:7400"]).is_some_and(|told| told.contains("there is a node at `10.0.0.1:7400`")));
+        assert!(
+            fault("localhost:7400", ["10.0.0.1:7400"])
+                .is_some_and(|told| told.contains("there is a node at `10.0.0.1:7400`"))
+        );
         assert_eq!(fault("10.0.0.4:7400", ["10.0.0.1:7400"]), None);
         assert!(fault("0.0.0.0:7400", []).is_some());
     }

@@ -69,31 +69,44 @@ fn operator(kind: &CredentialKind) -> Result<(), ApiError> {
         CredentialKind::User { .. }
         | CredentialKind::EnforcementPoint { .. }
         | CredentialKind::Application { .. }
-        | CredentialKind::Invitation { .. } => {
-            Err(ApiError::new(ApiError::FORBIDDEN, "only a platform operator may change the cluster's members"))
-        }
+        | CredentialKind::Invitation { .. } => Err(ApiError::new(
+            ApiError::FORBIDDEN,
+            "only a platform operator may change the cluster's members",
+        )),
     }
 }
 
 impl App {
     /// Changes the members, here or by way of the leader. The caller may go away: the work goes on.
-    pub async fn change_members(&self, viewer: &Viewer, request: MemberChangeRequest) -> Result<MemberChangeReply, ApiError> {
+    pub async fn change_members(
+        &self,
+        viewer: &Viewer,
+        request: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, ApiError> {
         operator(&viewer.kind)?;
         self.still_member()?;
         let (app, credential) = (self.clone(), viewer.credential.clone());
         // tarpc drops a handler whose caller went away; a task of its own is not dropped.
         let task = tokio::spawn(async move { app.change_members_as(&credential, &request).await });
-        task.await.unwrap_or_else(|error| Err(unknown(&format!("the task that made the change ended: {error}"))))
+        task.await.unwrap_or_else(|error| {
+            Err(unknown(&format!("the task that made the change ended: {error}")))
+        })
     }
 
-    async fn change_members_as(&self, credential: &CredentialId, request: &MemberChangeRequest) -> Result<MemberChangeReply, ApiError> {
+    async fn change_members_as(
+        &self,
+        credential: &CredentialId,
+        request: &MemberChangeRequest,
+    ) -> Result<MemberChangeReply, ApiError> {
         let deadline = Instant::now() + CHANGE_WAIT;
         let mut may_have_begun = false;
         loop {
             let leader = self.consensus.leader_within(LEADER_WAIT).await;
             let answer = match leader {
                 None => again(false, "no leader is known"),
-                Some((id, _)) if id == self.config.node => self.lead_change(credential, request, deadline).await,
+                Some((id, _)) if id == self.config.node => {
+                    self.lead_change(credential, request, deadline).await
+                }
                 Some(leader) => self.pass_on(leader, credential, request, deadline).await,
             };
             let (begun, why) = match answer {
@@ -103,47 +116,83 @@ impl App {
             };
             may_have_begun |= begun;
             if Instant::now() + LEADER_WAIT >= deadline {
-                return Err(if may_have_begun { unknown(&why) } else { ApiError::new(ApiError::UNAVAILABLE, format!("{why}: nothing was changed")) });
+                return Err(if may_have_begun {
+                    unknown(&why)
+                } else {
+                    ApiError::new(ApiError::UNAVAILABLE, format!("{why}: nothing was changed"))
+                });
             }
             sleep(LOOK).await;
         }
     }
 
     /// Asks the leader, once.
-    async fn pass_on(&self, (leader, node): (u64, PeerNode), credential: &CredentialId, request: &MemberChangeRequest, deadline: Instant) -> Answer {
+    async fn pass_on(
+        &self,
+        (leader, node): (u64, PeerNode),
+        credential: &CredentialId,
+        request: &MemberChangeRequest,
+        deadline: Instant,
+    ) -> Answer {
         let within = deadline.saturating_duration_since(Instant::now());
         let within_ms = millis(within.saturating_sub(TRAVEL));
-        let question = match wire::encode(&Asked { credential: credential.to_string(), request: request.clone(), within_ms }) {
+        let question = match wire::encode(&Asked {
+            credential: credential.to_string(),
+            request: request.clone(),
+            within_ms,
+        }) {
             Ok(question) => question,
             Err(garbled) => return refused(ApiError::BAD_REQUEST, garbled.to_string()),
         };
-        let call = self
-            .consensus
-            .peers
-            .call((leader, &node.peer), Purpose::Ask, within, |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), question).await });
+        let call = self.consensus.peers.call(
+            (leader, &node.peer),
+            Purpose::Ask,
+            within,
+            |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), question).await },
+        );
         let fault = match call.await {
-            Ok(Ok(bytes)) => return wire::decode(&bytes).unwrap_or_else(|garbled| again(true, garbled.to_string())),
+            Ok(Ok(bytes)) => {
+                return wire::decode(&bytes)
+                    .unwrap_or_else(|garbled| again(true, garbled.to_string()));
+            }
             Ok(Err(fault)) => PeerError::Fault(fault),
             Err(error) => error,
         };
-        again(!fault.nothing_proposed(), format!("node {leader}, which leads, didn't answer: {fault}"))
+        again(
+            !fault.nothing_proposed(),
+            format!("node {leader}, which leads, didn't answer: {fault}"),
+        )
     }
 
     /// Plans and does, as the leader; on behalf of a caller of this node or of another that has passed it on.
-    pub async fn lead_change(&self, credential: &CredentialId, request: &MemberChangeRequest, deadline: Instant) -> Answer {
+    pub async fn lead_change(
+        &self,
+        credential: &CredentialId,
+        request: &MemberChangeRequest,
+        deadline: Instant,
+    ) -> Answer {
         let viewer = Viewer::of_credential(&self.views.load().state, credential);
-        let may = viewer.ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not in force")).and_then(|v| operator(&v.kind));
+        let may = viewer
+            .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not in force"))
+            .and_then(|v| operator(&v.kind));
         if let Err(no) = may {
             return Answer::Refused(no);
         }
-        let Ok(_turn) = timeout_at(deadline, self.changing.lock()).await else { return again(false, "another change of members is under way") };
+        let Ok(_turn) = timeout_at(deadline, self.changing.lock()).await else {
+            return again(false, "another change of members is under way");
+        };
         match self.lead(credential, request, deadline).await {
             Ok(reply) => Answer::Done(Box::new(reply)),
             Err(answer) => answer,
         }
     }
 
-    async fn lead(&self, credential: &CredentialId, request: &MemberChangeRequest, deadline: Instant) -> Result<MemberChangeReply, Answer> {
+    async fn lead(
+        &self,
+        credential: &CredentialId,
+        request: &MemberChangeRequest,
+        deadline: Instant,
+    ) -> Result<MemberChangeReply, Answer> {
         self.finish_joint(deadline).await?;
         let (mut planned, at) = self.planned(request).await?;
         if let Step::Add(node) | Step::Correct(node) = &planned.step {
@@ -172,12 +221,22 @@ impl App {
         let only = BTreeSet::from([id]);
         match &planned.step {
             Step::Nothing => Ok(()),
-            Step::Add(node) => self.change(ChangeMembers::AddNodes([(id, node.clone())].into()), true, at, deadline).await,
+            Step::Add(node) => {
+                self.change(
+                    ChangeMembers::AddNodes([(id, node.clone())].into()),
+                    true,
+                    at,
+                    deadline,
+                )
+                .await
+            }
             Step::Correct(node) => {
                 self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await?;
                 Err(again(true, format!("node {id} is to be added at {node}")))
             }
-            Step::Promote => self.change(ChangeMembers::AddVoterIds(only), false, at, deadline).await,
+            Step::Promote => {
+                self.change(ChangeMembers::AddVoterIds(only), false, at, deadline).await
+            }
             Step::RemoveLearner => {
                 self.retire(id, credential, reason, deadline).await?;
                 self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await
@@ -194,21 +253,33 @@ impl App {
             Step::Transfer => {
                 let leads = self.move_leadership(id).await?;
                 let as_asked = leads == id || request.change == MemberChange::Transfer { to: None };
-                if as_asked { Ok(()) } else { Err(again(false, format!("node {leads} was elected instead of node {id}"))) }
+                if as_asked {
+                    Ok(())
+                } else {
+                    Err(again(false, format!("node {leads} was elected instead of node {id}")))
+                }
             }
         }
     }
 
     /// The plan, and the membership it is made of. One who has just become leader hasn't heard of all others yet: what
     /// only that would forbid is looked at again.
-    async fn planned(&self, request: &MemberChangeRequest) -> Result<(Plan, Option<LogId>), Answer> {
+    async fn planned(
+        &self,
+        request: &MemberChangeRequest,
+    ) -> Result<(Plan, Option<LogId>), Answer> {
         let patience = Instant::now() + PICTURE_WAIT;
         loop {
             let (picture, at) = self.picture().ok_or_else(|| again(false, "leadership moved"))?;
             match plan(&picture, &request.change) {
                 Ok(planned) => return Ok((planned, at)),
                 Err(no) => {
-                    let may_pass = [ApiError::LEARNER_BEHIND, ApiError::VOTER_BEHIND, ApiError::QUORUM_AT_RISK].contains(&no.code.as_str());
+                    let may_pass = [
+                        ApiError::LEARNER_BEHIND,
+                        ApiError::VOTER_BEHIND,
+                        ApiError::QUORUM_AT_RISK,
+                    ]
+                    .contains(&no.code.as_str());
                     if !may_pass || Instant::now() >= patience {
                         return Err(Answer::Refused(no));
                     }
@@ -228,10 +299,21 @@ impl App {
             leader: self.config.node,
             // Between two sets of voters, the last is the one to come.
             voters: membership.get_joint_config().last().cloned().unwrap_or_default(),
-            nodes: membership.nodes().map(|(id, node)| (*id, addresses::present(&self.config.initial_members, *id, node))).collect(),
+            nodes: membership
+                .nodes()
+                .map(|(id, node)| {
+                    (*id, addresses::present(&self.config.initial_members, *id, node))
+                })
+                .collect(),
             retired: super::retired(&self.views.load().state),
-            heard_ms: heard.iter().filter_map(|(id, at)| Some((*id, millis((*at)?.elapsed())))).collect(),
-            lag: replication.iter().filter_map(|(id, matched)| Some((*id, last.saturating_sub((*matched)?.index + 1)))).collect(),
+            heard_ms: heard
+                .iter()
+                .filter_map(|(id, at)| Some((*id, millis((*at)?.elapsed()))))
+                .collect(),
+            lag: replication
+                .iter()
+                .filter_map(|(id, matched)| Some((*id, last.saturating_sub((*matched)?.index + 1))))
+                .collect(),
         };
         Some((picture, *m.membership_config.log_id()))
     }
@@ -242,6 +324,8 @@ fn millis(time: Duration) -> u64 {
 }
 
 fn unknown(why: &str) -> ApiError {
-    let told = format!("{why}: `bailiwick cluster status` shows the members; asking for the same again is safe");
+    let told = format!(
+        "{why}: `bailiwick cluster status` shows the members; asking for the same again is safe"
+    );
     ApiError::new(ApiError::OUTCOME_UNKNOWN, told)
 }

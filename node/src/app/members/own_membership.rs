@@ -85,7 +85,12 @@ impl App {
     pub fn stranger(&self, node: u64) -> Option<PeerFault> {
         // For one that doesn't lead, it may have been added by an entry that hasn't come here yet.
         let unknown = || self.consensus.is_leader() && !self.knows(node);
-        let told = || PeerFault::new(PeerFaultCode::NOT_MEMBER, format!("node {node} is no member of the cluster"));
+        let told = || {
+            PeerFault::new(
+                PeerFaultCode::NOT_MEMBER,
+                format!("node {node} is no member of the cluster"),
+            )
+        };
         self.removed(node).or_else(|| unknown().then(told))
     }
 
@@ -93,7 +98,12 @@ impl App {
     /// more, and doesn't know it, learns it from members that it never heard of.
     pub fn removed(&self, node: u64) -> Option<PeerFault> {
         let gone = !self.knows(node) && retired(&self.views.load().state).contains(&node);
-        gone.then(|| PeerFault::new(PeerFaultCode::NOT_MEMBER, format!("node {node} was removed from the cluster")))
+        gone.then(|| {
+            PeerFault::new(
+                PeerFaultCode::NOT_MEMBER,
+                format!("node {node} was removed from the cluster"),
+            )
+        })
     }
 
     fn knows(&self, node: u64) -> bool {
@@ -105,7 +115,9 @@ impl App {
     pub(in crate::app) fn still_member(&self) -> Result<(), ApiError> {
         match &self.outside.load_full().or_else(|| self.differs.load_full()) {
             None => Ok(()),
-            Some(told) => Err(ApiError::new(ApiError::UNAVAILABLE, format!("{told}: ask another node"))),
+            Some(told) => {
+                Err(ApiError::new(ApiError::UNAVAILABLE, format!("{told}: ask another node")))
+            }
         }
     }
 
@@ -113,7 +125,9 @@ impl App {
     pub(in crate::app) fn heard_of_us(&self, asked: &Result<u64, PeerError>) {
         match asked {
             Ok(_) if self.outside.load().is_some() => self.outside.store(None),
-            Err(PeerError::Fault(fault)) if fault.code == PeerFaultCode::NOT_MEMBER => self.outside.store(Some(Arc::new(fault.message.clone()))),
+            Err(PeerError::Fault(fault)) if fault.code == PeerFaultCode::NOT_MEMBER => {
+                self.outside.store(Some(Arc::new(fault.message.clone())))
+            }
             Ok(_) | Err(_) => {}
         }
     }
@@ -122,10 +136,20 @@ impl App {
     /// nobody else would tell.
     pub async fn ask_whether_removed(&self) {
         let m = self.consensus.metrics();
-        let others: Vec<(u64, String)> =
-            m.membership_config.membership().nodes().filter(|(id, _)| **id != self.config.node).map(|(id, node)| (*id, node.peer.clone())).collect();
+        let others: Vec<(u64, String)> = m
+            .membership_config
+            .membership()
+            .nodes()
+            .filter(|(id, _)| **id != self.config.node)
+            .map(|(id, node)| (*id, node.peer.clone()))
+            .collect();
         for (id, peer) in others {
-            let call = self.consensus.peers.call((id, &peer), Purpose::ReadIndex, ASK_WAIT, |client, ctx| async move { client.read_index(ctx).await });
+            let call = self.consensus.peers.call(
+                (id, &peer),
+                Purpose::ReadIndex,
+                ASK_WAIT,
+                |client, ctx| async move { client.read_index(ctx).await },
+            );
             if let Ok(Err(fault)) = call.await {
                 self.heard_of_us(&Err(PeerError::Fault(fault)));
             }

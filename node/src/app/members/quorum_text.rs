@@ -39,7 +39,11 @@ pub(super) fn effect(before: usize, after: usize) -> Vec<String> {
     };
     let mut lines = vec![format!("{} → {}; {tolerates}", quorum(before), quorum(after))];
     if after.is_multiple_of(2) {
-        lines.push(format!("an even number bears no more than one fewer: {after} voters tolerate {}, as {} would", failures(is), after - 1));
+        lines.push(format!(
+            "an even number bears no more than one fewer: {after} voters tolerate {}, as {} would",
+            failures(is),
+            after - 1
+        ));
     }
     lines
 }
@@ -50,15 +54,20 @@ pub fn quorum_line(count: usize, silent: usize) -> String {
     match (count, silent, tolerated(count).checked_sub(silent)) {
         (0, ..) => String::new(),
         (_, 0, _) => format!("{quorum}; tolerates {}", failures(tolerated(count))),
-        (_, _, Some(left)) => format!("{quorum}, {silent} not answering; tolerates {} now", failures(left)),
-        (_, _, None) => format!("{quorum}, {silent} not answering: no changes until enough are back"),
+        (_, _, Some(left)) => {
+            format!("{quorum}, {silent} not answering; tolerates {} now", failures(left))
+        }
+        (_, _, None) => {
+            format!("{quorum}, {silent} not answering: no changes until enough are back")
+        }
     }
 }
 
 /// What a leader has to say of voters that it doesn't hear.
 pub fn quorum_alarm(picture: &Picture) -> Option<String> {
     let count = picture.voters.len();
-    let silent: Vec<u64> = picture.voters.iter().copied().filter(|id| !picture.is_heard(*id)).collect();
+    let silent: Vec<u64> =
+        picture.voters.iter().copied().filter(|id| !picture.is_heard(*id)).collect();
     if silent.is_empty() {
         return None;
     }

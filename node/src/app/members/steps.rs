@@ -40,17 +40,35 @@ impl App {
     /// Ends what a former leader has left in the middle: two sets of voters that must both agree.
     pub async fn finish_joint(&self, deadline: Instant) -> Result<(), Answer> {
         let m = self.consensus.metrics();
-        if m.membership_config.membership().get_joint_config().len() < 2 || !self.consensus.is_leader() {
+        if m.membership_config.membership().get_joint_config().len() < 2
+            || !self.consensus.is_leader()
+        {
             return Ok(());
         }
         info!(membership = %m.membership_config, "ending an unfinished change of members");
-        self.change(ChangeMembers::AddVoterIds(BTreeSet::new()), false, *m.membership_config.log_id(), deadline).await
+        self.change(
+            ChangeMembers::AddVoterIds(BTreeSet::new()),
+            false,
+            *m.membership_config.log_id(),
+            deadline,
+        )
+        .await
     }
 
     /// Has Raft change its membership, if it still is the one that the plan was made of.
-    pub(super) async fn change(&self, changes: ChangeMembers<u64, PeerNode>, retain: bool, at: Option<LogId>, deadline: Instant) -> Result<(), Answer> {
+    pub(super) async fn change(
+        &self,
+        changes: ChangeMembers<u64, PeerNode>,
+        retain: bool,
+        at: Option<LogId>,
+        deadline: Instant,
+    ) -> Result<(), Answer> {
         let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: at };
-        let asked = timeout_at(deadline, self.consensus.raft.change_membership_if(changes, retain, [unchanged])).await;
+        let asked = timeout_at(
+            deadline,
+            self.consensus.raft.change_membership_if(changes, retain, [unchanged]),
+        )
+        .await;
         let error = match asked {
             Ok(Ok(_)) => return Ok(()),
             Ok(Err(error)) => error,
@@ -59,26 +77,38 @@ impl App {
         warn!(%error, "members not changed");
         Err(match error {
             RaftError::APIError(ClientWriteError::ChangeMembershipError(no)) => match no {
-                ChangeMembershipError::InProgress(_) | ChangeMembershipError::UncommittedLeaderLog(_) => again(false, no.to_string()),
+                ChangeMembershipError::InProgress(_)
+                | ChangeMembershipError::UncommittedLeaderLog(_) => again(false, no.to_string()),
                 ChangeMembershipError::EmptyMembership(_)
                 | ChangeMembershipError::LearnerNotFound(_)
                 | ChangeMembershipError::UnsupportedMembershipTransition(_)
-                | ChangeMembershipError::NodeMetadataChanged(_) => refused(ApiError::UNAVAILABLE, no.to_string()),
+                | ChangeMembershipError::NodeMetadataChanged(_) => {
+                    refused(ApiError::UNAVAILABLE, no.to_string())
+                }
             },
             // The first of two steps may have been made when the second finds that leadership has moved.
             RaftError::APIError(
-                ClientWriteError::ForwardToLeader(_) | ClientWriteError::LogEntryDiscarded(_) | ClientWriteError::PreconditionFailed(_),
+                ClientWriteError::ForwardToLeader(_)
+                | ClientWriteError::LogEntryDiscarded(_)
+                | ClientWriteError::PreconditionFailed(_),
             ) => again(true, error.to_string()),
             RaftError::Fatal(fatal) => refused(ApiError::UNAVAILABLE, fatal.to_string()),
         })
     }
 
     /// Writes down that an id is used up, before its node leaves.
-    pub(super) async fn retire(&self, id: u64, credential: &CredentialId, reason: Option<&str>, deadline: Instant) -> Result<(), Answer> {
+    pub(super) async fn retire(
+        &self,
+        id: u64,
+        credential: &CredentialId,
+        reason: Option<&str>,
+        deadline: Instant,
+    ) -> Result<(), Answer> {
         if retired(&self.views.load().state).contains(&id) {
             return Ok(());
         }
-        let at = self.stamp().await.ok_or_else(|| again(false, "a majority's clocks can't be asked"))?;
+        let at =
+            self.stamp().await.ok_or_else(|| again(false, "a majority's clocks can't be asked"))?;
         let envelope = Envelope {
             request_id: RequestId((u128::from(at.0) << 80) | u128::from(rand::random::<u64>())),
             actor: Actor::Credential(credential.clone()),
@@ -88,9 +118,19 @@ impl App {
             job: None,
             command: Command::RetireNode { node: id },
         };
-        match self.consensus.propose(encode_envelope(&envelope), deadline.saturating_duration_since(Instant::now()), Place::default()).await {
+        match self
+            .consensus
+            .propose(
+                encode_envelope(&envelope),
+                deadline.saturating_duration_since(Instant::now()),
+                Place::default(),
+            )
+            .await
+        {
             Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => Ok(()),
-            Proposed::Applied { outcome: Outcome::Rejected(no), .. } => Err(refused(no.code.as_str(), no.message.to_string())),
+            Proposed::Applied { outcome: Outcome::Rejected(no), .. } => {
+                Err(refused(no.code.as_str(), no.message.to_string()))
+            }
             Proposed::NotLeader => Err(again(false, "leadership moved")),
             Proposed::Unknown(why) => Err(again(true, why)),
         }
@@ -101,19 +141,41 @@ impl App {
     pub(super) async fn probe(&self, id: u64, node: &PeerNode) -> Result<Option<String>, Answer> {
         match self.status_of(id, node, Instant::now() + PROBE_WAIT).await {
             // One that refuses to tell is in another cluster.
-            Ok(status) if status.error.is_none() && (status.last_log == 0 || status.role != Standing::Voter.as_str()) => Ok(None),
+            Ok(status)
+                if status.error.is_none()
+                    && (status.last_log == 0 || status.role != Standing::Voter.as_str()) =>
+            {
+                Ok(None)
+            }
             Ok(_) => {
-                let told = format!("node {id} at {} has a log already: start it with an empty data folder, under an id that was never used", node.peer);
+                let told = format!(
+                    "node {id} at {} has a log already: start it with an empty data folder, under an id that was never used",
+                    node.peer
+                );
                 Err(refused(ApiError::NODE_NOT_EMPTY, told))
             }
-            Err(why) => Ok(Some(format!("it doesn't answer yet ({why}): it gets the log as soon as it does"))),
+            Err(why) => Ok(Some(format!(
+                "it doesn't answer yet ({why}): it gets the log as soon as it does"
+            ))),
         }
     }
 
-    async fn status_of(&self, id: u64, node: &PeerNode, deadline: Instant) -> Result<NodeStatus, String> {
+    async fn status_of(
+        &self,
+        id: u64,
+        node: &PeerNode,
+        deadline: Instant,
+    ) -> Result<NodeStatus, String> {
         let within = deadline.saturating_duration_since(Instant::now());
-        let call = self.consensus.peers.call((id, &node.peer), Purpose::Ask, within, |client, ctx| async move { client.node_status(ctx, false).await });
-        call.await.map_err(|e| e.to_string()).and_then(|bytes| wire::decode(&bytes).map_err(|e| e.to_string()))
+        let call = self.consensus.peers.call(
+            (id, &node.peer),
+            Purpose::Ask,
+            within,
+            |client, ctx| async move { client.node_status(ctx, false).await },
+        );
+        call.await
+            .map_err(|e| e.to_string())
+            .and_then(|bytes| wire::decode(&bytes).map_err(|e| e.to_string()))
     }
 
     /// Has another voter lead, if this node does and one of them can: it is about to end, and changes shall not wait for an election timeout.
@@ -129,9 +191,17 @@ impl App {
     /// Moves leadership, and says who leads then. It may be another, if that one was elected meanwhile.
     pub(super) async fn move_leadership(&self, to: u64) -> Result<u64, Answer> {
         let (raft, us) = (&self.consensus.raft, self.config.node);
-        raft.trigger().transfer_leader(to).await.map_err(|fatal| refused(ApiError::UNAVAILABLE, fatal.to_string()))?;
-        let moved = raft.wait(Some(MOVE_WAIT)).metrics(|m| m.current_leader.is_some_and(|id| id != us), "another leader").await;
-        let leads = moved.map_err(|_| again(false, format!("leadership did not move to node {to}")))?.current_leader;
+        raft.trigger()
+            .transfer_leader(to)
+            .await
+            .map_err(|fatal| refused(ApiError::UNAVAILABLE, fatal.to_string()))?;
+        let moved = raft
+            .wait(Some(MOVE_WAIT))
+            .metrics(|m| m.current_leader.is_some_and(|id| id != us), "another leader")
+            .await;
+        let leads = moved
+            .map_err(|_| again(false, format!("leadership did not move to node {to}")))?
+            .current_leader;
         leads.ok_or_else(|| again(false, "no leader is known"))
     }
 }

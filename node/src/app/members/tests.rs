@@ -40,7 +40,12 @@ fn a_node_comes_as_a_learner_and_changes_no_quorum() {
     let plan = planned(&cluster(&[1, 2, 3], &[]), adding(4));
     assert_eq!(plan.step, Step::Add(node(4)));
     assert_eq!((plan.after.voters, plan.after.learners), (vec![1, 2, 3], vec![4]));
-    assert_eq!(plan.lines.first().map(String::as_str), Some("3 voters, 2 must agree, as before: node 4 gets the log and serves checks, and has no vote"));
+    assert_eq!(
+        plan.lines.first().map(String::as_str),
+        Some(
+            "3 voters, 2 must agree, as before: node 4 gets the log and serves checks, and has no vote"
+        )
+    );
 }
 
 #[test]
@@ -49,23 +54,40 @@ fn an_id_and_an_address_are_one_nodes_only() {
     refused(&three, adding(9), "node_retired", "give the new node another");
     refused(&three, adding(2), "node_known", "another id");
     refused(&three, adding(0), "bad_request", "start at 1");
-    let at = |peer: &str, client: &str| MemberChange::Add { id: 4, peer: peer.into(), client: client.into() };
+    let at = |peer: &str, client: &str| MemberChange::Add {
+        id: 4,
+        peer: peer.into(),
+        client: client.into(),
+    };
     refused(&three, at("10.0.0.2:7400", "10.0.0.4:7410"), "address_taken", "node 2's");
     refused(&three, at("10.0.0.4:7400", "10.0.0.3:7400"), "address_taken", "node 3's");
     refused(&three, at("10.0.0.4:7400", "10.0.0.4:7400"), "address_taken", "two ports");
     refused(&three, at("10.0.0.4", "10.0.0.4:7410"), "bad_request", "HOST:PORT");
-    refused(&three, at("localhost:7400", "10.0.0.4:7410"), "bad_request", "another machine to each");
+    refused(
+        &three,
+        at("localhost:7400", "10.0.0.4:7410"),
+        "bad_request",
+        "another machine to each",
+    );
     refused(&three, at("10.0.0.4:7400", "0.0.0.0:7410"), "bad_request", "where a node listens");
 }
 
 #[test]
 fn the_address_that_a_member_has_left_is_free_and_the_one_that_it_has_is_taken() {
     let mut picture = cluster(&[1, 2, 3], &[]);
-    let moved = InitialMember { id: 2, peer: "10.0.0.22:7400".to_owned(), client: "10.0.0.22:7410".to_owned() };
+    let moved = InitialMember {
+        id: 2,
+        peer: "10.0.0.22:7400".to_owned(),
+        client: "10.0.0.22:7410".to_owned(),
+    };
     for (id, node) in &mut picture.nodes {
         *node = addresses::present(std::slice::from_ref(&moved), *id, node);
     }
-    let at = |host: &str| MemberChange::Add { id: 4, peer: format!("{host}:7400"), client: format!("{host}:7410") };
+    let at = |host: &str| MemberChange::Add {
+        id: 4,
+        peer: format!("{host}:7400"),
+        client: format!("{host}:7410"),
+    };
     assert_eq!(planned(&picture, at("10.0.0.2")).step, Step::Add(node(2)));
     refused(&picture, at("10.0.0.22"), "address_taken", "node 2's");
     refused(&picture, at("10.0.0.3"), "address_taken", "node 3's");
@@ -101,16 +123,27 @@ fn a_learner_that_was_never_heard_can_be_given_another_address() {
     let plan = planned(&picture, at("10.0.0.4:7401"));
     assert_eq!(plan.step, Step::Correct(PeerNode { peer: "10.0.0.4:7401".into(), ..node(4) }));
     assert_eq!(plan.before, plan.after);
-    assert!(plan.lines.iter().any(|line| line.contains("not heard yet at 10.0.0.4:7400")), "{plan:?}");
+    assert!(
+        plan.lines.iter().any(|line| line.contains("not heard yet at 10.0.0.4:7400")),
+        "{plan:?}"
+    );
     refused(&picture, at("10.0.0.2:7400"), "address_taken", "node 2's");
-    refused(&picture, MemberChange::Add { id: 2, peer: "10.0.0.22:7400".into(), client: node(2).client }, "node_known", "voter");
+    refused(
+        &picture,
+        MemberChange::Add { id: 2, peer: "10.0.0.22:7400".into(), client: node(2).client },
+        "node_known",
+        "voter",
+    );
 }
 
 #[test]
 fn a_learner_gets_a_vote_once_it_is_heard_and_has_caught_up() {
     let mut picture = cluster(&[1, 2, 3], &[4]);
     let plan = planned(&picture, MemberChange::Promote { id: 4 });
-    assert_eq!((plan.step, plan.after.voters, plan.after.learners), (Step::Promote, vec![1, 2, 3, 4], vec![]));
+    assert_eq!(
+        (plan.step, plan.after.voters, plan.after.learners),
+        (Step::Promote, vec![1, 2, 3, 4], vec![])
+    );
     assert_eq!(
         plan.lines,
         [
@@ -145,13 +178,24 @@ fn before_and_after_a_change_a_majority_must_be_heard() {
     assert_eq!(planned(&picture, MemberChange::Remove { id: 3 }).step, Step::RemoveVoter);
     let promoted = planned(&picture, MemberChange::Promote { id: 4 });
     assert_eq!(promoted.step, Step::Promote);
-    assert_eq!(promoted.lines.last().map(String::as_str), Some("node 3 is not heard now, which counts among the failures"));
+    assert_eq!(
+        promoted.lines.last().map(String::as_str),
+        Some("node 3 is not heard now, which counts among the failures")
+    );
     // The living one may not: the other two would be one.
     refused(&picture, MemberChange::Remove { id: 2 }, "quorum_at_risk", "start node 3 first");
     picture.heard_ms.insert(2, 1_500);
-    for change in [adding(5), MemberChange::Promote { id: 4 }, MemberChange::Remove { id: 3 }, MemberChange::Transfer { to: None }] {
+    for change in [
+        adding(5),
+        MemberChange::Promote { id: 4 },
+        MemberChange::Remove { id: 3 },
+        MemberChange::Transfer { to: None },
+    ] {
         let error = plan(&picture, &change).expect_err("refused");
-        assert!(["quorum_at_risk", "voter_behind"].contains(&error.code.as_str()), "{change:?}: {error}");
+        assert!(
+            ["quorum_at_risk", "voter_behind"].contains(&error.code.as_str()),
+            "{change:?}: {error}"
+        );
     }
 }
 
@@ -197,7 +241,12 @@ fn leadership_goes_to_voters_that_have_caught_up() {
     refused(&picture, MemberChange::Transfer { to: Some(4) }, "not_voter", "cluster promote 4");
     refused(&picture, MemberChange::Transfer { to: Some(7) }, "node_unknown", "cluster add 7");
     picture.heard_ms.insert(2, 5_000);
-    refused(&picture, MemberChange::Transfer { to: Some(2) }, "voter_behind", "last heard 5.0 s ago");
+    refused(
+        &picture,
+        MemberChange::Transfer { to: Some(2) },
+        "voter_behind",
+        "last heard 5.0 s ago",
+    );
 }
 
 #[test]
@@ -205,16 +254,31 @@ fn quorums_in_words() {
     assert_eq!(quorum_line(0, 0), "");
     assert_eq!(quorum_line(1, 0), "1 voter, 1 must agree; tolerates no failure");
     assert_eq!(quorum_line(5, 0), "5 voters, 3 must agree; tolerates 2 failures");
-    assert_eq!(quorum_line(5, 1), "5 voters, 3 must agree, 1 not answering; tolerates 1 failure now");
-    assert_eq!(quorum_line(3, 1), "3 voters, 2 must agree, 1 not answering; tolerates no failure now");
-    assert_eq!(quorum_line(3, 2), "3 voters, 2 must agree, 2 not answering: no changes until enough are back");
+    assert_eq!(
+        quorum_line(5, 1),
+        "5 voters, 3 must agree, 1 not answering; tolerates 1 failure now"
+    );
+    assert_eq!(
+        quorum_line(3, 1),
+        "3 voters, 2 must agree, 1 not answering; tolerates no failure now"
+    );
+    assert_eq!(
+        quorum_line(3, 2),
+        "3 voters, 2 must agree, 2 not answering: no changes until enough are back"
+    );
     let alarm = |voters: &[u64], silent: &[u64]| {
         let mut picture = cluster(voters, &[]);
         picture.heard_ms.retain(|id, _| !silent.contains(id));
         quorum_alarm(&picture).unwrap_or_default()
     };
     assert_eq!(alarm(&[1, 2, 3], &[]), "");
-    assert_eq!(alarm(&[1, 2, 3], &[3]), "quorum at risk: 1 of 3 voters not heard (node 3): one more and writes stop");
+    assert_eq!(
+        alarm(&[1, 2, 3], &[3]),
+        "quorum at risk: 1 of 3 voters not heard (node 3): one more and writes stop"
+    );
     assert_eq!(alarm(&[1, 2, 3, 4, 5], &[3]), "1 of 5 voters not heard (node 3)");
-    assert_eq!(alarm(&[1, 2, 3], &[2, 3]), "quorum lost: 2 of 3 voters not heard (node 2, node 3): writes wait until one is back");
+    assert_eq!(
+        alarm(&[1, 2, 3], &[2, 3]),
+        "quorum lost: 2 of 3 voters not heard (node 2, node 3): writes wait until one is back"
+    );
 }

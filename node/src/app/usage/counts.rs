@@ -37,7 +37,16 @@ impl Counts {
         for row in read.rows {
             marks.entry(row.org.into()).or_default().insert(row.grant.into(), row.mark);
         }
-        Self { store, window: read.window, marks, count, pruned: None, changed: BTreeSet::new(), window_changed: false, failing: false }
+        Self {
+            store,
+            window: read.window,
+            marks,
+            count,
+            pruned: None,
+            changed: BTreeSet::new(),
+            window_changed: false,
+            failing: false,
+        }
     }
 
     /// Since when is counted, and how much found no room.
@@ -56,9 +65,11 @@ impl Counts {
     /// A grant was used in a minute.
     pub fn mark(&mut self, org: &str, grant: &str, minute: u32) {
         let full = self.count >= MARKS_MAX;
-        let code = self.marks.get_key_value(org).map_or_else(|| Arc::from(org), |(code, _)| code.clone());
+        let code =
+            self.marks.get_key_value(org).map_or_else(|| Arc::from(org), |(code, _)| code.clone());
         let of_org = self.marks.entry(code.clone()).or_default();
-        let Some((key, mark)) = of_org.get_key_value(grant).map(|(key, mark)| (key.clone(), *mark)) else {
+        let Some((key, mark)) = of_org.get_key_value(grant).map(|(key, mark)| (key.clone(), *mark))
+        else {
             if full {
                 self.miss(1);
                 return;
@@ -111,7 +122,9 @@ impl Counts {
             return;
         }
         let marks = &self.marks;
-        let changed = self.changed.iter().map(|(org, grant)| (&**org, &**grant, marks.get(org).and_then(|marks| marks.get(grant)).copied()));
+        let changed = self.changed.iter().map(|(org, grant)| {
+            (&**org, &**grant, marks.get(org).and_then(|marks| marks.get(grant)).copied())
+        });
         match self.store.write(self.window, changed) {
             Ok(()) => {
                 self.changed.clear();
@@ -162,13 +175,32 @@ mod tests {
         (0..MARKS_MAX - 1).for_each(|n| counts.mark("acme", &named(n), 7));
         counts.mark("gone", &named(0), 7);
         counts.mark("acme", &named(MARKS_MAX), 7);
-        assert_eq!((counts.window().missed, counts.of("acme", &named(MARKS_MAX))), (1, None), "full");
+        assert_eq!(
+            (counts.window().missed, counts.of("acme", &named(MARKS_MAX))),
+            (1, None),
+            "full"
+        );
         counts.write();
         assert!(counts.prune_due());
         // Some that are there were never used, before, between and after those that were.
-        let there = |org: &str| if org == "acme" { ["01\tAdmin\t1".to_owned(), named(3), named(4), format!("{}x", named(4)), named(900), named(MARKS_MAX)].into() } else { Vec::new() };
+        let there = |org: &str| {
+            if org == "acme" {
+                [
+                    "01\tAdmin\t1".to_owned(),
+                    named(3),
+                    named(4),
+                    format!("{}x", named(4)),
+                    named(900),
+                    named(MARKS_MAX),
+                ]
+                .into()
+            } else {
+                Vec::new()
+            }
+        };
         counts.prune(there);
-        let left: Vec<usize> = (0..1_000).filter(|n| counts.of("acme", &named(*n)).is_some()).collect();
+        let left: Vec<usize> =
+            (0..1_000).filter(|n| counts.of("acme", &named(*n)).is_some()).collect();
         assert_eq!((left, counts.count), (vec![3, 4, 900], 3));
         assert_eq!((counts.of("gone", &named(0)), counts.changed.len()), (None, MARKS_MAX - 3));
         assert!(!counts.prune_due(), "not soon again");

@@ -47,15 +47,22 @@ enum OwnedAsk {
 impl Owned {
     /// A copy of a request.
     pub fn of(request: &Request<'_>) -> Self {
-        let Context { place, instance, created_by, assigned_to, body_type, by_token } = request.context;
+        let Context { place, instance, created_by, assigned_to, body_type, by_token } =
+            request.context;
         Self {
             org: request.org.into(),
             subject: request.subject.to_string().into(),
             ask: match request.ask {
-                Ask::Endpoint { method, path } => OwnedAsk::Endpoint { method: method.into(), path: path.into() },
-                Ask::Module { module, action } => OwnedAsk::Module { module: module.into(), action },
+                Ask::Endpoint { method, path } => {
+                    OwnedAsk::Endpoint { method: method.into(), path: path.into() }
+                }
+                Ask::Module { module, action } => {
+                    OwnedAsk::Module { module: module.into(), action }
+                }
                 Ask::Scope { scope } => OwnedAsk::Scope { scope: scope.into() },
-                Ask::Entity { entity, action } => OwnedAsk::Entity { entity: entity.into(), action },
+                Ask::Entity { entity, action } => {
+                    OwnedAsk::Entity { entity: entity.into(), action }
+                }
             },
             instance,
             by_token,
@@ -89,9 +96,14 @@ impl Owned {
     fn bytes(&self) -> usize {
         let ask = match &self.ask {
             OwnedAsk::Endpoint { method, path } => method.len() + path.len(),
-            OwnedAsk::Module { module: text, .. } | OwnedAsk::Scope { scope: text } | OwnedAsk::Entity { entity: text, .. } => text.len(),
+            OwnedAsk::Module { module: text, .. }
+            | OwnedAsk::Scope { scope: text }
+            | OwnedAsk::Entity { entity: text, .. } => text.len(),
         };
-        self.org.len() + self.subject.len() + ask + self.context.iter().flatten().map(|text| text.len()).sum::<usize>()
+        self.org.len()
+            + self.subject.len()
+            + ask
+            + self.context.iter().flatten().map(|text| text.len()).sum::<usize>()
     }
 }
 
@@ -156,19 +168,34 @@ mod tests {
     use super::*;
 
     fn noted(org: &str, path: &str) -> Noted {
-        Noted::Request(Revision(1), Box::new(Owned::of(&Request::call(org, Subject::Till("s/t"), "GET", path))))
+        Noted::Request(
+            Revision(1),
+            Box::new(Owned::of(&Request::call(org, Subject::Till("s/t"), "GET", path))),
+        )
     }
 
     #[test]
     fn a_request_comes_back_as_it_was() {
-        let context = Context { place: Some("zone:North"), instance: true, created_by: Some("bob"), assigned_to: None, body_type: Some("extension"), by_token: true };
+        let context = Context {
+            place: Some("zone:North"),
+            instance: true,
+            created_by: Some("bob"),
+            assigned_to: None,
+            body_type: Some("extension"),
+            by_token: true,
+        };
         for ask in [
             Ask::Endpoint { method: "GET", path: "/v2/x?y" },
             Ask::Module { module: "Loyalty+/Basic", action: Action::View },
             Ask::Scope { scope: "order.order_read" },
             Ask::Entity { entity: "ticket", action: EntityAction::Manage },
         ] {
-            for subject in [Subject::Store("s"), Subject::Till("s/t"), Subject::User("bob"), Subject::Application("erp")] {
+            for subject in [
+                Subject::Store("s"),
+                Subject::Till("s/t"),
+                Subject::User("bob"),
+                Subject::Application("erp"),
+            ] {
                 let request = Request { org: "acme", subject, ask, context };
                 assert_eq!(Owned::of(&request).request(), Some(request));
             }
@@ -178,14 +205,19 @@ mod tests {
     #[test]
     fn it_is_bounded_and_each_org_has_its_share() {
         let mut queue = Queue::default();
-        let taken = (0..QUEUE_MAX).filter(|n| queue.add(7, noted("loud", &format!("/{n}")))).count();
+        let taken =
+            (0..QUEUE_MAX).filter(|n| queue.add(7, noted("loud", &format!("/{n}")))).count();
         assert_eq!(taken, ORG_MAX);
         assert!(queue.add(7, noted("quiet", "/x")), "another org has room");
-        let rest = (0..QUEUE_MAX).filter(|n| queue.add(7, noted("third", &format!("/{n}")))).count();
+        let rest =
+            (0..QUEUE_MAX).filter(|n| queue.add(7, noted("third", &format!("/{n}")))).count();
         assert_eq!(rest, QUEUE_MAX - ORG_MAX - 1);
         assert!(!queue.add(7, noted("quiet", "/y")), "full");
         assert_eq!(queue.take().len(), QUEUE_MAX);
-        assert!(queue.len() == 0 && queue.add(8, noted("loud", "/x")), "empty again, for everybody");
+        assert!(
+            queue.len() == 0 && queue.add(8, noted("loud", "/x")),
+            "empty again, for everybody"
+        );
     }
 
     #[test]

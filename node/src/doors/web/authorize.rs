@@ -39,16 +39,39 @@ pub async fn asked(app: &App, peer: &Peer, head: &Parts) -> Option<Response<Body
         }
     }
     let asked = head.uri.path_and_query()?.as_str();
-    let behind = |(address, alone): (&str, bool)| Some((asked.strip_prefix(address).filter(|path| path.starts_with('/'))?, alone));
+    let behind = |(address, alone): (&str, bool)| {
+        Some((asked.strip_prefix(address).filter(|path| path.starts_with('/'))?, alone))
+    };
     let (path, alone) = ITSELF.into_iter().find_map(behind)?;
-    Some(answered(app, peer, &head.headers, Trust { alone, ..Trust::default() }, Ok((head.method.as_str(), path))).await)
+    Some(
+        answered(
+            app,
+            peer,
+            &head.headers,
+            Trust { alone, ..Trust::default() },
+            Ok((head.method.as_str(), path)),
+        )
+        .await,
+    )
 }
 
-async fn by_headers(app: &App, peer: &Peer, headers: &HeaderMap, rest: &str, names: [&str; 2]) -> Response<Body> {
-    let said = |name: &str| one(headers, name)?.ok_or_else(|| Refusal::malformed(format!("header `{name}` is missing: the gateway has to set it")));
+async fn by_headers(
+    app: &App,
+    peer: &Peer,
+    headers: &HeaderMap,
+    rest: &str,
+    names: [&str; 2],
+) -> Response<Body> {
+    let said = |name: &str| {
+        one(headers, name)?.ok_or_else(|| {
+            Refusal::malformed(format!("header `{name}` is missing: the gateway has to set it"))
+        })
+    };
     let [method, path] = names.map(said);
     match Trust::read(rest) {
-        Ok(trust) => answered(app, peer, headers, trust, method.and_then(|method| Ok((method, path?)))).await,
+        Ok(trust) => {
+            answered(app, peer, headers, trust, method.and_then(|method| Ok((method, path?)))).await
+        }
         Err(refusal) => response(&refusal.into()),
     }
 }
@@ -69,25 +92,42 @@ impl Trust {
         if rest.is_empty() {
             return Ok(trust);
         }
-        let named = rest.strip_prefix("/trust=").ok_or_else(|| Refusal::malformed(format!("`{rest}` isn't understood: only `/trust=` may follow the address")))?;
+        let named = rest.strip_prefix("/trust=").ok_or_else(|| {
+            Refusal::malformed(format!(
+                "`{rest}` isn't understood: only `/trust=` may follow the address"
+            ))
+        })?;
         for word in named.split(',') {
             match word {
                 "subject" => trust.subject = true,
                 "certificate" => trust.certificate = true,
-                other => return Err(Refusal::malformed(format!("`trust={other}` isn't understood: it is `subject`, `certificate` or both by a comma"))),
+                other => {
+                    return Err(Refusal::malformed(format!(
+                        "`trust={other}` isn't understood: it is `subject`, `certificate` or both by a comma"
+                    )));
+                }
             }
         }
         Ok(trust)
     }
 }
 
-async fn answered(app: &App, peer: &Peer, headers: &HeaderMap, trust: Trust, called: Result<(&str, &str), Refusal>) -> Response<Body> {
+async fn answered(
+    app: &App,
+    peer: &Peer,
+    headers: &HeaderMap,
+    trust: Trust,
+    called: Result<(&str, &str), Refusal>,
+) -> Response<Body> {
     let call = called.and_then(|(method, path)| {
-        let trusted = |is_trusted: bool, name: &str| if is_trusted { one(headers, name) } else { Ok(None) };
+        let trusted =
+            |is_trusted: bool, name: &str| if is_trusted { one(headers, name) } else { Ok(None) };
         Ok(Call {
             gateway: peer.gateway(proofs::key(headers)?)?,
             alone: trust.alone,
-            certificate: trusted(trust.certificate, proofs::CERTIFICATE)?.map(proofs::certificate).transpose()?,
+            certificate: trusted(trust.certificate, proofs::CERTIFICATE)?
+                .map(proofs::certificate)
+                .transpose()?,
             authorization: one(headers, AUTHORIZATION.as_str())?,
             subject: trusted(trust.subject, proofs::SUBJECT)?,
             method,
@@ -106,9 +146,13 @@ async fn answered(app: &App, peer: &Peer, headers: &HeaderMap, trust: Trust, cal
 pub fn headers(answer: &Answer) -> Vec<(&'static str, String)> {
     let reply = &answer.reply;
     let mut all = vec![("x-bailiwick-reason", answer.reason.clone())];
-    all.extend((!reply.decision.is_empty()).then(|| ("x-bailiwick-revision", reply.revision.to_string())));
+    all.extend(
+        (!reply.decision.is_empty()).then(|| ("x-bailiwick-revision", reply.revision.to_string())),
+    );
     all.extend(answer.subject.clone().map(|subject| (proofs::SUBJECT, subject)));
-    let mut list = |name: &'static str, words: &[String]| all.extend((!words.is_empty()).then(|| (name, words.join(","))));
+    let mut list = |name: &'static str, words: &[String]| {
+        all.extend((!words.is_empty()).then(|| (name, words.join(","))))
+    };
     list("x-bailiwick-obligations", &reply.obligations);
     list("x-bailiwick-places", &reply.places);
     all.extend(reply.would_deny.clone().map(|reason| ("x-bailiwick-would-deny", reason)));
@@ -125,8 +169,13 @@ pub fn body(answer: &Answer) -> String {
 }
 
 fn response(answer: &Answer) -> Response<Body> {
-    let status = StatusCode::from_u16(answer.outcome.status()).unwrap_or(StatusCode::SERVICE_UNAVAILABLE);
-    let mut response = text(status, "application/json", if answer.outcome == Outcome::Permit { String::new() } else { body(answer) });
+    let status =
+        StatusCode::from_u16(answer.outcome.status()).unwrap_or(StatusCode::SERVICE_UNAVAILABLE);
+    let mut response = text(
+        status,
+        "application/json",
+        if answer.outcome == Outcome::Permit { String::new() } else { body(answer) },
+    );
     let fields = response.headers_mut();
     for (name, value) in headers(answer) {
         // A subject may be whatever a token says: one that no header can hold isn't told.

@@ -33,12 +33,17 @@ pub enum Code {
 
 /// Whether a request is one by gRPC.
 pub fn is_grpc<B>(request: &Request<B>) -> bool {
-    request.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
+    request
+        .headers()
+        .get(CONTENT_TYPE)
+        .is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
 
 /// Reads the one message of a request, of so many bytes at most.
 pub async fn question<M: Message + Default>(body: Incoming, bytes_max: usize) -> Result<M, Failed> {
-    let read = Limited::new(body, bytes_max).collect().await.map_err(|_broken_or_long| (Code::ResourceExhausted, "the question is too long, or broke off"))?;
+    let read = Limited::new(body, bytes_max).collect().await.map_err(|_broken_or_long| {
+        (Code::ResourceExhausted, "the question is too long, or broke off")
+    })?;
     let mut bytes = read.to_bytes();
     if bytes.len() < HEAD {
         return Err((Code::InvalidArgument, "there is no question"));
@@ -74,7 +79,8 @@ pub fn answer(answer: Result<&impl Message, Failed>) -> Response<Body> {
     if !words.is_empty() {
         trailers.insert(MESSAGE, HeaderValue::from_static(words));
     }
-    let frames: Vec<Result<Frame<Bytes>, Infallible>> = message.map(Frame::data).into_iter().chain([Frame::trailers(trailers)]).map(Ok).collect();
+    let frames: Vec<Result<Frame<Bytes>, Infallible>> =
+        message.map(Frame::data).into_iter().chain([Frame::trailers(trailers)]).map(Ok).collect();
     let mut response = Response::new(Either::Right(StreamBody::new(futures::stream::iter(frames))));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     response

@@ -27,10 +27,10 @@ use std::time::Duration;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::identity::{CallerIdentity, fingerprint};
-use bailiwick_rpc::renewal::end;
 use bailiwick_rpc::net::{BoxIo, Listener};
-use bailiwick_rpc::tls::{CallerTls, ServerTls};
 use bailiwick_rpc::pending_connections::Waiting;
+use bailiwick_rpc::renewal::end;
+use bailiwick_rpc::tls::{CallerTls, ServerTls};
 use bytes::Bytes;
 use http_body_util::{Either, Full, StreamBody};
 use hyper::body::{Frame, Incoming};
@@ -49,9 +49,9 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, warn};
 
 use crate::app::admission::Place;
+use crate::app::gateway::{Answer, Refusal, identity};
 use crate::app::write::now;
 use crate::app::{App, CREDENTIAL_LOOK};
-use crate::app::gateway::{Answer, Refusal, identity};
 use crate::serve::CONNECTIONS_MAX;
 
 /// Connections that have proved no credential.
@@ -75,7 +75,10 @@ const GRACE: Duration = Duration::from_secs(5);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// The body of an answer: known as a whole, or with trailers, for gRPC.
-pub type Body = Either<Full<Bytes>, StreamBody<futures::stream::Iter<std::vec::IntoIter<Result<Frame<Bytes>, Infallible>>>>>;
+pub type Body = Either<
+    Full<Bytes>,
+    StreamBody<futures::stream::Iter<std::vec::IntoIter<Result<Frame<Bytes>, Infallible>>>>,
+>;
 
 /// What the requests of one connection share.
 #[derive(Clone)]
@@ -94,7 +97,9 @@ impl Peer {
     /// Who the gateway is: by its certificate, else by its key.
     fn gateway(&self, key: Option<&str>) -> Result<CallerIdentity, Refusal> {
         match self.0.certificate {
-            Some((shown, _)) => Ok(CallerIdentity { certificate_fingerprint: Some(shown), token_hash: None }),
+            Some((shown, _)) => {
+                Ok(CallerIdentity { certificate_fingerprint: Some(shown), token_hash: None })
+            }
             None => key.map_or_else(|| Ok(CallerIdentity::default()), identity),
         }
     }
@@ -114,7 +119,8 @@ impl Peer {
     fn proved(&self, viewer: &Viewer) -> bool {
         let (mut stands, door) = (self.stands(), &self.0.door);
         if stands.is_none()
-            && door.app.metrics.web.standing.load(Ordering::Relaxed) <= (CONNECTIONS_MAX + UNPROVED_MAX) as u64
+            && door.app.metrics.web.standing.load(Ordering::Relaxed)
+                <= (CONNECTIONS_MAX + UNPROVED_MAX) as u64
             && let Some(place) = door.app.admission.stand(viewer)
             && door.waiting.leave(self.0.number)
         {
@@ -131,7 +137,12 @@ impl Peer {
     async fn refused(&self) {
         loop {
             sleep(CREDENTIAL_LOOK).await;
-            if self.0.certificate.and_then(|(_, ends)| ends).is_some_and(|ends| now().0 / 1_000 >= ends) {
+            if self
+                .0
+                .certificate
+                .and_then(|(_, ends)| ends)
+                .is_some_and(|ends| now().0 / 1_000 >= ends)
+            {
                 return;
             }
             let proved = self.stands().as_ref().map(|(credential, _)| credential.clone());
@@ -149,7 +160,12 @@ struct Door {
 }
 
 /// Serves the door until `stop`, and then until its connections have ended or their grace is over.
-pub async fn serve(mut listener: Box<dyn Listener>, tls: Arc<CallerTls>, app: App, stop: CancellationToken) {
+pub async fn serve(
+    mut listener: Box<dyn Listener>,
+    tls: Arc<CallerTls>,
+    app: App,
+    stop: CancellationToken,
+) {
     let door = Arc::new(Door { app, waiting: Waiting::default(), stop: stop.clone() });
     let mut tasks = JoinSet::new();
     loop {
@@ -189,7 +205,13 @@ fn with_protocols(config: &ServerConfig) -> Arc<ServerConfig> {
 
 impl Door {
     /// One connection from its first byte to its last.
-    async fn attend(self: Arc<Self>, io: BoxIo, from: String, (number, evicted): (u64, CancellationToken), config: Arc<ServerConfig>) {
+    async fn attend(
+        self: Arc<Self>,
+        io: BoxIo,
+        from: String,
+        (number, evicted): (u64, CancellationToken),
+        config: Arc<ServerConfig>,
+    ) {
         let stands = Counted::new(&self.app);
         tokio::select! {
             () = self.serve(io, &from, number, config) => {}
@@ -199,22 +221,52 @@ impl Door {
         drop(stands);
     }
 
-    async fn serve(self: &Arc<Self>, io: BoxIo, from: &str, number: u64, config: Arc<ServerConfig>) {
+    async fn serve(
+        self: &Arc<Self>,
+        io: BoxIo,
+        from: &str,
+        number: u64,
+        config: Arc<ServerConfig>,
+    ) {
         let io = match timeout(HANDSHAKE_MAX, TlsAcceptor::from(config).accept(io)).await {
             Ok(Ok(io)) => io,
-            Ok(Err(why)) => return debug!(from, %why, "a gateway's connection failed in its TLS handshake"),
-            Err(_late) => return debug!(from, "a gateway's connection had no TLS handshake in time"),
+            Ok(Err(why)) => {
+                return debug!(from, %why, "a gateway's connection failed in its TLS handshake");
+            }
+            Err(_late) => {
+                return debug!(from, "a gateway's connection had no TLS handshake in time");
+            }
         };
-        let certificate = io.get_ref().1.peer_certificates().and_then(<[_]>::first).map(|der| (fingerprint(der), end(der)));
-        let peer = Peer(Arc::new(PeerInner { door: self.clone(), certificate, number, stands: Mutex::default() }));
+        let certificate = io
+            .get_ref()
+            .1
+            .peer_certificates()
+            .and_then(<[_]>::first)
+            .map(|der| (fingerprint(der), end(der)));
+        let peer = Peer(Arc::new(PeerInner {
+            door: self.clone(),
+            certificate,
+            number,
+            stands: Mutex::default(),
+        }));
         let asks = peer.clone();
         let service = service_fn(move |request| answer(asks.clone(), request));
         let mut builder = Builder::new(TokioExecutor::new());
-        builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_MAX).max_buf_size(HEAD_BYTES_MAX as usize);
-        builder.http2().timer(TokioTimer::new()).max_concurrent_streams(STREAMS_MAX).max_header_list_size(HEAD_BYTES_MAX).keep_alive_interval(HEAD_MAX);
+        builder
+            .http1()
+            .timer(TokioTimer::new())
+            .header_read_timeout(HEAD_MAX)
+            .max_buf_size(HEAD_BYTES_MAX as usize);
+        builder
+            .http2()
+            .timer(TokioTimer::new())
+            .max_concurrent_streams(STREAMS_MAX)
+            .max_header_list_size(HEAD_BYTES_MAX)
+            .keep_alive_interval(HEAD_MAX);
         // One connection of a gateway has many callers' questions, which it gives up when the callers do, or when they are late.
         builder.http2().max_pending_accept_reset_streams(RESETS_MAX);
-        let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(OneWrite(io)), service));
+        let mut connection =
+            std::pin::pin!(builder.serve_connection(TokioIo::new(OneWrite(io)), service));
         let ended = tokio::select! {
             ended = connection.as_mut() => Some(ended),
             () = self.stop.cancelled() => None,
@@ -238,13 +290,21 @@ impl Door {
 struct OneWrite(TlsStream<BoxIo>);
 
 impl AsyncRead for OneWrite {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_read(cx, buffer)
     }
 }
 
 impl AsyncWrite for OneWrite {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.0).poll_write(cx, bytes)
     }
 
@@ -259,7 +319,9 @@ impl AsyncWrite for OneWrite {
 
 /// Answers one request, in time.
 async fn answer(peer: Peer, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
-    Ok(timeout(REQUEST_MAX, routed(&peer, request)).await.unwrap_or_else(|_late| text(StatusCode::REQUEST_TIMEOUT, "text/plain", "")))
+    Ok(timeout(REQUEST_MAX, routed(&peer, request))
+        .await
+        .unwrap_or_else(|_late| text(StatusCode::REQUEST_TIMEOUT, "text/plain", "")))
 }
 
 async fn routed(peer: &Peer, request: Request<Incoming>) -> Response<Body> {
@@ -274,7 +336,9 @@ async fn routed(peer: &Peer, request: Request<Incoming>) -> Response<Body> {
         "/readyz" => monitor::readyz(app),
         "/metrics" => monitor::metrics(app, peer, &head.headers).await,
         // Any path may stand behind this prefix.
-        _other => authorize::asked(app, peer, &head).await.unwrap_or_else(|| text(StatusCode::NOT_FOUND, "text/plain", "")),
+        _other => authorize::asked(app, peer, &head)
+            .await
+            .unwrap_or_else(|| text(StatusCode::NOT_FOUND, "text/plain", "")),
     }
 }
 

@@ -35,7 +35,11 @@ pub async fn metrics(app: &App, peer: &Peer, headers: &HeaderMap) -> Response<Bo
     };
     // The text takes as long as many checks, which share these threads.
     match app.admission.enter(&viewer, 0, Work::Remote).await {
-        Ok(_turn) => text(StatusCode::OK, "application/openmetrics-text; version=1.0.0; charset=utf-8", counts::text(app).await),
+        Ok(_turn) => text(
+            StatusCode::OK,
+            "application/openmetrics-text; version=1.0.0; charset=utf-8",
+            counts::text(app).await,
+        ),
         Err(busy) => text(StatusCode::TOO_MANY_REQUESTS, PLAIN, busy.message),
     }
 }
@@ -43,9 +47,12 @@ pub async fn metrics(app: &App, peer: &Peer, headers: &HeaderMap) -> Response<Bo
 /// A node that is stale knows credentials as they were, and shows its counts by these: then they are wanted most.
 fn who_looks(app: &App, peer: &Peer, headers: &HeaderMap) -> Result<Option<Viewer>, Refusal> {
     let key = bearer(proofs::one(headers, AUTHORIZATION.as_str())?);
-    let viewer = app.viewer(&peer.gateway(key)?).map_err(|error| Refusal::malformed(error.message))?;
+    let viewer =
+        app.viewer(&peer.gateway(key)?).map_err(|error| Refusal::malformed(error.message))?;
     let may_look = match viewer.kind {
-        CredentialKind::Operator | CredentialKind::User { .. } | CredentialKind::EnforcementPoint { .. } => peer.proved(&viewer),
+        CredentialKind::Operator
+        | CredentialKind::User { .. }
+        | CredentialKind::EnforcementPoint { .. } => peer.proved(&viewer),
         CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => false,
     };
     Ok(may_look.then_some(viewer))

@@ -21,7 +21,11 @@ pub fn one<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Re
     match (all.next(), all.next()) {
         (None, _) => Ok(None),
         (Some(value), None) => {
-            let text = value.to_str().map_err(|_| Refusal::malformed(format!("header `{name}` has characters that aren't visible ASCII")))?;
+            let text = value.to_str().map_err(|_| {
+                Refusal::malformed(format!(
+                    "header `{name}` has characters that aren't visible ASCII"
+                ))
+            })?;
             Ok(Some(text).filter(|text| !text.is_empty()))
         }
         (Some(_), Some(_)) => Err(Refusal::malformed(format!("header `{name}` stands twice"))),
@@ -32,16 +36,23 @@ pub fn one<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Re
 /// callers would ask about themselves, also those of other orgs.
 pub fn key(headers: &HeaderMap) -> Result<Option<&str>, Refusal> {
     match one(headers, KEY)? {
-        None if headers.contains_key(KEY) => Err(Refusal::gateway("the gateway's key is blank: look at its settings")),
+        None if headers.contains_key(KEY) => {
+            Err(Refusal::gateway("the gateway's key is blank: look at its settings"))
+        }
         key => Ok(key),
     }
 }
 
 /// SHA-256 of a certificate, which is given as such in hex, or whole: PEM with percent signs, as nginx and Envoy write it.
 pub fn certificate(text: &str) -> Result<[u8; 32], Refusal> {
-    let wrong = || Refusal::malformed("the caller's certificate is neither PEM, percent-encoded, nor its SHA-256 in hex");
+    let wrong = || {
+        Refusal::malformed(
+            "the caller's certificate is neither PEM, percent-encoded, nor its SHA-256 in hex",
+        )
+    };
     if text.len() == 64 {
-        let byte = |at: usize| text.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
+        let byte =
+            |at: usize| text.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
         let bytes: Option<Vec<u8>> = (0..64).step_by(2).map(byte).collect();
         return bytes.and_then(|bytes| bytes.try_into().ok()).ok_or_else(wrong);
     }
@@ -67,10 +78,14 @@ mod tests {
     fn certificates_are_read_as_gateways_write_them() {
         let authority = bailiwick_rpc::certs::Authority::create("tests").expect("an authority");
         let folder = tempfile::tempdir().expect("a folder");
-        let (file, _) = authority.issue_operator("ann").and_then(|issued| issued.write(folder.path(), "ann")).expect("a certificate");
+        let (file, _) = authority
+            .issue_operator("ann")
+            .and_then(|issued| issued.write(folder.path(), "ann"))
+            .expect("a certificate");
         let pem = std::fs::read_to_string(&file).expect("there");
         let der = bailiwick_rpc::tls::read_certificates(&file).expect("a certificate").remove(0);
-        let escaped = pem.replace('+', "%2B").replace('\n', "%0A").replace(' ', "%20").replace('=', "%3D");
+        let escaped =
+            pem.replace('+', "%2B").replace('\n', "%0A").replace(' ', "%20").replace('=', "%3D");
         assert_eq!(certificate(&escaped).ok(), Some(fingerprint(&der)));
         let hex: String = fingerprint(&der).iter().map(|byte| format!("{byte:02X}")).collect();
         assert_eq!(certificate(&hex).ok(), Some(fingerprint(&der)));

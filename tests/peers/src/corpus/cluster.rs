@@ -34,9 +34,20 @@ impl Cluster {
     /// A cluster with a catalogue, and the org of a scene with its first owner `ann`.
     pub fn new(catalogue: &Platform) -> Result<Self, String> {
         let mut cluster = Self { state: State::default(), now: START, requests: 0 };
-        cluster.run_as(Actor::System, Command::InitCluster { cluster: "01JPEERS".into(), operator: Secret::TokenHash([1; 32]) })?;
+        cluster.run_as(
+            Actor::System,
+            Command::InitCluster {
+                cluster: "01JPEERS".into(),
+                operator: Secret::TokenHash([1; 32]),
+            },
+        )?;
         cluster.replace_catalogue(catalogue)?;
-        cluster.run(Command::CreateOrg { org: id(ORG)?, name: id("Acme")?, owner: id("ann")?, owner_name: id("Ann")? })?;
+        cluster.run(Command::CreateOrg {
+            org: id(ORG)?,
+            name: id("Acme")?,
+            owner: id("ann")?,
+            owner_name: id("Ann")?,
+        })?;
         Ok(cluster)
     }
 
@@ -44,14 +55,24 @@ impl Cluster {
     pub fn of(scene: &Scene, catalogue: &Platform) -> Result<Self, String> {
         let mut cluster = Self::new(catalogue)?;
         let org = cluster.state.orgs.get(ORG).ok_or("the org is not there")?;
-        let changes = scene.document.changes(&cluster.state, org, true).map_err(|why| why.to_string())?;
+        let changes =
+            scene.document.changes(&cluster.state, org, true).map_err(|why| why.to_string())?;
         if !changes.is_empty() {
             cluster.run(Command::Apply { org: id(ORG)?, changes })?;
         }
         for (number, (application, until)) in (0u8..).zip(&scene.keys) {
             let lasts_ms = until.map(|until| until.0.saturating_sub(cluster.now + 1));
-            let key = NewKey { id: id(&format!("key-{number}"))?, secret: Secret::TokenHash([100 + number; 32]), lasts_ms };
-            cluster.run(Command::RotateKey { org: id(ORG)?, application: application.clone(), key, overlap_ms: None })?;
+            let key = NewKey {
+                id: id(&format!("key-{number}"))?,
+                secret: Secret::TokenHash([100 + number; 32]),
+                lasts_ms,
+            };
+            cluster.run(Command::RotateKey {
+                org: id(ORG)?,
+                application: application.clone(),
+                key,
+                overlap_ms: None,
+            })?;
         }
         cluster.end(scene, catalogue)?;
         Ok(cluster)
@@ -68,7 +89,9 @@ impl Cluster {
 
     fn replace_catalogue(&mut self, catalogue: &Platform) -> Result<(), String> {
         let version = self.state.platform.version + 1;
-        self.run(Command::SetPlatform { platform: Box::new(Platform { version, ..catalogue.clone() }) })
+        self.run(Command::SetPlatform {
+            platform: Box::new(Platform { version, ..catalogue.clone() }),
+        })
     }
 
     /// A command of the first operator. A refusal is a fault of the scene.
@@ -81,10 +104,21 @@ impl Cluster {
         self.requests += 1;
         let request_id = RequestId((u128::from(self.now) << 80) | u128::from(self.requests));
         let shown = format!("{command:?}");
-        let envelope = Envelope { request_id, actor, proposed_at: Tick(self.now), reads: Vec::new(), reason: None, job: None, command };
+        let envelope = Envelope {
+            request_id,
+            actor,
+            proposed_at: Tick(self.now),
+            reads: Vec::new(),
+            reason: None,
+            job: None,
+            command,
+        };
         match execute(&mut self.state, &envelope).outcome {
             Outcome::Committed { .. } => Ok(()),
-            Outcome::Rejected(rejection) => Err(format!("refused: {rejection}: {}", shown.chars().take(400).collect::<String>())),
+            Outcome::Rejected(rejection) => Err(format!(
+                "refused: {rejection}: {}",
+                shown.chars().take(400).collect::<String>()
+            )),
         }
     }
 }

@@ -48,14 +48,23 @@ pub struct Scene {
 impl Scene {
     /// The questions, with the answers on file: whether each is permitted.
     pub fn questions(&self) -> Result<Vec<(Question, bool)>, String> {
-        let lines = self.requests.iter().flat_map(|(subject, lines)| lines.iter().map(move |line| (subject, line)));
-        lines.map(|(subject, line)| Question::read(subject, line).map_err(|why| format!("{subject}: `{line}`: {why}"))).collect()
+        let lines = self
+            .requests
+            .iter()
+            .flat_map(|(subject, lines)| lines.iter().map(move |line| (subject, line)));
+        lines
+            .map(|(subject, line)| {
+                Question::read(subject, line).map_err(|why| format!("{subject}: `{line}`: {why}"))
+            })
+            .collect()
     }
 
     /// The catalogue in force when the questions are asked.
     pub fn catalogue(&self, whole: &Platform) -> Platform {
         let mut rest = whole.clone();
-        let gone = |kind: &str, id: &str| self.dropped.iter().any(|dropped| dropped.split_once(':') == Some((kind, id)));
+        let gone = |kind: &str, id: &str| {
+            self.dropped.iter().any(|dropped| dropped.split_once(':') == Some((kind, id)))
+        };
         rest.modules.retain(|module| !gone("module", module.id.as_str()));
         for set in &mut rest.sets {
             set.grants.retain(|grant| !gone("module", grant.module.as_str()));

@@ -31,7 +31,10 @@ impl Question {
     /// Reads a line about a subject: the answer, and what was asked.
     pub fn read(subject: &str, line: &str) -> Result<(Self, bool), String> {
         let (asked, options) = line.split_once(" | ").unwrap_or((line, ""));
-        let no = || "a line is `permit` or `deny`, an action and a resource, and options after ` | `".to_owned();
+        let no = || {
+            "a line is `permit` or `deny`, an action and a resource, and options after ` | `"
+                .to_owned()
+        };
         let (answer, asked) = asked.split_once(' ').ok_or_else(no)?;
         let (action, resource) = asked.split_once(' ').ok_or_else(no)?;
         let permit = match answer {
@@ -39,7 +42,12 @@ impl Question {
             "deny" => false,
             _other => return Err(no()),
         };
-        let mut question = Self { subject: subject.to_owned(), action: action.to_owned(), resource: resource.to_owned(), ..Self::default() };
+        let mut question = Self {
+            subject: subject.to_owned(),
+            action: action.to_owned(),
+            resource: resource.to_owned(),
+            ..Self::default()
+        };
         for option in options.split_whitespace() {
             let (key, value) = option.split_once('=').unwrap_or((option, ""));
             let value = value.to_owned();
@@ -50,7 +58,11 @@ impl Question {
                 "created-by" => question.created_by = Some(value),
                 "assigned-to" => question.assigned_to = Some(value),
                 "body-type" => question.body_type = Some(value),
-                _other => return Err(format!("`{key}` is no option: there are org, place, instance, created-by, assigned-to and body-type")),
+                _other => {
+                    return Err(format!(
+                        "`{key}` is no option: there are org, place, instance, created-by, assigned-to and body-type"
+                    ));
+                }
             }
         }
         Ok((question, permit))
@@ -72,7 +84,12 @@ impl Question {
             by_token: false,
         };
         let ask = Ask::parse(&self.action, &self.resource)?;
-        Ok(Request { org: self.org.as_deref().unwrap_or(org), subject: Subject::parse(&self.subject)?, ask, context })
+        Ok(Request {
+            org: self.org.as_deref().unwrap_or(org),
+            subject: Subject::parse(&self.subject)?,
+            ask,
+            context,
+        })
     }
 }
 
@@ -96,7 +113,10 @@ impl fmt::Display for Asked<'_> {
             ("assigned-to", &question.assigned_to),
             ("body-type", &question.body_type),
         ];
-        let mut options: Vec<String> = options.into_iter().filter_map(|(key, value)| Some(format!("{key}={}", value.as_ref()?))).collect();
+        let mut options: Vec<String> = options
+            .into_iter()
+            .filter_map(|(key, value)| Some(format!("{key}={}", value.as_ref()?)))
+            .collect();
         if question.instance {
             options.push("instance".to_owned());
         }

@@ -72,11 +72,13 @@ pub(super) fn make(making: &mut Making) -> Result<(), String> {
             row.level = Some(Level::Write);
         }
         if chance.one_in(2) {
-            row.scopes = Field::To(chance.some(&scopes, 1, 3).iter().map(|scope| id(scope)).collect());
+            row.scopes =
+                Field::To(chance.some(&scopes, 1, 3).iter().map(|scope| id(scope)).collect());
             row.all_scopes = Some(chance.one_in(3));
         }
         if chance.one_in(4) {
-            row.permissions = Field::To(chance.some(&PERMISSIONS, 1, 2).into_iter().map(id).collect());
+            row.permissions =
+                Field::To(chance.some(&PERMISSIONS, 1, 2).into_iter().map(id).collect());
         }
         // Kept to templates without parameters: `false` for one with them reads otherwise in older documents.
         if chance.one_in(8) && !path.contains('{') {

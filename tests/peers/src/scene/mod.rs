@@ -42,7 +42,12 @@ struct Making {
 impl Making {
     /// The document as it stands.
     fn document(&self) -> Result<Document, String> {
-        self.cluster.state.orgs.get(ORG).map(Document::of).ok_or_else(|| "the org is gone".to_owned())
+        self.cluster
+            .state
+            .orgs
+            .get(ORG)
+            .map(Document::of)
+            .ok_or_else(|| "the org is gone".to_owned())
     }
 }
 
@@ -59,7 +64,11 @@ const DROPS: [&str; 7] = [
 
 /// Now and then the catalogue drops something in the end, which stays in bundles and grants nothing.
 fn dropped(chance: &mut Chance) -> Vec<String> {
-    if chance.one_in(2) { chance.some(&DROPS, 2, 4).into_iter().map(str::to_owned).collect() } else { Vec::new() }
+    if chance.one_in(2) {
+        chance.some(&DROPS, 2, 4).into_iter().map(str::to_owned).collect()
+    } else {
+        Vec::new()
+    }
 }
 
 /// A good id or name.
@@ -91,6 +100,7 @@ pub fn make(seed: u64, requests: usize, catalogue: &Platform) -> Result<Made, St
     };
     making.cluster.end(&scene, catalogue)?;
     scene.document = making.document()?;
-    let questions = questions::ask(&mut making.chance, &scene, &scene.catalogue(catalogue), requests);
+    let questions =
+        questions::ask(&mut making.chance, &scene, &scene.catalogue(catalogue), requests);
     Ok(Made { scene, cluster: making.cluster, questions })
 }

@@ -1,7 +1,9 @@
 //! Zones, concepts, access groups, stores and tills.
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
-use bailiwick_policy::command::{Command, ConceptRow, Field, GroupRef, PutMode, StoreRow, TillRow, ZoneRow};
+use bailiwick_policy::command::{
+    Command, ConceptRow, Field, GroupRef, PutMode, StoreRow, TillRow, ZoneRow,
+};
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::{EndpointId, ObjectId};
 
@@ -32,7 +34,8 @@ pub(super) fn places(making: &mut Making) -> Result<(), String> {
     }
     let mut concepts = Vec::new();
     for (at, code) in CONCEPTS.iter().enumerate() {
-        let parent = above(&CONCEPTS, at, chance).map_or(Field::Keep, |parent| Field::To(id(&parent)));
+        let parent =
+            above(&CONCEPTS, at, chance).map_or(Field::Keep, |parent| Field::To(id(&parent)));
         concepts.push(ConceptRow { code: id(code), name: Some(id(code)), parent });
     }
     making.cluster.run(Command::PutZones { org: id(ORG), mode: PutMode::Create, rows: zones })?;
@@ -46,7 +49,9 @@ pub(super) fn groups(making: &mut Making) -> Result<(), String> {
         let mut grants = Vec::new();
         for resource in document.resources.keys() {
             for class in Class::ALL {
-                let levels = Levels::from_bits_truncate(u8::try_from(making.chance.below(4)).unwrap_or_default());
+                let levels = Levels::from_bits_truncate(
+                    u8::try_from(making.chance.below(4)).unwrap_or_default(),
+                );
                 if levels.is_empty() || making.chance.one_in(4) {
                     continue;
                 }
@@ -60,7 +65,12 @@ pub(super) fn groups(making: &mut Making) -> Result<(), String> {
                 grants.push(Grant { resource: resource.clone(), class, levels, narrow });
             }
         }
-        making.cluster.run(Command::CreateGroup { org: id(ORG), name: id(name), description: "".into(), grants })?;
+        making.cluster.run(Command::CreateGroup {
+            org: id(ORG),
+            name: id(name),
+            description: "".into(),
+            grants,
+        })?;
     }
     Ok(())
 }
@@ -68,7 +78,8 @@ pub(super) fn groups(making: &mut Making) -> Result<(), String> {
 /// The ids of the endpoints of a cell.
 fn endpoints_of(document: &Document, resource: &str, class: Class) -> Vec<EndpointId> {
     let of_cell = document.endpoints.iter().filter(|(_, part)| {
-        part.resource.as_ref().is_some_and(|of| of.as_str() == resource) && part.class.unwrap_or_default() == class
+        part.resource.as_ref().is_some_and(|of| of.as_str() == resource)
+            && part.class.unwrap_or_default() == class
     });
     of_cell.filter_map(|(key, _)| endpoint_id(key)).collect()
 }
@@ -76,7 +87,9 @@ fn endpoints_of(document: &Document, resource: &str, class: Class) -> Vec<Endpoi
 /// Method and template with its parameters unnamed.
 fn endpoint_id(key: &str) -> Option<EndpointId> {
     let (method, template) = key.split_once(' ')?;
-    let segments = template.split('/').map(|segment| if segment.contains('{') && segment.contains('}') { "{}" } else { segment });
+    let segments = template
+        .split('/')
+        .map(|segment| if segment.contains('{') && segment.contains('}') { "{}" } else { segment });
     format!("{method} {}", segments.collect::<Vec<_>>().join("/")).parse().ok()
 }
 
@@ -88,7 +101,8 @@ pub(super) fn stores(making: &mut Making) -> Result<(), String> {
     let mut tills = Vec::new();
     for code in STORES {
         let zone = if chance.one_in(3) { Field::Keep } else { Field::To(id(chance.word(&ZONES))) };
-        let concept = if chance.one_in(2) { Field::Keep } else { Field::To(id(chance.word(&CONCEPTS))) };
+        let concept =
+            if chance.one_in(2) { Field::Keep } else { Field::To(id(chance.word(&CONCEPTS))) };
         rows.push(StoreRow { name: Some(id(code)), zone, concept, ..StoreRow::new(id(code)) });
         for till in chance.some(&TILLS, 1, 2) {
             tills.push(TillRow { store: id(code), code: id(till), name: Field::Keep });
@@ -102,13 +116,29 @@ pub(super) fn stores(making: &mut Making) -> Result<(), String> {
         }
         let (group, observe) = (group(making), making.chance.one_in(6));
         let (stores, tills) = (vec![id(code)], Vec::new());
-        making.cluster.run(Command::Allocate { org: id(ORG), stores, tills, group: Some(group), observe })?;
+        making.cluster.run(Command::Allocate {
+            org: id(ORG),
+            stores,
+            tills,
+            group: Some(group),
+            observe,
+        })?;
     }
     default(making, false)
 }
 
 fn group(making: &mut Making) -> GroupRef {
-    let name = making.chance.word(&["POS", "Instore", "Admin", "Kiosk", "Kiosk", "Nights", "Nights", "Stocktake", "Stocktake"]);
+    let name = making.chance.word(&[
+        "POS",
+        "Instore",
+        "Admin",
+        "Kiosk",
+        "Kiosk",
+        "Nights",
+        "Nights",
+        "Stocktake",
+        "Stocktake",
+    ]);
     GroupRef::from(name)
 }
 
@@ -124,22 +154,30 @@ pub(super) fn endings(making: &mut Making) -> Result<(), String> {
     let document = making.document()?;
     for (code, store) in &document.stores {
         if making.chance.one_in(10) {
-            making.cluster.run(Command::Suspend { target: ObjectId::Store(id(ORG), code.clone()) })?;
+            making
+                .cluster
+                .run(Command::Suspend { target: ObjectId::Store(id(ORG), code.clone()) })?;
         }
         for till in store.tills.keys() {
             if making.chance.one_in(10) {
-                making.cluster.run(Command::Suspend { target: ObjectId::Till(id(ORG), code.clone(), till.clone()) })?;
+                making.cluster.run(Command::Suspend {
+                    target: ObjectId::Till(id(ORG), code.clone(), till.clone()),
+                })?;
             }
         }
     }
     for user in document.users.keys() {
         if making.chance.one_in(10) && user.as_str() != "ann" {
-            making.cluster.run(Command::Suspend { target: ObjectId::User(id(ORG), user.clone()) })?;
+            making
+                .cluster
+                .run(Command::Suspend { target: ObjectId::User(id(ORG), user.clone()) })?;
         }
     }
     for application in document.applications.keys() {
         if making.chance.one_in(10) {
-            making.cluster.run(Command::Suspend { target: ObjectId::Application(id(ORG), application.clone()) })?;
+            making.cluster.run(Command::Suspend {
+                target: ObjectId::Application(id(ORG), application.clone()),
+            })?;
         }
     }
     if making.chance.one_in(30) {

@@ -13,7 +13,8 @@ use crate::corpus::ORG;
 /// Custom entities; not every scene has both.
 const ENTITIES: [&str; 2] = ["gift", "parcel"];
 /// Scopes of the org, in a domain of the platform's, of an entity, and in none.
-const SCOPES: [(&str, bool); 3] = [("sales.floor_own", true), ("gift.wrap", false), ("kiosk.print", false)];
+const SCOPES: [(&str, bool); 3] =
+    [("sales.floor_own", true), ("gift.wrap", false), ("kiosk.print", false)];
 /// Users beside the first owner, `ann`; the last two are customers.
 pub const USERS: [&str; 8] = ["ben", "cas", "dee", "eli", "gus", "hal", "fay", "ivy"];
 /// User groups; the last is for customers.
@@ -27,11 +28,20 @@ const SETS: [&str; 2] = ["Front", "Back"];
 pub(super) fn scopes(making: &mut Making) -> Result<(), String> {
     for entity in ENTITIES {
         if !making.chance.one_in(3) {
-            making.cluster.run(Command::CreateEntity { org: id(ORG), id: id(entity), name: id(entity) })?;
+            making.cluster.run(Command::CreateEntity {
+                org: id(ORG),
+                id: id(entity),
+                name: id(entity),
+            })?;
         }
     }
     for (scope, own) in SCOPES {
-        making.cluster.run(Command::CreateScope { org: id(ORG), id: id(scope), description: "".into(), own })?;
+        making.cluster.run(Command::CreateScope {
+            org: id(ORG),
+            id: id(scope),
+            description: "".into(),
+            own,
+        })?;
     }
     Ok(())
 }
@@ -41,7 +51,10 @@ pub fn known_scopes(making: &Making) -> Vec<String> {
     let state = &making.cluster.state;
     let platform = state.platform.scopes.iter().map(|scope| scope.id.to_string());
     let entities = state.orgs.get(ORG).into_iter().flat_map(|org| org.entities.keys());
-    let generated = entities.flat_map(|entity| ["_read", "_manage", "_readOwn", "_manageOwn", "_read_own"].map(|end| format!("{entity}.{entity}{end}")));
+    let generated = entities.flat_map(|entity| {
+        ["_read", "_manage", "_readOwn", "_manageOwn", "_read_own"]
+            .map(|end| format!("{entity}.{entity}{end}"))
+    });
     platform.chain(SCOPES.map(|(scope, _)| scope.to_owned())).chain(generated).collect()
 }
 
@@ -52,8 +65,16 @@ pub(super) fn bounds(making: &mut Making) -> Bounds {
         return Bounds::ALWAYS;
     }
     let began = making.began;
-    let from = *making.chance.pick(&[None, Some(began), Some(clock - 1), Some(clock), Some(clock), Some(clock + 1)]);
-    let until = *making.chance.pick(&[None, Some(clock), Some(clock), Some(clock + 1), Some(clock + hour)]);
+    let from = *making.chance.pick(&[
+        None,
+        Some(began),
+        Some(clock - 1),
+        Some(clock),
+        Some(clock),
+        Some(clock + 1),
+    ]);
+    let until =
+        *making.chance.pick(&[None, Some(clock), Some(clock), Some(clock + 1), Some(clock + hour)]);
     match (from, until) {
         (Some(from), Some(until)) if until <= from => Bounds::ALWAYS,
         (from, until) => Bounds { not_before: from.map(Tick), not_after: until.map(Tick) },
@@ -84,16 +105,28 @@ pub(super) fn people(making: &mut Making) -> Result<(), String> {
             1 | 2 if !customer => UserType::Admin,
             _standard => UserType::Standard,
         };
-        let mut row = UserRow { name: Some(id(user)), user_type: Some(user_type), ..UserRow::new(id(user)) };
+        let mut row =
+            UserRow { name: Some(id(user)), user_type: Some(user_type), ..UserRow::new(id(user)) };
         row.audience = customer.then_some(Audience::Customer);
         let bound = if making.chance.one_in(2) { vec![Place::Org] } else { places(making, 1) };
         row.places = Field::To(bound);
-        making.cluster.run(Command::PutUsers { org: id(ORG), mode: PutMode::Create, rows: vec![row] })?;
+        making.cluster.run(Command::PutUsers {
+            org: id(ORG),
+            mode: PutMode::Create,
+            rows: vec![row],
+        })?;
         let own_groups = if customer { &USER_GROUPS[3..] } else { &USER_GROUPS[..3] };
         for group in making.chance.some(own_groups, 1, 2) {
             let bounds = bounds(making);
             let (users, applications) = (vec![id(user)], Vec::new());
-            making.cluster.run(Command::AssignMembers { org: id(ORG), group: Reference::from(group), verb: Verb::Add, users, bounds, applications })?;
+            making.cluster.run(Command::AssignMembers {
+                org: id(ORG),
+                group: Reference::from(group),
+                verb: Verb::Add,
+                users,
+                bounds,
+                applications,
+            })?;
         }
         if customer {
             continue;
@@ -104,12 +137,23 @@ pub(super) fn people(making: &mut Making) -> Result<(), String> {
             sets.push(Assign { bounds: bounds(making), ..Assign::new(set).at(at) });
         }
         if !sets.is_empty() {
-            making.cluster.run(Command::AssignSets { org: id(ORG), user: id(user), verb: Verb::Set, sets, permissions: Vec::new() })?;
+            making.cluster.run(Command::AssignSets {
+                org: id(ORG),
+                user: id(user),
+                verb: Verb::Set,
+                sets,
+                permissions: Vec::new(),
+            })?;
         }
         if making.chance.one_in(3) {
             let role = making.chance.word(&["agent", "administrator"]);
             let roles = vec![Assign { bounds: bounds(making), ..Assign::new(role) }];
-            making.cluster.run(Command::AssignUserRoles { org: id(ORG), user: id(user), verb: Verb::Set, roles })?;
+            making.cluster.run(Command::AssignUserRoles {
+                org: id(ORG),
+                user: id(user),
+                verb: Verb::Set,
+                roles,
+            })?;
         }
     }
     Ok(())
@@ -119,32 +163,72 @@ fn bundles(making: &mut Making) -> Result<(), String> {
     let known = known_scopes(making);
     for name in CONTROLS {
         let scopes = making.chance.some(&known, 2, 4).iter().map(|scope| id(scope)).collect();
-        making.cluster.run(Command::CreateControl { org: id(ORG), name: id(name), description: "".into(), audience: None, scopes })?;
+        making.cluster.run(Command::CreateControl {
+            org: id(ORG),
+            name: id(name),
+            description: "".into(),
+            audience: None,
+            scopes,
+        })?;
     }
     for (at, name) in USER_GROUPS.iter().enumerate() {
         let customers = at == 3;
         let audience = if customers { Audience::Customer } else { Audience::Employee };
-        making.cluster.run(Command::CreateUserGroup { org: id(ORG), name: id(name), description: "".into(), audience })?;
+        making.cluster.run(Command::CreateUserGroup {
+            org: id(ORG),
+            name: id(name),
+            description: "".into(),
+            audience,
+        })?;
         let for_them = if customers { "OWN_POINTS" } else { "SALES_MANAGER" };
         let mut controls = Vec::new();
-        for control in making.chance.some(&["Clerks", "Returns", "Stock take", "SALES_VIEWER", "STOCK_MANAGER", for_them], 1, 2) {
+        for control in making.chance.some(
+            &["Clerks", "Returns", "Stock take", "SALES_VIEWER", "STOCK_MANAGER", for_them],
+            1,
+            2,
+        ) {
             let at = places(making, 0);
             controls.push(Assign { bounds: bounds(making), ..Assign::new(control).at(at) });
         }
-        making.cluster.run(Command::AssignControls { org: id(ORG), group: Reference::from(*name), verb: Verb::Set, controls, users: Vec::new() })?;
+        making.cluster.run(Command::AssignControls {
+            org: id(ORG),
+            group: Reference::from(*name),
+            verb: Verb::Set,
+            controls,
+            users: Vec::new(),
+        })?;
     }
     for name in SETS {
-        let modules: Vec<_> = making.cluster.state.platform.modules.iter().map(|module| (module.id.clone(), module.offered)).collect();
+        let modules: Vec<_> = making
+            .cluster
+            .state
+            .platform
+            .modules
+            .iter()
+            .map(|module| (module.id.clone(), module.offered))
+            .collect();
         // What governs users may not go to a standard one.
-        let modules: Vec<_> = modules.into_iter().filter(|(module, _)| module.as_str() != "Administration/Users").collect();
+        let modules: Vec<_> = modules
+            .into_iter()
+            .filter(|(module, _)| module.as_str() != "Administration/Users")
+            .collect();
         let mut grants = Vec::new();
         for (module, offered) in making.chance.some(&modules, 1, 3) {
-            let actions = offered & Actions::from_bits_truncate(u8::try_from(making.chance.below(32)).unwrap_or_default());
+            let actions = offered
+                & Actions::from_bits_truncate(
+                    u8::try_from(making.chance.below(32)).unwrap_or_default(),
+                );
             if !actions.is_empty() {
                 grants.push(ModuleGrant { module, actions });
             }
         }
-        making.cluster.run(Command::CreateSet { org: id(ORG), name: id(name), description: "".into(), grants, clone_of: None })?;
+        making.cluster.run(Command::CreateSet {
+            org: id(ORG),
+            name: id(name),
+            description: "".into(),
+            grants,
+            clone_of: None,
+        })?;
     }
     Ok(())
 }

@@ -12,7 +12,8 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
     world.entity(uid("Org", ORG)).has("active", !source.org().suspended).has("known", true);
     endpoints(source, world);
     subjects(source, world);
-    let administers = if source.planted(Plant::AdministrationGated) { "false" } else { "context.administers" };
+    let administers =
+        if source.planted(Plant::AdministrationGated) { "false" } else { "context.administers" };
     let open = "(resource has open && resource.open)";
     world.policy("the org", "forbid(principal, action, resource) unless { context.org has active && context.org.active }");
     world.policy(
@@ -59,12 +60,27 @@ fn endpoints(source: &Source<'_>, world: &mut World) {
     for route in routes(source) {
         let (reachable, open, by_type) = match route.of {
             Of::Org(part) => {
-                let mapped = part.resource.as_ref().is_some_and(|resource| source.document.resources.contains_key(resource));
-                (part.open || mapped || !part.scopes.is_empty() || !part.permissions.is_empty(), part.open, false)
+                let mapped = part
+                    .resource
+                    .as_ref()
+                    .is_some_and(|resource| source.document.resources.contains_key(resource));
+                (
+                    part.open || mapped || !part.scopes.is_empty() || !part.permissions.is_empty(),
+                    part.open,
+                    false,
+                )
             }
-            Of::Platform(endpoint) => (endpoint.endpoint_privilege.is_some() || !endpoint.privileges.is_empty(), false, endpoint.by_type),
+            Of::Platform(endpoint) => (
+                endpoint.endpoint_privilege.is_some() || !endpoint.privileges.is_empty(),
+                false,
+                endpoint.by_type,
+            ),
         };
-        world.entity(uid("Endpoint", &route.id)).has("known", reachable).has("open", open).has("by_type", by_type);
+        world
+            .entity(uid("Endpoint", &route.id))
+            .has("known", reachable)
+            .has("open", open)
+            .has("by_type", by_type);
     }
 }
 
@@ -81,8 +97,12 @@ fn subjects(source: &Source<'_>, world: &mut World) {
         world.entity(uid("User", id)).has("active", !user.suspended);
     }
     for (id, application) in &source.document.applications {
-        let keyed = source.planted(Plant::KeysIgnored) || source.scene.keys.get(id).is_none_or(|until| source.in_force(None, *until));
+        let keyed = source.planted(Plant::KeysIgnored)
+            || source.scene.keys.get(id).is_none_or(|until| source.in_force(None, *until));
         let kind = serde_json::to_value(application.kind).unwrap_or(Value::Null);
-        world.entity(uid("Application", id)).has("active", keyed && !application.suspended).has("kind", kind);
+        world
+            .entity(uid("Application", id))
+            .has("active", keyed && !application.suspended)
+            .has("kind", kind);
     }
 }

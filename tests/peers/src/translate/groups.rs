@@ -17,10 +17,22 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
         }
         for grant in &group.grants {
             let narrow = grant.narrow.as_ref().map(|narrow| match narrow {
-                Narrow::Only(ids) => Around::Only(ids.iter().map(|id| uid("Endpoint", id)).collect()),
-                Narrow::Except(ids) => Around::Except(ids.iter().map(|id| uid("Endpoint", id)).collect()),
+                Narrow::Only(ids) => {
+                    Around::Only(ids.iter().map(|id| uid("Endpoint", id)).collect())
+                }
+                Narrow::Except(ids) => {
+                    Around::Except(ids.iter().map(|id| uid("Endpoint", id)).collect())
+                }
             });
-            cell(source, world, &group.id, &grant.resource, &grant.class.to_string(), grant.levels, narrow);
+            cell(
+                source,
+                world,
+                &group.id,
+                &grant.resource,
+                &grant.class.to_string(),
+                grant.levels,
+                narrow,
+            );
         }
     }
     for (id, group) in source.document.access_groups.iter().filter(|(_, group)| !group.inactive) {
@@ -28,17 +40,28 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
             for (class, part) in [("Data", &cells.data), ("Config", &cells.config)] {
                 match part {
                     None => {}
-                    Some(CellPart::Whole(levels)) => cell(source, world, id, resource, class, read(levels), None),
+                    Some(CellPart::Whole(levels)) => {
+                        cell(source, world, id, resource, class, read(levels), None)
+                    }
                     Some(CellPart::Narrowed(part)) => {
-                        let named = |ids: &[bailiwick_policy::ids::EndpointId]| ids.iter().map(|id| uid("Endpoint", id)).collect();
-                        let around = if part.only.is_empty() { Around::Except(named(&part.except)) } else { Around::Only(named(&part.only)) };
+                        let named = |ids: &[bailiwick_policy::ids::EndpointId]| {
+                            ids.iter().map(|id| uid("Endpoint", id)).collect()
+                        };
+                        let around = if part.only.is_empty() {
+                            Around::Except(named(&part.except))
+                        } else {
+                            Around::Only(named(&part.only))
+                        };
                         cell(source, world, id, resource, class, read(&part.levels), Some(around));
                     }
                 }
             }
         }
     }
-    world.policy("observed", "permit(principal in Observed::\"store\", action == Action::\"call\", resource)");
+    world.policy(
+        "observed",
+        "permit(principal in Observed::\"store\", action == Action::\"call\", resource)",
+    );
 }
 
 /// What a cell is narrowed to or around.
@@ -64,14 +87,22 @@ fn cell_of(source: &Source<'_>, resource: &str, class: &str, level: &str) -> Uid
 fn endpoints(source: &Source<'_>, world: &mut World) {
     for route in routes(source) {
         let Of::Org(part) = route.of else { continue };
-        let Some(resource) = part.resource.as_ref().filter(|resource| source.document.resources.contains_key(*resource)) else { continue };
-        let class = part.class.map_or("Data".to_owned(), |class| class.to_string());
-        let levels: &[&str] = match (route.reads(), ["GET", "HEAD"].contains(&route.method.as_str())) {
-            (true, true) => &["Read"],
-            (true, false) => &["Read", "Write"],
-            (false, true | false) => &["Write"],
+        let Some(resource) = part
+            .resource
+            .as_ref()
+            .filter(|resource| source.document.resources.contains_key(*resource))
+        else {
+            continue;
         };
-        let endpoint = world.entity(uid("Endpoint", &route.id)).within(uid("Catalogue", "resources"));
+        let class = part.class.map_or("Data".to_owned(), |class| class.to_string());
+        let levels: &[&str] =
+            match (route.reads(), ["GET", "HEAD"].contains(&route.method.as_str())) {
+                (true, true) => &["Read"],
+                (true, false) => &["Read", "Write"],
+                (false, true | false) => &["Write"],
+            };
+        let endpoint =
+            world.entity(uid("Endpoint", &route.id)).within(uid("Catalogue", "resources"));
         for level in levels {
             endpoint.within(cell_of(source, resource.as_str(), &class, level));
         }
@@ -92,7 +123,9 @@ fn stores(source: &Source<'_>, world: &mut World) {
                 entity.within(uid("Observed", "store"));
             }
         }
-        if let Some(default) = org.default_group.as_ref().filter(|_| source.planted(Plant::DefaultUnites)) {
+        if let Some(default) =
+            org.default_group.as_ref().filter(|_| source.planted(Plant::DefaultUnites))
+        {
             entity.within(uid("AccessGroup", default));
         }
     }
@@ -120,14 +153,24 @@ fn cell(
 ) {
     let group = uid("AccessGroup", group);
     let clause = match narrow {
-        Some(Around::Only(ids)) if !source.planted(Plant::OnlyIgnored) => format!(" when {{ resource in {} }}", list(&ids)),
-        Some(Around::Except(ids)) if !source.planted(Plant::ExceptIgnored) => format!(" unless {{ resource in {} }}", list(&ids)),
+        Some(Around::Only(ids)) if !source.planted(Plant::OnlyIgnored) => {
+            format!(" when {{ resource in {} }}", list(&ids))
+        }
+        Some(Around::Except(ids)) if !source.planted(Plant::ExceptIgnored) => {
+            format!(" unless {{ resource in {} }}", list(&ids))
+        }
         Some(Around::Only(_) | Around::Except(_)) | None => String::new(),
     };
     let reads = levels.contains(Levels::R) || source.planted(Plant::WriteReads);
-    for level in [("Read", reads), ("Write", levels.contains(Levels::W))].into_iter().filter(|(_, held)| *held).map(|(level, _)| level) {
+    for level in [("Read", reads), ("Write", levels.contains(Levels::W))]
+        .into_iter()
+        .filter(|(_, held)| *held)
+        .map(|(level, _)| level)
+    {
         let cell = cell_of(source, resource.as_str(), class, level);
-        let text = format!("permit(principal in {group}, action == Action::\"call\", resource in {cell}){clause}");
+        let text = format!(
+            "permit(principal in {group}, action == Action::\"call\", resource in {cell}){clause}"
+        );
         world.policy(format!("{group}: {resource} {class} {level}"), text);
     }
 }

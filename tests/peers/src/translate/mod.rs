@@ -45,7 +45,10 @@ impl Source<'_> {
     /// What the document says of the org itself. Read as the file has it: a document may leave it out.
     fn org(&self) -> OrgPart {
         let document = serde_json::to_value(self.document).unwrap_or_default();
-        document.get("org").and_then(|org| serde_json::from_value(org.clone()).ok()).unwrap_or_default()
+        document
+            .get("org")
+            .and_then(|org| serde_json::from_value(org.clone()).ok())
+            .unwrap_or_default()
     }
 
     /// The moment lies within bounds: from the first on, before the last.
@@ -53,7 +56,8 @@ impl Source<'_> {
         if self.planted(Plant::TimeIgnored) {
             return true;
         }
-        from.is_none_or(|from| self.scene.clock >= from) && until.is_none_or(|until| self.scene.clock < until)
+        from.is_none_or(|from| self.scene.clock >= from)
+            && until.is_none_or(|until| self.scene.clock < until)
     }
 }
 
@@ -98,8 +102,10 @@ impl Translation {
         people::translate(&source, &mut world);
         let names = Names { routes, looking: scopes.looking().collect(), now: scene.clock.0 };
         let (text, json) = (world.policies(), world.entities());
-        let policies: PolicySet = text.parse().map_err(|why| format!("the policies don't parse: {why:?}\n{text}"))?;
-        let entities = Entities::from_json_str(&json, None).map_err(|why| format!("the entities don't fit: {why:?}"))?;
+        let policies: PolicySet =
+            text.parse().map_err(|why| format!("the policies don't parse: {why:?}\n{text}"))?;
+        let entities = Entities::from_json_str(&json, None)
+            .map_err(|why| format!("the entities don't fit: {why:?}"))?;
         Ok(Self { policies, entities, names, text, world: json })
     }
 
@@ -116,7 +122,8 @@ impl Translation {
     /// Asks Cedar. A policy that can't be evaluated would be skipped by Cedar; here it fails the run.
     pub fn ask(&self, question: &Question) -> Result<Answer, String> {
         let response = self.authorize(&self.prepare(question)?);
-        let errors: Vec<String> = response.diagnostics().errors().map(ToString::to_string).collect();
+        let errors: Vec<String> =
+            response.diagnostics().errors().map(ToString::to_string).collect();
         if !errors.is_empty() {
             return Err(format!("Cedar couldn't evaluate: {}", errors.join("; ")));
         }

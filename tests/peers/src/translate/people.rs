@@ -14,7 +14,10 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
     permissions(source, world);
     privileges(source, world);
     let owner = "principal has owner && principal.owner && resource has known && resource.known";
-    world.policy("the owner", format!("permit(principal is User, action, resource) when {{ {owner} }}"));
+    world.policy(
+        "the owner",
+        format!("permit(principal is User, action, resource) when {{ {owner} }}"),
+    );
 }
 
 fn users(source: &Source<'_>, world: &mut World) {
@@ -43,8 +46,12 @@ fn users(source: &Source<'_>, world: &mut World) {
             let places: Vec<Uid> = grant.at.iter().flatten().map(place).collect();
             let (user, set) = (uid("User", id), &grant.id);
             for (face, looks) in [("Views", Looks::Yes), ("Acts", Looks::No)] {
-                let when = format!("{} && {}", limits(source, grant), within(source, &places, looks));
-                let text = format!("permit(principal == {user}, action, resource in {}) when {{ {when} }}", uid(face, set));
+                let when =
+                    format!("{} && {}", limits(source, grant), within(source, &places, looks));
+                let text = format!(
+                    "permit(principal == {user}, action, resource in {}) when {{ {when} }}",
+                    uid(face, set)
+                );
                 world.policy(format!("{user}: {set} {face}"), text);
             }
         }
@@ -62,7 +69,8 @@ fn users(source: &Source<'_>, world: &mut World) {
     }
 }
 
-const ACTIONS: [(char, &str); 5] = [('V', "view"), ('C', "create"), ('E', "edit"), ('D', "delete"), ('A', "approval")];
+const ACTIONS: [(char, &str); 5] =
+    [('V', "view"), ('C', "create"), ('E', "edit"), ('D', "delete"), ('A', "approval")];
 
 /// Permissions lie in the sets that grant them, apart by whether they look; endpoints lie in the permissions that open them.
 fn permissions(source: &Source<'_>, world: &mut World) {
@@ -75,18 +83,26 @@ fn permissions(source: &Source<'_>, world: &mut World) {
         let module = source.catalogue.modules.iter().find(|known| known.id.as_str() == module);
         module.is_some_and(|module| module.offered.to_string().contains(letter))
     };
-    let known = |module: &str| source.catalogue.modules.iter().any(|known| known.id.as_str() == module);
+    let known =
+        |module: &str| source.catalogue.modules.iter().any(|known| known.id.as_str() == module);
     let mut grant = |set: &str, module: &str, letters: &str, standard: bool| {
-        for (letter, action) in ACTIONS.into_iter().filter(|(letter, _)| letters.contains(*letter)) {
+        for (letter, action) in ACTIONS.into_iter().filter(|(letter, _)| letters.contains(*letter))
+        {
             // A standard set grants what the catalogue gives it; a custom one what it offers to those, still.
-            let whole = standard && !source.planted(Plant::StandardSetsFiltered) || source.planted(Plant::TombstonesLive);
-            if offers(module, letter) || (whole && (known(module) || source.planted(Plant::TombstonesLive))) {
+            let whole = standard && !source.planted(Plant::StandardSetsFiltered)
+                || source.planted(Plant::TombstonesLive);
+            if offers(module, letter)
+                || (whole && (known(module) || source.planted(Plant::TombstonesLive)))
+            {
                 let face = if letter == 'V' { "Views" } else { "Acts" };
-                world.entity(uid("Permission", format!("{module}:{action}"))).within(uid(face, set));
+                world
+                    .entity(uid("Permission", format!("{module}:{action}")))
+                    .within(uid(face, set));
             }
         }
     };
-    let own: BTreeSet<&str> = source.document.permission_sets.keys().map(|id| id.as_str()).collect();
+    let own: BTreeSet<&str> =
+        source.document.permission_sets.keys().map(|id| id.as_str()).collect();
     for (id, part) in &source.document.permission_sets {
         for (module, actions) in &part.grants {
             grant(id.as_str(), module.as_str(), &actions.to_string(), false);
@@ -112,13 +128,19 @@ fn privileges(source: &Source<'_>, world: &mut World) {
     for route in routes(source) {
         if let Of::Platform(endpoint) = route.of {
             let entity = world.entity(uid("Endpoint", &route.id));
-            let own = endpoint.endpoint_privilege.iter().filter(|_| !source.planted(Plant::EndpointPrivilegesIgnored));
+            let own = endpoint
+                .endpoint_privilege
+                .iter()
+                .filter(|_| !source.planted(Plant::EndpointPrivilegesIgnored));
             for right in endpoint.privileges.iter().chain(own) {
                 entity.within(uid("Right", right));
             }
         }
     }
-    let known = |right: &str| source.planted(Plant::TombstonesLive) || source.catalogue.privileges.iter().any(|one| one.id.as_str() == right);
+    let known = |right: &str| {
+        source.planted(Plant::TombstonesLive)
+            || source.catalogue.privileges.iter().any(|one| one.id.as_str() == right)
+    };
     let own = source.document.roles.iter().map(|(id, part)| (id, &part.rights));
     let predefined = source.catalogue.roles.iter().map(|role| (&role.id, &role.rights));
     // A user's role holds at the user's own places.
@@ -127,7 +149,11 @@ fn privileges(source: &Source<'_>, world: &mut World) {
     for (id, rights) in own.chain(predefined) {
         if seen.insert(id) {
             let role = uid("Role", id);
-            let rights: Vec<Uid> = rights.iter().filter(|right| known(right.as_str())).map(|right| uid("Right", right)).collect();
+            let rights: Vec<Uid> = rights
+                .iter()
+                .filter(|right| known(right.as_str()))
+                .map(|right| uid("Right", right))
+                .collect();
             world.policy(&role, format!("permit(principal in {role}, action == Action::\"call\", resource) when {{ resource in {} && {at} }}", list(&rights)));
         }
     }

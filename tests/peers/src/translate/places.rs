@@ -61,10 +61,22 @@ pub(super) enum Looks {
 pub(super) fn within(source: &Source<'_>, places: &[Uid], looks: Looks) -> String {
     let org = uid("Org", ORG);
     let all = [org.clone()];
-    let places = if places.is_empty() || source.planted(Plant::GrantPlacesIgnored) { &all[..] } else { places };
-    let bound = if source.planted(Plant::UserPlacesIgnored) { "true" } else { "context.place in principal.places" };
+    let places = if places.is_empty() || source.planted(Plant::GrantPlacesIgnored) {
+        &all[..]
+    } else {
+        places
+    };
+    let bound = if source.planted(Plant::UserPlacesIgnored) {
+        "true"
+    } else {
+        "context.place in principal.places"
+    };
     let named = format!("context.place in {} && {bound}", list(places));
-    let everywhere = if places.contains(&org) { format!("principal.places.contains({org})") } else { "false".to_owned() };
+    let everywhere = if places.contains(&org) {
+        format!("principal.places.contains({org})")
+    } else {
+        "false".to_owned()
+    };
     // A zone and a concept may always have a store in common, now or later.
     let meets = places.iter().map(|place| {
         let crossing = match place.0 {
@@ -73,8 +85,16 @@ pub(super) fn within(source: &Source<'_>, places: &[Uid], looks: Looks) -> Strin
             _other => "",
         };
         // Only administration goes on at closed places.
-        let administers = format!("(context.administers && ({place} in principal.places || principal.bounds in {place}))");
-        if is_closed(source, place) { administers } else { format!("{place} in principal.places || principal in {place} || {administers}{crossing}") }
+        let administers = format!(
+            "(context.administers && ({place} in principal.places || principal.bounds in {place}))"
+        );
+        if is_closed(source, place) {
+            administers
+        } else {
+            format!(
+                "{place} in principal.places || principal in {place} || {administers}{crossing}"
+            )
+        }
     });
     let meets = meets.collect::<Vec<_>>().join(" || ");
     let unsaid = match looks {
@@ -87,13 +107,15 @@ pub(super) fn within(source: &Source<'_>, places: &[Uid], looks: Looks) -> Strin
 
 /// Whether a place is a suspended store. No scene has suspended zones or concepts.
 pub(super) fn is_closed(source: &Source<'_>, place: &Uid) -> bool {
-    place.0 == "Site" && source.document.stores.get(place.1.as_str()).is_some_and(|store| store.suspended)
+    place.0 == "Site"
+        && source.document.stores.get(place.1.as_str()).is_some_and(|store| store.suspended)
 }
 
 /// A condition: that an assignment is in force.
 pub(super) fn limits(source: &Source<'_>, part: &AssignedPart) -> String {
     let from = part.from.map(|from| format!("context.now >= {}", from.0));
     let until = part.until.map(|until| format!("context.now < {}", until.0));
-    let all: Vec<String> = from.into_iter().chain(until).filter(|_| !source.planted(Plant::TimeIgnored)).collect();
+    let all: Vec<String> =
+        from.into_iter().chain(until).filter(|_| !source.planted(Plant::TimeIgnored)).collect();
     if all.is_empty() { "true".to_owned() } else { all.join(" && ") }
 }

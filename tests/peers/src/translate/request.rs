@@ -33,17 +33,31 @@ pub(super) fn translate(question: &Question, names: &Names) -> Result<Request, S
     context.insert("now".to_owned(), names.now.into());
     let (action, resource) = asked(question, names, &mut context);
     place(question, &resource, &mut context);
-    for (key, named) in [("created_by", &question.created_by), ("assigned_to", &question.assigned_to)] {
+    for (key, named) in
+        [("created_by", &question.created_by), ("assigned_to", &question.assigned_to)]
+    {
         if let Some(named) = named {
             context.insert(key.to_owned(), somebody(named).json());
         }
     }
-    let context = Context::from_json_value(Value::Object(context), None).map_err(|why| why.to_string())?;
-    Request::new(cedar(&principal)?, cedar(&uid("Action", action))?, cedar(&resource)?, context, None).map_err(|why| why.to_string())
+    let context =
+        Context::from_json_value(Value::Object(context), None).map_err(|why| why.to_string())?;
+    Request::new(
+        cedar(&principal)?,
+        cedar(&uid("Action", action))?,
+        cedar(&resource)?,
+        context,
+        None,
+    )
+    .map_err(|why| why.to_string())
 }
 
 /// What is done to what, and what is known of that.
-fn asked(question: &Question, names: &Names, context: &mut Map<String, Value>) -> (&'static str, Uid) {
+fn asked(
+    question: &Question,
+    names: &Names,
+    context: &mut Map<String, Value>,
+) -> (&'static str, Uid) {
     let mut doing = |looks: bool, creates: bool, instance: bool| {
         for (key, value) in [("looks", looks), ("creates", creates), ("instance", instance)] {
             context.insert(key.to_owned(), value.into());
@@ -65,7 +79,13 @@ fn asked(question: &Question, names: &Names, context: &mut Map<String, Value>) -
         }
         Some(("entity", entity)) => {
             doing(action == "read", action == "create", question.instance && action != "create");
-            ("handle", uid("Content", format!("{entity}:{}", if action == "read" { "read" } else { "manage" })))
+            (
+                "handle",
+                uid(
+                    "Content",
+                    format!("{entity}:{}", if action == "read" { "read" } else { "manage" }),
+                ),
+            )
         }
         Some(_) | None => {
             let path = question.resource.strip_prefix("endpoint:").unwrap_or(&question.resource);
@@ -88,7 +108,10 @@ fn asked(question: &Question, names: &Names, context: &mut Map<String, Value>) -
 
 /// Where it is done. A till stands for its store; what has to be active is the till.
 fn place(question: &Question, resource: &Uid, context: &mut Map<String, Value>) {
-    context.insert("administers".to_owned(), (resource.0 == "Permission" && resource.1.starts_with("Administration/")).into());
+    context.insert(
+        "administers".to_owned(),
+        (resource.0 == "Permission" && resource.1.starts_with("Administration/")).into(),
+    );
     let Some(text) = &question.place else { return };
     let (level, code) = text.split_once(':').unwrap_or((text, ""));
     let (place, gate) = match level.to_ascii_lowercase().as_str() {
@@ -96,7 +119,10 @@ fn place(question: &Question, resource: &Uid, context: &mut Map<String, Value>) 
         "zone" => (uid("Zone", code), None),
         "concept" => (uid("Concept", code), None),
         "store" => (uid("Site", code), Some(uid("Store", code))),
-        "till" => (uid("Site", code.rsplit_once('/').map_or("", |(store, _)| store)), Some(uid("Till", code))),
+        "till" => (
+            uid("Site", code.rsplit_once('/').map_or("", |(store, _)| store)),
+            Some(uid("Till", code)),
+        ),
         _other => (uid("Nowhere", text), None),
     };
     context.insert("place".to_owned(), place.json());

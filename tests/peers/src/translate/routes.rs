@@ -78,9 +78,16 @@ impl<'a> Route<'a> {
                 (!braced || !fine).then(|| segment.to_owned())
             })
             .collect();
-        let shown = segments.iter().map(|segment| format!("/{}", segment.as_deref().unwrap_or("{}"))).collect::<String>();
+        let shown = segments
+            .iter()
+            .map(|segment| format!("/{}", segment.as_deref().unwrap_or("{}")))
+            .collect::<String>();
         let id = format!("{method} {}", if shown.is_empty() { "/" } else { &shown });
-        let parameters = template.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0.to_owned())).collect();
+        let parameters = template
+            .split('{')
+            .skip(1)
+            .filter_map(|rest| Some(rest.split_once('}')?.0.to_owned()))
+            .collect();
         Some(Self { id, method: method.to_owned(), segments, parameters, broken, of })
     }
 
@@ -88,7 +95,9 @@ impl<'a> Route<'a> {
     pub fn reads(&self) -> bool {
         match self.of {
             Of::Org(EndpointPart { level: Some(level), .. }) => level.to_string() == "Read",
-            Of::Org(EndpointPart { level: None, .. }) | Of::Platform(_) => ["GET", "HEAD"].contains(&self.method.as_str()),
+            Of::Org(EndpointPart { level: None, .. }) | Of::Platform(_) => {
+                ["GET", "HEAD"].contains(&self.method.as_str())
+            }
         }
     }
 
@@ -110,9 +119,19 @@ impl<'a> Route<'a> {
 
 /// The routes of an org, those of the platform that it hides left out.
 pub fn routes<'a>(source: &Source<'a>) -> Vec<Route<'a>> {
-    let own: Vec<Route<'a>> = source.document.endpoints.iter().filter_map(|(key, part)| Route::new(key, Of::Org(part))).collect();
-    let beneath = source.catalogue.endpoints.iter().filter_map(|endpoint| Route::new(endpoint.id.as_str(), Of::Platform(endpoint)));
-    let beneath: Vec<Route<'a>> = beneath.filter(|route| own.iter().all(|other| other.id != route.id)).collect();
+    let own: Vec<Route<'a>> = source
+        .document
+        .endpoints
+        .iter()
+        .filter_map(|(key, part)| Route::new(key, Of::Org(part)))
+        .collect();
+    let beneath = source
+        .catalogue
+        .endpoints
+        .iter()
+        .filter_map(|endpoint| Route::new(endpoint.id.as_str(), Of::Platform(endpoint)));
+    let beneath: Vec<Route<'a>> =
+        beneath.filter(|route| own.iter().all(|other| other.id != route.id)).collect();
     own.into_iter().chain(beneath).collect()
 }
 
@@ -120,23 +139,40 @@ impl Routes {
     /// The routes of a scene.
     pub fn of(source: &Source<'_>) -> Self {
         let usable = routes(source).into_iter().filter(|route| !route.broken);
-        let all = usable.map(|route| Owned { reached: route.reached(), method: route.method, segments: route.segments }).collect();
+        let all = usable
+            .map(|route| Owned {
+                reached: route.reached(),
+                method: route.method,
+                segments: route.segments,
+            })
+            .collect();
         Self { all, parameter_first: source.planted(Plant::ParameterFirst) }
     }
 
     /// The endpoint of a call. HEAD has rows of its own, else GET's.
     pub fn find(&self, method: &str, path: &str) -> Option<Reached> {
         let path = segments(path)?;
-        self.of_method(method, &path).or_else(|| if method == "HEAD" { self.of_method("GET", &path) } else { None })
+        self.of_method(method, &path)
+            .or_else(|| if method == "HEAD" { self.of_method("GET", &path) } else { None })
     }
 
     fn of_method(&self, method: &str, path: &[String]) -> Option<Reached> {
         let fits = |route: &&Owned| {
-            let same = |(wanted, given): (&Option<String>, &String)| wanted.as_ref().is_none_or(|wanted| wanted == given);
-            route.method == method && route.segments.len() == path.len() && route.segments.iter().zip(path).all(same)
+            let same = |(wanted, given): (&Option<String>, &String)| {
+                wanted.as_ref().is_none_or(|wanted| wanted == given)
+            };
+            route.method == method
+                && route.segments.len() == path.len()
+                && route.segments.iter().zip(path).all(same)
         };
         // From the left, a literal before a parameter.
-        let rank = |route: &&Owned| route.segments.iter().map(|segment| segment.is_none() != self.parameter_first).collect::<Vec<bool>>();
+        let rank = |route: &&Owned| {
+            route
+                .segments
+                .iter()
+                .map(|segment| segment.is_none() != self.parameter_first)
+                .collect::<Vec<bool>>()
+        };
         let best = self.all.iter().filter(fits).min_by_key(rank)?;
         let last = best.segments.iter().zip(path).rfind(|(wanted, _)| wanted.is_none());
         Some(Reached { last: last.map(|(_, given)| given.clone()), ..best.reached.clone() })
@@ -172,7 +208,8 @@ fn decoded(segment: &str) -> Option<String> {
 /// The value of a parameter of a path's query that occurs exactly once.
 pub fn query_once(path: &str, name: &str) -> Option<String> {
     let query = path.split_once('?')?.1;
-    let values: Vec<&str> = query.split('&').filter_map(|pair| pair.strip_prefix(name)?.strip_prefix('=')).collect();
+    let values: Vec<&str> =
+        query.split('&').filter_map(|pair| pair.strip_prefix(name)?.strip_prefix('=')).collect();
     match values.as_slice() {
         [one] => Some((*one).to_owned()),
         [] | [..] => None,

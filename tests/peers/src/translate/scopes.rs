@@ -46,7 +46,13 @@ impl<'a> Scopes<'a> {
         let mut known = BTreeMap::new();
         for scope in &source.catalogue.scopes {
             let named = serde_json::to_value(scope.level).ok();
-            let Some(level) = LEVELS.iter().map(|level| level.0).find(|level| named.as_ref().and_then(Value::as_str) == Some(level)) else { continue };
+            let Some(level) = LEVELS
+                .iter()
+                .map(|level| level.0)
+                .find(|level| named.as_ref().and_then(Value::as_str) == Some(level))
+            else {
+                continue;
+            };
             let one = Scope {
                 family: Some((true, scope.domain.to_string(), scope.entity.to_string())),
                 domain: scope.domain.to_string(),
@@ -58,12 +64,21 @@ impl<'a> Scopes<'a> {
         }
         for (id, part) in &source.document.scopes {
             let domain = id.as_str().split('.').next().unwrap_or_default().to_owned();
-            known.insert(id.to_string(), Scope { family: None, domain, level: "", own: part.own, includes: Vec::new() });
+            known.insert(
+                id.to_string(),
+                Scope { family: None, domain, level: "", own: part.own, includes: Vec::new() },
+            );
         }
         for entity in source.document.entities.keys() {
             for (level, end, ..) in LEVELS {
                 let family = Some((false, entity.to_string(), entity.to_string()));
-                let one = Scope { family, domain: entity.to_string(), level, own: level.ends_with("_own"), includes: Vec::new() };
+                let one = Scope {
+                    family,
+                    domain: entity.to_string(),
+                    level,
+                    own: level.ends_with("_own"),
+                    includes: Vec::new(),
+                };
                 known.insert(format!("{entity}.{entity}{end}"), one);
             }
         }
@@ -72,35 +87,56 @@ impl<'a> Scopes<'a> {
 
     /// The scopes that only look.
     pub fn looking(&self) -> impl Iterator<Item = String> + '_ {
-        let looking = self.known.iter().filter(|(_, scope)| scope.level.starts_with("read")).map(|(id, _)| id.clone());
-        let aliases = self.aliases().filter(|(alias, _)| alias.ends_with("_read_own")).map(|(alias, _)| alias);
+        let looking = self
+            .known
+            .iter()
+            .filter(|(_, scope)| scope.level.starts_with("read"))
+            .map(|(id, _)| id.clone());
+        let aliases = self
+            .aliases()
+            .filter(|(alias, _)| alias.ends_with("_read_own"))
+            .map(|(alias, _)| alias);
         looking.chain(aliases)
     }
 
     /// Other spellings of the own scopes of custom entities, with the proper ones.
     fn aliases(&self) -> impl Iterator<Item = (String, String)> + '_ {
         let ends = [("_read_own", "_readOwn"), ("_manage_own", "_manageOwn")];
-        let of_entity = move |entity| ends.map(|(alias, end)| (format!("{entity}.{entity}{alias}"), format!("{entity}.{entity}{end}")));
+        let of_entity = move |entity| {
+            ends.map(|(alias, end)| {
+                (format!("{entity}.{entity}{alias}"), format!("{entity}.{entity}{end}"))
+            })
+        };
         self.source.document.entities.keys().flat_map(of_entity)
     }
 
     fn proper(&self, id: &str) -> String {
-        self.aliases().find(|(alias, _)| alias == id).map_or_else(|| id.to_owned(), |(_, proper)| proper)
+        self.aliases()
+            .find(|(alias, _)| alias == id)
+            .map_or_else(|| id.to_owned(), |(_, proper)| proper)
     }
 
     /// Another level of a scope's entity.
     fn sibling(&self, id: &str, level: &str) -> Option<&str> {
         let family = self.known.get(id)?.family.as_ref()?;
-        self.known.iter().find(|(_, other)| other.family.as_ref() == Some(family) && other.level == level).map(|(id, _)| id.as_str())
+        self.known
+            .iter()
+            .find(|(_, other)| other.family.as_ref() == Some(family) && other.level == level)
+            .map(|(id, _)| id.as_str())
     }
 
     /// What a scope includes at once.
     fn includes(&self, id: &str) -> Vec<String> {
         let Some(scope) = self.known.get(id) else { return Vec::new() };
-        let of_level = LEVELS.iter().find(|level| level.0 == scope.level).map_or(&[][..], |level| level.2);
-        let lower = of_level.iter().filter(|lower| !(self.source.planted(Plant::EdgeDropped) && **lower == "read"));
+        let of_level =
+            LEVELS.iter().find(|level| level.0 == scope.level).map_or(&[][..], |level| level.2);
+        let lower = of_level
+            .iter()
+            .filter(|lower| !(self.source.planted(Plant::EdgeDropped) && **lower == "read"));
         let lower = lower.filter_map(|lower| self.sibling(id, lower)).map(str::to_owned);
-        lower.chain(scope.includes.iter().filter(|other| self.known.contains_key(*other)).cloned()).collect()
+        lower
+            .chain(scope.includes.iter().filter(|other| self.known.contains_key(*other)).cloned())
+            .collect()
     }
 
     /// Makes something ask for a scope.
@@ -111,7 +147,8 @@ impl<'a> Scopes<'a> {
             return;
         };
         entity.within(uid("Own", id));
-        let wider = LEVELS.iter().find(|level| level.0 == scope.level).map_or(&[][..], |level| level.3);
+        let wider =
+            LEVELS.iter().find(|level| level.0 == scope.level).map_or(&[][..], |level| level.3);
         for level in wider.iter().filter(|_| !self.source.planted(Plant::GlobalLoses)) {
             if let Some(wider) = self.sibling(id, level) {
                 entity.within(uid("Scope", wider));
@@ -131,7 +168,8 @@ impl<'a> Scopes<'a> {
             self.wants(&asked, id, world);
         }
         // What is named and no tier knows can be asked about too.
-        let named = self.source.document.access_controls.values().flat_map(|control| &control.scopes);
+        let named =
+            self.source.document.access_controls.values().flat_map(|control| &control.scopes);
         for id in named.filter(|id| !self.known.contains_key(id.as_str())) {
             self.wants(&uid("Use", id), id.as_str(), world);
         }
@@ -155,7 +193,8 @@ impl<'a> Scopes<'a> {
 
     /// Nodes of the navigation: seen with any scope of their domain, own ones too (AC-14).
     fn nodes(&self, world: &mut World) {
-        let domains = self.source.catalogue.domains.iter().map(|domain| (domain.id.to_string(), false));
+        let domains =
+            self.source.catalogue.domains.iter().map(|domain| (domain.id.to_string(), false));
         let custom = self.source.document.entities.keys().map(|entity| (entity.to_string(), true));
         for (node, custom) in domains.chain(custom) {
             let entity = world.entity(uid("Node", &node)).has("known", true).has("custom", custom);
@@ -170,7 +209,9 @@ impl<'a> Scopes<'a> {
         for (id, scope) in &self.known {
             let Some((platform, _, entity)) = &scope.family else { continue };
             // A custom entity hides the platform's of the same name.
-            if *platform && self.source.document.entities.keys().any(|custom| custom.as_str() == entity) {
+            if *platform
+                && self.source.document.entities.keys().any(|custom| custom.as_str() == entity)
+            {
                 continue;
             }
             let what = scope.level.split('_').next().unwrap_or_default();
@@ -183,7 +224,10 @@ impl<'a> Scopes<'a> {
 
     /// A condition: that something is reached with one of the scopes held, whosever it is or as one's own.
     fn reached(&self, what: &str, held: &[ScopeId]) -> String {
-        let held = held.iter().map(|id| self.proper(id.as_str())).filter(|id| self.known.contains_key(id) || self.source.planted(Plant::TombstonesLive));
+        let held = held
+            .iter()
+            .map(|id| self.proper(id.as_str()))
+            .filter(|id| self.known.contains_key(id) || self.source.planted(Plant::TombstonesLive));
         let held: Vec<String> = held.collect();
         let face = |kind| list(&held.iter().map(|id| uid(kind, id)).collect::<Vec<_>>());
         let mine = if self.source.planted(Plant::OwnershipIgnored) { "true" } else { MINE };
@@ -212,12 +256,16 @@ pub(super) fn translate(source: &Source<'_>, scopes: &Scopes<'_>, world: &mut Wo
             let group = uid("UserGroup", group);
             let places: Vec<Uid> = grant.at.iter().flatten().map(super::places::place).collect();
             let (name, who) = (format!("{group}: {}", grant.id), format!("principal in {group}"));
-            let when = format!("{} && {}", limits(source, grant), within(source, &places, Looks::AsAsked));
-            let inert = !held.iter().any(|id| scopes.known.contains_key(&scopes.proper(id.as_str())));
+            let when =
+                format!("{} && {}", limits(source, grant), within(source, &places, Looks::AsAsked));
+            let inert =
+                !held.iter().any(|id| scopes.known.contains_key(&scopes.proper(id.as_str())));
             if !inert {
                 let employee = "principal.audience == \"employee\"";
                 let custom = "resource has custom && resource.custom";
-                let text = format!("permit({who}, action == Action::\"see\", resource) when {{ {when} && {employee} && {custom} }}");
+                let text = format!(
+                    "permit({who}, action == Action::\"see\", resource) when {{ {when} && {employee} && {custom} }}"
+                );
                 world.policy(format!("{name}: custom nodes"), text);
             }
             controlled.push(format!("({who} && {})", limits(source, grant)));
@@ -225,19 +273,44 @@ pub(super) fn translate(source: &Source<'_>, scopes: &Scopes<'_>, world: &mut Wo
         }
     }
     for (audience, held) in &source.catalogue.default_scopes {
-        let anybody = if controlled.is_empty() { "false".to_owned() } else { format!("({})", controlled.join(" || ")) };
-        let anybody = if source.planted(Plant::DefaultsAlways) { "true".to_owned() } else { anybody };
-        let when = format!("principal has audience && principal.audience == \"{audience}\" && {anybody} && {}", within(source, &[], Looks::AsAsked));
-        holdings.push(Holding { name: format!("default scopes of {audience}s"), who: "principal is User".to_owned(), when, scopes: held.clone() });
+        let anybody = if controlled.is_empty() {
+            "false".to_owned()
+        } else {
+            format!("({})", controlled.join(" || "))
+        };
+        let anybody =
+            if source.planted(Plant::DefaultsAlways) { "true".to_owned() } else { anybody };
+        let when = format!(
+            "principal has audience && principal.audience == \"{audience}\" && {anybody} && {}",
+            within(source, &[], Looks::AsAsked)
+        );
+        holdings.push(Holding {
+            name: format!("default scopes of {audience}s"),
+            who: "principal is User".to_owned(),
+            when,
+            scopes: held.clone(),
+        });
     }
     for (id, part) in &source.document.applications {
         let application = uid("Application", id);
-        let when = format!("(if context has place then context.place in {} else true)", uid("Org", ORG));
-        holdings.push(Holding { name: format!("{application}: scopes"), who: format!("principal == {application}"), when, scopes: part.scopes.clone() });
+        let when =
+            format!("(if context has place then context.place in {} else true)", uid("Org", ORG));
+        holdings.push(Holding {
+            name: format!("{application}: scopes"),
+            who: format!("principal == {application}"),
+            when,
+            scopes: part.scopes.clone(),
+        });
     }
     for held in holdings.iter().filter(|held| !held.scopes.is_empty()) {
         let Holding { name, who, when, .. } = held;
-        world.policy(name, format!("permit({who}, action, resource) when {{ {when} && {} }}", scopes.reached("resource", &held.scopes)));
+        world.policy(
+            name,
+            format!(
+                "permit({who}, action, resource) when {{ {when} && {} }}",
+                scopes.reached("resource", &held.scopes)
+            ),
+        );
     }
     every(source, scopes, &holdings, world);
 }
@@ -253,19 +326,41 @@ fn every(source: &Source<'_>, scopes: &Scopes<'_>, holdings: &[Holding], world: 
             // One that no tier knows is held by nobody.
             let wanted = uid("Use", scopes.proper(wanted.as_str()));
             let ways = holdings.iter().filter(|held| !held.scopes.is_empty());
-            let ways = ways.map(|held| format!("({} && {} && {})", held.who, held.when, scopes.reached(&wanted.to_string(), &held.scopes)));
+            let ways = ways.map(|held| {
+                format!(
+                    "({} && {} && {})",
+                    held.who,
+                    held.when,
+                    scopes.reached(&wanted.to_string(), &held.scopes)
+                )
+            });
             let ways: Vec<String> = ways.collect();
             if ways.is_empty() { "false".to_owned() } else { format!("({})", ways.join(" || ")) }
         });
         let each: Vec<String> = each.collect();
         let endpoint = uid("Endpoint", &route.id);
-        let text = format!("permit(principal, action == Action::\"call\", resource == {endpoint}) when {{ {} }}", each.join(" && "));
+        let text = format!(
+            "permit(principal, action == Action::\"call\", resource == {endpoint}) when {{ {} }}",
+            each.join(" && ")
+        );
         world.policy(format!("{endpoint}: all scopes"), text);
     }
 }
 
 /// The scopes of a control: the org's own, else a predefined one; none if there is no such control any more.
 fn of_control(source: &Source<'_>, grant: &AssignedPart) -> Option<Vec<ScopeId>> {
-    let own = source.document.access_controls.iter().find(|(id, _)| id.as_str() == &*grant.id).map(|(_, control)| control.scopes.clone());
-    own.or_else(|| source.catalogue.controls.iter().find(|control| control.id.as_str() == &*grant.id).map(|control| control.scopes.clone()))
+    let own = source
+        .document
+        .access_controls
+        .iter()
+        .find(|(id, _)| id.as_str() == &*grant.id)
+        .map(|(_, control)| control.scopes.clone());
+    own.or_else(|| {
+        source
+            .catalogue
+            .controls
+            .iter()
+            .find(|control| control.id.as_str() == &*grant.id)
+            .map(|control| control.scopes.clone())
+    })
 }

@@ -28,7 +28,9 @@ pub struct KeyFlags {
 #[derive(Subcommand, Clone, Debug)]
 pub enum ApplicationVerb {
     /// Register one; its key is printed once and kept nowhere
-    #[command(after_help = "Example:\n  bailiwick --dev application register erp --name ERP --role exporter --key-lasts 90d")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev application register erp --name ERP --role exporter --key-lasts 90d"
+    )]
     Register {
         /// Its internal id.
         id: String,
@@ -39,7 +41,12 @@ pub enum ApplicationVerb {
         #[arg(long = "type", value_name = "TYPE", default_value = "application")]
         kind: ApplicationType,
         /// A role, instead of the default one; may be repeated
-        #[arg(long = "role", value_name = "ROLE", value_delimiter = ',', conflicts_with = "no_roles")]
+        #[arg(
+            long = "role",
+            value_name = "ROLE",
+            value_delimiter = ',',
+            conflicts_with = "no_roles"
+        )]
         roles: Vec<String>,
         /// No role at all, not even the default one
         #[arg(long)]
@@ -73,7 +80,9 @@ pub enum ApplicationVerb {
         id: String,
     },
     /// Change one; its type never changes
-    #[command(after_help = "Example:\n  bailiwick --dev application edit erp --scope order.order_read --group ''")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev application edit erp --scope order.order_read --group ''"
+    )]
     Edit {
         /// Its id.
         id: String,
@@ -84,7 +93,12 @@ pub enum ApplicationVerb {
         #[arg(long, value_name = "GROUP")]
         group: Option<String>,
         /// These are the scopes of its credential from now on; may be repeated
-        #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',', conflicts_with = "no_scopes")]
+        #[arg(
+            long = "scope",
+            value_name = "SCOPE",
+            value_delimiter = ',',
+            conflicts_with = "no_scopes"
+        )]
         scopes: Vec<String>,
         /// Its credential has no scopes
         #[arg(long)]
@@ -109,7 +123,9 @@ pub enum ApplicationVerb {
     #[command(subcommand, arg_required_else_help = true)]
     Roles(ApplicationRoles),
     /// A new key, printed once; the older ones are revoked at once, or end after an overlap
-    #[command(after_help = "Example:\n  bailiwick --dev application rotate-key erp --overlap 2h --key-lasts 90d")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev application rotate-key erp --overlap 2h --key-lasts 90d"
+    )]
     RotateKey {
         /// Its id.
         id: String,
@@ -129,10 +145,14 @@ pub enum ApplicationVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum ApplicationRoles {
     /// These are its roles from now on; none denies everything
-    #[command(after_help = "Example:\n  bailiwick --dev preview application roles set erp exporter")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview application roles set erp exporter"
+    )]
     Set(Bundles),
     /// Give it roles
-    #[command(after_help = "Example:\n  bailiwick --dev application roles add erp exporter --until 30d")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev application roles add erp exporter --until 30d"
+    )]
     Add(Bundles),
     /// Take roles away
     #[command(after_help = "Example:\n  bailiwick --dev application roles remove erp exporter")]
@@ -146,7 +166,9 @@ pub enum EndpointPrivilegeVerb {
     #[command(after_help = "Example:\n  bailiwick --dev endpoint-privilege list")]
     List,
     /// Always refused: endpoint privileges are predefined
-    #[command(after_help = "Example:\n  bailiwick --dev endpoint-privilege create endpoint.ccadmin.getSites")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev endpoint-privilege create endpoint.ccadmin.getSites"
+    )]
     Create {
         /// Its id.
         id: String,

@@ -10,7 +10,9 @@ use crate::parse::parse_module_grant;
 #[derive(Subcommand, Clone, Debug)]
 pub enum SetVerb {
     /// A new custom one, from scratch or from another
-    #[command(after_help = "Examples:\n  bailiwick --dev permission-set create 'Returns desk' --grant 'Member Care/Customer PII=V' --grant 'Member Care/Goodwill=V'\n  bailiwick --dev permission-set create 'Our explorers' --clone-of 'Membercare Explore'")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev permission-set create 'Returns desk' --grant 'Member Care/Customer PII=V' --grant 'Member Care/Goodwill=V'\n  bailiwick --dev permission-set create 'Our explorers' --clone-of 'Membercare Explore'"
+    )]
     Create {
         /// Its name; the id is made from it.
         name: String,
@@ -34,7 +36,9 @@ pub enum SetVerb {
         set: String,
     },
     /// Change a custom one
-    #[command(after_help = "Example:\n  bailiwick --dev permission-set edit 'Returns desk' --grant 'Member Care/Goodwill=-' --description 'no goodwill'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev permission-set edit 'Returns desk' --grant 'Member Care/Goodwill=-' --description 'no goodwill'"
+    )]
     Edit {
         /// Its id or name.
         set: String,
@@ -49,7 +53,9 @@ pub enum SetVerb {
         grants: Vec<ModuleGrant>,
     },
     /// Remove a custom one; with --force, from every user who has it
-    #[command(after_help = "Example:\n  bailiwick --dev preview permission-set remove 'Returns desk' --force")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview permission-set remove 'Returns desk' --force"
+    )]
     Remove {
         /// Its id or name.
         set: String,
@@ -69,7 +75,12 @@ pub struct RightsEdit {
     #[arg(long = "right", value_name = "PRIVILEGE", value_delimiter = ',', conflicts_with_all = ["add", "drop"])]
     pub set: Vec<String>,
     /// Give it this right too; may be repeated
-    #[arg(long = "add-right", value_name = "PRIVILEGE", value_delimiter = ',', conflicts_with = "drop")]
+    #[arg(
+        long = "add-right",
+        value_name = "PRIVILEGE",
+        value_delimiter = ',',
+        conflicts_with = "drop"
+    )]
     pub add: Vec<String>,
     /// Take this right away; may be repeated
     #[arg(long = "drop-right", value_name = "PRIVILEGE", value_delimiter = ',')]
@@ -80,7 +91,9 @@ pub struct RightsEdit {
 #[derive(Subcommand, Clone, Debug)]
 pub enum RoleVerb {
     /// A new custom one: privileges and endpoint privileges, mixed
-    #[command(after_help = "Example:\n  bailiwick --dev role create exporter --name Exporter --right endpoint.ccadmin.executeExport --right endpoint.ccadmin.getExportProcess")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev role create exporter --name Exporter --right endpoint.ccadmin.executeExport --right endpoint.ccadmin.getExportProcess"
+    )]
     Create {
         /// Its id.
         id: String,
@@ -104,7 +117,9 @@ pub enum RoleVerb {
         role: String,
     },
     /// Change a custom one
-    #[command(after_help = "Example:\n  bailiwick --dev role edit exporter --add-right endpoint.ccadmin.abortExportProcess")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev role edit exporter --add-right endpoint.ccadmin.abortExportProcess"
+    )]
     Edit {
         /// Its id or name.
         role: String,

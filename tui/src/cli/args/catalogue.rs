@@ -11,7 +11,9 @@ use std::path::PathBuf;
 #[derive(Subcommand, Clone, Debug)]
 pub enum ResourceVerb {
     /// Create one
-    #[command(after_help = "Example:\n  bailiwick --dev resource create 'Gift cards' --description 'issue, redeem, balance'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev resource create 'Gift cards' --description 'issue, redeem, balance'"
+    )]
     Create {
         /// Its name, which is its id.
         name: String,
@@ -72,7 +74,9 @@ pub struct EndpointFields {
 #[derive(Subcommand, Clone, Debug)]
 pub enum EndpointVerb {
     /// Create one
-    #[command(after_help = "Examples:\n  bailiwick --dev endpoint create GET '/v2/gift-cards/{id}' --resource 'Gift cards'\n  bailiwick --dev endpoint create GET /v2/health --open\n  bailiwick --dev endpoint create GET '/warranty/{tenant}/claims' --scopes 'warranty.warranty_read,warranty.warranty_manage'")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev endpoint create GET '/v2/gift-cards/{id}' --resource 'Gift cards'\n  bailiwick --dev endpoint create GET /v2/health --open\n  bailiwick --dev endpoint create GET '/warranty/{tenant}/claims' --scopes 'warranty.warranty_read,warranty.warranty_manage'"
+    )]
     Create {
         /// The HTTP method.
         method: String,
@@ -83,7 +87,9 @@ pub enum EndpointVerb {
         fields: EndpointFields,
     },
     /// List them; the text finds them by path, name and resource
-    #[command(after_help = "Example:\n  bailiwick --dev endpoint list --resource Points --class config")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev endpoint list --resource Points --class config"
+    )]
     List {
         /// How much.
         #[command(flatten)]
@@ -104,7 +110,9 @@ pub enum EndpointVerb {
         path: String,
     },
     /// Change one
-    #[command(after_help = "Example:\n  bailiwick --dev endpoint edit POST /v2/customers/search --level Read")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev endpoint edit POST /v2/customers/search --level Read"
+    )]
     Edit {
         /// The HTTP method.
         method: String,
@@ -139,7 +147,9 @@ pub struct Narrowings {
 #[derive(Subcommand, Clone, Debug)]
 pub enum GroupVerb {
     /// A new custom group
-    #[command(after_help = "Example:\n  bailiwick --dev access-group create 'Kiosk' --grant Customer=R --grant 'Points=RW' --grant 'Store:config=R'\n  bailiwick --dev access-group create 'Till search' --grant Customer=R --only 'Customer:Data=GET /v2/customers/{id},POST /v2/customers/search'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-group create 'Kiosk' --grant Customer=R --grant 'Points=RW' --grant 'Store:config=R'\n  bailiwick --dev access-group create 'Till search' --grant Customer=R --only 'Customer:Data=GET /v2/customers/{id},POST /v2/customers/search'"
+    )]
     Create {
         /// Its name; the id is made from it.
         name: String,
@@ -173,7 +183,9 @@ pub enum GroupVerb {
         group: String,
     },
     /// Change a custom group: in force for every store that has it
-    #[command(after_help = "Example:\n  bailiwick --dev preview access-group edit Kiosk --grant Points=R --grant Customer=none\n  bailiwick --dev access-group edit Kiosk --except 'Points=DELETE /v2/points/{id}' --widen Customer")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview access-group edit Kiosk --grant Points=R --grant Customer=none\n  bailiwick --dev access-group edit Kiosk --except 'Points=DELETE /v2/points/{id}' --widen Customer"
+    )]
     Edit {
         /// Its id or name.
         group: String,
@@ -194,7 +206,9 @@ pub enum GroupVerb {
         widen: Vec<CellOf>,
     },
     /// Take a custom group out of use: no store may have it
-    #[command(after_help = "Example:\n  bailiwick --dev access-group deactivate Kiosk --reason 'season is over'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-group deactivate Kiosk --reason 'season is over'"
+    )]
     Deactivate {
         /// Its id or name.
         group: String,
@@ -206,7 +220,9 @@ pub enum GroupVerb {
         group: String,
     },
     /// The stores that have a group as CSV, and whether it is theirs or the default
-    #[command(after_help = "Example:\n  bailiwick --dev access-group stores POS --out pos-stores.csv")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-group stores POS --out pos-stores.csv"
+    )]
     Stores {
         /// Its id or name.
         group: String,

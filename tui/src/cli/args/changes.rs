@@ -63,43 +63,57 @@ pub enum DefaultVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum Target {
     /// An organisation
-    #[command(after_help = "Examples:\n  bailiwick --dev preview suspend org harbour\n  bailiwick --dev resume org harbour")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev preview suspend org harbour\n  bailiwick --dev resume org harbour"
+    )]
     Org {
         /// Its code.
         id: String,
     },
     /// A store
-    #[command(after_help = "Examples:\n  bailiwick --dev suspend store north-7 --reason 'flooded'\n  bailiwick --dev resume store north-7")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev suspend store north-7 --reason 'flooded'\n  bailiwick --dev resume store north-7"
+    )]
     Store {
         /// Its code.
         id: String,
     },
     /// A zone: all stores in it and below it are closed while it is suspended
-    #[command(after_help = "Examples:\n  bailiwick --dev preview suspend zone north\n  bailiwick --dev resume zone north")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev preview suspend zone north\n  bailiwick --dev resume zone north"
+    )]
     Zone {
         /// Its code.
         id: String,
     },
     /// A concept: all stores in it and below it are closed while it is suspended
-    #[command(after_help = "Examples:\n  bailiwick --dev suspend concept outlet --reason 'recall'\n  bailiwick --dev resume concept outlet")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev suspend concept outlet --reason 'recall'\n  bailiwick --dev resume concept outlet"
+    )]
     Concept {
         /// Its code.
         id: String,
     },
     /// A user: everything is denied to it, and its credentials let nobody in
-    #[command(after_help = "Examples:\n  bailiwick --dev suspend user bob --reason 'left'\n  bailiwick --dev resume user bob")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev suspend user bob --reason 'left'\n  bailiwick --dev resume user bob"
+    )]
     User {
         /// Its id.
         id: String,
     },
     /// An application
-    #[command(after_help = "Examples:\n  bailiwick --dev suspend application erp --reason 'key leaked'\n  bailiwick --dev resume application erp")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev suspend application erp --reason 'key leaked'\n  bailiwick --dev resume application erp"
+    )]
     Application {
         /// Its id.
         id: String,
     },
     /// A till
-    #[command(after_help = "Examples:\n  bailiwick --dev suspend till north-7/t1 --reason 'stolen'\n  bailiwick --dev resume till north-7/t1")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev suspend till north-7/t1 --reason 'stolen'\n  bailiwick --dev resume till north-7/t1"
+    )]
     Till {
         /// STORE/TILL.
         id: String,
@@ -154,7 +168,9 @@ pub enum ClusterVerb {
         file: PathBuf,
     },
     /// Add a node that waits for it, as a learner: it gets the log and serves checks, and has no vote
-    #[command(after_help = "Example:\n  bailiwick --dev cluster add 4 --peer 10.0.0.4:7400 --client 10.0.0.4:7410 --dry-run")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev cluster add 4 --peer 10.0.0.4:7400 --client 10.0.0.4:7410 --dry-run"
+    )]
     Add {
         /// Its id, which no node ever had.
         id: u64,
@@ -222,7 +238,9 @@ pub enum CredentialVerb {
         id: String,
     },
     /// Revoke one, for good; invitations that were made with it end too
-    #[command(after_help = "Example:\n  bailiwick --dev credential revoke gateway-1 --reason 'laptop lost'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev credential revoke gateway-1 --reason 'laptop lost'"
+    )]
     Revoke {
         /// Its id.
         id: String,
@@ -233,10 +251,15 @@ pub enum CredentialVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum CredentialOf {
     /// A platform operator: everything, in every organisation
-    #[command(after_help = "Example:\n  bailiwick --dev credential create operator night-shift --label 'Night shift'\n  bailiwick --dev credential create operator ines-2030 --with-certificate certs/ines-2030.pem")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev credential create operator night-shift --label 'Night shift'\n  bailiwick --dev credential create operator ines-2030 --with-certificate certs/ines-2030.pem"
+    )]
     Operator(NewCredential),
     /// A user of the organisation: an owner, an admin or a standard user
-    #[command(visible_alias = "user", after_help = "Example:\n  bailiwick --dev credential create owner ada-laptop --user ada")]
+    #[command(
+        visible_alias = "user",
+        after_help = "Example:\n  bailiwick --dev credential create owner ada-laptop --user ada"
+    )]
     Owner {
         /// What every credential has.
         #[command(flatten)]
@@ -246,7 +269,9 @@ pub enum CredentialOf {
         user: String,
     },
     /// A program that asks for decisions about subjects of the organisation
-    #[command(after_help = "Example:\n  bailiwick --dev credential create enforcement-point gateway-1 --label 'Gateway, rack 1'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev credential create enforcement-point gateway-1 --label 'Gateway, rack 1'"
+    )]
     EnforcementPoint(NewCredential),
 }
 

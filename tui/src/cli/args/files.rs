@@ -35,7 +35,10 @@ pub fn parse_delimiter(text: &str) -> Result<u8, String> {
 
 /// An encoding by a name that browsers know it by.
 pub fn parse_encoding(text: &str) -> Result<&'static Encoding, String> {
-    let unknown = || "there is no such encoding: it is `utf-8`, `windows-1252`, `macintosh` and the like".to_owned();
+    let unknown = || {
+        "there is no such encoding: it is `utf-8`, `windows-1252`, `macintosh` and the like"
+            .to_owned()
+    };
     Encoding::for_label(text.as_bytes()).ok_or_else(unknown)
 }
 
@@ -162,7 +165,12 @@ impl Export {
     pub fn file(&self) -> Option<&Path> {
         match self {
             Self::Org { file } => file.as_deref(),
-            Self::Stores { to, .. } | Self::Users { to } | Self::Zones { to } | Self::Concepts { to } | Self::Tills { to } | Self::Endpoints { to } => to.file.as_deref(),
+            Self::Stores { to, .. }
+            | Self::Users { to }
+            | Self::Zones { to }
+            | Self::Concepts { to }
+            | Self::Tills { to }
+            | Self::Endpoints { to } => to.file.as_deref(),
         }
     }
 }

@@ -20,7 +20,9 @@ Examples:
     #[command(after_help = "Example:\n  bailiwick --dev issuer list")]
     List,
     /// Believe the tokens of one no longer
-    #[command(after_help = "Example:\n  bailiwick --dev issuer remove login --reason 'its key was stolen'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev issuer remove login --reason 'its key was stolen'"
+    )]
     Remove {
         /// Its id.
         id: String,

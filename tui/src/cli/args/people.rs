@@ -11,7 +11,9 @@ use crate::parse::parse_audience;
 #[derive(Subcommand, Clone, Debug)]
 pub enum UserGroupVerb {
     /// A new one
-    #[command(after_help = "Example:\n  bailiwick --dev user-group create 'Service desk' --description 'warranties and returns'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user-group create 'Service desk' --description 'warranties and returns'"
+    )]
     Create {
         /// Its name; the id is made from it.
         name: String,
@@ -32,7 +34,9 @@ pub enum UserGroupVerb {
         group: String,
     },
     /// Change its name or description
-    #[command(after_help = "Example:\n  bailiwick --dev user-group edit 'Service desk' --name 'Service'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user-group edit 'Service desk' --name 'Service'"
+    )]
     Edit {
         /// Its id or name.
         group: String,
@@ -44,7 +48,9 @@ pub enum UserGroupVerb {
         description: Option<String>,
     },
     /// Remove one; with --force, its members leave it
-    #[command(after_help = "Example:\n  bailiwick --dev preview user-group remove 'Service desk' --force")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview user-group remove 'Service desk' --force"
+    )]
     Remove {
         /// Its id or name.
         group: String,
@@ -64,13 +70,19 @@ pub enum UserGroupVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum ControlsVerb {
     /// These are its access controls from now on
-    #[command(after_help = "Example:\n  bailiwick --dev preview user-group controls set 'Service desk' 'Warranty desk'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview user-group controls set 'Service desk' 'Warranty desk'"
+    )]
     Set(Placed),
     /// Give it access controls
-    #[command(after_help = "Example:\n  bailiwick --dev user-group controls add 'Service desk' 'Warranty desk' --place zone:north --until 30d")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user-group controls add 'Service desk' 'Warranty desk' --place zone:north --until 30d"
+    )]
     Add(Placed),
     /// Take access controls away
-    #[command(after_help = "Example:\n  bailiwick --dev user-group controls remove 'Service desk' 'Warranty desk'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user-group controls remove 'Service desk' 'Warranty desk'"
+    )]
     Remove(Placed),
 }
 
@@ -78,12 +90,18 @@ pub enum ControlsVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum MembersVerb {
     /// These users are its members from now on
-    #[command(after_help = "Example:\n  bailiwick --dev preview user-group members set 'Service desk' bob cleo")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview user-group members set 'Service desk' bob cleo"
+    )]
     Set(Bundles),
     /// Users join it
-    #[command(after_help = "Example:\n  bailiwick --dev user-group members add 'Service desk' bob --until 7d")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user-group members add 'Service desk' bob --until 7d"
+    )]
     Add(Bundles),
     /// Users leave it
-    #[command(after_help = "Example:\n  bailiwick --dev user-group members remove 'Service desk' bob")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user-group members remove 'Service desk' bob"
+    )]
     Remove(Bundles),
 }

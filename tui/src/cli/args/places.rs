@@ -19,7 +19,9 @@ pub struct Listing {
 #[derive(Subcommand, Clone, Debug)]
 pub enum OrgVerb {
     /// A new one with its first owner and the built-in access groups
-    #[command(after_help = "Example:\n  bailiwick --dev org create harbour --name 'Harbour & Field' --owner ada --owner-name 'Ada Voss'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev org create harbour --name 'Harbour & Field' --owner ada --owner-name 'Ada Voss'"
+    )]
     Create {
         /// Its code.
         code: String,
@@ -43,7 +45,9 @@ pub enum OrgVerb {
         code: String,
     },
     /// Show its switches, or set some of them
-    #[command(after_help = "Examples:\n  bailiwick --dev org settings\n  bailiwick --dev org settings --contact 'Ada Voss, 0191 555 0100' --least-privilege-registration on\n  bailiwick --dev org settings --approval required")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev org settings\n  bailiwick --dev org settings --contact 'Ada Voss, 0191 555 0100' --least-privilege-registration on\n  bailiwick --dev org settings --approval required"
+    )]
     Settings {
         /// Whom to turn to; an empty text clears
         #[arg(long, value_name = "TEXT")]
@@ -56,7 +60,9 @@ pub enum OrgVerb {
         approval: Option<bool>,
     },
     /// Rename one
-    #[command(after_help = "Example:\n  bailiwick --dev org edit harbour --name 'Harbour and Field'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev org edit harbour --name 'Harbour and Field'"
+    )]
     Edit {
         /// Its code.
         code: String,
@@ -70,7 +76,9 @@ pub enum OrgVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum PlaceVerb {
     /// Create one
-    #[command(after_help = "Example:\n  bailiwick --dev zone create isles --name 'Islands' --parent north")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev zone create isles --name 'Islands' --parent north"
+    )]
     Create {
         /// Its code.
         code: String,
@@ -147,7 +155,9 @@ pub struct StoreFields {
 #[derive(Subcommand, Clone, Debug)]
 pub enum StoreVerb {
     /// Create one
-    #[command(after_help = "Example:\n  bailiwick --dev store create north-40 --name 'Alnwick' --zone north --concept outlet")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev store create north-40 --name 'Alnwick' --zone north --concept outlet"
+    )]
     Create {
         /// Its code.
         code: String,
@@ -202,7 +212,9 @@ pub enum StoreVerb {
         force: bool,
     },
     /// Change one
-    #[command(after_help = "Example:\n  bailiwick --dev store edit north-7 --zone east --concept ''")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev store edit north-7 --zone east --concept ''"
+    )]
     Edit {
         /// Its code.
         code: String,
@@ -219,7 +231,9 @@ pub enum StoreVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum TillVerb {
     /// Create one
-    #[command(after_help = "Example:\n  bailiwick --dev till create north-7/t9 --name 'Garden centre'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev till create north-7/t9 --name 'Garden centre'"
+    )]
     Create {
         /// STORE/TILL.
         id: String,

@@ -15,13 +15,17 @@ pub enum CatalogueVerb {
     #[command(after_help = "Example:\n  bailiwick --dev catalogue show > catalogue.json")]
     Show,
     /// Replace it whole, in every organisation at one revision; its version is raised by one
-    #[command(after_help = "Examples:\n  bailiwick --dev preview catalogue apply catalogue.json\n  bailiwick --dev catalogue apply catalogue.json --reason 'new export endpoints'")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev preview catalogue apply catalogue.json\n  bailiwick --dev catalogue apply catalogue.json --reason 'new export endpoints'"
+    )]
     Apply {
         /// A file of JSON, as `show` prints it.
         file: PathBuf,
     },
     /// Let nodes call a host for the keys of issuers of tokens, or no longer
-    #[command(after_help = "Examples:\n  bailiwick --dev catalogue allow-host login.example.com\n  bailiwick --dev catalogue allow-host login.example.com --remove")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev catalogue allow-host login.example.com\n  bailiwick --dev catalogue allow-host login.example.com --remove"
+    )]
     AllowHost {
         /// Its name, with a port where it isn't 443.
         host: String,

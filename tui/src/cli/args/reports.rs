@@ -31,13 +31,21 @@ pub struct AuditFilter {
 #[derive(Subcommand, Clone, Debug)]
 pub enum AuditVerb {
     /// Entries, the newest first
-    #[command(after_help = "Examples:\n  bailiwick --dev audit list --object store:north-7 --since 7d\n  bailiwick --dev audit list --by ada\n  bailiwick --dev audit list --follow --json")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev audit list --object store:north-7 --since 7d\n  bailiwick --dev audit list --by ada\n  bailiwick --dev audit list --follow --json"
+    )]
     List {
         /// Which.
         #[command(flatten)]
         filter: AuditFilter,
         /// Only those with this in command, actor, reason or object
-        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, conflicts_with = "follow")]
+        #[arg(
+            long,
+            value_name = "TEXT",
+            default_value = "",
+            hide_default_value = true,
+            conflicts_with = "follow"
+        )]
         text: String,
         /// At most so many entries [default: 50, or without end with --follow]
         #[arg(long, value_name = "N")]
@@ -56,7 +64,9 @@ pub enum AuditVerb {
         revision: u64,
     },
     /// Every entry with all that it changed to a file, the oldest first: a line of JSON each
-    #[command(after_help = "Example:\n  bailiwick --dev audit export audit.jsonl --since 2026-01-01")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev audit export audit.jsonl --since 2026-01-01"
+    )]
     Export {
         /// A new file; `-` is standard output.
         file: PathBuf,
@@ -129,7 +139,9 @@ pub struct Lint {
 #[derive(Subcommand, Clone, Debug)]
 pub enum LintVerb {
     /// A catalogue of endpoints in a CSV or TSV file, without any cluster
-    #[command(after_help = "Example:\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource")]
+    #[command(
+        after_help = "Example:\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource"
+    )]
     Endpoints {
         /// The file.
         file: PathBuf,

@@ -10,7 +10,9 @@ use crate::parse::parse_audience;
 #[derive(Subcommand, Clone, Debug)]
 pub enum ScopeVerb {
     /// Define one: nobody's access changes until it is assigned
-    #[command(after_help = "Example:\n  bailiwick --dev scope create orders.approve --description 'approve large orders'")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev scope create orders.approve --description 'approve large orders'"
+    )]
     Create {
         /// Its name, which is its id.
         id: String,
@@ -74,7 +76,12 @@ pub struct ScopesEdit {
     #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',', conflicts_with_all = ["add", "drop"])]
     pub set: Vec<String>,
     /// Give it this scope too; may be repeated
-    #[arg(long = "add-scope", value_name = "SCOPE", value_delimiter = ',', conflicts_with = "drop")]
+    #[arg(
+        long = "add-scope",
+        value_name = "SCOPE",
+        value_delimiter = ',',
+        conflicts_with = "drop"
+    )]
     pub add: Vec<String>,
     /// Take this scope away; may be repeated
     #[arg(long = "drop-scope", value_name = "SCOPE", value_delimiter = ',')]
@@ -85,7 +92,9 @@ pub struct ScopesEdit {
 #[derive(Subcommand, Clone, Debug)]
 pub enum ControlVerb {
     /// A new one: a named set of scopes, for user groups
-    #[command(after_help = "Example:\n  bailiwick --dev access-control create 'Warranty desk' --scope warranty.warranty_manage --scope product.product_read")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-control create 'Warranty desk' --scope warranty.warranty_manage --scope product.product_read"
+    )]
     Create {
         /// Its name; the id is made from it.
         name: String,
@@ -109,7 +118,9 @@ pub enum ControlVerb {
         control: String,
     },
     /// Change one: in force for every group that has it
-    #[command(after_help = "Examples:\n  bailiwick --dev access-control edit 'Warranty desk' --add-scope category.category_read\n  bailiwick --dev preview access-control edit 'Warranty desk' --scope warranty.warranty_read")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev access-control edit 'Warranty desk' --add-scope category.category_read\n  bailiwick --dev preview access-control edit 'Warranty desk' --scope warranty.warranty_read"
+    )]
     Edit {
         /// Its id or name.
         control: String,
@@ -124,7 +135,9 @@ pub enum ControlVerb {
         scopes: ScopesEdit,
     },
     /// Remove one; with --force, from every group that has it
-    #[command(after_help = "Example:\n  bailiwick --dev preview access-control remove 'Warranty desk' --force")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview access-control remove 'Warranty desk' --force"
+    )]
     Remove {
         /// Its id or name.
         control: String,

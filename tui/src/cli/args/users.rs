@@ -48,7 +48,9 @@ pub struct UserFields {
 #[derive(Subcommand, Clone, Debug)]
 pub enum UserVerb {
     /// Create one
-    #[command(after_help = "Example:\n  bailiwick --dev user create bob --name 'Bob Hale' --email bob@harbour.example --place zone:north")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user create bob --name 'Bob Hale' --email bob@harbour.example --place zone:north"
+    )]
     Create {
         /// Its id.
         id: String,
@@ -75,7 +77,9 @@ pub enum UserVerb {
         id: String,
     },
     /// Change one
-    #[command(after_help = "Example:\n  bailiwick --dev user edit bob --type admin --place zone:north,zone:east")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user edit bob --type admin --place zone:north,zone:east"
+    )]
     Edit {
         /// Its id.
         id: String,
@@ -128,10 +132,14 @@ pub enum UserVerb {
 #[derive(Subcommand, Clone, Debug)]
 pub enum SetsVerb {
     /// These are its permission sets from now on
-    #[command(after_help = "Example:\n  bailiwick --dev preview user sets set bob 'Membercare Explore' --place zone:north")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview user sets set bob 'Membercare Explore' --place zone:north"
+    )]
     Set(Placed),
     /// Give it permission sets, each at these places
-    #[command(after_help = "Example:\n  bailiwick --dev user sets add bob 'MemberCare Create' --place store:north-7 --until 2026-12-31")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user sets add bob 'MemberCare Create' --place store:north-7 --until 2026-12-31"
+    )]
     Add(Placed),
     /// Take permission sets away: at these places, or without --place everywhere
     #[command(after_help = "Example:\n  bailiwick --dev user sets remove bob 'MemberCare Create'")]

@@ -27,9 +27,15 @@ fn application(id: &str) -> Result<ApplicationId, CliError> {
 }
 
 /// The commands for applications; none for subcommands that only read. `token` becomes the new key.
-pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, verb: &ApplicationVerb, token: &Token) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) async fn commands<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ApplicationVerb,
+    token: &Token,
+) -> Result<Option<Vec<Command>>, CliError> {
     Ok(Some(vec![match verb {
-        ApplicationVerb::Register { .. } | ApplicationVerb::RotateKey { .. } => keyed(context, verb, token).await?,
+        ApplicationVerb::Register { .. } | ApplicationVerb::RotateKey { .. } => {
+            keyed(context, verb, token).await?
+        }
         ApplicationVerb::Edit { id, name: new, group, scopes, no_scopes, source, external } => {
             let command = Command::EditApplication {
                 application: application(id)?,
@@ -39,20 +45,32 @@ pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, verb: &Applicatio
                     Some("") => Field::Clear,
                     Some(text) => Field::To(GroupRef::from(text)),
                 },
-                scopes: if *no_scopes || !scopes.is_empty() { Some(values("--scope", scopes)?) } else { None },
+                scopes: if *no_scopes || !scopes.is_empty() {
+                    Some(values("--scope", scopes)?)
+                } else {
+                    None
+                },
                 source: text_field(source.as_deref()),
                 external: *external,
                 org: context.org().await?,
             };
-            let said = new.is_some() || group.is_some() || *no_scopes || !scopes.is_empty() || source.is_some() || external.is_some();
+            let said = new.is_some()
+                || group.is_some()
+                || *no_scopes
+                || !scopes.is_empty()
+                || source.is_some()
+                || external.is_some();
             if !said {
-                return Err(nothing("--name, --group, --scope, --no-scopes, --source or --external"));
+                return Err(nothing(
+                    "--name, --group, --scope, --no-scopes, --source or --external",
+                ));
             }
             command
         }
-        ApplicationVerb::Remove { id, force } => {
-            Command::Remove { target: ObjectId::Application(context.org().await?, application(id)?), force: *force }
-        }
+        ApplicationVerb::Remove { id, force } => Command::Remove {
+            target: ObjectId::Application(context.org().await?, application(id)?),
+            force: *force,
+        },
         ApplicationVerb::Roles(verb) => {
             let (verb, of) = match verb {
                 ApplicationRoles::Set(of) => (Verb::Set, of),
@@ -61,7 +79,12 @@ pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, verb: &Applicatio
             };
             named(verb, &of.bundles, "a role")?;
             let roles = assigns(&of.bundles, &[], context.bounds(of.when).await?);
-            Command::AssignRoles { application: application(&of.holder)?, verb, roles, org: context.org().await? }
+            Command::AssignRoles {
+                application: application(&of.holder)?,
+                verb,
+                roles,
+                org: context.org().await?,
+            }
         }
         ApplicationVerb::List(_) | ApplicationVerb::Show { .. } => return Ok(None),
     }]))
@@ -77,53 +100,85 @@ fn key(flags: &KeyFlags, id: &str, token: &Token) -> Result<NewKey, CliError> {
 
 /// The time for which an application's newest key was made, in milliseconds; none if that has no end. Older keys may have been cut short
 /// by an overlap.
-async fn term<A: Api>(context: &Context<'_, A>, org: &OrgCode, application: &ApplicationId) -> Result<Option<u64>, CliError> {
+async fn term<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    application: &ApplicationId,
+) -> Result<Option<u64>, CliError> {
     let kind = CredentialKind::Application { org: org.clone(), application: application.clone() };
-    let list = List::Only { list: Box::new(List::Credentials), active: None, kind: Some("application".into()) };
-    let listed = context.list_at(Some(org.clone()), list, "", None, context.at_for_change()).await?;
+    let list = List::Only {
+        list: Box::new(List::Credentials),
+        active: None,
+        kind: Some("application".into()),
+    };
+    let listed =
+        context.list_at(Some(org.clone()), list, "", None, context.at_for_change()).await?;
     let keys = listed.items.into_iter().filter_map(|item| match item {
         Item::Credential { credential } if credential.kind == kind => Some(credential),
         _other => None,
     });
     let newest = keys.max_by_key(|key| key.meta.created_at);
-    let lasts = newest.and_then(|key| Some(key.bounds.not_after?.0.saturating_sub(key.meta.created_at.0)));
+    let lasts =
+        newest.and_then(|key| Some(key.bounds.not_after?.0.saturating_sub(key.meta.created_at.0)));
     Ok(lasts.map(|ms| ms.clamp(KEY_MS_MIN, KEY_MS_MAX)))
 }
 
 /// The commands that can create a key.
-async fn keyed<A: Api>(context: &Context<'_, A>, verb: &ApplicationVerb, token: &Token) -> Result<Command, CliError> {
+async fn keyed<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ApplicationVerb,
+    token: &Token,
+) -> Result<Command, CliError> {
     match verb {
-        ApplicationVerb::Register { id, name, kind, roles, no_roles, scopes, group, source, external, without_key, key: flags } => {
-            Ok(Command::RegisterApplication {
-                name: build::value("--name", name.as_deref().unwrap_or(id))?,
-                kind: *kind,
-                roles: if *no_roles || !roles.is_empty() { Some(assigns(roles, &[], Default::default())) } else { None },
-                scopes: values("--scope", scopes)?,
-                group: group.as_deref().map(GroupRef::from),
-                source: text_field(source.as_deref()).value().cloned(),
-                external: *external,
-                key: if *without_key { None } else { Some(key(flags, id, token)?) },
-                id: application(id)?,
-                org: context.org().await?,
-            })
-        }
+        ApplicationVerb::Register {
+            id,
+            name,
+            kind,
+            roles,
+            no_roles,
+            scopes,
+            group,
+            source,
+            external,
+            without_key,
+            key: flags,
+        } => Ok(Command::RegisterApplication {
+            name: build::value("--name", name.as_deref().unwrap_or(id))?,
+            kind: *kind,
+            roles: if *no_roles || !roles.is_empty() {
+                Some(assigns(roles, &[], Default::default()))
+            } else {
+                None
+            },
+            scopes: values("--scope", scopes)?,
+            group: group.as_deref().map(GroupRef::from),
+            source: text_field(source.as_deref()).value().cloned(),
+            external: *external,
+            key: if *without_key { None } else { Some(key(flags, id, token)?) },
+            id: application(id)?,
+            org: context.org().await?,
+        }),
         ApplicationVerb::RotateKey { id, overlap, key: flags, key_for_ever } => {
-            let (org, application, mut key) = (context.org().await?, application(id)?, key(flags, id, token)?);
+            let (org, application, mut key) =
+                (context.org().await?, application(id)?, key(flags, id, token)?);
             if key.lasts_ms.is_none() && !*key_for_ever {
                 key.lasts_ms = term(context, &org, &application).await?;
             }
             Ok(Command::RotateKey { org, application, key, overlap_ms: overlap.map(ms) })
         }
-        ApplicationVerb::List(_) | ApplicationVerb::Show { .. } | ApplicationVerb::Edit { .. } | ApplicationVerb::Remove { .. } | ApplicationVerb::Roles(_) => {
-            Err(CliError::Usage("no key is made".to_owned()))
-        }
+        ApplicationVerb::List(_)
+        | ApplicationVerb::Show { .. }
+        | ApplicationVerb::Edit { .. }
+        | ApplicationVerb::Remove { .. }
+        | ApplicationVerb::Roles(_) => Err(CliError::Usage("no key is made".to_owned())),
     }
 }
 
 /// The flags of the key that a subcommand creates; none if it creates no key.
 pub fn makes_key(verb: &ApplicationVerb) -> Option<(&str, &KeyFlags)> {
     match verb {
-        ApplicationVerb::Register { id, without_key: false, key, .. } | ApplicationVerb::RotateKey { id, key, .. } => Some((id, key)),
+        ApplicationVerb::Register { id, without_key: false, key, .. }
+        | ApplicationVerb::RotateKey { id, key, .. } => Some((id, key)),
         ApplicationVerb::Register { without_key: true, .. }
         | ApplicationVerb::List(_)
         | ApplicationVerb::Show { .. }
@@ -134,44 +189,84 @@ pub fn makes_key(verb: &ApplicationVerb) -> Option<(&str, &KeyFlags)> {
 }
 
 /// Creates a key and shows it, once (APP-12, APP-19).
-pub(crate) async fn with_key<A: Api>(context: &Context<'_, A>, verb: &ApplicationVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let Some((id, flags)) = makes_key(verb) else { return Err(CliError::Usage("no key is made".to_owned())) };
+pub(crate) async fn with_key<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ApplicationVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let Some((id, flags)) = makes_key(verb) else {
+        return Err(CliError::Usage("no key is made".to_owned()));
+    };
     context.writable()?;
     let token = Token::generate();
     let command = keyed(context, verb, &token).await?;
     let key_id = secret::id(flags.key_id.as_deref(), id, "key", &token)?;
     let what = secret::named(&command, &token).unwrap_or_default();
-    let fresh = Fresh { token, what, field: "key", file: flags.key_out.as_deref(), more: json!({"application": id, "key_id": key_id}) };
+    let fresh = Fresh {
+        token,
+        what,
+        field: "key",
+        file: flags.key_out.as_deref(),
+        more: json!({"application": id, "key_id": key_id}),
+    };
     let exit = secret::send(context, &command, fresh, out).await?;
-    if matches!(&command, Command::RegisterApplication { roles: None, .. }) && exit == Exit::Done && context.proposing.is_none() && !out.json {
+    if matches!(&command, Command::RegisterApplication { roles: None, .. })
+        && exit == Exit::Done
+        && context.proposing.is_none()
+        && !out.json
+    {
         let subject = format!("application:{}", application(id)?);
-        let mut question = WhatCanRequest { org: Some(context.org().await?), subject: subject.clone(), at: At::Linearizable, ..WhatCanRequest::default() };
+        let mut question = WhatCanRequest {
+            org: Some(context.org().await?),
+            subject: subject.clone(),
+            at: At::Linearizable,
+            ..WhatCanRequest::default()
+        };
         // The application is registered, even if its rights can't be read now.
         if let Ok(reply) = who_can::all_of(context, &mut question, None).await {
-            out.note(&format!("it may call {}: `bailiwick what-can --subject {subject}` lists them", counted(reply.can.endpoints.len() as u64, "endpoint")))?;
+            out.note(&format!(
+                "it may call {}: `bailiwick what-can --subject {subject}` lists them",
+                counted(reply.can.endpoints.len() as u64, "endpoint")
+            ))?;
         }
     }
     Ok(exit)
 }
 
 /// Shows applications.
-pub(crate) async fn reading<A: Api>(context: &Context<'_, A>, verb: &ApplicationVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn reading<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ApplicationVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     match verb {
-        ApplicationVerb::List(listing) => read::list(context, Some(org), List::Applications, listing, out).await,
+        ApplicationVerb::List(listing) => {
+            read::list(context, Some(org), List::Applications, listing, out).await
+        }
         ApplicationVerb::Show { id } => {
             let id = application(id)?;
-            let question = HoldingsRequest { org: Some(org.clone()), subject: format!("application:{id}"), at: context.at() };
+            let question = HoldingsRequest {
+                org: Some(org.clone()),
+                subject: format!("application:{id}"),
+                at: context.at(),
+            };
             // Whether the application exists is found out when the object itself is read.
             let keys = match context.api.holdings(question).await.map(|reply| reply.held.who) {
                 Ok(Who::Application { keys, .. }) => keys,
                 Ok(Who::User { .. }) | Err(_) => Vec::new(),
             };
-            let keys: Vec<Value> = keys.iter().map(|key| show::people::bounded(json!({"key": key.id}), key.bounds)).collect();
-            read::show_with(context, ObjectId::Application(org, id), json!({"lets_in": keys}), out).await
+            let keys: Vec<Value> = keys
+                .iter()
+                .map(|key| show::people::bounded(json!({"key": key.id}), key.bounds))
+                .collect();
+            read::show_with(context, ObjectId::Application(org, id), json!({"lets_in": keys}), out)
+                .await
         }
-        ApplicationVerb::Register { .. } | ApplicationVerb::Edit { .. } | ApplicationVerb::Remove { .. } | ApplicationVerb::Roles(_) | ApplicationVerb::RotateKey { .. } => {
-            Err(CliError::Usage("nothing to read".to_owned()))
-        }
+        ApplicationVerb::Register { .. }
+        | ApplicationVerb::Edit { .. }
+        | ApplicationVerb::Remove { .. }
+        | ApplicationVerb::Roles(_)
+        | ApplicationVerb::RotateKey { .. } => Err(CliError::Usage("nothing to read".to_owned())),
     }
 }

@@ -40,17 +40,33 @@ impl Kind {
 }
 
 /// Finds a bundle to be shown.
-pub(crate) async fn shown<A: Api>(context: &Context<'_, A>, org: &OrgCode, kind: Kind, text: &str) -> Result<ObjectId, CliError> {
+pub(crate) async fn shown<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    kind: Kind,
+    text: &str,
+) -> Result<ObjectId, CliError> {
     find(context, org, kind, text, context.at()).await
 }
 
 /// Finds a bundle to be changed.
-pub(crate) async fn meant<A: Api>(context: &Context<'_, A>, org: &OrgCode, kind: Kind, text: &str) -> Result<ObjectId, CliError> {
+pub(crate) async fn meant<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    kind: Kind,
+    text: &str,
+) -> Result<ObjectId, CliError> {
     find(context, org, kind, text, context.at_for_change()).await
 }
 
 /// Finds a bundle in a given state.
-pub(crate) async fn find<A: Api>(context: &Context<'_, A>, org: &OrgCode, kind: Kind, text: &str, at: At) -> Result<ObjectId, CliError> {
+pub(crate) async fn find<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    kind: Kind,
+    text: &str,
+    at: At,
+) -> Result<ObjectId, CliError> {
     let (text, (word, list)) = (text.trim(), kind.listed());
     if let Ok(id) = object_id(org.clone(), word, text) {
         match context.api.get(id.clone(), at.clone()).await {
@@ -61,9 +77,14 @@ pub(crate) async fn find<A: Api>(context: &Context<'_, A>, org: &OrgCode, kind: 
     }
     let wanted = fold(text);
     let listed = context.list_at(Some(org.clone()), list, text, None, at).await?;
-    let is_wanted = |item: &&Item| show::item(item).get("name").is_some_and(|name| fold(&show::word(name)) == wanted);
+    let is_wanted = |item: &&Item| {
+        show::item(item).get("name").is_some_and(|name| fold(&show::word(name)) == wanted)
+    };
     match listed.items.iter().find(is_wanted) {
         Some(item) => object_id(org.clone(), word, &item.key()),
-        None => Err(CliError::Local(format!("there is no {} `{text}` in org `{org}`: `bailiwick {word} list` shows them", word.replace('-', " ")))),
+        None => Err(CliError::Local(format!(
+            "there is no {} `{text}` in org `{org}`: `bailiwick {word} list` shows them",
+            word.replace('-', " ")
+        ))),
     }
 }

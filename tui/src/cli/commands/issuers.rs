@@ -11,17 +11,25 @@ use serde_json::{Value, json};
 
 use crate::api::{Api, CallError};
 use crate::cli::args::{IssuerFlags, IssuerVerb, SubjectClaims};
-use crate::cli::context::Context;
-use crate::cli::exit::{Exit, CliError};
-use crate::cli::out::Out;
 use crate::cli::build;
+use crate::cli::context::Context;
+use crate::cli::exit::{CliError, Exit};
+use crate::cli::out::Out;
 use crate::show;
 
 /// The command of a subcommand; none for the list.
-pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, verb: &IssuerVerb) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) async fn commands<A: Api>(
+    context: &Context<'_, A>,
+    verb: &IssuerVerb,
+) -> Result<Option<Vec<Command>>, CliError> {
     let command = match verb {
-        IssuerVerb::Set(flags) => Command::PutIssuer { issuer: issuer(flags)?, org: context.org().await? },
-        IssuerVerb::Remove { id } => Command::RemoveIssuer { issuer: build::value("issuer", id.trim_start_matches("issuer:"))?, org: context.org().await? },
+        IssuerVerb::Set(flags) => {
+            Command::PutIssuer { issuer: issuer(flags)?, org: context.org().await? }
+        }
+        IssuerVerb::Remove { id } => Command::RemoveIssuer {
+            issuer: build::value("issuer", id.trim_start_matches("issuer:"))?,
+            org: context.org().await?,
+        },
         IssuerVerb::List => return Ok(None),
     };
     Ok(Some(vec![command]))
@@ -45,9 +53,13 @@ fn issuer(flags: &IssuerFlags) -> Result<Issuer, CliError> {
 fn subject(claims: &SubjectClaims) -> Result<TokenSubject, CliError> {
     match (&claims.user, &claims.till, &claims.application) {
         (Some(claim), _, _) => Ok(TokenSubject::User(claim.as_str().into())),
-        (None, Some((store, till)), _) => Ok(TokenSubject::Till { store: store.as_str().into(), till: till.as_str().into() }),
+        (None, Some((store, till)), _) => {
+            Ok(TokenSubject::Till { store: store.as_str().into(), till: till.as_str().into() })
+        }
         (None, None, Some(claim)) => Ok(TokenSubject::Application(claim.as_str().into())),
-        (None, None, None) => Err(CliError::Usage("say whom its tokens name: --user, --till or --application".to_owned())),
+        (None, None, None) => Err(CliError::Usage(
+            "say whom its tokens name: --user, --till or --application".to_owned(),
+        )),
     }
 }
 
@@ -55,7 +67,8 @@ fn subject(claims: &SubjectClaims) -> Result<TokenSubject, CliError> {
 fn keys(file: &Path) -> Result<Vec<PublicKey>, CliError> {
     let failed = |why: String| CliError::Local(format!("{}: {why}", file.display()));
     let bytes = std::fs::read(file).map_err(|error| failed(error.to_string()))?;
-    let set: KeySet = serde_json::from_slice(&bytes).map_err(|error| failed(format!("this is no JSON Web Key Set: {error}")))?;
+    let set: KeySet = serde_json::from_slice(&bytes)
+        .map_err(|error| failed(format!("this is no JSON Web Key Set: {error}")))?;
     let (keys, others) = set.read();
     match others.first() {
         Some(why) => Err(failed(why.clone())),
@@ -64,7 +77,10 @@ fn keys(file: &Path) -> Result<Vec<PublicKey>, CliError> {
 }
 
 /// Lists the issuers of the org.
-pub(crate) async fn list<A: Api>(context: &Context<'_, A>, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn list<A: Api>(
+    context: &Context<'_, A>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     let issuers = match context.get(ObjectId::Settings(org.clone())).await {
         Ok((Item::Settings { settings }, _)) => settings.issuers.clone(),

@@ -25,7 +25,10 @@ use super::exit::CliError;
 
 /// Assignments of bundles, all at the same places and times.
 fn assigns(bundles: &[String], places: &[Place], bounds: Bounds) -> Vec<Assign> {
-    bundles.iter().map(|text| Assign { bounds, ..Assign::new(text.trim()).at(places.to_vec()) }).collect()
+    bundles
+        .iter()
+        .map(|text| Assign { bounds, ..Assign::new(text.trim()).at(places.to_vec()) })
+        .collect()
 }
 
 /// Several values of one flag.
@@ -34,7 +37,9 @@ fn values<T: FromStr<Err: Display>>(flag: &str, texts: &[String]) -> Result<Vec<
 }
 
 /// What to do with the members of a bundle, from the flags that set, add and remove. At most one of them is given.
-fn done_with<T: FromStr<Err: Display>>(flags: [(&str, &Vec<String>); 3]) -> Result<(Verb, Vec<T>), CliError> {
+fn done_with<T: FromStr<Err: Display>>(
+    flags: [(&str, &Vec<String>); 3],
+) -> Result<(Verb, Vec<T>), CliError> {
     let [set, add, drop] = flags;
     let verbs = [(Verb::Set, set), (Verb::Add, add), (Verb::Remove, drop)];
     match verbs.into_iter().find(|(_, (_, texts))| !texts.is_empty()) {

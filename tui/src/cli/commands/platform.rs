@@ -21,11 +21,15 @@ use crate::cli::out::{Out, safe_json_lines};
 use crate::cli::read;
 
 /// The command for an allocation that ends by itself. It needs a reason.
-pub(crate) async fn break_glass<A: Api>(context: &Context<'_, A>, args: &BreakGlass) -> Result<Vec<Command>, CliError> {
+pub(crate) async fn break_glass<A: Api>(
+    context: &Context<'_, A>,
+    args: &BreakGlass,
+) -> Result<Vec<Command>, CliError> {
     if context.common.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
         return Err(CliError::Usage("break-glass needs a reason: give --reason TEXT".to_owned()));
     }
-    let stores: Vec<String> = args.stores.iter().map(|text| text.trim_start_matches("store:").to_owned()).collect();
+    let stores: Vec<String> =
+        args.stores.iter().map(|text| text.trim_start_matches("store:").to_owned()).collect();
     Ok(vec![Command::BreakGlass {
         stores: values("store", &stores)?,
         group: GroupRef::from(args.group.as_str()),
@@ -35,30 +39,54 @@ pub(crate) async fn break_glass<A: Api>(context: &Context<'_, A>, args: &BreakGl
 }
 
 /// The command that changes settings of the org; none if no setting is given.
-pub fn settings(org: OrgCode, contact: Option<&str>, least: Option<bool>, approval: Option<bool>) -> Option<Command> {
+pub fn settings(
+    org: OrgCode,
+    contact: Option<&str>,
+    least: Option<bool>,
+    approval: Option<bool>,
+) -> Option<Command> {
     let said = contact.is_some() || least.is_some() || approval.is_some();
-    let set = || Command::EditSettings { org, contact: text_field(contact), least_privilege_registration: least, approval_required: approval };
+    let set = || Command::EditSettings {
+        org,
+        contact: text_field(contact),
+        least_privilege_registration: least,
+        approval_required: approval,
+    };
     said.then(set)
 }
 
 /// The command that replaces the catalogue; none for subcommands that only read.
-pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, verb: &CatalogueVerb) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) async fn commands<A: Api>(
+    context: &Context<'_, A>,
+    verb: &CatalogueVerb,
+) -> Result<Option<Vec<Command>>, CliError> {
     match verb {
         CatalogueVerb::Show => Ok(None),
         CatalogueVerb::Apply { file } => {
-            let (platform, present) = (parse(file)?, present(context, context.at_for_change()).await?);
+            let (platform, present) =
+                (parse(file)?, present(context, context.at_for_change()).await?);
             // One that was printed before others changed the catalogue would take that back.
             if (1..present.version).contains(&platform.version) {
                 let (old, new) = (platform.version, present.version);
-                return Err(CliError::Local(format!("{}: it has version {old} of the catalogue, and version {new} is in force: make your changes in what `bailiwick catalogue show` prints now, or set its `version` to {new} to replace that", file.display())));
+                return Err(CliError::Local(format!(
+                    "{}: it has version {old} of the catalogue, and version {new} is in force: make your changes in what `bailiwick catalogue show` prints now, or set its `version` to {new} to replace that",
+                    file.display()
+                )));
             }
             Ok(Some(vec![next(platform, &present)]))
         }
         CatalogueVerb::AllowHost { host, remove } => {
             let present = present(context, context.at_for_change()).await?;
             let mut hosts: BTreeSet<Arc<str>> = present.issuer_hosts.iter().cloned().collect();
-            if *remove { hosts.remove(host.as_str()) } else { hosts.insert(host.as_str().into()) };
-            Ok(Some(vec![next(Platform { issuer_hosts: hosts.into_iter().collect(), ..present.clone() }, &present)]))
+            if *remove {
+                hosts.remove(host.as_str())
+            } else {
+                hosts.insert(host.as_str().into())
+            };
+            Ok(Some(vec![next(
+                Platform { issuer_hosts: hosts.into_iter().collect(), ..present.clone() },
+                &present,
+            )]))
         }
         CatalogueVerb::ImportSets { file, layout } => {
             let present = present(context, context.at_for_change()).await?;
@@ -78,7 +106,9 @@ fn next(mut platform: Platform, present: &Platform) -> Command {
 fn parse(file: &Path) -> Result<Platform, CliError> {
     let failed = |why: String| CliError::Local(format!("{}: {why}", file.display()));
     let bytes = std::fs::read(file).map_err(|error| failed(error.to_string()))?;
-    serde_json::from_slice(&bytes).map_err(|error| failed(format!("this is no catalogue: {error}; `bailiwick catalogue show` prints one")))
+    serde_json::from_slice(&bytes).map_err(|error| {
+        failed(format!("this is no catalogue: {error}; `bailiwick catalogue show` prints one"))
+    })
 }
 
 async fn present<A: Api>(context: &Context<'_, A>, at: At) -> Result<Platform, CliError> {
@@ -89,7 +119,10 @@ async fn present<A: Api>(context: &Context<'_, A>, at: At) -> Result<Platform, C
 }
 
 /// Prints the catalogue in a form that can be applied again.
-pub(crate) async fn show<A: Api>(context: &Context<'_, A>, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn show<A: Api>(
+    context: &Context<'_, A>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let platform = json!(present(context, context.at()).await?);
     if out.json {
         out.value(&platform)?;
@@ -100,7 +133,10 @@ pub(crate) async fn show<A: Api>(context: &Context<'_, A>, out: &mut Out<'_>) ->
 }
 
 /// Shows the settings of the org. If none were made, shows the defaults.
-pub(crate) async fn show_settings<A: Api>(context: &Context<'_, A>, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn show_settings<A: Api>(
+    context: &Context<'_, A>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     match read::show(context, ObjectId::Settings(org.clone()), out).await {
         Err(CliError::Call(CallError::Api(error))) if error.code == ApiError::NOT_FOUND => {

@@ -22,7 +22,10 @@ fn entity(id: &str) -> Result<EntityId, CliError> {
 }
 
 /// The commands for scopes; none for subcommands that only read.
-pub(crate) async fn scope_commands<A: Api>(context: &Context<'_, A>, verb: &ScopeVerb) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) async fn scope_commands<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ScopeVerb,
+) -> Result<Option<Vec<Command>>, CliError> {
     Ok(Some(vec![match verb {
         ScopeVerb::Create { id, description, own } => Command::CreateScope {
             id: scope(id)?,
@@ -30,16 +33,25 @@ pub(crate) async fn scope_commands<A: Api>(context: &Context<'_, A>, verb: &Scop
             own: *own,
             org: context.org().await?,
         },
-        ScopeVerb::Remove { id } => Command::Remove { target: ObjectId::Scope(context.org().await?, scope(id)?), force: false },
+        ScopeVerb::Remove { id } => Command::Remove {
+            target: ObjectId::Scope(context.org().await?, scope(id)?),
+            force: false,
+        },
         ScopeVerb::List(_) | ScopeVerb::Show { .. } => return Ok(None),
     }]))
 }
 
 /// Shows scopes.
-pub(crate) async fn scope_reading<A: Api>(context: &Context<'_, A>, verb: &ScopeVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn scope_reading<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ScopeVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     match verb {
-        ScopeVerb::List(listing) => read::list(context, Some(org), List::Scopes, listing, out).await,
+        ScopeVerb::List(listing) => {
+            read::list(context, Some(org), List::Scopes, listing, out).await
+        }
         ScopeVerb::Show { id } | ScopeVerb::Create { id, .. } | ScopeVerb::Remove { id } => {
             read::show(context, ObjectId::Scope(org, scope(id)?), out).await
         }
@@ -47,23 +59,35 @@ pub(crate) async fn scope_reading<A: Api>(context: &Context<'_, A>, verb: &Scope
 }
 
 /// The commands for entities; none for subcommands that only read.
-pub(crate) async fn entity_commands<A: Api>(context: &Context<'_, A>, verb: &EntityVerb) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) async fn entity_commands<A: Api>(
+    context: &Context<'_, A>,
+    verb: &EntityVerb,
+) -> Result<Option<Vec<Command>>, CliError> {
     Ok(Some(vec![match verb {
         EntityVerb::Create { id, name } => Command::CreateEntity {
             name: build::value("--name", name.as_deref().unwrap_or(id))?,
             id: entity(id)?,
             org: context.org().await?,
         },
-        EntityVerb::Remove { id } => Command::Remove { target: ObjectId::Entity(context.org().await?, entity(id)?), force: false },
+        EntityVerb::Remove { id } => Command::Remove {
+            target: ObjectId::Entity(context.org().await?, entity(id)?),
+            force: false,
+        },
         EntityVerb::List(_) | EntityVerb::Show { .. } => return Ok(None),
     }]))
 }
 
 /// Shows entities.
-pub(crate) async fn entity_reading<A: Api>(context: &Context<'_, A>, verb: &EntityVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn entity_reading<A: Api>(
+    context: &Context<'_, A>,
+    verb: &EntityVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     match verb {
-        EntityVerb::List(listing) => read::list(context, Some(org), List::Entities, listing, out).await,
+        EntityVerb::List(listing) => {
+            read::list(context, Some(org), List::Entities, listing, out).await
+        }
         EntityVerb::Show { id } | EntityVerb::Create { id, .. } | EntityVerb::Remove { id } => {
             read::show(context, ObjectId::Entity(org, entity(id)?), out).await
         }
@@ -71,7 +95,10 @@ pub(crate) async fn entity_reading<A: Api>(context: &Context<'_, A>, verb: &Enti
 }
 
 /// The commands for access controls; none for subcommands that only read.
-pub(crate) async fn control_commands<A: Api>(context: &Context<'_, A>, verb: &ControlVerb) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) async fn control_commands<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ControlVerb,
+) -> Result<Option<Vec<Command>>, CliError> {
     Ok(Some(vec![match verb {
         ControlVerb::Create { name, description, audience, scopes } => Command::CreateControl {
             name: build::value("--name", name)?,
@@ -85,14 +112,27 @@ pub(crate) async fn control_commands<A: Api>(context: &Context<'_, A>, verb: &Co
         }
         ControlVerb::Remove { control, force } => {
             let org = context.org().await?;
-            Command::Remove { target: bundle::meant(context, &org, Kind::Control, control).await?, force: *force }
+            Command::Remove {
+                target: bundle::meant(context, &org, Kind::Control, control).await?,
+                force: *force,
+            }
         }
         ControlVerb::List(_) | ControlVerb::Show { .. } => return Ok(None),
     }]))
 }
 
-fn edit(org: OrgCode, control: &str, new: Option<&str>, about: Option<&str>, scopes: &ScopesEdit) -> Result<Command, CliError> {
-    let (verb, scopes) = done_with([("--scope", &scopes.set), ("--add-scope", &scopes.add), ("--drop-scope", &scopes.drop)])?;
+fn edit(
+    org: OrgCode,
+    control: &str,
+    new: Option<&str>,
+    about: Option<&str>,
+    scopes: &ScopesEdit,
+) -> Result<Command, CliError> {
+    let (verb, scopes) = done_with([
+        ("--scope", &scopes.set),
+        ("--add-scope", &scopes.add),
+        ("--drop-scope", &scopes.drop),
+    ])?;
     if new.is_none() && about.is_none() && scopes.is_empty() {
         return Err(nothing("--name, --description, --scope, --add-scope or --drop-scope"));
     }
@@ -108,11 +148,20 @@ fn edit(org: OrgCode, control: &str, new: Option<&str>, about: Option<&str>, sco
 }
 
 /// Shows access controls.
-pub(crate) async fn control_reading<A: Api>(context: &Context<'_, A>, verb: &ControlVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn control_reading<A: Api>(
+    context: &Context<'_, A>,
+    verb: &ControlVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     match verb {
-        ControlVerb::List(listing) => read::list(context, Some(org), List::Controls, listing, out).await,
-        ControlVerb::Show { control } | ControlVerb::Create { name: control, .. } | ControlVerb::Edit { control, .. } | ControlVerb::Remove { control, .. } => {
+        ControlVerb::List(listing) => {
+            read::list(context, Some(org), List::Controls, listing, out).await
+        }
+        ControlVerb::Show { control }
+        | ControlVerb::Create { name: control, .. }
+        | ControlVerb::Edit { control, .. }
+        | ControlVerb::Remove { control, .. } => {
             let id = bundle::shown(context, &org, Kind::Control, control).await?;
             read::show(context, id, out).await
         }

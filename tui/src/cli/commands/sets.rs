@@ -13,7 +13,10 @@ use crate::cli::out::Out;
 use crate::cli::{build, read};
 
 /// The commands for permission sets; none for subcommands that only read.
-pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, verb: &SetVerb) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) async fn commands<A: Api>(
+    context: &Context<'_, A>,
+    verb: &SetVerb,
+) -> Result<Option<Vec<Command>>, CliError> {
     Ok(Some(vec![match verb {
         SetVerb::Create { name, description, grants, clone_of } => Command::CreateSet {
             name: build::value("--name", name)?,
@@ -36,22 +39,33 @@ pub(crate) async fn commands<A: Api>(context: &Context<'_, A>, verb: &SetVerb) -
         }
         SetVerb::Remove { set, force } => {
             let org = context.org().await?;
-            Command::Remove { target: bundle::meant(context, &org, Kind::Set, set).await?, force: *force }
+            Command::Remove {
+                target: bundle::meant(context, &org, Kind::Set, set).await?,
+                force: *force,
+            }
         }
         SetVerb::List(_) | SetVerb::Show { .. } | SetVerb::Modules(_) => return Ok(None),
     }]))
 }
 
 /// Shows permission sets.
-pub(crate) async fn reading<A: Api>(context: &Context<'_, A>, verb: &SetVerb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+pub(crate) async fn reading<A: Api>(
+    context: &Context<'_, A>,
+    verb: &SetVerb,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let org = context.org().await?;
     match verb {
         SetVerb::List(listing) => read::list(context, Some(org), List::Sets, listing, out).await,
-        SetVerb::Modules(listing) => read::list(context, Some(org), List::Modules, listing, out).await,
+        SetVerb::Modules(listing) => {
+            read::list(context, Some(org), List::Modules, listing, out).await
+        }
         SetVerb::Show { set } => {
             let id = bundle::shown(context, &org, Kind::Set, set).await?;
             read::show(context, id, out).await
         }
-        SetVerb::Create { .. } | SetVerb::Edit { .. } | SetVerb::Remove { .. } => Err(CliError::Usage("nothing to read".to_owned())),
+        SetVerb::Create { .. } | SetVerb::Edit { .. } | SetVerb::Remove { .. } => {
+            Err(CliError::Usage("nothing to read".to_owned()))
+        }
     }
 }

@@ -19,11 +19,13 @@ pub(super) async fn not_inherited<A: Api>(
     rows: &[AllocationImport],
     lines: &[u64],
 ) -> Result<Vec<Fault>, CliError> {
-    let mut named: BTreeMap<&str, bool> = rows.iter().filter_map(|row| Some((&*row.inherited.as_ref()?.0, false))).collect();
+    let mut named: BTreeMap<&str, bool> =
+        rows.iter().filter_map(|row| Some((&*row.inherited.as_ref()?.0, false))).collect();
     if named.is_empty() {
         return Ok(Vec::new());
     }
-    let default = match context.get_at(ObjectId::Org(org.clone()), context.at_for_change()).await?.0 {
+    let default = match context.get_at(ObjectId::Org(org.clone()), context.at_for_change()).await?.0
+    {
         Item::Org { org, .. } => org.default_group.clone(),
         _other => None,
     };
@@ -38,7 +40,10 @@ pub(super) async fn not_inherited<A: Api>(
     let default = default.map_or("nothing".to_owned(), |id| format!("`{id}`"));
     let fault = |(row, line): (&AllocationImport, &u64)| {
         let group = row.inherited.as_ref().filter(|group| named.get(&*group.0) == Some(&false))?;
-        let remedy = format!("write `explicit` under `via` to give it `{}`, or leave the group blank", group.0);
+        let remedy = format!(
+            "write `explicit` under `via` to give it `{}`, or leave the group blank",
+            group.0
+        );
         let cause = format!("the store inherits the default, which is {default}: {remedy}");
         Some(Fault::new(*line, "access_group", cause))
     };

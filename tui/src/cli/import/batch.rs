@@ -10,8 +10,8 @@ use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_rpc::api::encode_command;
 use sha2::{Digest, Sha256};
 
-use super::parse::Rows;
 use super::known_users;
+use super::parse::Rows;
 
 /// Maximum size of an encoded batch, in bytes: an entry of the log has 1 MiB, and the command has an envelope around it.
 pub const BATCH_BYTES_MAX: usize = 1024 * 1024 - 16 * 1024;
@@ -33,7 +33,10 @@ pub fn request_id(job: RequestId, batch: usize, attempt: u8) -> RequestId {
 /// the same id for something else, the cluster would report the outcome of the first and do nothing. A retry can come to another command
 /// too, since a part is applied already or somebody has changed something.
 pub fn id_of(base: RequestId, asked: &[u8]) -> RequestId {
-    let low = Sha256::digest(asked).iter().take(4).fold(0, |number, byte| number << 8 | u128::from(*byte));
+    let low = Sha256::digest(asked)
+        .iter()
+        .take(4)
+        .fold(0, |number, byte| number << 8 | u128::from(*byte));
     RequestId((base.0 >> 32 << 32) | low)
 }
 
@@ -57,13 +60,22 @@ pub fn batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, String> {
     }
     if let Rows::Users(users) = rows {
         // Users join their groups after they are created. These batches have no rows of their own.
-        batches.extend(known_users::joins(users, org).into_iter().map(|command| Batch { command, rows: start..start }));
+        batches.extend(
+            known_users::joins(users, org)
+                .into_iter()
+                .map(|command| Batch { command, rows: start..start }),
+        );
     }
     Ok(batches)
 }
 
 /// Splits a range in halves until each command is small enough.
-fn fit(rows: &Rows, org: &OrgCode, range: Range<usize>, batches: &mut Vec<Batch>) -> Result<(), String> {
+fn fit(
+    rows: &Rows,
+    org: &OrgCode,
+    range: Range<usize>,
+    batches: &mut Vec<Batch>,
+) -> Result<(), String> {
     let command = rows.command(org, range.clone());
     let bytes = encode_command(&command).map_err(|error| error.message)?.len();
     if bytes <= BATCH_BYTES_MAX {
@@ -91,7 +103,10 @@ impl Rows {
             Self::Concepts(rows) => Command::PutConcepts { org, mode, rows: some(rows, range) },
             Self::Stores(rows) => Command::PutStores { org, mode, rows: some(rows, range) },
             Self::Tills(rows) => Command::PutTills { org, mode, rows: some(rows, range) },
-            Self::Allocations(rows) => Command::PutAllocations { org, rows: some(rows, range).into_iter().map(|store| store.row).collect() },
+            Self::Allocations(rows) => Command::PutAllocations {
+                org,
+                rows: some(rows, range).into_iter().map(|store| store.row).collect(),
+            },
             Self::Users(rows) => {
                 let rows = some(rows, range).into_iter().map(|user| user.row).collect();
                 Command::PutUsers { org, mode, rows }
@@ -103,8 +118,14 @@ impl Rows {
     pub fn parent(&self, row: usize) -> Option<&str> {
         match self {
             Self::Zones(rows) => rows.get(row).and_then(|r| r.parent.value()).map(|p| p.as_str()),
-            Self::Concepts(rows) => rows.get(row).and_then(|r| r.parent.value()).map(|p| p.as_str()),
-            Self::Endpoints(_) | Self::Stores(_) | Self::Tills(_) | Self::Allocations(_) | Self::Users(_) => None,
+            Self::Concepts(rows) => {
+                rows.get(row).and_then(|r| r.parent.value()).map(|p| p.as_str())
+            }
+            Self::Endpoints(_)
+            | Self::Stores(_)
+            | Self::Tills(_)
+            | Self::Allocations(_)
+            | Self::Users(_) => None,
         }
     }
 }
@@ -115,7 +136,11 @@ pub fn parents_first(rows: &mut Rows, lines: &mut [u64]) {
     match rows {
         Rows::Zones(rows) => order(rows, lines, |r| r.code.to_string(), |r| field(&r.parent)),
         Rows::Concepts(rows) => order(rows, lines, |r| r.code.to_string(), |r| field(&r.parent)),
-        Rows::Endpoints(_) | Rows::Stores(_) | Rows::Tills(_) | Rows::Allocations(_) | Rows::Users(_) => {}
+        Rows::Endpoints(_)
+        | Rows::Stores(_)
+        | Rows::Tills(_)
+        | Rows::Allocations(_)
+        | Rows::Users(_) => {}
     }
 }
 
@@ -123,8 +148,14 @@ fn field<T: ToString>(field: &Field<T>) -> Option<String> {
     field.value().map(ToString::to_string)
 }
 
-fn order<R: Clone>(rows: &mut [R], lines: &mut [u64], key: fn(&R) -> String, parent: fn(&R) -> Option<String>) {
-    let place: HashMap<String, usize> = rows.iter().enumerate().map(|(at, row)| (key(row), at)).collect();
+fn order<R: Clone>(
+    rows: &mut [R],
+    lines: &mut [u64],
+    key: fn(&R) -> String,
+    parent: fn(&R) -> Option<String>,
+) {
+    let place: HashMap<String, usize> =
+        rows.iter().enumerate().map(|(at, row)| (key(row), at)).collect();
     let (mut done, mut sequence) = (HashSet::new(), Vec::with_capacity(rows.len()));
     for start in 0..rows.len() {
         // Go up to the first place that is already sorted. A cycle ends where it closes; the cluster refuses it.
@@ -137,7 +168,9 @@ fn order<R: Clone>(rows: &mut [R], lines: &mut [u64], key: fn(&R) -> String, par
     }
     let old: Vec<(R, u64)> = rows.iter().cloned().zip(lines.iter().copied()).collect();
     for (to, from) in sequence.into_iter().enumerate() {
-        if let (Some((row, line)), Some(slot), Some(number)) = (old.get(from), rows.get_mut(to), lines.get_mut(to)) {
+        if let (Some((row, line)), Some(slot), Some(number)) =
+            (old.get(from), rows.get_mut(to), lines.get_mut(to))
+        {
             *slot = row.clone();
             *number = *line;
         }
@@ -164,7 +197,8 @@ mod tests {
     fn batches_are_bounded_by_rows_and_by_bytes() {
         let short: String = (0..4_640).map(|n| format!("s{n},Store {n}\n")).collect();
         let (short, _) = rows(ImportKind::Stores, &format!("code,name\n{short}"));
-        let sizes: Vec<usize> = batches(&short, &org()).expect("fits").iter().map(|b| b.rows.len()).collect();
+        let sizes: Vec<usize> =
+            batches(&short, &org()).expect("fits").iter().map(|b| b.rows.len()).collect();
         assert_eq!(sizes, [2_000, 2_000, 640]);
 
         let ids = vec!["x".repeat(100); 10].join(";");
@@ -173,7 +207,9 @@ mod tests {
         let parts = batches(&long, &org()).expect("fits");
         assert!(parts.len() > 1);
         for part in &parts {
-            assert!(encode_command(&part.command).is_ok_and(|bytes| bytes.len() <= BATCH_BYTES_MAX));
+            assert!(
+                encode_command(&part.command).is_ok_and(|bytes| bytes.len() <= BATCH_BYTES_MAX)
+            );
         }
         assert_eq!(parts.iter().map(|b| b.rows.len()).sum::<usize>(), 2_000);
     }
@@ -181,7 +217,8 @@ mod tests {
     #[test]
     fn a_batch_has_the_jobs_id_with_its_number_in_the_low_bits() {
         let job: RequestId = "01JD3ZK5V8ABCDEFGHJKMNPQRS".parse().expect("a ULID");
-        let (first, second, again) = (request_id(job, 1, 0), request_id(job, 2, 0), request_id(job, 2, 1));
+        let (first, second, again) =
+            (request_id(job, 1, 0), request_id(job, 2, 0), request_id(job, 2, 1));
         assert_eq!((first.0 & 0xffff_ffff, second.0 & 0xffff_ffff), (1, 2));
         assert_eq!((first.0 >> 32, first.made_at()), (job.0 >> 32, job.made_at()));
         assert!(again != second && again.0 & 0xff_ffff == 2);
@@ -189,7 +226,8 @@ mod tests {
 
     #[test]
     fn ag_37_a_place_comes_after_the_one_above_it() {
-        let (mut zones, mut lines) = rows(ImportKind::Zones, "code,name,parent\na1,A1,a\nb,B,\na11,A11,a1\na,A,\n");
+        let (mut zones, mut lines) =
+            rows(ImportKind::Zones, "code,name,parent\na1,A1,a\nb,B,\na11,A11,a1\na,A,\n");
         parents_first(&mut zones, &mut lines);
         assert_eq!(lines, [5, 2, 3, 4]);
         // A cycle is left for the cluster to refuse.

@@ -17,14 +17,20 @@ const DIGITS: usize = 7;
 pub fn parse(text: &str, limit: i64) -> Result<i32, String> {
     let text = &*spelt_out(text);
     let what = if limit == LATITUDE { "latitude" } else { "longitude" };
-    let wrong = || format!("`{}` is no {what}: a decimal between -{limit} and {limit} degrees", shown(text));
+    let wrong = || {
+        format!("`{}` is no {what}: a decimal between -{limit} and {limit} degrees", shown(text))
+    };
     let (sign, digits) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
         None => (1, text.strip_prefix('+').unwrap_or(text)),
     };
     let (whole, fraction) = digits.split_once(['.', ',']).unwrap_or((digits, ""));
     let numeric = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
-    if !numeric(whole) || !numeric(fraction) || (whole.is_empty() && fraction.is_empty()) || whole.len() > 6 {
+    if !numeric(whole)
+        || !numeric(fraction)
+        || (whole.is_empty() && fraction.is_empty())
+        || whole.len() > 6
+    {
         return Err(wrong());
     }
     let whole: i64 = if whole.is_empty() { 0 } else { whole.parse().map_err(|_| wrong())? };
@@ -48,16 +54,22 @@ fn spelt_out(text: &str) -> Cow<'_, str> {
     if let Some(rest) = text.strip_prefix('−') {
         return Cow::Owned(format!("-{}", spelt_out(rest)));
     }
-    let Some((number, power)) = text.split_once('E').and_then(|(number, power)| Some((number, power.parse::<i8>().ok()?))) else {
+    let Some((number, power)) =
+        text.split_once('E').and_then(|(number, power)| Some((number, power.parse::<i8>().ok()?)))
+    else {
         return Cow::Borrowed(text);
     };
     let (sign, number) = number.strip_prefix('-').map_or(("", number), |number| ("-", number));
     let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
     // A spreadsheet writes one digit before the point. Other forms are left as they are, and refused later.
     match usize::from(power.unsigned_abs()) {
-        _other if whole.len() != 1 || !fraction.bytes().all(|b| b.is_ascii_digit()) => Cow::Borrowed(text),
+        _other if whole.len() != 1 || !fraction.bytes().all(|b| b.is_ascii_digit()) => {
+            Cow::Borrowed(text)
+        }
         0 => Cow::Owned(format!("{sign}{whole}.{fraction}")),
-        zeros if power < 0 => Cow::Owned(format!("{sign}0.{}{whole}{fraction}", "0".repeat(zeros - 1))),
+        zeros if power < 0 => {
+            Cow::Owned(format!("{sign}0.{}{whole}{fraction}", "0".repeat(zeros - 1)))
+        }
         places => {
             let (more, rest) = fraction.split_at(places.min(fraction.len()));
             Cow::Owned(format!("{sign}{whole}{more}{}.{rest}", "0".repeat(places - more.len())))
@@ -76,10 +88,30 @@ mod tests {
         assert_eq!(parse("145.01114104467587", LONGITUDE), Ok(1_450_111_410));
         assert_eq!(parse("-.5", LATITUDE), Ok(-5_000_000));
         assert_eq!(parse("90", LATITUDE), Ok(900_000_000));
-        assert_eq!((parse("-54,4345", LATITUDE), parse("−54.4", LATITUDE)), (Ok(-544_345_000), Ok(-544_000_000)));
-        let short = ["-1.23E-05", "1.5E+02", "1,5E+00", "-1.23456E+01"].map(|text| parse(text, LONGITUDE));
+        assert_eq!(
+            (parse("-54,4345", LATITUDE), parse("−54.4", LATITUDE)),
+            (Ok(-544_345_000), Ok(-544_000_000))
+        );
+        let short =
+            ["-1.23E-05", "1.5E+02", "1,5E+00", "-1.23456E+01"].map(|text| parse(text, LONGITUDE));
         assert_eq!(short, [-123, 1_500_000_000, 15_000_000, -123_456_000].map(Ok));
-        for wrong in ["", "-", ".", "505.925", "90.00000005", "1e1", "NaN", "1,234,5", "12E-1", "1.5E+02", "1E", "1.-5E+01", "--1", "5 N", "99999999999"] {
+        for wrong in [
+            "",
+            "-",
+            ".",
+            "505.925",
+            "90.00000005",
+            "1e1",
+            "NaN",
+            "1,234,5",
+            "12E-1",
+            "1.5E+02",
+            "1E",
+            "1.-5E+01",
+            "--1",
+            "5 N",
+            "99999999999",
+        ] {
             assert!(parse(wrong, LATITUDE).is_err(), "{wrong}");
         }
     }

@@ -10,8 +10,8 @@ use bailiwick_rpc::api::encode_command;
 use serde_json::{Value, json};
 
 use super::batch;
-use super::parse::{Parsed, Rows, sort};
 use super::known_users;
+use super::parse::{Parsed, Rows, sort};
 use super::table::Fault;
 use crate::api::Api;
 use crate::cli::args::ImportKind;
@@ -39,7 +39,9 @@ pub(super) async fn all<A: Api>(
     match of_cluster(context, org, parsed, newest).await {
         Ok(more) => faults.extend(more),
         Err(trouble) if faults.is_empty() => return Err(trouble),
-        Err(trouble) => out.note(&format!("the cluster could not be asked about the other rows: {trouble}"))?,
+        Err(trouble) => {
+            out.note(&format!("the cluster could not be asked about the other rows: {trouble}"))?
+        }
     }
     sort(&mut faults, kind);
     Ok(faults)
@@ -67,16 +69,25 @@ async fn of_cluster<A: Api>(
         let ask = async || Ok(context.api.faults(&question.command).await?);
         let (_, found) = no_older(newest, ask, |(revision, _)| *revision).await?;
         for fault in found {
-            let row = usize::try_from(fault.row).unwrap_or(usize::MAX).saturating_add(question.rows.start);
+            let row = usize::try_from(fault.row)
+                .unwrap_or(usize::MAX)
+                .saturating_add(question.rows.start);
             // The parent may be another row of this file, which is faulty itself or was sent in another request.
-            let in_file = parsed.rows.parent(row).is_some_and(|parent| parsed.keys.contains(parent));
+            let in_file =
+                parsed.rows.parent(row).is_some_and(|parent| parsed.keys.contains(parent));
             if !(fault.column == "parent" && in_file && fault.cause.contains("there is no")) {
                 let line = parsed.lines.get(row).copied().unwrap_or(0);
                 let column = match parsed.rows {
                     Rows::Users(_) => known_users::column(&fault.column).to_owned(),
-                    Rows::Endpoints(_) | Rows::Zones(_) | Rows::Concepts(_) | Rows::Stores(_) | Rows::Tills(_) | Rows::Allocations(_) => fault.column,
+                    Rows::Endpoints(_)
+                    | Rows::Zones(_)
+                    | Rows::Concepts(_)
+                    | Rows::Stores(_)
+                    | Rows::Tills(_)
+                    | Rows::Allocations(_) => fault.column,
                 };
-                let was_removed = column == "email" && fault.code == RejectionCode::IdRetired.as_str();
+                let was_removed =
+                    column == "email" && fault.code == RejectionCode::IdRetired.as_str();
                 let again = if was_removed { ": with a blank `id`, a new one is made" } else { "" };
                 faults.push(Fault::new(line, column, fault.cause + again));
             }
@@ -86,11 +97,20 @@ async fn of_cluster<A: Api>(
 }
 
 /// Writes the faults to the file of `--errors`, in place of those of an earlier import. Without faults, the file is empty.
-pub(super) fn write(faults: &[Fault], file: &Path, errors: &Path, json: bool) -> Result<(), CliError> {
+pub(super) fn write(
+    faults: &[Fault],
+    file: &Path,
+    errors: &Path,
+    json: bool,
+) -> Result<(), CliError> {
     let name = file.display().to_string();
     let mut to = NewFile::create(errors)?;
     for fault in faults {
-        let line = if json { safe_json(&fault_json(&name, fault)) } else { safe(&format!("{name}:{fault}")) };
+        let line = if json {
+            safe_json(&fault_json(&name, fault))
+        } else {
+            safe(&format!("{name}:{fault}"))
+        };
         to.write(format!("{line}\n").as_bytes())?;
     }
     to.finish()

@@ -58,7 +58,12 @@ impl Job {
     pub fn resume(&self) -> String {
         let propose = self.proposing.then_some("propose");
         let words = self.flags.iter().map(String::as_str).chain(propose);
-        format!("bailiwick {}import {} --resume {}", words.map(|word| format!("{word} ")).collect::<String>(), self.kind, self.job)
+        format!(
+            "bailiwick {}import {} --resume {}",
+            words.map(|word| format!("{word} ")).collect::<String>(),
+            self.kind,
+            self.job
+        )
     }
 
     /// The path of a job's file.
@@ -69,7 +74,9 @@ impl Job {
     /// All jobs that were begun, the latest first. Files that aren't jobs are ignored.
     pub fn all(folder: &Path) -> Vec<Self> {
         let files = fs::read_dir(folder).into_iter().flatten().flatten();
-        let read = |entry: fs::DirEntry| serde_json::from_str(&fs::read_to_string(entry.path()).ok()?).ok();
+        let read = |entry: fs::DirEntry| {
+            serde_json::from_str(&fs::read_to_string(entry.path()).ok()?).ok()
+        };
         let mut jobs: Vec<Self> = files.filter_map(read).collect();
         jobs.sort_by_key(|job| std::cmp::Reverse(job.job));
         jobs
@@ -79,15 +86,20 @@ impl Job {
     pub fn load(folder: &Path, job: RequestId) -> Result<Self, CliError> {
         let path = Self::path(folder, job);
         let text = fs::read_to_string(&path).map_err(|error| {
-            CliError::Local(format!("{}: {error}: resume on the machine and as the user that began the import", path.display()))
+            CliError::Local(format!(
+                "{}: {error}: resume on the machine and as the user that began the import",
+                path.display()
+            ))
         })?;
-        serde_json::from_str(&text).map_err(|error| CliError::Local(format!("{}: {error}", path.display())))
+        serde_json::from_str(&text)
+            .map_err(|error| CliError::Local(format!("{}: {error}", path.display())))
     }
 
     /// Writes the file, readable by its owner only. It is replaced as a whole or not at all.
     pub fn save(&self, folder: &Path) -> Result<(), CliError> {
         let path = Self::path(folder, self.job);
-        let failed = |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
+        let failed =
+            |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
         fs::create_dir_all(folder).map_err(failed)?;
         let text = serde_json::to_vec_pretty(self).map_err(|error| failed(error.into()))?;
         let mut file = NewFile::with_mode(&path, 0o600)?;
@@ -106,7 +118,11 @@ pub fn folder() -> Result<PathBuf, CliError> {
 /// The folder of job files: `$XDG_STATE_HOME/bailiwick/jobs`, or below `~/.local/state`.
 #[cfg(not(test))]
 pub fn folder() -> Result<PathBuf, CliError> {
-    state_file(&environment, "jobs").ok_or_else(|| CliError::Local("neither XDG_STATE_HOME nor HOME is set: a job file needs a place".to_owned()))
+    state_file(&environment, "jobs").ok_or_else(|| {
+        CliError::Local(
+            "neither XDG_STATE_HOME nor HOME is set: a job file needs a place".to_owned(),
+        )
+    })
 }
 
 #[cfg(test)]
@@ -135,7 +151,10 @@ mod tests {
         };
         job.save(&folder).expect("written");
         assert_eq!(Job::load(&folder, job.job).ok(), Some(job.clone()));
-        assert_eq!(job.resume(), format!("bailiwick --profile north propose import stores --resume {}", job.job));
+        assert_eq!(
+            job.resume(),
+            format!("bailiwick --profile north propose import stores --resume {}", job.job)
+        );
         assert!(Job::load(&folder, RequestId(1)).is_err());
         fs::remove_dir_all(&folder).expect("removed");
     }

@@ -6,9 +6,9 @@ pub mod batch;
 pub mod degrees;
 mod faults;
 mod job;
+mod known_users;
 mod notes;
 pub mod parse;
-mod known_users;
 mod progress;
 mod rows;
 mod send;
@@ -28,9 +28,9 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 
 pub use self::job::{Job, folder as jobs_folder};
-pub use self::table::Column;
 use self::parse::{Parsed, parse};
 pub use self::rows::{EXTERNAL_IDS, PERMISSIONS, users::GROUPS};
+pub use self::table::Column;
 use self::table::{Fault, Record, Table};
 use super::args::{Import, ImportKind, Layout, parse_encoding};
 use super::context::Context;
@@ -63,34 +63,62 @@ struct Source {
 }
 
 /// Imports a file, shows what an import would do, or resumes one.
-pub(crate) async fn import<A: Api>(context: &Context<'_, A>, args: &Import, dry_run: bool, out: &mut Out<'_>) -> Result<(Exit, Tried), CliError> {
+pub(crate) async fn import<A: Api>(
+    context: &Context<'_, A>,
+    args: &Import,
+    dry_run: bool,
+    out: &mut Out<'_>,
+) -> Result<(Exit, Tried), CliError> {
     let mut tried = Tried { takes_access: true, ..Tried::default() };
     let exit = import_or_try(context, args, dry_run, &mut tried, out).await?;
     Ok((exit, tried))
 }
 
-async fn import_or_try<A: Api>(context: &Context<'_, A>, args: &Import, dry_run: bool, tried: &mut Tried, out: &mut Out<'_>) -> Result<Exit, CliError> {
+async fn import_or_try<A: Api>(
+    context: &Context<'_, A>,
+    args: &Import,
+    dry_run: bool,
+    tried: &mut Tried,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     let dry_run = dry_run || args.dry_run;
     match args.resume {
-        Some(_) if dry_run => return Err(CliError::Usage("--resume: what is left of an import can't be previewed: import the file anew for that".to_owned())),
+        Some(_) if dry_run => return Err(CliError::Usage(
+            "--resume: what is left of an import can't be previewed: import the file anew for that"
+                .to_owned(),
+        )),
         Some(id) => return resume(context, args, id, out).await,
         None if context.common.request_id.is_some() => {
-            return Err(CliError::Usage("--request-id: an import has ids of its own, and goes on by --resume".to_owned()));
+            return Err(CliError::Usage(
+                "--request-id: an import has ids of its own, and goes on by --resume".to_owned(),
+            ));
         }
         None => {}
     }
     if !dry_run {
         context.writable()?;
     }
-    let path = args.file.as_deref().ok_or_else(|| CliError::Usage("no file is named".to_owned()))?;
+    let path =
+        args.file.as_deref().ok_or_else(|| CliError::Usage("no file is named".to_owned()))?;
     maps_fit(parse::columns(args.kind), &word(args.kind), &args.layout)?;
-    let source = Source { kind: args.kind, path: path.to_owned(), bytes: bytes(path)?, layout: args.layout.clone() };
+    let source = Source {
+        kind: args.kind,
+        path: path.to_owned(),
+        bytes: bytes(path)?,
+        layout: args.layout.clone(),
+    };
     if args.errors.as_ref().is_some_and(|errors| are_same(errors, path)) {
-        return Err(CliError::Usage("--errors: this is the list itself, and would be overwritten: name another file".to_owned()));
+        return Err(CliError::Usage(
+            "--errors: this is the list itself, and would be overwritten: name another file"
+                .to_owned(),
+        ));
     }
     tried.sha256 = digest(&source.bytes);
     if args.sha256.as_ref().is_some_and(|sha256| *sha256 != tried.sha256) {
-        return Err(CliError::Local(format!("{}: the file has changed since it was tried: try it again", path.display())));
+        return Err(CliError::Local(format!(
+            "{}: the file has changed since it was tried: try it again",
+            path.display()
+        )));
     }
     let org = context.org().await?;
     let mut parsed = parse(source.kind, &source.bytes, &source.layout);
@@ -106,7 +134,9 @@ async fn import_or_try<A: Api>(context: &Context<'_, A>, args: &Import, dry_run:
         let exit = faults::report(&faults, &source.path, out)?;
         // What a column is called is the cause of many a missing value.
         if let Some(unread) = parsed.notes.unread_columns().filter(|_| !out.json) {
-            out.note(&format!("{unread}; `--map OURS=THEIRS` reads one, as `import --help` names ours"))?;
+            out.note(&format!(
+                "{unread}; `--map OURS=THEIRS` reads one, as `import --help` names ours"
+            ))?;
         }
         return Ok(exit);
     }
@@ -127,13 +157,15 @@ async fn import_or_try<A: Api>(context: &Context<'_, A>, args: &Import, dry_run:
     // Each row is right by itself, but all together may still break a rule, such as AG-26.
     let preview = whole(context, &commands, newest).await?;
     match &preview {
-        Some(preview) => match &preview.rejected {
-            Some((_, body)) => return write::refused(body, out),
-            None if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) => {
-                return Err(CliError::Local("the change or its impact is no longer what the trial has shown: try it again".to_owned()));
+        Some(preview) => {
+            match &preview.rejected {
+                Some((_, body)) => return write::refused(body, out),
+                None if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) => {
+                    return Err(CliError::Local("the change or its impact is no longer what the trial has shown: try it again".to_owned()));
+                }
+                None => confirm::shown(context, &commands, preview, true, out).await?,
             }
-            None => confirm::shown(context, &commands, preview, true, out).await?,
-        },
+        }
         None => {
             out.note(write::TOO_LARGE)?;
             confirm::ask(context, &commands, "whoever loses access by it isn't known", out).await?;
@@ -161,21 +193,37 @@ async fn import_or_try<A: Api>(context: &Context<'_, A>, args: &Import, dry_run:
 }
 
 /// Resumes an import that was interrupted, with the same file, the same batches and the same ids.
-async fn resume<A: Api>(context: &Context<'_, A>, args: &Import, id: RequestId, out: &mut Out<'_>) -> Result<Exit, CliError> {
+async fn resume<A: Api>(
+    context: &Context<'_, A>,
+    args: &Import,
+    id: RequestId,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     context.writable()?;
     let job = Job::load(&send::jobs(context)?, id)?;
     if job.kind != word(args.kind) {
-        return Err(CliError::Usage(format!("job {id} imports {}, not {}", job.kind, word(args.kind))));
+        return Err(CliError::Usage(format!(
+            "job {id} imports {}, not {}",
+            job.kind,
+            word(args.kind)
+        )));
     }
     let who = context.api.whoami().await?;
     if let Some(cluster) = job.cluster.as_ref().filter(|cluster| **cluster != who.cluster) {
-        return Err(CliError::Usage(format!("job {id} was begun on another cluster, `{cluster}`: choose that one by `--profile` or `--nodes`")));
+        return Err(CliError::Usage(format!(
+            "job {id} was begun on another cluster, `{cluster}`: choose that one by `--profile` or `--nodes`"
+        )));
     }
     if job.proposing != context.proposing.is_some() {
-        return Err(CliError::Usage(format!("job {id} was begun otherwise: `{}` goes on with it", job.resume())));
+        return Err(CliError::Usage(format!(
+            "job {id} was begun otherwise: `{}` goes on with it",
+            job.resume()
+        )));
     }
     if who.now.is_some_and(|now| now.0.saturating_sub(id.made_at().0) >= REQUEST_KEPT_MS) {
-        return Err(CliError::Local(format!("job {id} began more than a day ago, too long to go on: import the file anew; rows that are equal change nothing")));
+        return Err(CliError::Local(format!(
+            "job {id} began more than a day ago, too long to go on: import the file anew; rows that are equal change nothing"
+        )));
     }
     let path = args.file.as_deref().unwrap_or(&job.file);
     let bytes = bytes(path)?;
@@ -186,9 +234,19 @@ async fn resume<A: Api>(context: &Context<'_, A>, args: &Import, id: RequestId, 
         )));
     }
     let layout = Layout {
-        maps: job.maps.iter().map(|text| parse_map(text)).collect::<Result<_, _>>().map_err(CliError::Local)?,
+        maps: job
+            .maps
+            .iter()
+            .map(|text| parse_map(text))
+            .collect::<Result<_, _>>()
+            .map_err(CliError::Local)?,
         delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),
-        encoding: job.encoding.as_deref().map(parse_encoding).transpose().map_err(CliError::Local)?,
+        encoding: job
+            .encoding
+            .as_deref()
+            .map(parse_encoding)
+            .transpose()
+            .map_err(CliError::Local)?,
     };
     let mut parsed = parse(args.kind, &bytes, &layout);
     batch::parents_first(&mut parsed.rows, &mut parsed.lines);
@@ -196,7 +254,9 @@ async fn resume<A: Api>(context: &Context<'_, A>, args: &Import, id: RequestId, 
     let batches = batch::batches(&parsed.rows, &job.org).map_err(CliError::Local)?;
     if batches.len() != job.batches || !parsed.faults.is_empty() {
         let why = "the file comes to other batches now: some have joined their groups already, or this program is another version";
-        return Err(CliError::Local(format!("job {id}: {why}; import the file anew, since rows that are equal change nothing")));
+        return Err(CliError::Local(format!(
+            "job {id}: {why}; import the file anew, since rows that are equal change nothing"
+        )));
     }
     send::all(context, job, &batches, &parsed, None, out).await
 }
@@ -227,7 +287,11 @@ async fn preview<A: Api>(
     tried.takes_access = whole.as_ref().is_none_or(|reply| reply.impact.takes_access());
     tried.digest = whole.as_ref().map(|reply| reply.digest.clone());
     match whole {
-        Some(reply) => write::report_preview(&reply, out, json!({"batches": commands.len(), "notes": parsed.notes.json()})),
+        Some(reply) => write::report_preview(
+            &reply,
+            out,
+            json!({"batches": commands.len(), "notes": parsed.notes.json()}),
+        ),
         None => {
             let text = format!("no faults in {} {what}; {}", parsed.notes.keys, write::TOO_LARGE);
             if out.json {
@@ -270,15 +334,27 @@ pub fn table(kind: ImportKind, path: &Path, layout: &Layout) -> Result<Table, Cl
 }
 
 /// Like `table`, with other columns. `what` is the word for such files in messages.
-pub fn table_of(path: &Path, columns: &'static [Column], what: &str, layout: &Layout) -> Result<Table, CliError> {
+pub fn table_of(
+    path: &Path,
+    columns: &'static [Column],
+    what: &str,
+    layout: &Layout,
+) -> Result<Table, CliError> {
     maps_fit(columns, what, layout)?;
     let told = |faults: &[Fault]| {
-        let told: Vec<String> = faults.iter().map(|fault| format!("{}:{fault}", path.display())).collect();
+        let told: Vec<String> =
+            faults.iter().map(|fault| format!("{}:{fault}", path.display())).collect();
         CliError::Local(told.join("; "))
     };
     let table = table::read(&bytes(path)?, columns, layout).map_err(|faults| told(&faults))?;
-    let fault = |record: &Record, (place, why): &(usize, String)| Fault::new(record.line, table.word(*place), why.as_str());
-    let faults: Vec<Fault> = table.records.iter().flat_map(|record| record.spoilt.iter().map(|cell| fault(record, cell))).collect();
+    let fault = |record: &Record, (place, why): &(usize, String)| {
+        Fault::new(record.line, table.word(*place), why.as_str())
+    };
+    let faults: Vec<Fault> = table
+        .records
+        .iter()
+        .flat_map(|record| record.spoilt.iter().map(|cell| fault(record, cell)))
+        .collect();
     if faults.is_empty() { Ok(table) } else { Err(told(&faults)) }
 }
 
@@ -287,7 +363,12 @@ fn maps_fit(columns: &[Column], what: &str, layout: &Layout) -> Result<(), CliEr
     for (at, map) in layout.maps.iter().enumerate() {
         if !columns.iter().any(|column| column.name.eq_ignore_ascii_case(&map.ours)) {
             let known: Vec<&str> = columns.iter().map(|column| column.name).collect();
-            return Err(CliError::Usage(format!("--map {}={}: {what} have {}", map.ours, map.theirs, known.join(", "))));
+            return Err(CliError::Usage(format!(
+                "--map {}={}: {what} have {}",
+                map.ours,
+                map.theirs,
+                known.join(", ")
+            )));
         }
         if layout.maps.iter().take(at).any(|other| other.ours == map.ours) {
             return Err(CliError::Usage(format!("--map {}=…: given twice", map.ours)));

@@ -44,7 +44,8 @@ impl Notes {
 
     /// Remembers the name of a resource, together with names that differ from it only by case or by a plural s.
     pub fn resource(&mut self, resource: &ResourceId) {
-        let folded = resource.as_str().to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+        let folded =
+            resource.as_str().to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
         let stem = folded.strip_suffix('s').unwrap_or(&folded).to_owned();
         self.resources.entry(stem).or_default().insert(resource.to_string());
     }
@@ -61,9 +62,17 @@ impl Notes {
 
     /// The notes for people: a line for the rows, and one for each other note.
     pub fn lines(&self, what: &str) -> Vec<String> {
-        let mut first = format!("{}: {}", counted(self.rows, "row"), counted(self.keys, what.trim_end_matches('s')));
+        let mut first = format!(
+            "{}: {}",
+            counted(self.rows, "row"),
+            counted(self.keys, what.trim_end_matches('s'))
+        );
         if self.repeats > 0 {
-            first.push_str(&format!(", {} ({} of them exact)", counted(self.repeats, "repeat"), self.repeats_exact));
+            first.push_str(&format!(
+                ", {} ({} of them exact)",
+                counted(self.repeats, "repeat"),
+                self.repeats_exact
+            ));
         }
         let mut lines = vec![first];
         if self.above > 0 {
@@ -73,10 +82,15 @@ impl Notes {
         if self.nulls > 0 {
             lines.push(format!("  {} × NULL: read as blank", self.nulls));
         }
-        lines.extend(self.templates.iter().map(|(note, count)| format!("  {count} × {}", note.text())));
+        lines.extend(
+            self.templates.iter().map(|(note, count)| format!("  {count} × {}", note.text())),
+        );
         if self.unmapped > 0 {
             let unless = "unless it is open or has scopes or permissions already";
-            lines.push(format!("  {} × no resource: such an endpoint is denied to everybody, {unless}", self.unmapped));
+            lines.push(format!(
+                "  {} × no resource: such an endpoint is denied to everybody, {unless}",
+                self.unmapped
+            ));
         }
         if self.resource_kept > 0 {
             lines.push(format!("  {} × no resource in the file: a new endpoint is denied to everybody, others keep theirs", self.resource_kept));
@@ -84,7 +98,10 @@ impl Notes {
         let similar = self.similar();
         for names in similar.iter().take(SIMILAR_SHOWN_MAX) {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
-            lines.push(format!("  resource names that differ by case or number only: {}", names.join(" · ")));
+            lines.push(format!(
+                "  resource names that differ by case or number only: {}",
+                names.join(" · ")
+            ));
         }
         if similar.len() > SIMILAR_SHOWN_MAX {
             lines.push(format!("  and {} more such names", similar.len() - SIMILAR_SHOWN_MAX));
@@ -94,7 +111,8 @@ impl Notes {
 
     /// The notes for `--json`.
     pub fn json(&self) -> Value {
-        let templates: BTreeMap<&str, u64> = self.templates.iter().map(|(note, count)| (word(*note), *count)).collect();
+        let templates: BTreeMap<&str, u64> =
+            self.templates.iter().map(|(note, count)| (word(*note), *count)).collect();
         json!({
             "rows": self.rows, "keys": self.keys, "repeats": self.repeats, "repeats_exact": self.repeats_exact,
             "unmapped": self.unmapped, "resource_kept": self.resource_kept, "templates": templates, "similar_resources": self.similar(),

@@ -86,7 +86,9 @@ pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> Parsed {
 
 /// Puts faults in the order of the file: by line, then by column as the file has them.
 pub fn sort(faults: &mut Vec<Fault>, kind: ImportKind) {
-    let place = |fault: &Fault| columns(kind).iter().position(|c| c.name == fault.column).unwrap_or(usize::MAX);
+    let place = |fault: &Fault| {
+        columns(kind).iter().position(|c| c.name == fault.column).unwrap_or(usize::MAX)
+    };
     faults.sort_by_key(|fault| (fault.line, place(fault)));
     faults.dedup();
 }
@@ -99,9 +101,16 @@ fn parse_as<R: Row>(bytes: &[u8], layout: &Layout, wrap: fn(Vec<R>) -> Rows) -> 
     let mut seen = Seen::new(faults);
     table.records.iter().for_each(|record| seen.take(&table, record));
     seen.notes.keys = seen.rows.len() as u64;
-    (seen.notes.above, seen.notes.nulls, seen.notes.unread) = (table.above, table.nulls, table.unread());
+    (seen.notes.above, seen.notes.nulls, seen.notes.unread) =
+        (table.above, table.nulls, table.unread());
     let keys = seen.by_key.into_keys().collect();
-    Parsed { rows: wrap(seen.rows), lines: seen.lines, keys, faults: seen.faults, notes: seen.notes }
+    Parsed {
+        rows: wrap(seen.rows),
+        lines: seen.lines,
+        keys,
+        faults: seen.faults,
+        notes: seen.notes,
+    }
 }
 
 /// The rows that were read so far.
@@ -157,7 +166,9 @@ impl<'a, R: Row> Seen<'a, R> {
                 let differing = match (first.row.and_then(|place| self.rows.get(place)), &read) {
                     (Some(one), Some(other)) => one.contradicts(other),
                     // One of the two is faulty, so only their texts can be compared.
-                    _unreadable if raw(table, first.record, &ours) == raw(table, record, &ours) => Vec::new(),
+                    _unreadable if raw(table, first.record, &ours) == raw(table, record, &ours) => {
+                        Vec::new()
+                    }
                     _unreadable => differing_cells(table, first.record, record, &ours, R::KEY),
                 };
                 if differing.is_empty() {
@@ -166,7 +177,10 @@ impl<'a, R: Row> Seen<'a, R> {
                 } else {
                     let line = first.record.line;
                     let what = differing.join(", ");
-                    cells.fault(R::KEY_COLUMN, format!("`{key}` stands on line {line} too, with another {what}"));
+                    cells.fault(
+                        R::KEY_COLUMN,
+                        format!("`{key}` stands on line {line} too, with another {what}"),
+                    );
                 }
             }
         }
@@ -178,9 +192,20 @@ fn raw<'a>(table: &Table, record: &'a Record, columns: &[&str]) -> Vec<&'a str> 
     columns.iter().map(|column| table.cell(record, column)).collect()
 }
 
-fn differing_cells<'c>(table: &Table, one: &Record, other: &Record, columns: &[&'c str], key: &[&str]) -> Vec<&'c str> {
+fn differing_cells<'c>(
+    table: &Table,
+    one: &Record,
+    other: &Record,
+    columns: &[&'c str],
+    key: &[&str],
+) -> Vec<&'c str> {
     let pairs = raw(table, one, columns).into_iter().zip(raw(table, other, columns));
-    columns.iter().zip(pairs).filter(|(c, (a, b))| a != b && !key.contains(c)).map(|(c, _)| *c).collect()
+    columns
+        .iter()
+        .zip(pairs)
+        .filter(|(c, (a, b))| a != b && !key.contains(c))
+        .map(|(c, _)| *c)
+        .collect()
 }
 
 #[cfg(test)]
@@ -202,7 +227,10 @@ mod tests {
     ];
 
     fn layout(maps: &[(&str, &str)]) -> Layout {
-        let maps = maps.iter().map(|(ours, theirs)| Mapping { ours: (*ours).to_owned(), theirs: (*theirs).to_owned() });
+        let maps = maps.iter().map(|(ours, theirs)| Mapping {
+            ours: (*ours).to_owned(),
+            theirs: (*theirs).to_owned(),
+        });
         Layout { maps: maps.collect(), ..Layout::default() }
     }
 
@@ -239,7 +267,8 @@ mod tests {
     #[test]
     fn ag_40_a_list_as_found_in_the_wild_has_no_faults() {
         let bytes = include_bytes!("../../../../examples/endpoints.tsv");
-        let maps = layout(&[("path", "path"), ("resource", "access_group_resource"), ("name", "title")]);
+        let maps =
+            layout(&[("path", "path"), ("resource", "access_group_resource"), ("name", "title")]);
         let parsed = parse(ImportKind::Endpoints, bytes, &maps);
         assert_eq!(faults(&parsed, ImportKind::Endpoints), [""; 0]);
         let Notes { rows, keys, repeats, repeats_exact, unmapped, .. } = parsed.notes;
@@ -280,7 +309,10 @@ mod tests {
     fn equal_repeats_are_counted_and_differing_ones_are_faults() {
         let parsed = stores("code,name,latitude\na,A,1.50\na,A,1.5\na,A,1.50\n", &[]);
         assert_eq!((parsed.rows.len(), parsed.notes.repeats), (1, 2));
-        stores("code,name\na,A\nb,B\na,C\n", &["4: code: `a` stands on line 2 too, with another name"]);
+        stores(
+            "code,name\na,A\nb,B\na,C\n",
+            &["4: code: `a` stands on line 2 too, with another name"],
+        );
         stores(
             "code,name,latitude\na,A,91\na,B,1\n",
             &[
@@ -296,7 +328,10 @@ mod tests {
         let same = read("method,path,resource,name\nget,/a/{x},R,One\nGET,a/{y}/,R,Two\n");
         assert_eq!((faults(&same, ImportKind::Endpoints), same.rows.len()), (Vec::new(), 1));
         let Rows::Endpoints(rows) = &same.rows else { return assert_eq!(same.rows.len(), 0) };
-        assert_eq!(rows.first().and_then(|r| r.name.value()).map(ToString::to_string), Some("One".to_owned()));
+        assert_eq!(
+            rows.first().and_then(|r| r.name.value()).map(ToString::to_string),
+            Some("One".to_owned())
+        );
         let other = read("method,path,resource,level\nPOST,/a,R,\nPOST,/a,S,Read\n");
         assert_eq!(
             faults(&other, ImportKind::Endpoints),
@@ -306,7 +341,11 @@ mod tests {
 
     #[test]
     fn a_resource_of_a_dash_or_a_blank_is_none() {
-        let parsed = parse(ImportKind::Endpoints, b"method,path,resource\nGET,/a,-\nGET,/b,\nGET,/c,R\n", &layout(&[]));
+        let parsed = parse(
+            ImportKind::Endpoints,
+            b"method,path,resource\nGET,/a,-\nGET,/b,\nGET,/c,R\n",
+            &layout(&[]),
+        );
         let Rows::Endpoints(rows) = &parsed.rows else { return assert_eq!(parsed.rows.len(), 0) };
         let resources: Vec<bool> = rows.iter().map(|row| row.resource == Field::Clear).collect();
         assert_eq!((resources, parsed.notes.unmapped), (vec![true, true, false], 2));
@@ -314,9 +353,16 @@ mod tests {
 
     #[test]
     fn a_file_without_a_column_of_resources_takes_none_away() {
-        let parsed = parse(ImportKind::Endpoints, b"method,path,scopes\nGET,/a,\nGET,/b,order.read\n", &layout(&[]));
+        let parsed = parse(
+            ImportKind::Endpoints,
+            b"method,path,scopes\nGET,/a,\nGET,/b,order.read\n",
+            &layout(&[]),
+        );
         let told = "2 rows: 2 endpoints\n  1 × no resource in the file: a new endpoint is denied to everybody, others keep theirs";
-        assert_eq!((parsed.notes.lines("endpoints").join("\n").as_str(), parsed.notes.unmapped), (told, 0));
+        assert_eq!(
+            (parsed.notes.lines("endpoints").join("\n").as_str(), parsed.notes.unmapped),
+            (told, 0)
+        );
     }
 
     #[test]
@@ -327,7 +373,10 @@ mod tests {
 
     #[test]
     fn ag_40_what_databases_and_other_programs_add_is_told() {
-        let parsed = stores("Stores, as of 17 December\ncode,name,language,manager\na,A,\\N,Ada\nb,B,NULL,Ben\n", &[]);
+        let parsed = stores(
+            "Stores, as of 17 December\ncode,name,language,manager\na,A,\\N,Ada\nb,B,NULL,Ben\n",
+            &[],
+        );
         let told = "2 rows: 2 stores\n  1 line above the header: not read\n  column not read: manager\n  2 × NULL: read as blank";
         assert_eq!(parsed.notes.lines("stores").join("\n"), told);
         stores("code,name\na,NULL\n", &["2: name: the cell is blank: it is needed"]);
@@ -337,17 +386,30 @@ mod tests {
     fn ag_40_what_a_spreadsheet_has_lost_is_a_fault_of_its_cell_alone() {
         let why = "what a spreadsheet makes of a long number, and its last digits are gone: give the column the format Text there, and enter it anew";
         let told = |cell: &str| format!("{why}; if it is the text itself, write `'{cell}`");
-        let (code, id) = (format!("2: code: `4.2E+11` is {}", told("4.2E+11")), format!("3: external_ids: `4,2E+011` is {}", told("4,2E+011")));
-        stores("code,name,external_ids\n4.2E+11,A,x\nb,B,\"4,2E+011\"\nc,C,'4.2E+11\n", &[&code, &id]);
+        let (code, id) = (
+            format!("2: code: `4.2E+11` is {}", told("4.2E+11")),
+            format!("3: external_ids: `4,2E+011` is {}", told("4,2E+011")),
+        );
+        stores(
+            "code,name,external_ids\n4.2E+11,A,x\nb,B,\"4,2E+011\"\nc,C,'4.2E+11\n",
+            &[&code, &id],
+        );
     }
 
     #[test]
     fn ag_40_long_numbers_are_rounded_only_if_most_of_their_column_are() {
         let parsed = stores("code,name\n1234567890123450,A\n1234567890123456,B\n", &[]);
         assert_eq!(parsed.rows.len(), 2);
-        let rounded = parse(ImportKind::Stores, b"code,name\n1234567890123450,A\n1234567890123460,B\n1234567890123456,C\n1158,D\n", &layout(&[]));
+        let rounded = parse(
+            ImportKind::Stores,
+            b"code,name\n1234567890123450,A\n1234567890123460,B\n1234567890123456,C\n1158,D\n",
+            &layout(&[]),
+        );
         let told = faults(&rounded, ImportKind::Stores);
-        assert!(told.len() == 2 && told.iter().all(|fault| fault.contains("its last digits are gone")), "{told:?}");
+        assert!(
+            told.len() == 2 && told.iter().all(|fault| fault.contains("its last digits are gone")),
+            "{told:?}"
+        );
     }
 
     proptest! {

@@ -13,9 +13,12 @@ pub struct Progress {
 impl Progress {
     /// Starts with `done` of `rows` rows.
     pub fn new(done: u64, rows: u64, out: &Out<'_>) -> Self {
-        let style = ProgressStyle::with_template("{bar:30} {human_pos}/{human_len} rows · {per_sec} · {eta} left");
+        let style = ProgressStyle::with_template(
+            "{bar:30} {human_pos}/{human_len} rows · {per_sec} · {eta} left",
+        );
         let bar = out.bars.then(|| {
-            let bar = ProgressBar::new(rows).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+            let bar = ProgressBar::new(rows)
+                .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
             bar.set_position(done);
             bar
         });

@@ -8,7 +8,9 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level};
-use bailiwick_policy::command::{AllocationRow, ConceptRow, EndpointRow, Field, GroupRef, StoreRow, TillRow, ZoneRow};
+use bailiwick_policy::command::{
+    AllocationRow, ConceptRow, EndpointRow, Field, GroupRef, StoreRow, TillRow, ZoneRow,
+};
 use bailiwick_policy::ids::{ConceptCode, ResourceId, StoreCode, TillCode, ZoneCode};
 use bailiwick_policy::limits::NAME_CHARS_MAX;
 use bailiwick_policy::name::{Name, check_text, shown};
@@ -44,9 +46,15 @@ impl<'a> Cells<'a> {
         if has < needs {
             cells.fault(&table.word(has), format!("the row ends after {has} of {needs} columns"));
         } else if record.cells.iter().skip(needs).any(|cell| !cell.is_empty()) {
-            cells.fault(&table.word(needs), format!("the row has {has} columns, the header {needs}"));
+            cells.fault(
+                &table.word(needs),
+                format!("the row has {has} columns, the header {needs}"),
+            );
         }
-        record.spoilt.iter().for_each(|(place, why)| cells.fault(&table.word(*place), why.as_str()));
+        record
+            .spoilt
+            .iter()
+            .for_each(|(place, why)| cells.fault(&table.word(*place), why.as_str()));
         cells
     }
 
@@ -83,7 +91,11 @@ impl<'a> Cells<'a> {
     }
 
     /// Parses a cell that may be blank. A blank cell clears the field; a missing column keeps it.
-    fn may<T>(&mut self, column: &str, parse: impl FnOnce(&'a str) -> Result<T, String>) -> Option<Field<T>> {
+    fn may<T>(
+        &mut self,
+        column: &str,
+        parse: impl FnOnce(&'a str) -> Result<T, String>,
+    ) -> Option<Field<T>> {
         match self.checked_text(column).ok()? {
             None => Some(Field::Keep),
             Some("") => Some(Field::Clear),
@@ -211,7 +223,9 @@ impl Row for StoreRow {
         let (code, name) = (cells.need("code"), cells.need("name"));
         let external_ids = cells.may("external_ids", |text| {
             let ids = cell::split(text, EXTERNAL_IDS);
-            ids.iter().try_for_each(|id| check_short(id)).map(|()| ids.into_iter().map(Arc::from).collect())
+            ids.iter()
+                .try_for_each(|id| check_short(id))
+                .map(|()| ids.into_iter().map(Arc::from).collect())
         });
         let (zone, concept) = (cells.field("zone"), cells.field("concept"));
         let latitude_e7 = cells.may("latitude", |text| degrees::parse(text, degrees::LATITUDE));
@@ -257,7 +271,8 @@ impl Row for TillRow {
     const KEY_COLUMN: &'static str = "code";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (store, code, name) = (cells.need("store"), cells.need("code"), cells.field::<Name>("name"));
+        let (store, code, name) =
+            (cells.need("store"), cells.need("code"), cells.field::<Name>("name"));
         Some(Self { store: store?, code: code?, name: name? })
     }
 
@@ -282,7 +297,11 @@ pub struct AllocationImport {
 }
 
 impl Row for AllocationImport {
-    const COLUMNS: &'static [Column] = &[Column { also: Some("code"), ..needed("store") }, needed("access_group"), optional("via")];
+    const COLUMNS: &'static [Column] = &[
+        Column { also: Some("code"), ..needed("store") },
+        needed("access_group"),
+        optional("via"),
+    ];
     const KEY: &'static [&'static str] = &["store"];
     const KEY_COLUMN: &'static str = "store";
 
@@ -294,7 +313,8 @@ impl Row for AllocationImport {
             DEFAULT => Ok(true),
             _other => Err(format!("`{}` is neither {EXPLICIT} nor {DEFAULT}", shown(text))),
         });
-        let (store, group, inherits) = (store?, group?.value().cloned().map(GroupRef), inherits? == Field::To(true));
+        let (store, group, inherits) =
+            (store?, group?.value().cloned().map(GroupRef), inherits? == Field::To(true));
         let (group, inherited) = if inherits { (None, group) } else { (group, None) };
         Some(Self { row: AllocationRow { store, group }, inherited })
     }
@@ -343,9 +363,13 @@ impl Row for EndpointRow {
         });
         let (class, level) = (cells.option::<Class>("class"), cells.option::<Level>("level"));
         let name = cells.field("name");
-        let scopes = cells.may("scopes", |text| if text == "-" { Ok(Vec::new()) } else { parse_scopes(text) });
-        let permissions = cells.may("permissions", |text| cell::split(text, PERMISSIONS).iter().map(|one| one.parse()).collect());
-        let [all_scopes, open, instance] = ["all_scopes", "open", "instance"].map(|column| cells.may(column, parse_switch));
+        let scopes = cells
+            .may("scopes", |text| if text == "-" { Ok(Vec::new()) } else { parse_scopes(text) });
+        let permissions = cells.may("permissions", |text| {
+            cell::split(text, PERMISSIONS).iter().map(|one| one.parse()).collect()
+        });
+        let [all_scopes, open, instance] =
+            ["all_scopes", "open", "instance"].map(|column| cells.may(column, parse_switch));
         Some(Self {
             method: method?.0,
             path: path?.0,
@@ -391,7 +415,9 @@ impl Row for EndpointRow {
         if let Ok(template) = path::template(&self.path) {
             template.notes.iter().for_each(|note| notes.template(*note));
         }
-        let other_ways = self.open == Some(true) || self.scopes.value().is_some() || self.permissions.value().is_some();
+        let other_ways = self.open == Some(true)
+            || self.scopes.value().is_some()
+            || self.permissions.value().is_some();
         match &self.resource {
             Field::To(resource) => notes.resource(resource),
             Field::Keep | Field::Clear if other_ways => {}
@@ -416,9 +442,13 @@ impl FromStr for Method {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
         let upper = text.to_ascii_uppercase();
-        let token = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_');
+        let token =
+            |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_');
         if upper.is_empty() || upper.len() > METHOD_BYTES_MAX || !upper.bytes().all(token) {
-            return Err(format!("`{}` is no method: it is a word such as GET or POST", shown(text)));
+            return Err(format!(
+                "`{}` is no method: it is a word such as GET or POST",
+                shown(text)
+            ));
         }
         Ok(Self(upper.into()))
     }
@@ -433,6 +463,8 @@ struct Template(Arc<str>);
 impl FromStr for Template {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        path::template(text).map(|_| Self(text.into())).map_err(|why| format!("`{}`: {why}", shown(text)))
+        path::template(text)
+            .map(|_| Self(text.into()))
+            .map_err(|why| format!("`{}`: {why}", shown(text)))
     }
 }

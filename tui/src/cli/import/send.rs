@@ -44,7 +44,13 @@ pub(super) async fn all<A: Api>(
     };
     let total = batches.len();
     let verb = if job.applied == 0 { "importing" } else { "going on with" };
-    out.note(&format!("job {}: {verb} {} into org `{}` in {total} {}", job.job, rows_of(parsed), job.org, if total == 1 { "batch" } else { "batches" }))?;
+    out.note(&format!(
+        "job {}: {verb} {} into org `{}` in {total} {}",
+        job.job,
+        rows_of(parsed),
+        job.org,
+        if total == 1 { "batch" } else { "batches" }
+    ))?;
     let began = Instant::now();
     let done: usize = batches.iter().take(job.applied).map(|b| b.rows.len()).sum();
     let progress = Progress::new(done as u64, parsed.rows.len() as u64, out);
@@ -52,7 +58,9 @@ pub(super) async fn all<A: Api>(
     for (at, part) in batches.iter().enumerate().skip(job.applied) {
         let number = at + 1;
         let id = batch::request_id(job.job, number, job.attempt);
-        match write::submit(context, &part.command, id, Some(job.job), job.reason.clone(), None).await? {
+        match write::submit(context, &part.command, id, Some(job.job), job.reason.clone(), None)
+            .await?
+        {
             Written::Committed { receipt, revision, changed: did, warnings: more } => {
                 changed |= did;
                 warnings.extend(more);
@@ -60,7 +68,14 @@ pub(super) async fn all<A: Api>(
                 job.attempt = 0;
                 record(&job, folder.as_deref(), out)?;
                 let rows = part.rows.len() as u64;
-                progress.batch(&format!("batch {number} of {total}: {}, revision {revision}", counted(rows, "row")), rows, out)?;
+                progress.batch(
+                    &format!(
+                        "batch {number} of {total}: {}, revision {revision}",
+                        counted(rows, "row")
+                    ),
+                    rows,
+                    out,
+                )?;
                 last = Some((receipt, revision));
             }
             stopped => {
@@ -132,14 +147,20 @@ fn stop(job: &Job, has_file: bool, written: &Written, out: &mut Out<'_>) -> Resu
         return Ok(exit);
     }
     match written {
-        Written::Rejected(body) => out.note(&format!("batch {batch}: {}", write::rejection(body)))?,
-        Written::Unknown(message) => out.note(&format!("batch {batch}: outcome unknown: {message}"))?,
+        Written::Rejected(body) => {
+            out.note(&format!("batch {batch}: {}", write::rejection(body)))?
+        }
+        Written::Unknown(message) => {
+            out.note(&format!("batch {batch}: outcome unknown: {message}"))?
+        }
         Written::Failed(fault) => out.note(&format!("batch {batch}: not sent: {fault}"))?,
         Written::Committed { .. } => {}
     }
     match resume {
         Some(resume) => out.note(&format!("{applied}; resume: {resume}"))?,
-        None => out.note(&format!("{applied}; import the file anew: rows that are equal change nothing"))?,
+        None => out.note(&format!(
+            "{applied}; import the file anew: rows that are equal change nothing"
+        ))?,
     }
     Ok(exit)
 }

@@ -56,16 +56,25 @@ pub fn merged(file: &Path, layout: &Layout, present: &Platform) -> Result<Merged
             all.headings += 1;
             continue;
         }
-        let name = cell("set").parse::<Name>().map_err(|error| Fault::new(record.line, "set", error.to_string()));
-        let module = module(present, cell("module"), cell("submodule")).map_err(|why| Fault::new(record.line, "submodule", why));
-        let actions = cell("actions").parse::<Actions>().map_err(|why| Fault::new(record.line, "actions", why));
+        let name = cell("set")
+            .parse::<Name>()
+            .map_err(|error| Fault::new(record.line, "set", error.to_string()));
+        let module = module(present, cell("module"), cell("submodule"))
+            .map_err(|why| Fault::new(record.line, "submodule", why));
+        let actions = cell("actions")
+            .parse::<Actions>()
+            .map_err(|why| Fault::new(record.line, "actions", why));
         match (name, module, actions) {
             (Ok(name), Ok(module), Ok(actions)) => {
                 all.rows += 1;
-                let (_, _, grants) = sets.entry(name.folded()).or_insert_with(|| (record.line, name, BTreeMap::new()));
+                let (_, _, grants) = sets
+                    .entry(name.folded())
+                    .or_insert_with(|| (record.line, name, BTreeMap::new()));
                 *grants.entry(module).or_default() |= actions;
             }
-            (name, module, actions) => faults.extend([name.err(), module.err(), actions.err()].into_iter().flatten()),
+            (name, module, actions) => {
+                faults.extend([name.err(), module.err(), actions.err()].into_iter().flatten())
+            }
         }
     }
     for (line, name, grants) in sets.into_values() {
@@ -79,19 +88,30 @@ pub fn merged(file: &Path, layout: &Layout, present: &Platform) -> Result<Merged
     if faults.is_empty() {
         return Ok(all);
     }
-    let told: Vec<String> = faults.iter().map(|fault| format!("{}:{fault}", file.display())).collect();
+    let told: Vec<String> =
+        faults.iter().map(|fault| format!("{}:{fault}", file.display())).collect();
     Err(CliError::Local(told.join("\n")))
 }
 
 impl Merged {
     fn put(&mut self, id: SetId, name: Name, grants: BTreeMap<ModuleId, Actions>) {
         let lacks = |id: &&ModuleId| self.platform.module(id.as_str()).is_none();
-        let lacking: Vec<Module> = grants.keys().filter(lacks).map(|id| Module { id: id.clone(), offered: Actions::empty() }).collect();
+        let lacking: Vec<Module> = grants
+            .keys()
+            .filter(lacks)
+            .map(|id| Module { id: id.clone(), offered: Actions::empty() })
+            .collect();
         self.platform.modules.extend(lacking);
-        let grants = grants.into_iter().map(|(module, actions)| ModuleGrant { module, actions }).collect();
+        let grants =
+            grants.into_iter().map(|(module, actions)| ModuleGrant { module, actions }).collect();
         match self.platform.sets.iter_mut().find(|set| set.id == id) {
             Some(set) => set.grants = grants,
-            None => self.platform.sets.push(StandardSet { id: id.clone(), name, description: "".into(), grants }),
+            None => self.platform.sets.push(StandardSet {
+                id: id.clone(),
+                name,
+                description: "".into(),
+                grants,
+            }),
         }
         self.sets.insert(id);
     }
@@ -99,11 +119,17 @@ impl Merged {
 
 /// The id of a sub-module from its two names, whether or not the catalogue has it.
 fn module(platform: &Platform, module: &str, sub: &str) -> Result<ModuleId, String> {
-    let (whole, last) = if sub.is_empty() { (format!("{OTHER}/{module}"), module) } else { (format!("{module}/{sub}"), sub) };
+    let (whole, last) = if sub.is_empty() {
+        (format!("{OTHER}/{module}"), module)
+    } else {
+        (format!("{module}/{sub}"), sub)
+    };
     let folded = (fold(&whole), fold(last));
     let by_both = platform.modules.iter().find(|known| fold(known.id.as_str()) == folded.0);
     let by_last = || {
-        let mut like = platform.modules.iter().filter(|known| known.id.as_str().rsplit_once('/').is_some_and(|(_, sub)| fold(sub) == folded.1));
+        let mut like = platform.modules.iter().filter(|known| {
+            known.id.as_str().rsplit_once('/').is_some_and(|(_, sub)| fold(sub) == folded.1)
+        });
         like.next().filter(|_| like.next().is_none())
     };
     match by_both.or_else(by_last) {
@@ -121,6 +147,9 @@ fn id_of(platform: &Platform, name: &Name) -> Result<SetId, String> {
     base.truncate(CODE_CHARS_MAX - 4);
     let free = |id: &String| platform.sets.iter().all(|set| set.id.as_str() != id);
     let ids = std::iter::once(base.clone()).chain((2..1_000).map(|n| format!("{base}-{n}")));
-    let id = ids.into_iter().find(free).ok_or_else(|| format!("a thousand sets are called like `{name}`: rename it"))?;
+    let id = ids
+        .into_iter()
+        .find(free)
+        .ok_or_else(|| format!("a thousand sets are called like `{name}`: rename it"))?;
     id.parse().map_err(|error: bailiwick_policy::ids::BadId| error.to_string())
 }

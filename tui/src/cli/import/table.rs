@@ -115,14 +115,20 @@ impl Table {
     pub fn word(&self, place: usize) -> String {
         match self.places.iter().find(|(_, p)| *p == place) {
             Some((name, _)) => (*name).to_owned(),
-            None => self.header.get(place).cloned().unwrap_or_else(|| format!("column {}", place + 1)),
+            None => {
+                self.header.get(place).cloned().unwrap_or_else(|| format!("column {}", place + 1))
+            }
         }
     }
 
     /// Columns of the file that aren't read.
     pub fn unread(&self) -> Vec<String> {
         let is_read = |place: usize| self.places.iter().any(|(_, read)| *read == place);
-        let named = self.header.iter().enumerate().filter(|(place, name)| !name.is_empty() && !is_read(*place));
+        let named = self
+            .header
+            .iter()
+            .enumerate()
+            .filter(|(place, name)| !name.is_empty() && !is_read(*place));
         named.map(|(_, name)| name.clone()).collect()
     }
 
@@ -137,13 +143,17 @@ impl Table {
             }
             match cell::read(cell) {
                 // Line ends within a cell are those of the program that wrote the file, so they are normalised.
-                Ok(Some(text)) if text.contains('\r') => cells.push_field(&text.replace("\r\n", "\n").replace('\r', "\n")),
+                Ok(Some(text)) if text.contains('\r') => {
+                    cells.push_field(&text.replace("\r\n", "\n").replace('\r', "\n"))
+                }
                 Ok(Some(text)) => cells.push_field(&text),
                 Ok(None) => {
                     self.nulls += 1;
                     cells.push_field("");
                 }
-                Err(_) if exact.contains(&place) && cell::is_rounded(cell.trim()).is_some() => cells.push_field(cell.trim()),
+                Err(_) if exact.contains(&place) && cell::is_rounded(cell.trim()).is_some() => {
+                    cells.push_field(cell.trim())
+                }
                 Err(why) => {
                     spoilt.push((place, why));
                     cells.push_field("");
@@ -155,30 +165,54 @@ impl Table {
 }
 
 /// Reads a file. If its header has faults, no row is read, since every one would be wrong.
-pub fn read(bytes: &[u8], columns: &'static [Column], layout: &Layout) -> Result<Table, Vec<Fault>> {
+pub fn read(
+    bytes: &[u8],
+    columns: &'static [Column],
+    layout: &Layout,
+) -> Result<Table, Vec<Fault>> {
     let whole = text::decoded(bytes, layout.encoding).map_err(|fault| vec![fault])?;
     let (named, text) = text::named_separator(&whole);
     let first_line = if named.is_some() { 2 } else { 1 };
     let delimiters = layout.delimiter.or(named).map_or(DELIMITERS.to_vec(), |one| vec![one]);
-    let heads = delimiters.into_iter().filter_map(|delimiter| Head::find(text, delimiter, first_line, columns, &layout.maps));
+    let heads = delimiters
+        .into_iter()
+        .filter_map(|delimiter| Head::find(text, delimiter, first_line, columns, &layout.maps));
     let Some(head) = heads.min_by_key(|head| head.faults.len()) else {
-        return Err(vec![Fault::new(1, "header", "the file is empty: its first line names the columns")]);
+        return Err(vec![Fault::new(
+            1,
+            "header",
+            "the file is empty: its first line names the columns",
+        )]);
     };
     let text = text::quotes(text, head.delimiter, first_line).map_err(|fault| vec![fault])?;
     if !head.faults.is_empty() {
         return Err(head.faults);
     }
-    let mut table = Table { header: head.names, places: head.places, above: head.line - first_line, ..Table::default() };
-    let texts: Vec<usize> = columns.iter().filter(|column| !column.number).filter_map(|column| table.place(column.name)).collect();
+    let mut table = Table {
+        header: head.names,
+        places: head.places,
+        above: head.line - first_line,
+        ..Table::default()
+    };
+    let texts: Vec<usize> = columns
+        .iter()
+        .filter(|column| !column.number)
+        .filter_map(|column| table.place(column.name))
+        .collect();
     // One in ten codes of 16 digits ends in a zero. Where most do, a spreadsheet has rounded them.
     let mut intact = BTreeMap::<usize, i64>::new();
     rows(&text, head.delimiter, first_line, |_, row| {
-        for (place, is_rounded) in row.iter().enumerate().filter_map(|(place, cell)| Some((place, cell::is_rounded(cell.trim())?))) {
+        for (place, is_rounded) in row
+            .iter()
+            .enumerate()
+            .filter_map(|(place, cell)| Some((place, cell::is_rounded(cell.trim())?)))
+        {
             *intact.entry(place).or_default() += if is_rounded { -1 } else { 1 };
         }
         true
     });
-    let exact: BTreeSet<usize> = intact.into_iter().filter(|(_, more)| *more >= 0).map(|(place, _)| place).collect();
+    let exact: BTreeSet<usize> =
+        intact.into_iter().filter(|(_, more)| *more >= 0).map(|(place, _)| place).collect();
     rows(&text, head.delimiter, first_line, |line, row| {
         if line > head.line && row.iter().any(|cell| !cell.trim().is_empty()) {
             table.take(line, row, &texts, &exact);
@@ -189,8 +223,17 @@ pub fn read(bytes: &[u8], columns: &'static [Column], layout: &Layout) -> Result
 }
 
 /// Calls `each` with the line and the cells of each row, until it returns false. Blank lines are skipped.
-fn rows(text: &str, delimiter: u8, first_line: u64, mut each: impl FnMut(u64, &StringRecord) -> bool) {
-    let mut reader = ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).from_reader(text.as_bytes());
+fn rows(
+    text: &str,
+    delimiter: u8,
+    first_line: u64,
+    mut each: impl FnMut(u64, &StringRecord) -> bool,
+) {
+    let mut reader = ReaderBuilder::new()
+        .has_headers(false)
+        .flexible(true)
+        .delimiter(delimiter)
+        .from_reader(text.as_bytes());
     let (mut lines, mut row) = (Lines::new(text, first_line), StringRecord::new());
     // Reading from memory fails only for text that isn't UTF-8, and this text is.
     while reader.read_record(&mut row).is_ok_and(|more| more) {
@@ -212,11 +255,19 @@ struct Head {
 
 impl Head {
     /// The first row that has all columns, or else the one that lacks the fewest. None if there is no row.
-    fn find(text: &str, delimiter: u8, first_line: u64, columns: &'static [Column], maps: &[Mapping]) -> Option<Self> {
+    fn find(
+        text: &str,
+        delimiter: u8,
+        first_line: u64,
+        columns: &'static [Column],
+        maps: &[Mapping],
+    ) -> Option<Self> {
         let (mut best, mut seen): (Option<Self>, usize) = (None, 0);
         rows(text, delimiter, first_line, |line, row| {
             let mut names: Vec<String> = row.iter().map(|name| name.trim().to_owned()).collect();
-            names.truncate(names.iter().rposition(|name| !name.is_empty()).map_or(0, |last| last + 1));
+            names.truncate(
+                names.iter().rposition(|name| !name.is_empty()).map_or(0, |last| last + 1),
+            );
             if names.iter().any(|name| name.contains(char::is_alphanumeric)) {
                 let (places, faults) = places(&names, columns, maps, line);
                 if best.as_ref().is_none_or(|best| faults.len() < best.faults.len()) {
@@ -230,19 +281,33 @@ impl Head {
     }
 }
 
-fn places(header: &[String], columns: &'static [Column], maps: &[Mapping], line: u64) -> (Vec<(&'static str, usize)>, Vec<Fault>) {
+fn places(
+    header: &[String],
+    columns: &'static [Column],
+    maps: &[Mapping],
+    line: u64,
+) -> (Vec<(&'static str, usize)>, Vec<Fault>) {
     let (mut places, mut faults) = (Vec::new(), Vec::new());
     for column in columns {
-        let theirs = maps.iter().find(|m| m.ours.eq_ignore_ascii_case(column.name)).map(|m| m.theirs.as_str());
+        let theirs = maps
+            .iter()
+            .find(|m| m.ours.eq_ignore_ascii_case(column.name))
+            .map(|m| m.theirs.as_str());
         let mut found = headed(header, theirs.unwrap_or(column.name));
         if let (None, true, Some(also)) = (theirs, found.is_empty(), column.also) {
             found = headed(header, also);
         }
         match (found.as_slice(), theirs) {
             ([place], _) => places.push((column.name, *place)),
-            ([], None) if !column.needed || column.instead.is_some_and(|other| !headed(header, other).is_empty()) => {}
+            ([], None)
+                if !column.needed
+                    || column.instead.is_some_and(|other| !headed(header, other).is_empty()) => {}
             ([], None) => {
-                let cause = format!("there is no such column: name it by --map {}=THEIRS; {}", column.name, has(header));
+                let cause = format!(
+                    "there is no such column: name it by --map {}=THEIRS; {}",
+                    column.name,
+                    has(header)
+                );
                 faults.push(Fault::new(line, column.name, cause));
             }
             ([], Some(theirs)) => {
@@ -250,7 +315,11 @@ fn places(header: &[String], columns: &'static [Column], maps: &[Mapping], line:
                 faults.push(Fault::new(line, column.name, cause));
             }
             ([..], _) => {
-                faults.push(Fault::new(line, column.name, format!("`{}` heads several columns", shown(theirs.unwrap_or(column.name)))));
+                faults.push(Fault::new(
+                    line,
+                    column.name,
+                    format!("`{}` heads several columns", shown(theirs.unwrap_or(column.name))),
+                ));
             }
         }
     }
@@ -260,19 +329,33 @@ fn places(header: &[String], columns: &'static [Column], maps: &[Mapping], line:
 /// The places of the columns with a name: an exact match, or else one by letters and digits alone (`Time zone` is
 /// `time_zone`).
 fn headed(header: &[String], wanted: &str) -> Vec<usize> {
-    let at = |is: &dyn Fn(&str) -> bool| header.iter().enumerate().filter(|(_, name)| is(name)).map(|(place, _)| place).collect::<Vec<_>>();
-    let letters = |name: &str| name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect::<String>();
+    let at = |is: &dyn Fn(&str) -> bool| {
+        header
+            .iter()
+            .enumerate()
+            .filter(|(_, name)| is(name))
+            .map(|(place, _)| place)
+            .collect::<Vec<_>>()
+    };
+    let letters = |name: &str| {
+        name.chars()
+            .filter(|c| c.is_alphanumeric())
+            .flat_map(char::to_lowercase)
+            .collect::<String>()
+    };
     let exact = at(&|name| name == wanted);
     let wanted = letters(wanted);
     if exact.is_empty() && !wanted.is_empty() { at(&|name| letters(name) == wanted) } else { exact }
 }
 
 fn has(header: &[String]) -> String {
-    let names: Vec<String> = header.iter().take(20).map(|name| format!("`{}`", shown(name))).collect();
+    let names: Vec<String> =
+        header.iter().take(20).map(|name| format!("`{}`", shown(name))).collect();
     let text = format!("the file has {}", names.join(", "));
     match header {
         [only] if only.contains([';', '\t', '|', ',']) => {
-            let divided = "a spreadsheet that opens a file so divides what `export --delimiter ';'` writes";
+            let divided =
+                "a spreadsheet that opens a file so divides what `export --delimiter ';'` writes";
             format!("{text}, all in one cell: is another --delimiter meant? {divided}")
         }
         _several => text,
@@ -283,19 +366,30 @@ fn has(header: &[String]) -> String {
 mod tests {
     use super::*;
 
-    const COLUMNS: &[Column] = &[Column::needed("code"), Column::needed("name"), Column::optional("time_zone")];
+    const COLUMNS: &[Column] =
+        &[Column::needed("code"), Column::needed("name"), Column::optional("time_zone")];
 
     fn with(maps: &[(&str, &str)]) -> Layout {
-        let map = |(ours, theirs): &(&str, &str)| Mapping { ours: (*ours).to_owned(), theirs: (*theirs).to_owned() };
+        let map = |(ours, theirs): &(&str, &str)| Mapping {
+            ours: (*ours).to_owned(),
+            theirs: (*theirs).to_owned(),
+        };
         Layout { maps: maps.iter().map(map).collect(), ..Layout::default() }
     }
 
     fn lines(text: &str) -> Vec<u64> {
-        read(text.as_bytes(), COLUMNS, &with(&[])).map(|t| t.records.iter().map(|r| r.line).collect()).unwrap_or_default()
+        read(text.as_bytes(), COLUMNS, &with(&[]))
+            .map(|t| t.records.iter().map(|r| r.line).collect())
+            .unwrap_or_default()
     }
 
     fn faults(text: &str, maps: &[(&str, &str)]) -> Vec<String> {
-        read(text.as_bytes(), COLUMNS, &with(maps)).err().unwrap_or_default().iter().map(Fault::to_string).collect()
+        read(text.as_bytes(), COLUMNS, &with(maps))
+            .err()
+            .unwrap_or_default()
+            .iter()
+            .map(Fault::to_string)
+            .collect()
     }
 
     #[test]
@@ -312,15 +406,27 @@ mod tests {
     fn what_a_header_lacks_is_said_with_the_remedy() {
         assert_eq!(
             faults("store_id,name\n1,A\n", &[]),
-            ["1: code: there is no such column: name it by --map code=THEIRS; the file has `store_id`, `name`"]
+            [
+                "1: code: there is no such column: name it by --map code=THEIRS; the file has `store_id`, `name`"
+            ]
         );
-        assert_eq!(faults("store_id,name\n1,A\n", &[("code", "id")]), ["1: code: there is no column `id`; the file has `store_id`, `name`"]);
+        assert_eq!(
+            faults("store_id,name\n1,A\n", &[("code", "id")]),
+            ["1: code: there is no column `id`; the file has `store_id`, `name`"]
+        );
         for blank in ["", "\n\n", ",,\n"] {
-            assert_eq!(faults(blank, &[]), ["1: header: the file is empty: its first line names the columns"]);
+            assert_eq!(
+                faults(blank, &[]),
+                ["1: header: the file is empty: its first line names the columns"]
+            );
         }
         assert_eq!(faults("code,name,code\n", &[]), ["1: code: `code` heads several columns"]);
         // As a spreadsheet saves what it has opened in one column.
-        assert!(faults("\"code,name\"\n\"a,A\"\n", &[]).iter().all(|told| told.contains("all in one cell")));
+        assert!(
+            faults("\"code,name\"\n\"a,A\"\n", &[])
+                .iter()
+                .all(|told| told.contains("all in one cell"))
+        );
     }
 
     #[test]
@@ -336,22 +442,41 @@ mod tests {
         ];
         for file in files {
             let table = read(file.as_bytes(), COLUMNS, &with(&[])).expect(file);
-            let cells: Vec<[&str; 3]> = table.records.iter().map(|row| ["code", "name", "time_zone"].map(|column| table.cell(row, column))).collect();
-            assert_eq!((cells, table.above), (vec![["a", "A", "UTC"]], if file.starts_with("Stores") { 3 } else { 0 }), "{file}");
+            let cells: Vec<[&str; 3]> = table
+                .records
+                .iter()
+                .map(|row| ["code", "name", "time_zone"].map(|column| table.cell(row, column)))
+                .collect();
+            assert_eq!(
+                (cells, table.above),
+                (vec![["a", "A", "UTC"]], if file.starts_with("Stores") { 3 } else { 0 }),
+                "{file}"
+            );
         }
     }
 
     #[test]
     fn ag_40_a_quote_that_is_never_closed_is_a_fault_at_its_line_and_swallows_nothing() {
         let told = faults("code,name\nnorth-40,\"erp:40140\nnorth-41,Berwick\n", &[]);
-        assert_eq!(told, ["2: quote: a quote opens here and is never closed: what follows would be read as one cell"]);
+        assert_eq!(
+            told,
+            [
+                "2: quote: a quote opens here and is never closed: what follows would be read as one cell"
+            ]
+        );
     }
 
     #[test]
     fn columns_are_found_by_name_and_those_not_read_are_told() {
         let table = read(b"NAME, Code ,other\nA,a,x\n", COLUMNS, &with(&[])).expect("readable");
-        assert_eq!((table.place("code"), table.place("name"), table.place("time_zone")), (Some(1), Some(0), None));
-        assert_eq!((table.word(1), table.word(2), table.word(9)), ("code".to_owned(), "other".to_owned(), "column 10".to_owned()));
+        assert_eq!(
+            (table.place("code"), table.place("name"), table.place("time_zone")),
+            (Some(1), Some(0), None)
+        );
+        assert_eq!(
+            (table.word(1), table.word(2), table.word(9)),
+            ("code".to_owned(), "other".to_owned(), "column 10".to_owned())
+        );
         assert_eq!(table.unread(), ["other"]);
     }
 }

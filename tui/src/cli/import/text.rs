@@ -14,9 +14,16 @@ const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
 /// Decodes a file by its first bytes, or else as the caller says, or else as UTF-8. An encoding is never guessed, since a
 /// wrong one would change names; the fault names the likely one.
-pub fn decoded<'a>(bytes: &'a [u8], given: Option<&'static Encoding>) -> Result<Cow<'a, str>, Fault> {
+pub fn decoded<'a>(
+    bytes: &'a [u8],
+    given: Option<&'static Encoding>,
+) -> Result<Cow<'a, str>, Fault> {
     if WORKBOOKS.iter().any(|magic| bytes.starts_with(magic)) {
-        return Err(Fault::new(1, "file", "this is a workbook: save it as `CSV UTF-8` in the spreadsheet, and import that"));
+        return Err(Fault::new(
+            1,
+            "file",
+            "this is a workbook: save it as `CSV UTF-8` in the spreadsheet, and import that",
+        ));
     }
     let encoding = given.or_else(|| unmarked_utf_16(bytes)).unwrap_or(UTF_8);
     let (text, used, broken) = encoding.decode(bytes);
@@ -30,12 +37,19 @@ pub fn decoded<'a>(bytes: &'a [u8], given: Option<&'static Encoding>) -> Result<
     let likely = detector.guess(None, Utf8Detection::Deny);
     let cause = if used == UTF_8 && likely != UTF_8 {
         let (other, _, _) = likely.decode(bytes);
-        let word = other.split(|c: char| !c.is_alphanumeric()).find(|word| !word.is_ascii()).unwrap_or_default();
+        let word = other
+            .split(|c: char| !c.is_alphanumeric())
+            .find(|word| !word.is_ascii())
+            .unwrap_or_default();
         let name = likely.name().to_ascii_lowercase();
-        let remedy = format!("if that is right, add `--encoding {name}`; else save the file as `CSV UTF-8`");
+        let remedy =
+            format!("if that is right, add `--encoding {name}`; else save the file as `CSV UTF-8`");
         format!("the text isn't UTF-8. As {name} it has `{}`: {remedy}", shown(word))
     } else {
-        format!("the text isn't {}: name another `--encoding`, or save the file as `CSV UTF-8`", used.name())
+        format!(
+            "the text isn't {}: name another `--encoding`, or save the file as `CSV UTF-8`",
+            used.name()
+        )
     };
     Err(Fault::new(line, "encoding", cause))
 }
@@ -51,10 +65,12 @@ fn unmarked_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
 
 /// Reads the line `sep=;`, with which spreadsheets name the separator. Returns the separator and the text after that line.
 pub fn named_separator(text: &str) -> (Option<u8>, &str) {
-    let named = text.trim_start_matches('"').get(..4).is_some_and(|word| word.eq_ignore_ascii_case("sep="));
+    let named =
+        text.trim_start_matches('"').get(..4).is_some_and(|word| word.eq_ignore_ascii_case("sep="));
     let Some(end) = text.find(['\r', '\n']).filter(|_| named) else { return (None, text) };
     let (line, rest) = text.split_at(end);
-    let rest = rest.strip_prefix("\r\n").or_else(|| rest.strip_prefix(['\r', '\n'])).unwrap_or(rest);
+    let rest =
+        rest.strip_prefix("\r\n").or_else(|| rest.strip_prefix(['\r', '\n'])).unwrap_or(rest);
     match line.trim_matches('"').as_bytes() {
         [_, _, _, _, separator, ..] => (Some(*separator), rest),
         _none => (None, rest),
@@ -70,12 +86,20 @@ pub fn quotes(text: &str, separator: u8, first_line: u64) -> Result<Cow<'_, str>
         Quoted(usize),
         Closed(usize),
     }
-    let fault = |opened: usize, cause: &str| Fault::new(Lines::new(text, first_line).of(opened), "quote", cause);
+    let fault = |opened: usize, cause: &str| {
+        Fault::new(Lines::new(text, first_line).of(opened), "quote", cause)
+    };
     let (mut at, mut begin, mut copied, mut tidy) = (At::Start, 0, 0, String::new());
     for (place, byte) in text.bytes().enumerate() {
         let ends = byte == separator || matches!(byte, b'\n' | b'\r');
         at = match at {
-            At::Quoted(opened) => if byte == b'"' { At::Closed(opened) } else { At::Quoted(opened) },
+            At::Quoted(opened) => {
+                if byte == b'"' {
+                    At::Closed(opened)
+                } else {
+                    At::Quoted(opened)
+                }
+            }
             At::Closed(opened) if byte == b'"' => At::Quoted(opened),
             _outside if ends => {
                 begin = place + 1;
@@ -91,15 +115,23 @@ pub fn quotes(text: &str, separator: u8, first_line: u64) -> Result<Cow<'_, str>
             At::Start if byte == b' ' => At::Start,
             At::Closed(opened) if byte == b' ' => At::Closed(opened),
             At::Closed(opened) => {
-                return Err(fault(opened, "text stands behind the quote that closes this cell: within a cell, a quote is written twice (`\"\"`)"));
+                return Err(fault(
+                    opened,
+                    "text stands behind the quote that closes this cell: within a cell, a quote is written twice (`\"\"`)",
+                ));
             }
             At::Start | At::Text => At::Text,
         };
     }
     match at {
-        At::Quoted(opened) => Err(fault(opened, "a quote opens here and is never closed: what follows would be read as one cell")),
+        At::Quoted(opened) => Err(fault(
+            opened,
+            "a quote opens here and is never closed: what follows would be read as one cell",
+        )),
         At::Start | At::Text | At::Closed(_) if copied == 0 => Ok(Cow::Borrowed(text)),
-        At::Start | At::Text | At::Closed(_) => Ok(Cow::Owned(tidy + text.get(copied..).unwrap_or_default())),
+        At::Start | At::Text | At::Closed(_) => {
+            Ok(Cow::Owned(tidy + text.get(copied..).unwrap_or_default()))
+        }
     }
 }
 
@@ -137,7 +169,9 @@ mod tests {
 
     #[test]
     fn ag_40_a_file_is_decoded_as_it_is_marked_or_as_told_and_never_by_a_guess() {
-        let wide = |text: &str, of: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(of).collect::<Vec<u8>>();
+        let wide = |text: &str, of: fn(u16) -> [u8; 2]| {
+            text.encode_utf16().flat_map(of).collect::<Vec<u8>>()
+        };
         for bytes in [
             "Müller".as_bytes().to_vec(),
             "\u{feff}Müller".as_bytes().to_vec(),
@@ -146,13 +180,30 @@ mod tests {
             wide("Mx Müller", u16::to_le_bytes),
             wide("Mx Müller", u16::to_be_bytes),
         ] {
-            assert!(decoded(&bytes, None).is_ok_and(|text| text.ends_with("Müller") && !text.starts_with('\u{feff}')), "{bytes:?}");
+            assert!(
+                decoded(&bytes, None)
+                    .is_ok_and(|text| text.ends_with("Müller") && !text.starts_with('\u{feff}')),
+                "{bytes:?}"
+            );
         }
         let latin = b"code,name\na,A\nb,M\xfcller\n";
         let told = decoded(latin, None).expect_err("not UTF-8").to_string();
-        assert!(told.starts_with("3: encoding: ") && told.contains("`Müller`") && told.contains("--encoding windows-1252"), "{told}");
-        assert!(decoded(latin, Some(encoding_rs::WINDOWS_1252)).is_ok_and(|text| text.ends_with("b,Müller\n")));
-        assert!(decoded(b"PK\x03\x04", None).expect_err("a workbook").cause.contains("save it as `CSV UTF-8`"));
+        assert!(
+            told.starts_with("3: encoding: ")
+                && told.contains("`Müller`")
+                && told.contains("--encoding windows-1252"),
+            "{told}"
+        );
+        assert!(
+            decoded(latin, Some(encoding_rs::WINDOWS_1252))
+                .is_ok_and(|text| text.ends_with("b,Müller\n"))
+        );
+        assert!(
+            decoded(b"PK\x03\x04", None)
+                .expect_err("a workbook")
+                .cause
+                .contains("save it as `CSV UTF-8`")
+        );
     }
 
     #[test]
@@ -165,9 +216,17 @@ mod tests {
     #[test]
     fn ag_40_quotes_that_would_swallow_cells_are_faults_where_they_open() {
         let told = |text: &str| quotes(text, b',', 1).expect_err(text).to_string();
-        assert!(told("a,b\nc,\"x\nd,e\n").starts_with("2: quote: a quote opens here and is never closed"));
-        assert!(told("a,b\r\nc,\"x\r\nd,\"e\"\r\n").starts_with("2: quote: text stands behind the quote"));
-        assert!(told("a,\"say \\\"yes\\\"\"\n").starts_with("1: quote: text stands behind the quote"));
+        assert!(
+            told("a,b\nc,\"x\nd,e\n")
+                .starts_with("2: quote: a quote opens here and is never closed")
+        );
+        assert!(
+            told("a,b\r\nc,\"x\r\nd,\"e\"\r\n")
+                .starts_with("2: quote: text stands behind the quote")
+        );
+        assert!(
+            told("a,\"say \\\"yes\\\"\"\n").starts_with("1: quote: text stands behind the quote")
+        );
         for sound in ["a,5\" pipe\n", "\"a\",\"\"\n", "\"say \"\"yes\"\"\" ,b", "a,\"b,\nc\"\n"] {
             assert_eq!(quotes(sound, b',', 1), Ok(Cow::Borrowed(sound)));
         }

@@ -7,7 +7,10 @@ use crate::api::CallError;
 use crate::testing::{BACKUP, Fake};
 
 fn names(folder: &std::path::Path) -> Vec<String> {
-    let mut names: Vec<String> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<String> = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
     names.sort();
     names
 }
@@ -37,8 +40,14 @@ fn two_at_once_never_write_one_file() {
     let (fake, folder) = (Fake::empty(), tempfile::tempdir().unwrap());
     let other = std::fs::File::create(folder.path().join("prod.backup.part")).unwrap();
     other.lock().unwrap();
-    let seen = shelled(&fake, &format!("cluster backup '{}'", folder.path().join("prod.backup").display()));
-    assert!(seen.exit == Exit::Failed && seen.stderr.contains("another command is writing this file"), "{seen:?}");
+    let seen = shelled(
+        &fake,
+        &format!("cluster backup '{}'", folder.path().join("prod.backup").display()),
+    );
+    assert!(
+        seen.exit == Exit::Failed && seen.stderr.contains("another command is writing this file"),
+        "{seen:?}"
+    );
     assert_eq!(names(folder.path()), ["prod.backup.part"]);
 }
 

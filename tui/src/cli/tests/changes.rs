@@ -21,9 +21,15 @@ fn a_write_prints_revision_and_receipt() {
     let fake = Fake::acme();
     let next = fake.state.borrow().revision.0 + 1;
     let seen = bailiwick(&fake, "allocate --group Instore north-7 east-1");
-    assert_eq!((seen.exit, seen.stdout), (Exit::Done, format!("revision {next} · receipt test.1.{next}\n")));
+    assert_eq!(
+        (seen.exit, seen.stdout),
+        (Exit::Done, format!("revision {next} · receipt test.1.{next}\n"))
+    );
     let again = bailiwick(&fake, "allocate --group Instore north-7 --json");
-    assert_eq!((again.field("outcome"), again.field("changed"), again.field("receipt")), ("committed".to_owned(), "false".to_owned(), format!("test.1.{next}")));
+    assert_eq!(
+        (again.field("outcome"), again.field("changed"), again.field("receipt")),
+        ("committed".to_owned(), "false".to_owned(), format!("test.1.{next}"))
+    );
 }
 
 /// A node that lags behind doesn't know yet what the command before has changed through another one.
@@ -41,18 +47,32 @@ fn a_change_is_made_from_the_newest_state() {
     done(&fake, "user edit bob --first Robert");
     done(&fake, "user edit bob --last Smith");
     let profile = fake.org("acme").users.get("bob").expect("bob").more().profile.clone();
-    assert_eq!((profile.first.as_deref(), profile.last.as_deref()), (Some("Robert"), Some("Smith")));
+    assert_eq!(
+        (profile.first.as_deref(), profile.last.as_deref()),
+        (Some("Robert"), Some("Smith"))
+    );
 
     done(&fake, "access-group create Kiosk --grant Customer=R");
     done(&fake, "allocate --group Kiosk north-7");
     done(&fake, "allocate --group Admin --from-group Kiosk");
     done(&fake, "default set Kiosk");
-    done(&fake, &format!("import allocations {}", file("a.csv", "code,access_group,via\nnorth-8,Kiosk,default\n")));
+    done(
+        &fake,
+        &format!(
+            "import allocations {}",
+            file("a.csv", "code,access_group,via\nnorth-8,Kiosk,default\n")
+        ),
+    );
 
     done(&fake, "catalogue allow-host login.example.com");
     done(&fake, "catalogue allow-host id.example.com");
     let hosts = fake.state.borrow().platform.issuer_hosts.clone();
-    assert!(["login.example.com", "id.example.com"].iter().all(|host| hosts.iter().any(|allowed| **allowed == **host)), "{hosts:?}");
+    assert!(
+        ["login.example.com", "id.example.com"]
+            .iter()
+            .all(|host| hosts.iter().any(|allowed| **allowed == **host)),
+        "{hosts:?}"
+    );
 
     done(&fake, "org create west --name West --owner wes");
     done(&fake, &format!("--org west apply {}", file("west.yaml", "entities:\n  gift: Gift\n")));
@@ -62,16 +82,26 @@ fn a_change_is_made_from_the_newest_state() {
 fn a_lawful_no_has_its_code_its_examples_and_its_remedy() {
     let fake = Fake::acme();
     let seen = bailiwick(&fake, "allocate --group POS nowhere --json");
-    assert_eq!((seen.exit, seen.field("outcome"), seen.field("code")), (Exit::Failed, "rejected".to_owned(), "store_unknown".to_owned()));
+    assert_eq!(
+        (seen.exit, seen.field("outcome"), seen.field("code")),
+        (Exit::Failed, "rejected".to_owned(), "store_unknown".to_owned())
+    );
     let text = bailiwick(&fake, "allocate --group Nobody north-7");
-    assert!(text.stderr.starts_with("rejected: group_unknown: ") && text.stdout.is_empty(), "{}", text.stderr);
+    assert!(
+        text.stderr.starts_with("rejected: group_unknown: ") && text.stdout.is_empty(),
+        "{}",
+        text.stderr
+    );
 }
 
 #[test]
 fn ag_24_a_till_is_refused_by_the_cluster() {
     let fake = Fake::acme();
     let seen = bailiwick(&fake, "allocate --group POS north-7/t1 --json");
-    assert_eq!((seen.exit, seen.field("code")), (Exit::Failed, "till_override_forbidden".to_owned()));
+    assert_eq!(
+        (seen.exit, seen.field("code")),
+        (Exit::Failed, "till_override_forbidden".to_owned())
+    );
 }
 
 #[test]
@@ -82,8 +112,15 @@ fn what_is_not_known_is_said_with_the_id_to_ask_by() {
     let seen = bailiwick(&fake, &format!("default clear --request-id {id}"));
     assert_eq!(seen.exit, Exit::Unknown);
     let given: RequestId = id.parse().expect("a ULID");
-    let is_told = |sent: &RequestId| sent.0 >> 32 == given.0 >> 32 && seen.stderr.contains(&format!("--request-id {sent}"));
-    assert!(matches!(fake.ids().as_slice(), [sent] if is_told(sent)), "{:?}: {}", fake.ids(), seen.stderr);
+    let is_told = |sent: &RequestId| {
+        sent.0 >> 32 == given.0 >> 32 && seen.stderr.contains(&format!("--request-id {sent}"))
+    };
+    assert!(
+        matches!(fake.ids().as_slice(), [sent] if is_told(sent)),
+        "{:?}: {}",
+        fake.ids(),
+        seen.stderr
+    );
 }
 
 #[test]
@@ -93,7 +130,11 @@ fn the_id_that_is_told_is_the_one_in_the_audit_and_finds_the_outcome() {
         let told = |id: &str| done(&fake, &format!("{line} --json --request-id {id}")).json();
         let first = told("01HF7YAT00ABCDEFGHJKMNPQRS");
         let id = first["request_id"].as_str().expect("an id");
-        assert_eq!(fake.rows.borrow().last().map(|row| row.request_id.to_string()).as_deref(), Some(id), "{line}");
+        assert_eq!(
+            fake.rows.borrow().last().map(|row| row.request_id.to_string()).as_deref(),
+            Some(id),
+            "{line}"
+        );
         assert_eq!(told(id), first, "{line}");
     }
 }
@@ -101,7 +142,13 @@ fn the_id_that_is_told_is_the_one_in_the_audit_and_finds_the_outcome() {
 #[test]
 fn an_id_that_another_command_had_is_no_reason_to_do_nothing() {
     let fake = Fake::acme();
-    let create = |zone: &str| done(&fake, &format!("zone create {zone} --name {zone} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS")).stdout;
+    let create = |zone: &str| {
+        done(
+            &fake,
+            &format!("zone create {zone} --name {zone} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS"),
+        )
+        .stdout
+    };
     let first = create("z0");
     assert_eq!(create("z0"), first, "the same command again applies once, and tells the same");
     assert_ne!(create("z1"), first);
@@ -131,11 +178,15 @@ fn a_retry_changes_nothing_that_others_have_changed_since() {
     let file = fake.jobs.path().join("acme.yaml");
     std::fs::write(&file, "stores:\n  east-1: {suspended: true}\n").expect("written");
     let apply = format!("apply {}", file.display());
-    let with_id = |line: &str| done(&fake, &format!("{line} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS")).stdout;
+    let with_id =
+        |line: &str| done(&fake, &format!("{line} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS")).stdout;
     for (line, after) in [
         ("allocate --group Instore --from-group POS", "allocate --group POS north-8"),
         ("allocate --group Admin --zone north", "allocate --group POS north-7"),
-        ("catalogue allow-host login.example.com", "catalogue allow-host login.example.com --remove"),
+        (
+            "catalogue allow-host login.example.com",
+            "catalogue allow-host login.example.com --remove",
+        ),
         (apply.as_str(), "resume store east-1"),
     ] {
         let first = with_id(line);
@@ -146,7 +197,10 @@ fn a_retry_changes_nothing_that_others_have_changed_since() {
     }
     std::fs::write(&file, "stores:\n  north-8: {suspended: true}\n").expect("written");
     with_id(&apply);
-    assert!(!fake.org("acme").stores.get("north-8").expect("a store").active, "another file is another change");
+    assert!(
+        !fake.org("acme").stores.get("north-8").expect("a store").active,
+        "another file is another change"
+    );
 }
 
 #[test]
@@ -154,9 +208,14 @@ fn a_retry_that_reads_a_pipe_makes_no_other_version_of_the_catalogue() {
     let fake = Fake::acme();
     let import = || {
         let (reader, mut writer) = std::io::pipe().expect("a pipe");
-        writer.write_all(b"set\tmodule\tsubmodule\tactions\nDesk\tMember Care\tCustomer PII\tV\n").expect("written");
+        writer
+            .write_all(b"set\tmodule\tsubmodule\tactions\nDesk\tMember Care\tCustomer PII\tV\n")
+            .expect("written");
         drop(writer);
-        let line = format!("catalogue import-sets /dev/fd/{} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS", reader.as_raw_fd());
+        let line = format!(
+            "catalogue import-sets /dev/fd/{} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
+            reader.as_raw_fd()
+        );
         (done(&fake, &line).stdout, fake.revision())
     };
     assert_eq!(import(), import());
@@ -165,16 +224,24 @@ fn a_retry_that_reads_a_pipe_makes_no_other_version_of_the_catalogue() {
 #[test]
 fn nothing_was_changed_is_another_thing_than_not_known() {
     let fake = Fake::acme();
-    fake.writes.borrow_mut().push_back(Some(Written::Failed(CallError::NoNode("no node answered in time".to_owned()))));
+    fake.writes
+        .borrow_mut()
+        .push_back(Some(Written::Failed(CallError::NoNode("no node answered in time".to_owned()))));
     let seen = bailiwick(&fake, "default clear");
-    assert_eq!((seen.exit, seen.stderr.as_str()), (Exit::Failed, "nothing was changed: no node answered in time\n"));
+    assert_eq!(
+        (seen.exit, seen.stderr.as_str()),
+        (Exit::Failed, "nothing was changed: no node answered in time\n")
+    );
 }
 
 #[test]
 fn stores_are_chosen_by_zone_concept_and_present_group_together() {
     let fake = Fake::acme();
     assert_eq!(bailiwick(&fake, "allocate --group Instore --zone north").exit, Exit::Done);
-    assert_eq!(bailiwick(&fake, "allocate --group Admin --zone north --from-group Instore east-1").exit, Exit::Done);
+    assert_eq!(
+        bailiwick(&fake, "allocate --group Admin --zone north --from-group Instore east-1").exit,
+        Exit::Done
+    );
     assert_eq!(bailiwick(&fake, "export stores --group Admin").stdout.lines().count(), 4);
     let none = bailiwick(&fake, "allocate --clear --zone west");
     assert!(none.exit == Exit::Failed && none.stderr.contains("zone `west`"), "{}", none.stderr);
@@ -195,11 +262,21 @@ fn a_large_allocation_goes_in_batches_with_ids_that_a_retry_finds() {
     let id = "01HF7YAT00ABCDEFGHJKMNPQRS";
     let line = format!("allocate --group Instore --zone east --request-id {id}");
     let cut = bailiwick(&fake, &line);
-    assert!(cut.exit == Exit::Unknown && cut.stderr.contains("1 of 2 batches are applied; the same command with --request-id"), "{}", cut.stderr);
+    assert!(
+        cut.exit == Exit::Unknown
+            && cut
+                .stderr
+                .contains("1 of 2 batches are applied; the same command with --request-id"),
+        "{}",
+        cut.stderr
+    );
     let seen = bailiwick(&fake, &line);
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
     let low: Vec<u128> = fake.ids().iter().map(|id| id.0 & 0xffff_ffff).collect();
-    assert!(matches!(low.as_slice(), [one, two, again, last] if one != two && one == again && two == last), "{low:x?}");
+    assert!(
+        matches!(low.as_slice(), [one, two, again, last] if one != two && one == again && two == last),
+        "{low:x?}"
+    );
 }
 
 #[test]
@@ -208,21 +285,48 @@ fn a_preview_shows_changes_impact_and_revision_and_changes_nothing() {
     let before = fake.state.borrow().revision;
     let seen = bailiwick(&fake, "preview default clear");
     assert_eq!(seen.exit, Exit::Done);
-    assert!(seen.stdout.starts_with(&format!("preview at revision {before}: 1 change\n~ org:acme\n    default_group: POS → none\n")), "{}", seen.stdout);
-    assert!(seen.stdout.contains("1 till loses Read+Write on Customer (Data)") && seen.stdout.ends_with("nothing has been changed\n"), "{}", seen.stdout);
+    assert!(
+        seen.stdout.starts_with(&format!(
+            "preview at revision {before}: 1 change\n~ org:acme\n    default_group: POS → none\n"
+        )),
+        "{}",
+        seen.stdout
+    );
+    assert!(
+        seen.stdout.contains("1 till loses Read+Write on Customer (Data)")
+            && seen.stdout.ends_with("nothing has been changed\n"),
+        "{}",
+        seen.stdout
+    );
     let json = bailiwick(&fake, "preview allocate --group Instore north-7 --json");
-    assert_eq!((json.field("outcome"), json.field("changes_total")), ("preview".to_owned(), "1".to_owned()));
+    assert_eq!(
+        (json.field("outcome"), json.field("changes_total")),
+        ("preview".to_owned(), "1".to_owned())
+    );
     let refused = bailiwick(&fake, "preview zone remove north");
-    assert!(refused.exit == Exit::Failed && refused.stderr.contains("zone_in_use"), "{}", refused.stderr);
+    assert!(
+        refused.exit == Exit::Failed && refused.stderr.contains("zone_in_use"),
+        "{}",
+        refused.stderr
+    );
     assert_eq!((fake.state.borrow().revision, fake.ids().len()), (before, 0));
 }
 
 #[test]
 fn read_only_sends_nothing() {
     let fake = Fake::acme();
-    for line in ["default clear", "suspend store north-7", "credential create operator x", "import stores examples/none.csv"] {
+    for line in [
+        "default clear",
+        "suspend store north-7",
+        "credential create operator x",
+        "import stores examples/none.csv",
+    ] {
         let seen = bailiwick(&fake, &format!("--read-only {line}"));
-        assert!(seen.exit == Exit::Failed && seen.stderr.contains("read-only"), "{line}: {}", seen.stderr);
+        assert!(
+            seen.exit == Exit::Failed && seen.stderr.contains("read-only"),
+            "{line}: {}",
+            seen.stderr
+        );
     }
     assert_eq!(fake.ids().len(), 0);
     assert_eq!(bailiwick(&fake, "--read-only preview default clear").exit, Exit::Done);
@@ -263,7 +367,10 @@ fn every_noun_can_be_made_shown_and_changed() {
         ("endpoint show post v2/customers/", Exit::Done),
         ("endpoint list --resource Customer --class data", Exit::Done),
         ("endpoint remove DELETE /v2/customers/{customerId}", Exit::Done),
-        ("access-group create Kiosk --description Unattended --grant Customer=R --grant Customer:config=R", Exit::Done),
+        (
+            "access-group create Kiosk --description Unattended --grant Customer=R --grant Customer:config=R",
+            Exit::Done,
+        ),
         ("access-group edit Kiosk --name Kiosks --grant Customer=none", Exit::Done),
         ("access-group edit POS --name Tills", Exit::Failed),
         ("access-group edit Kiosk", Exit::Usage),
@@ -280,14 +387,19 @@ fn every_noun_can_be_made_shown_and_changed() {
 #[test]
 fn a_token_is_shown_once_and_its_hash_is_what_travels() {
     let fake = Fake::acme();
-    let seen = bailiwick(&fake, "credential create enforcement-point gateway-1 --label Gateway --json");
+    let seen =
+        bailiwick(&fake, "credential create enforcement-point gateway-1 --label Gateway --json");
     let token = seen.field("token");
     assert!(seen.exit == Exit::Done && token.starts_with("bw_"), "{}", seen.stdout);
     let hash = bailiwick_rpc::token::Token::parse(&token).expect("a token").hash();
     let secret = bailiwick_policy::object::Secret::TokenHash(hash);
     assert!(fake.state.borrow().credential_with(&secret).is_some());
     let listed = bailiwick(&fake, "credential list --json");
-    assert!(listed.stdout.contains("gateway-1") && !listed.stdout.contains(&token), "{}", listed.stdout);
+    assert!(
+        listed.stdout.contains("gateway-1") && !listed.stdout.contains(&token),
+        "{}",
+        listed.stdout
+    );
     assert_eq!(bailiwick(&fake, "credential create owner ada-laptop --user ada").exit, Exit::Done);
     assert_eq!(bailiwick(&fake, "credential revoke gateway-1").exit, Exit::Done);
 
@@ -295,7 +407,10 @@ fn a_token_is_shown_once_and_its_hash_is_what_travels() {
     assert_eq!((refused.exit, refused.field("token")), (Exit::Failed, "null".to_owned()));
 
     let file = fake.jobs.path().join("token");
-    let kept = bailiwick(&fake, &format!("credential create operator night-shift --token-out {}", file.display()));
+    let kept = bailiwick(
+        &fake,
+        &format!("credential create operator night-shift --token-out {}", file.display()),
+    );
     assert!(kept.exit == Exit::Done && !kept.stdout.contains("bw_"), "{}", kept.stdout);
     assert!(std::fs::read_to_string(file).is_ok_and(|text| text.starts_with("bw_")));
 }
@@ -307,9 +422,17 @@ fn what_belongs_to_another_org_than_the_named_one_is_neither_revoked_nor_undone(
     done(&fake, "--org rival credential create enforcement-point rival-gateway");
     done(&fake, "--org rival zone create south --name South");
     let entry = fake.revision();
-    for line in ["credential revoke rival-gateway".to_owned(), format!("undo {entry}"), format!("preview undo {entry}")] {
+    for line in [
+        "credential revoke rival-gateway".to_owned(),
+        format!("undo {entry}"),
+        format!("preview undo {entry}"),
+    ] {
         let refused = bailiwick(&fake, &format!("--org acme {line}"));
-        assert!(refused.exit == Exit::Usage && refused.stderr.contains("belongs to organisation `rival`"), "{line}: {refused:?}");
+        assert!(
+            refused.exit == Exit::Usage
+                && refused.stderr.contains("belongs to organisation `rival`"),
+            "{line}: {refused:?}"
+        );
     }
     assert_eq!(fake.revision(), entry);
     done(&fake, &format!("--org rival undo {entry}"));
@@ -323,11 +446,19 @@ fn app_19_a_key_is_handed_over_also_by_a_command_that_is_interrupted() {
     let file = fake.jobs.path().join("key");
     INTERRUPTED.set(true);
     let shown = bailiwick(&fake, "application rotate-key erp");
-    let kept = bailiwick(&fake, &format!("application rotate-key erp --key-out {}", file.display()));
+    let kept =
+        bailiwick(&fake, &format!("application rotate-key erp --key-out {}", file.display()));
     INTERRUPTED.set(false);
     assert!(shown.exit == Exit::Unknown && shown.stdout.starts_with("bw_"), "{shown:?}");
-    assert!(kept.exit == Exit::Unknown && std::fs::read_to_string(file).is_ok_and(|text| text.starts_with("bw_")), "{kept:?}");
-    assert!([shown, kept].iter().all(|seen| seen.stderr.contains("interrupted while request 01")), "the request can be found in the audit");
+    assert!(
+        kept.exit == Exit::Unknown
+            && std::fs::read_to_string(file).is_ok_and(|text| text.starts_with("bw_")),
+        "{kept:?}"
+    );
+    assert!(
+        [shown, kept].iter().all(|seen| seen.stderr.contains("interrupted while request 01")),
+        "the request can be found in the audit"
+    );
 }
 
 #[test]
@@ -337,21 +468,42 @@ fn a_credential_can_be_proved_by_a_certificate() {
     let issued = authority.issue_operator("ines").expect("a certificate");
     let (file, _) = issued.write(fake.jobs.path(), "ines").expect("written");
     authority.write(fake.jobs.path()).expect("written");
-    let seen = bailiwick(&fake, &format!("credential create operator ines --with-certificate {}", file.display()));
+    let seen = bailiwick(
+        &fake,
+        &format!("credential create operator ines --with-certificate {}", file.display()),
+    );
     assert_eq!(seen.exit, Exit::Done, "{seen:?}");
     assert!(!seen.stdout.contains("bw_"), "{seen:?}");
-    assert!(fake.state.borrow().credential_with(&Secret::CertificateFingerprint(issued.fingerprint)).is_some());
-    let missing = bailiwick(&fake, "credential create operator other --with-certificate nowhere.pem");
+    assert!(
+        fake.state
+            .borrow()
+            .credential_with(&Secret::CertificateFingerprint(issued.fingerprint))
+            .is_some()
+    );
+    let missing =
+        bailiwick(&fake, "credential create operator other --with-certificate nowhere.pem");
     assert!(missing.exit == Exit::Failed && missing.stderr.contains("nowhere.pem"), "{missing:?}");
-    let others = Authority::create("c").and_then(|other| other.issue_operator("eve")).expect("a certificate");
+    let others = Authority::create("c")
+        .and_then(|other| other.issue_operator("eve"))
+        .expect("a certificate");
     let (file, _) = others.write(fake.jobs.path(), "eve").expect("written");
-    let refused = bailiwick(&fake, &format!("--org acme credential create owner eve --user ada --with-certificate {}", file.display()));
-    assert!(refused.exit == Exit::Failed && refused.stderr.contains("eve.pem`: it would let nobody in"), "{refused:?}");
+    let refused = bailiwick(
+        &fake,
+        &format!(
+            "--org acme credential create owner eve --user ada --with-certificate {}",
+            file.display()
+        ),
+    );
+    assert!(
+        refused.exit == Exit::Failed && refused.stderr.contains("eve.pem`: it would let nobody in"),
+        "{refused:?}"
+    );
 }
 
 #[test]
 fn who_calls_with_a_certificate_that_ends_soon_is_told() {
-    let (folder, now, day) = (tempfile::tempdir().expect("a folder"), SystemTime::now(), Duration::from_secs(24 * 3600));
+    let (folder, now, day) =
+        (tempfile::tempdir().expect("a folder"), SystemTime::now(), Duration::from_secs(24 * 3600));
     let authority = Authority::create("c").expect("an authority");
     let told = |from, to| {
         let issued = authority.issue_operator_for("ines", (from, to)).expect("a certificate");
@@ -360,7 +512,10 @@ fn who_calls_with_a_certificate_that_ends_soon_is_told() {
     };
     assert_eq!(told(now - day, now + 40 * day), "");
     let soon = told(now - day, now + 20 * day);
-    assert!(soon.contains("ines.pem` ends in ") && soon.contains("certs --dir DIR --operator NAME"), "{soon}");
+    assert!(
+        soon.contains("ines.pem` ends in ") && soon.contains("certs --dir DIR --operator NAME"),
+        "{soon}"
+    );
     let over = told(now - 2 * day, now - day);
     assert!(over.contains("ines.pem` ended on ") && over.contains("another operator"), "{over}");
 }

@@ -43,15 +43,27 @@ fn what_is_exported_says_what_is_there_and_changes_nothing_when_applied() {
     let text = std::fs::read_to_string(&file).expect("written");
     assert!(text.starts_with("# Policy of org acme at revision "), "{text}");
     // What a scope includes stands beside it, as a comment.
-    assert!(text.contains("scopes: # implied: order.order_manageOwn, order.order_read, order.order_readOwn"), "{text}");
+    assert!(
+        text.contains(
+            "scopes: # implied: order.order_manageOwn, order.order_read, order.order_readOwn"
+        ),
+        "{text}"
+    );
     let again = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
     assert_eq!(again.exit, Exit::Done, "{}", again.stderr);
     assert!(again.stdout.contains("nothing to change"), "{}", again.stdout);
-    assert_eq!(bailiwick(&fake, &format!("--org acme preview apply {file} --prune")).exit, Exit::Done);
+    assert_eq!(
+        bailiwick(&fake, &format!("--org acme preview apply {file} --prune")).exit,
+        Exit::Done
+    );
     let seen = bailiwick(&fake, &format!("--org acme export org {file} --json"));
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
-    let json: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(&file).expect("written")).expect("JSON");
-    assert_eq!(json.get("entities"), serde_json::to_value(document(&fake)).expect("JSON").get("entities"));
+    let json: serde_json::Value =
+        serde_json::from_str(&std::fs::read_to_string(&file).expect("written")).expect("JSON");
+    assert_eq!(
+        json.get("entities"),
+        serde_json::to_value(document(&fake)).expect("JSON").get("entities")
+    );
 }
 
 #[test]
@@ -60,7 +72,8 @@ fn a_file_is_previewed_and_applied_and_what_it_lacks_stays_unless_pruned() {
     let file = path(&fake, "acme.yaml");
     bailiwick(&fake, &format!("--org acme export org {file}"));
     let before = document(&fake);
-    let text = std::fs::read_to_string(&file).expect("written").replace("name: Ann", "name: Ann Lee");
+    let text =
+        std::fs::read_to_string(&file).expect("written").replace("name: Ann", "name: Ann Lee");
     std::fs::write(&file, text).expect("written");
     let seen = bailiwick(&fake, &format!("--org acme preview apply {file}"));
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
@@ -88,13 +101,23 @@ fn an_export_that_was_cut_off_takes_nothing_away() {
         std::fs::write(&file, lines[..left].join("\n")).expect("written");
         for prune in ["", " --prune"] {
             let seen = bailiwick(&fake, &format!("--org acme apply {file}{prune}"));
-            assert!(seen.exit == Exit::Failed && seen.stderr.contains("the end of this export is missing"), "{left} lines{prune}: {}", seen.stderr);
+            assert!(
+                seen.exit == Exit::Failed
+                    && seen.stderr.contains("the end of this export is missing"),
+                "{left} lines{prune}: {}",
+                seen.stderr
+            );
         }
     }
     assert_eq!(document(&fake), before);
     // What people add may stand behind the end. No application was there, so the export has one line for them.
-    let others: String = lines.iter().filter(|line| !line.starts_with("applications")).map(|line| format!("{line}\n")).collect();
-    std::fs::write(&file, others + "applications:\n  desk: {name: Desk, type: application}\n").expect("written");
+    let others: String = lines
+        .iter()
+        .filter(|line| !line.starts_with("applications"))
+        .map(|line| format!("{line}\n"))
+        .collect();
+    std::fs::write(&file, others + "applications:\n  desk: {name: Desk, type: application}\n")
+        .expect("written");
     let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
     assert!(document(&fake).applications.keys().map(|id| id.as_str()).eq(["desk"]));
@@ -107,11 +130,24 @@ fn a_truncated_export_is_refused_whatever_precedes_its_header() {
     bailiwick(&fake, &format!("--org acme export org {file}"));
     let (before, whole) = (document(&fake), std::fs::read_to_string(&file).expect("written"));
     let truncated = &whole[..whole.find("\nusers:").expect("a users section")];
-    let prefixes = ["\u{feff}", "# Reviewed\n", "---\n", "--- ", "\n\n", "  ", "\u{feff}---\r\n# Reviewed\r\n", "# End of the policy\n"];
+    let prefixes = [
+        "\u{feff}",
+        "# Reviewed\n",
+        "---\n",
+        "--- ",
+        "\n\n",
+        "  ",
+        "\u{feff}---\r\n# Reviewed\r\n",
+        "# End of the policy\n",
+    ];
     for prefix in prefixes {
         std::fs::write(&file, format!("{prefix}{truncated}\nusers: {{}}\n")).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
-        assert!(seen.exit == Exit::Failed && seen.stderr.contains("# End of the policy"), "{prefix:?}: {}", seen.stderr);
+        assert!(
+            seen.exit == Exit::Failed && seen.stderr.contains("# End of the policy"),
+            "{prefix:?}: {}",
+            seen.stderr
+        );
 
         std::fs::write(&file, format!("{prefix}{whole}")).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
@@ -124,11 +160,16 @@ fn a_truncated_export_is_refused_whatever_precedes_its_header() {
 fn what_is_too_large_for_a_preview_removes_nothing() {
     let fake = furnished();
     let (file, before) = (path(&fake, "large.yaml"), document(&fake));
-    let text: String = (0..2_000).map(|n| format!("  r{n}: {}\n", "\u{1f3ea}".repeat(900))).collect();
+    let text: String =
+        (0..2_000).map(|n| format!("  r{n}: {}\n", "\u{1f3ea}".repeat(900))).collect();
     std::fs::write(&file, format!("resources:\n{text}")).expect("written");
     for verb in ["apply", "preview apply"] {
         let seen = bailiwick(&fake, &format!("--org acme {verb} {file} --prune"));
-        assert!(seen.exit == Exit::Failed && seen.stderr.contains("--prune: the change is too large"), "{}", seen.stderr);
+        assert!(
+            seen.exit == Exit::Failed && seen.stderr.contains("--prune: the change is too large"),
+            "{}",
+            seen.stderr
+        );
     }
     assert_eq!(document(&fake), before);
 }
@@ -137,11 +178,18 @@ fn what_is_too_large_for_a_preview_removes_nothing() {
 #[test]
 fn a_name_passes_to_another_object_in_one_command_with_the_removal() {
     let fake = furnished();
-    assert_eq!(bailiwick(&fake, "--org acme access-group create Kiosk --grant Customer=R").exit, Exit::Done);
+    assert_eq!(
+        bailiwick(&fake, "--org acme access-group create Kiosk --grant Customer=R").exit,
+        Exit::Done
+    );
     let tills: String = (0..1_100).map(|n| format!("      k{n}:\n")).collect();
     let stores = "  north-7: {tills: {}}\n  north-8: {}\n  east-1: {tills: {t1: {}}}\n  south-1:\n    name: Southwold\n    tills:\n";
     let file = path(&fake, "renamed.yaml");
-    std::fs::write(&file, format!("access-groups:\n  lobby: {{name: Kiosk}}\nstores:\n{stores}{tills}")).expect("written");
+    std::fs::write(
+        &file,
+        format!("access-groups:\n  lobby: {{name: Kiosk}}\nstores:\n{stores}{tills}"),
+    )
+    .expect("written");
     let sent = fake.ids().len();
     let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
     assert_eq!((seen.exit, fake.ids().len() - sent), (Exit::Done, 2), "{}", seen.stderr);
@@ -160,7 +208,12 @@ fn a_policy_is_applied_from_a_pipe() {
     drop(writer);
     // The name that a shell gives to the output of a command in `<(…)`.
     let seen = bailiwick(&fake, &format!("--org acme apply /dev/fd/{}", reader.as_raw_fd()));
-    assert!(seen.exit == Exit::Done && document(&fake).entities.contains_key("gift"), "{}{}", seen.stdout, seen.stderr);
+    assert!(
+        seen.exit == Exit::Done && document(&fake).entities.contains_key("gift"),
+        "{}{}",
+        seen.stdout,
+        seen.stderr
+    );
 }
 
 #[test]
@@ -168,17 +221,28 @@ fn a_file_that_changes_nothing_is_answered_with_the_fields_of_one_that_does() {
     let fake = furnished();
     let file = path(&fake, "part.yaml");
     std::fs::write(&file, "entities:\n  gift: Gift\n").expect("written");
-    let fields = |seen: &Seen| seen.json().as_object().expect("an object").keys().cloned().collect::<BTreeSet<String>>();
+    let fields = |seen: &Seen| {
+        seen.json().as_object().expect("an object").keys().cloned().collect::<BTreeSet<String>>()
+    };
     let preview = || bailiwick(&fake, &format!("--org acme preview apply {file} --json"));
     let apply = || bailiwick(&fake, &format!("--org acme apply {file} --json"));
     let (previewed, applied) = (preview(), apply());
     let (previewed_again, applied_again) = (preview(), apply());
     let revision = fake.revision().to_string();
     assert_eq!(fields(&previewed_again), fields(&previewed));
-    assert_eq!((previewed_again.field("outcome"), previewed_again.field("changes_total")), ("preview".to_owned(), "0".to_owned()));
+    assert_eq!(
+        (previewed_again.field("outcome"), previewed_again.field("changes_total")),
+        ("preview".to_owned(), "0".to_owned())
+    );
     assert_eq!(fields(&applied_again), fields(&applied));
-    assert_eq!((applied_again.field("changed"), applied_again.field("receipt")), ("false".to_owned(), "null".to_owned()));
-    assert_eq!((previewed_again.field("revision"), applied_again.field("revision")), (revision.clone(), revision));
+    assert_eq!(
+        (applied_again.field("changed"), applied_again.field("receipt")),
+        ("false".to_owned(), "null".to_owned())
+    );
+    assert_eq!(
+        (previewed_again.field("revision"), applied_again.field("revision")),
+        (revision.clone(), revision)
+    );
 }
 
 #[test]
@@ -187,7 +251,10 @@ fn a_retry_is_answered_with_the_fields_of_the_first_try() {
     let file = path(&fake, "part.yaml");
     std::fs::write(&file, "entities:\n  gift: Gift\n").expect("written");
     let fields = || {
-        let seen = bailiwick(&fake, &format!("--org acme apply {file} --json --request-id 01HF7YAT00ABCDEFGHJKMNPQRS"));
+        let seen = bailiwick(
+            &fake,
+            &format!("--org acme apply {file} --json --request-id 01HF7YAT00ABCDEFGHJKMNPQRS"),
+        );
         seen.json().as_object().expect("an object").keys().cloned().collect::<BTreeSet<String>>()
     };
     assert_eq!(fields(), fields());
@@ -199,25 +266,39 @@ fn a_file_is_applied_only_with_the_changes_and_the_impact_that_were_reviewed() {
     let file = path(&fake, "part.yaml");
     let write = |text: &str| std::fs::write(&file, text).expect("written");
     write("stores:\n  north-7: {suspended: true}\n");
-    let digest = bailiwick(&fake, &format!("--org acme preview apply {file} --json")).field("digest");
+    let digest =
+        bailiwick(&fake, &format!("--org acme preview apply {file} --json")).field("digest");
     let (before, sent) = (document(&fake), fake.ids().len());
     // A new name changes nobody's access.
     for more in ["  north-8: {suspended: true}", "  north-8: {name: Elsewhere}"] {
         write(&format!("stores:\n  north-7: {{suspended: true}}\n{more}\n"));
         let other = bailiwick(&fake, &format!("--org acme apply {file} --expect {digest} --json"));
-        assert_eq!((other.exit, other.field("code")), (Exit::Failed, "conflict".to_owned()), "{more}: {}", other.stderr);
+        assert_eq!(
+            (other.exit, other.field("code")),
+            (Exit::Failed, "conflict".to_owned()),
+            "{more}: {}",
+            other.stderr
+        );
         assert_eq!((document(&fake), fake.ids().len()), (before.clone(), sent), "nothing is sent");
     }
     write("stores:\n  north-7: {suspended: true}\n");
     let same = bailiwick(&fake, &format!("--org acme apply {file} --expect {digest}"));
     assert_eq!(same.exit, Exit::Done, "{}", same.stderr);
-    assert_eq!(fake.arrived.borrow().last().and_then(|request| request.expect.clone()), Some(digest), "the cluster holds it to that too");
+    assert_eq!(
+        fake.arrived.borrow().last().and_then(|request| request.expect.clone()),
+        Some(digest),
+        "the cluster holds it to that too"
+    );
 }
 
 #[test]
 fn a_dash_is_standard_output() {
     let fake = furnished();
-    for (dash, none) in [("export org -", "export org"), ("export stores -", "export stores"), ("access-group stores POS --out -", "access-group stores POS")] {
+    for (dash, none) in [
+        ("export org -", "export org"),
+        ("export stores -", "export stores"),
+        ("access-group stores POS --out -", "access-group stores POS"),
+    ] {
         let [dash, none] = [dash, none].map(|line| bailiwick(&fake, &format!("--org acme {line}")));
         assert!(dash.exit == Exit::Done && !dash.stdout.is_empty(), "{}", dash.stderr);
         assert_eq!(dash.stdout, none.stdout);
@@ -233,7 +314,10 @@ fn a_fault_of_a_file_is_told_with_its_place_and_nothing_is_applied() {
         ("zonez:\n  a: {name: A}\n", "zonez"),
         ("stores:\n  North: {name: N}\n", "no store code"),
         ("endpoints:\n  GET: {}\n", "endpoints.GET: it is a method, a blank and a path template"),
-        ("access-groups:\n  K:\n    name: K\n    grants: {Customer: {data: All of it}}\n", "access-groups.K.grants.Customer.data"),
+        (
+            "access-groups:\n  K:\n    name: K\n    grants: {Customer: {data: All of it}}\n",
+            "access-groups.K.grants.Customer.data",
+        ),
     ] {
         std::fs::write(&file, text).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme apply {file}"));
@@ -259,7 +343,8 @@ tests:\n\
         seen.stdout,
         "FAILED test 2 (elsewhere): expected permit, and it is deny (out_of_scope)\n3 tests: 2 passed, 1 failed\n"
     );
-    std::fs::write(&file, cases.replace("place: org, expect: permit", "place: org, expect: deny")).expect("written");
+    std::fs::write(&file, cases.replace("place: org, expect: permit", "place: org, expect: deny"))
+        .expect("written");
     assert_eq!(bailiwick(&fake, &format!("--org acme test {file}")).exit, Exit::Done);
     std::fs::write(&file, "tests: []\n").expect("written");
     assert!(bailiwick(&fake, &format!("--org acme test {file}")).stderr.contains("asks nothing"));
@@ -278,8 +363,18 @@ tests:\n\
     std::fs::write(&file, cases).expect("written");
     let seen = bailiwick(&fake, &format!("--org acme test {file}"));
     assert_eq!(seen.exit, Exit::Failed, "{}", seen.stderr);
-    let told = ["FAILED test 1 (user:ann): `viewx` is no action", "FAILED test 2 (ann): --subject: `ann` is no subject", "FAILED test 3 (user:ann): expected permit", "4 tests: 1 passed, 3 failed"];
-    assert!(seen.stdout.lines().count() == told.len() && seen.stdout.lines().zip(told).all(|(line, told)| line.starts_with(told)), "{}", seen.stdout);
+    let told = [
+        "FAILED test 1 (user:ann): `viewx` is no action",
+        "FAILED test 2 (ann): --subject: `ann` is no subject",
+        "FAILED test 3 (user:ann): expected permit",
+        "4 tests: 1 passed, 3 failed",
+    ];
+    assert!(
+        seen.stdout.lines().count() == told.len()
+            && seen.stdout.lines().zip(told).all(|(line, told)| line.starts_with(told)),
+        "{}",
+        seen.stdout
+    );
 }
 
 #[test]
@@ -300,14 +395,32 @@ fn a_test_about_what_is_not_there_fails_unless_it_gives_that_as_the_reason() {
     let file = path(&fake, "access.yaml");
     for (case, what, reason) in [
         ("subject: user:anne, module: Campaign/Workflow, do: view", "user:anne", "subject_unknown"),
-        ("subject: till:north-7/t9, action: POST, resource: /v2/customers", "till:north-7/t9", "till_unknown"),
-        ("subject: store:north-9, action: POST, resource: /v2/customers", "store:north-9", "store_unknown"),
-        ("subject: till:north-7/t1, action: POST, resource: /v2/costumers", "POST /v2/costumers", "endpoint_unknown"),
+        (
+            "subject: till:north-7/t9, action: POST, resource: /v2/customers",
+            "till:north-7/t9",
+            "till_unknown",
+        ),
+        (
+            "subject: store:north-9, action: POST, resource: /v2/customers",
+            "store:north-9",
+            "store_unknown",
+        ),
+        (
+            "subject: till:north-7/t1, action: POST, resource: /v2/costumers",
+            "POST /v2/costumers",
+            "endpoint_unknown",
+        ),
     ] {
         std::fs::write(&file, format!("tests:\n  - {{{case}, expect: deny}}\n")).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme test {file}"));
-        assert!(seen.exit == Exit::Failed && seen.stdout.contains(&format!("there is no `{what}`: ")), "{}{}", seen.stdout, seen.stderr);
-        std::fs::write(&file, format!("tests:\n  - {{{case}, expect: deny, reason: {reason}}}\n")).expect("written");
+        assert!(
+            seen.exit == Exit::Failed && seen.stdout.contains(&format!("there is no `{what}`: ")),
+            "{}{}",
+            seen.stdout,
+            seen.stderr
+        );
+        std::fs::write(&file, format!("tests:\n  - {{{case}, expect: deny, reason: {reason}}}\n"))
+            .expect("written");
         assert_eq!(bailiwick(&fake, &format!("--org acme test {file}")).exit, Exit::Done, "{case}");
     }
 }
@@ -318,7 +431,8 @@ fn a_test_about_a_scope_an_entity_or_an_org_that_is_not_there_fails() {
     let fake = furnished();
     let file = path(&fake, "access.yaml");
     let test = |org: &str, case: &str| {
-        std::fs::write(&file, format!("tests:\n  - {{subject: user:ann, {case}, expect: deny}}\n")).expect("written");
+        std::fs::write(&file, format!("tests:\n  - {{subject: user:ann, {case}, expect: deny}}\n"))
+            .expect("written");
         bailiwick(&fake, &format!("--org {org} test {file}"))
     };
     for there in ["scope: price.price_manage", "entity: price, do: manage"] {
@@ -330,7 +444,12 @@ fn a_test_about_a_scope_an_entity_or_an_org_that_is_not_there_fails() {
         ("typo", "scope: price.price_manage", "org:typo"),
     ] {
         let seen = test(org, case);
-        assert!(seen.exit == Exit::Failed && seen.stdout.contains(&format!("there is no `{what}`: ")), "{}{}", seen.stdout, seen.stderr);
+        assert!(
+            seen.exit == Exit::Failed && seen.stdout.contains(&format!("there is no `{what}`: ")),
+            "{}{}",
+            seen.stdout,
+            seen.stderr
+        );
     }
 }
 
@@ -341,16 +460,39 @@ fn what_is_wrong_with_a_file_is_told_on_one_line_for_whoever_writes_it() {
     for (verb, text, line, told) in [
         ("apply", "zones:\n  a: {name: A}\n  a: {name: B}\n", 3, "`a` is there twice"),
         ("apply", "zones: 5\n", 1, "fields belong here"),
-        ("apply", "stores:\n  north-7:\n    details: {currancy: GBP}\n", 3, "there is no field `currancy`: it is one of external_ids, latitude_e7"),
-        ("apply", "access-groups:\n  kiosk:\n    grants: {Customer: {data: {levels: Read, onyl: []}}}\n", 3, "a cell is `Read`"),
-        ("apply", "org:\n  issuers:\n    - id: login\n      colour: red\n", 4, "there is no field `org.issuers.0.colour`"),
+        (
+            "apply",
+            "stores:\n  north-7:\n    details: {currancy: GBP}\n",
+            3,
+            "there is no field `currancy`: it is one of external_ids, latitude_e7",
+        ),
+        (
+            "apply",
+            "access-groups:\n  kiosk:\n    grants: {Customer: {data: {levels: Read, onyl: []}}}\n",
+            3,
+            "a cell is `Read`",
+        ),
+        (
+            "apply",
+            "org:\n  issuers:\n    - id: login\n      colour: red\n",
+            4,
+            "there is no field `org.issuers.0.colour`",
+        ),
         ("test", "tests: 5\n", 1, "a list belongs here"),
     ] {
         std::fs::write(&file, text).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme {verb} {file}"));
         let place = format!("part.yaml: line {line}, column ");
-        assert!(seen.exit == Exit::Failed && seen.stderr.contains(&place) && seen.stderr.contains(told), "{}", seen.stderr);
-        assert!(seen.stderr.lines().count() == 1 && !seen.stderr.contains("u{a}"), "{}", seen.stderr);
+        assert!(
+            seen.exit == Exit::Failed && seen.stderr.contains(&place) && seen.stderr.contains(told),
+            "{}",
+            seen.stderr
+        );
+        assert!(
+            seen.stderr.lines().count() == 1 && !seen.stderr.contains("u{a}"),
+            "{}",
+            seen.stderr
+        );
     }
 }
 
@@ -359,8 +501,18 @@ fn a_file_of_many_long_texts_is_applied_in_parts_that_the_log_can_hold() {
     let fake = furnished();
     let text: String = (0..900).map(|n| format!("  r{n}: {}\n", "\u{1f3ea}".repeat(900))).collect();
     apply(&fake, &format!("resources:\n{text}"));
-    let sizes: Vec<usize> = fake.arrived.borrow().iter().map(|request| request.command.len()).filter(|size| *size > 100_000).collect();
-    assert!(sizes.len() > 2 && sizes.iter().all(|size| *size <= crate::cli::import::batch::BATCH_BYTES_MAX), "{sizes:?}");
+    let sizes: Vec<usize> = fake
+        .arrived
+        .borrow()
+        .iter()
+        .map(|request| request.command.len())
+        .filter(|size| *size > 100_000)
+        .collect();
+    assert!(
+        sizes.len() > 2
+            && sizes.iter().all(|size| *size <= crate::cli::import::batch::BATCH_BYTES_MAX),
+        "{sizes:?}"
+    );
     assert!(document(&fake).resources.contains_key("r899"));
 }
 
@@ -387,11 +539,15 @@ fn case_keycloak_25225_an_org_with_a_name_and_no_more_is_renamed_and_nothing_els
 }
 
 #[test]
-fn case_keycloak_config_cli_1542_a_corrected_name_leaves_a_suspended_user_suspended_with_groups_and_sets() {
+fn case_keycloak_config_cli_1542_a_corrected_name_leaves_a_suspended_user_suspended_with_groups_and_sets()
+ {
     let fake = furnished();
     bailiwick(&fake, "--org acme suspend user ann");
     let mut before = document(&fake);
-    apply(&fake, "users:\n  ann:\n    name: Ann Hale-Winter\n    type: standard\n    email: ann@acme.example\n    places:\n      - zone:east\n");
+    apply(
+        &fake,
+        "users:\n  ann:\n    name: Ann Hale-Winter\n    type: standard\n    email: ann@acme.example\n    places:\n      - zone:east\n",
+    );
     let ann = before.users.get_mut("ann").expect("ann");
     assert!(ann.suspended && !ann.groups.is_empty());
     ann.name = "Ann Hale-Winter".parse().expect("a name");
@@ -403,22 +559,40 @@ fn case_shopifex_45_the_other_spelling_of_a_scope_is_taken_as_commands_take_it()
     let fake = furnished();
     bailiwick(&fake, "--org acme entity create warranty --name Warranty");
     let scopes = "      - warranty.warranty_read_own\n      - warranty.warranty_manage_own\n";
-    apply(&fake, &format!("access-controls:\n  own-warranties:\n    name: Own warranties\n    scopes:\n{scopes}"));
-    let held = document(&fake).access_controls.get("own-warranties").expect("the control").scopes.clone();
-    assert_eq!(held.iter().map(|scope| scope.as_str()).collect::<Vec<_>>(), ["warranty.warranty_manageOwn", "warranty.warranty_readOwn"]);
+    apply(
+        &fake,
+        &format!(
+            "access-controls:\n  own-warranties:\n    name: Own warranties\n    scopes:\n{scopes}"
+        ),
+    );
+    let held =
+        document(&fake).access_controls.get("own-warranties").expect("the control").scopes.clone();
+    assert_eq!(
+        held.iter().map(|scope| scope.as_str()).collect::<Vec<_>>(),
+        ["warranty.warranty_manageOwn", "warranty.warranty_readOwn"]
+    );
 }
 
 #[test]
 fn what_people_write_into_a_file_is_taken_or_refused_at_its_line() {
     let fake = furnished();
     // Words that YAML could take for something else, and keys with nothing behind them.
-    apply(&fake, "stores:\n  1158:\n    name: 0123\n    tills:\n      9:\n      t1:\n  no-1: {name: No, zone: north}\nusers:\n");
+    apply(
+        &fake,
+        "stores:\n  1158:\n    name: 0123\n    tills:\n      9:\n      t1:\n  no-1: {name: No, zone: north}\nusers:\n",
+    );
     let stores = document(&fake).stores;
-    assert_eq!((stores["1158"].name.as_str(), stores["no-1"].name.as_str(), stores["1158"].tills.len()), ("0123", "No", 2));
+    assert_eq!(
+        (stores["1158"].name.as_str(), stores["no-1"].name.as_str(), stores["1158"].tills.len()),
+        ("0123", "No", 2)
+    );
     let before = document(&fake);
     for (text, told) in [
         ("stores:\n  north-7:\n    name:\n", "line 3"),
-        ("stores:\n  north-9: {zone: north}\n", "stores.north-9: there is none yet, and a new one needs a `name`"),
+        (
+            "stores:\n  north-9: {zone: north}\n",
+            "stores.north-9: there is none yet, and a new one needs a `name`",
+        ),
         ("stores:\n  north-7: {name: A}\n  north-7: {name: B}\n", "north-7"),
     ] {
         let file = path(&fake, "part.yaml");
@@ -437,20 +611,36 @@ fn applying_tells_whose_access_changes_as_its_preview_does_and_asks_for_a_large_
         let path = path(&fake, "part.yaml");
         std::fs::write(&path, file).expect("written");
         let preview = bailiwick(&fake, &format!("--org acme preview apply {path}"));
-        let seen = super::words_of(&fake, super::help::shell(&format!("bailiwick --org acme apply {path}{line}")), typed);
+        let seen = super::words_of(
+            &fake,
+            super::help::shell(&format!("bailiwick --org acme apply {path}{line}")),
+            typed,
+        );
         let suspended = document(&fake).stores.values().filter(|store| store.suspended).count();
         (preview.stdout, seen, suspended)
     };
     // A script isn't asked.
     let (preview, seen, suspended) = run("", None);
-    let impact = preview.split("impact:").nth(1).and_then(|rest| rest.split("nothing has been changed").next()).expect("an impact");
-    assert!(impact.contains("2 stores and 1 till: POS → no group") && seen.stderr.contains(impact), "{preview}\n{}", seen.stderr);
+    let impact = preview
+        .split("impact:")
+        .nth(1)
+        .and_then(|rest| rest.split("nothing has been changed").next())
+        .expect("an impact");
+    assert!(
+        impact.contains("2 stores and 1 till: POS → no group") && seen.stderr.contains(impact),
+        "{preview}\n{}",
+        seen.stderr
+    );
     assert_eq!((seen.exit, suspended), (Exit::Done, 2));
     let (_, json, _) = run(" --json", None);
     assert_eq!(json.json().pointer("/impact/stores"), Some(&2.into()), "{}", json.stdout);
     // On a terminal the user is asked, unless `--yes` was given.
     let (_, seen, suspended) = run("", Some(|| Ok("\n".to_owned())));
-    assert!(seen.stderr.contains("type `yes`") && seen.stderr.contains("not confirmed"), "{}", seen.stderr);
+    assert!(
+        seen.stderr.contains("type `yes`") && seen.stderr.contains("not confirmed"),
+        "{}",
+        seen.stderr
+    );
     assert_eq!((seen.exit, suspended), (Exit::Failed, 0));
     assert_eq!(run("", Some(|| Ok("yes\n".to_owned()))).2, 2);
     assert_eq!(run(" --yes", Some(|| unreachable!("nobody is asked"))).2, 2);
@@ -462,16 +652,29 @@ fn what_reaches_many_is_asked_for_on_a_terminal_whatever_the_command() {
     let refused = |line: &str| {
         let fake = furnished();
         let before = fake.state.borrow().revision;
-        let seen = super::words_of(&fake, super::help::shell(&format!("bailiwick --org acme {line}")), Some(no));
+        let seen = super::words_of(
+            &fake,
+            super::help::shell(&format!("bailiwick --org acme {line}")),
+            Some(no),
+        );
         let refused = seen.stderr.contains("not confirmed");
-        assert!(!refused || (seen.exit == Exit::Failed && fake.state.borrow().revision == before), "{line}: {}", seen.stderr);
+        assert!(
+            !refused || (seen.exit == Exit::Failed && fake.state.borrow().revision == before),
+            "{line}: {}",
+            seen.stderr
+        );
         assert!(refused || seen.exit == Exit::Done, "{line}: {}", seen.stderr);
         refused
     };
     for many in ["suspend zone north", "default clear", "suspend org acme"] {
         assert!(refused(many), "{many}");
     }
-    for few in ["suspend store north-7", "suspend user ann", "allocate --group Admin --zone north", "resume zone north"] {
+    for few in [
+        "suspend store north-7",
+        "suspend user ann",
+        "allocate --group Admin --zone north",
+        "resume zone north",
+    ] {
         assert!(!refused(few), "{few}");
     }
 }
@@ -479,23 +682,45 @@ fn what_reaches_many_is_asked_for_on_a_terminal_whatever_the_command() {
 #[test]
 fn an_org_is_exported_by_whoever_sees_all_of_it() {
     let fake = furnished();
-    for line in ["--org acme user create max --name Max --type admin --place org", "--org acme user invite max", "--org acme user invite ada"] {
+    for line in [
+        "--org acme user create max --name Max --type admin --place org",
+        "--org acme user invite max",
+        "--org acme user invite ada",
+    ] {
         assert_eq!(bailiwick(&fake, line).exit, Exit::Done, "{line}");
     }
     let credential = |user: &str| {
         let of = |kind: &CredentialKind| matches!(kind, CredentialKind::Invitation { user: of, .. } if of.as_str() == user);
         let state = fake.state.borrow();
-        state.credentials.values().find(|credential| of(&credential.kind)).expect("an invitation").id.clone()
+        state
+            .credentials
+            .values()
+            .find(|credential| of(&credential.kind))
+            .expect("an invitation")
+            .id
+            .clone()
     };
     let (max, ada) = (credential("max"), credential("ada"));
     let by = |id: &CredentialId, user: &str| {
-        let kind = CredentialKind::User { org: "acme".parse().expect("a code"), user: user.parse().expect("an id") };
+        let kind = CredentialKind::User {
+            org: "acme".parse().expect("a code"),
+            user: user.parse().expect("an id"),
+        };
         let made = (**fake.state.borrow().credentials.get(id).expect("it")).clone();
         fake.state.borrow_mut().put(&Object::Credential(Credential { kind, ..made }.into()));
         fake.copy().acting_as(id.clone())
     };
     let part = path(&fake, "part.yaml");
     let seen = bailiwick(&by(&max, "max"), &format!("--org acme export org {part}"));
-    assert!(seen.exit == Exit::Failed && seen.stderr.contains("owners") && !std::path::Path::new(&part).exists(), "{}", seen.stderr);
-    assert_eq!(bailiwick(&by(&ada, "ada"), &format!("--org acme export org {part}")).exit, Exit::Done);
+    assert!(
+        seen.exit == Exit::Failed
+            && seen.stderr.contains("owners")
+            && !std::path::Path::new(&part).exists(),
+        "{}",
+        seen.stderr
+    );
+    assert_eq!(
+        bailiwick(&by(&ada, "ada"), &format!("--org acme export org {part}")).exit,
+        Exit::Done
+    );
 }

@@ -36,7 +36,10 @@ fn every_subcommand_has_an_example_that_is_its_own() {
     assert!(found.len() > 120, "{}", found.len());
     for (path, after) in &found {
         let words = path.strip_prefix("bailiwick ").unwrap_or_default();
-        let words = words.strip_prefix("preview ").or_else(|| words.strip_prefix("propose ")).unwrap_or(words);
+        let words = words
+            .strip_prefix("preview ")
+            .or_else(|| words.strip_prefix("propose "))
+            .unwrap_or(words);
         // Zones and concepts share their words, and their examples name zones.
         let shared = words.replacen("concept", "zone", 1);
         assert!(after.contains(words) || after.contains(&shared), "{path}: {after}");
@@ -51,7 +54,11 @@ fn every_example_is_words_that_parse() {
         for line in after.lines().map(str::trim).filter(|line| line.starts_with("bailiwick ")) {
             let line = line.split(" > ").next().unwrap_or(line);
             let parsed = <Cli as clap::Parser>::try_parse_from(shell(line));
-            assert!(parsed.is_ok(), "{path}: {line}: {}", parsed.err().map(|e| e.to_string()).unwrap_or_default());
+            assert!(
+                parsed.is_ok(),
+                "{path}: {line}: {}",
+                parsed.err().map(|e| e.to_string()).unwrap_or_default()
+            );
         }
     }
 }
@@ -60,14 +67,17 @@ fn every_example_is_words_that_parse() {
 fn a_wrong_command_line_is_reported_as_json_where_json_is_asked_for() {
     let reported = |line: &str| {
         let words = shell(line);
-        let error = <Cli as clap::Parser>::try_parse_from(&words).expect_err("wrong, or a question for help");
+        let error = <Cli as clap::Parser>::try_parse_from(&words)
+            .expect_err("wrong, or a question for help");
         wrong_for_json(&error, words.iter().map(Into::into))
     };
     let wrong = reported("bailiwick --json frobnicate").expect("an error");
     assert_eq!((wrong.exit(), wrong.code()), (Exit::Usage, "usage"));
     assert!(wrong.to_string().contains("frobnicate"), "{wrong}");
     assert!(reported("bailiwick --json org").is_some());
-    for other in ["bailiwick frobnicate", "bailiwick frobnicate -- --json", "bailiwick --json --help"] {
+    for other in
+        ["bailiwick frobnicate", "bailiwick frobnicate -- --json", "bailiwick --json --help"]
+    {
         assert!(reported(other).is_none(), "{other}");
     }
 }

@@ -8,11 +8,11 @@ mod changes;
 mod exchange;
 mod help;
 mod imports;
-mod reports;
 mod members;
 mod people;
 mod proposing;
 mod questions;
+mod reports;
 mod terminal;
 mod usage;
 mod users;
@@ -134,19 +134,46 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
         }
     };
     let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
-    let mut out = Out { stdout: &mut stdout, stderr: &mut stderr, json: cli.common.json, bars: false, columns: None, again: String::new(), verdict: Exit::Done };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(paused).build().expect("a runtime");
+    let mut out = Out {
+        stdout: &mut stdout,
+        stderr: &mut stderr,
+        json: cli.common.json,
+        bars: false,
+        columns: None,
+        again: String::new(),
+        verdict: Exit::Done,
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .start_paused(paused)
+        .build()
+        .expect("a runtime");
     let org = cli.common.org.as_deref().map(|org| org.parse().expect("a code"));
-    let context =
-        Context { api: fake, common: &cli.common, org, read_only: cli.common.read_only, jobs: Some(fake.jobs.path().to_owned()), terminal, proposing: None };
+    let context = Context {
+        api: fake,
+        common: &cli.common,
+        org,
+        read_only: cli.common.read_only,
+        jobs: Some(fake.jobs.path().to_owned()),
+        terminal,
+        proposing: None,
+    };
     let ended = runtime.block_on(async {
         match &cli.verb {
-            Some(Verb::Subcommand(subcommand)) => run::subcommand(&context, subcommand, &mut out).await,
-            Some(Verb::Preview { subcommand }) => run::preview(&context, subcommand, &mut out).await,
+            Some(Verb::Subcommand(subcommand)) => {
+                run::subcommand(&context, subcommand, &mut out).await
+            }
+            Some(Verb::Preview { subcommand }) => {
+                run::preview(&context, subcommand, &mut out).await
+            }
             Some(Verb::Propose(args)) => proposals::propose(&context, args, &mut out).await,
             Some(Verb::Completions { .. } | Verb::Tour) | None => Ok(Exit::Done),
         }
     });
     let exit = ended.unwrap_or_else(|trouble| start::report_error(&trouble, &mut out));
-    Seen { exit, stdout: String::from_utf8(stdout).expect("UTF-8"), stderr: String::from_utf8(stderr).expect("UTF-8") }
+    Seen {
+        exit,
+        stdout: String::from_utf8(stdout).expect("UTF-8"),
+        stderr: String::from_utf8(stderr).expect("UTF-8"),
+    }
 }

@@ -55,46 +55,96 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
     let fake = checked();
     let direct = bailiwick(&fake, "allocate --group Instore north-7");
     assert_eq!(direct.exit, Exit::Failed);
-    assert!(direct.stderr.contains("approval_required") && direct.stderr.contains("bailiwick propose"), "{}", direct.stderr);
+    assert!(
+        direct.stderr.contains("approval_required") && direct.stderr.contains("bailiwick propose"),
+        "{}",
+        direct.stderr
+    );
     refused(&bailiwick(&fake, "allocate --group Instore north-7 --json"), "approval_required");
 
     let dry = bailiwick(&fake, "propose --dry-run allocate --group Instore north-7");
-    assert!(dry.exit == Exit::Done && dry.stdout.contains("store:north-7") && dry.stdout.contains("nothing has been changed"), "{}", dry.stdout);
+    assert!(
+        dry.exit == Exit::Done
+            && dry.stdout.contains("store:north-7")
+            && dry.stdout.contains("nothing has been changed"),
+        "{}",
+        dry.stdout
+    );
     let none = bailiwick(&fake, "proposals");
     assert_eq!((none.exit, none.stderr.as_str()), (Exit::Done, "none\n"));
 
-    let proposed = bailiwick(&fake, "propose --for 2d allocate --group Instore north-7 --reason spring_pilot");
+    let proposed =
+        bailiwick(&fake, "propose --for 2d allocate --group Instore north-7 --reason spring_pilot");
     let id = waiting(&fake);
     assert_eq!(proposed.exit, Exit::Done, "{}", proposed.stderr);
-    assert!(proposed.stdout.contains(&format!("proposal {id} waits")) && proposed.stdout.contains(&format!("bailiwick approve {id}")), "{}", proposed.stdout);
+    assert!(
+        proposed.stdout.contains(&format!("proposal {id} waits"))
+            && proposed.stdout.contains(&format!("bailiwick approve {id}")),
+        "{}",
+        proposed.stdout
+    );
     assert_eq!(group_of(&fake, "north-7"), None);
     let listed = bailiwick(&fake, "proposals");
-    assert!(listed.stdout.contains("allocate") && listed.stdout.contains("user:ada") && listed.stdout.contains("spring pilot"), "{}", listed.stdout);
+    assert!(
+        listed.stdout.contains("allocate")
+            && listed.stdout.contains("user:ada")
+            && listed.stdout.contains("spring pilot"),
+        "{}",
+        listed.stdout
+    );
 
     // Its maker sees what it would do, but can't approve it.
     let own = bailiwick(&fake, &format!("proposal show {id}"));
-    assert!(own.exit == Exit::Done && own.stdout.contains("store:north-7"), "{}{}", own.stdout, own.stderr);
+    assert!(
+        own.exit == Exit::Done && own.stdout.contains("store:north-7"),
+        "{}{}",
+        own.stdout,
+        own.stderr
+    );
     refused(&bailiwick(&fake, &format!("approve {id} --json")), "self_approval");
 
     let fake = as_(fake, "bob-key");
     let shown = bailiwick(&fake, &format!("proposal show {id} --json"));
-    assert_eq!((shown.field("command"), shown.field("proposed_by")), ("allocate".to_owned(), "user:ada".to_owned()));
+    assert_eq!(
+        (shown.field("command"), shown.field("proposed_by")),
+        ("allocate".to_owned(), "user:ada".to_owned())
+    );
     assert_eq!(shown.json()["preview"]["outcome"], "preview");
     let digest = shown.field("digest");
     assert!(!digest.is_empty() && digest != "null", "{digest}");
     let words = bailiwick(&fake, &format!("proposal show {id}"));
-    assert!(words.stdout.contains(&digest) && words.stdout.contains("“spring pilot”") && words.stdout.contains("impact:"), "{}", words.stdout);
+    assert!(
+        words.stdout.contains(&digest)
+            && words.stdout.contains("“spring pilot”")
+            && words.stdout.contains("impact:"),
+        "{}",
+        words.stdout
+    );
     refused(&bailiwick(&fake, &format!("approve {id} --expect stale --json")), "conflict");
     let approved = bailiwick(&fake, &format!("approve {id} --expect {digest} --json"));
-    assert_eq!((approved.exit, approved.field("proposal")), (Exit::Done, id.clone()), "{}", approved.stdout);
+    assert_eq!(
+        (approved.exit, approved.field("proposal")),
+        (Exit::Done, id.clone()),
+        "{}",
+        approved.stdout
+    );
     assert_eq!(group_of(&fake, "north-7"), Some("Instore".to_owned()));
     refused(&bailiwick(&fake, &format!("approve {id} --json")), "proposal_unknown");
 
     // The audit names both.
     let revision = fake.state.borrow().revision;
     let entry = bailiwick(&fake, &format!("audit show {revision}"));
-    assert!(entry.stdout.contains("approve") && entry.stdout.contains("allocate by ada at ") && entry.stdout.contains("bob (bob-key)"), "{}", entry.stdout);
-    assert_eq!(bailiwick(&fake, &format!("audit show {revision} --json")).json()["proposed"]["by"], "ada");
+    assert!(
+        entry.stdout.contains("approve")
+            && entry.stdout.contains("allocate by ada at ")
+            && entry.stdout.contains("bob (bob-key)"),
+        "{}",
+        entry.stdout
+    );
+    assert_eq!(
+        bailiwick(&fake, &format!("audit show {revision} --json")).json()["proposed"]["by"],
+        "ada"
+    );
     assert!(bailiwick(&fake, "audit list").stdout.contains("approve allocate by ada"));
 }
 
@@ -120,7 +170,14 @@ fn a_proposal_is_declined_for_a_reason_or_withdrawn_by_its_maker() {
 #[test]
 fn what_changes_nothing_of_an_org_is_not_proposed() {
     let fake = checked();
-    for line in ["whoami", "store list", "org settings", "cluster add 4 --peer 10.0.0.4:1 --client 10.0.0.4:2", "user list", "approve 01HF7YAT00ABCDEFGHJKMNPQRS"] {
+    for line in [
+        "whoami",
+        "store list",
+        "org settings",
+        "cluster add 4 --peer 10.0.0.4:1 --client 10.0.0.4:2",
+        "user list",
+        "approve 01HF7YAT00ABCDEFGHJKMNPQRS",
+    ] {
         let seen = bailiwick(&fake, &format!("propose {line}"));
         assert_eq!(seen.exit, Exit::Usage, "{line}: {}{}", seen.stdout, seen.stderr);
     }
@@ -130,7 +187,10 @@ fn what_changes_nothing_of_an_org_is_not_proposed() {
     // Suspending needs no approval, and a change without effect makes no proposal.
     assert_eq!(bailiwick(&fake, "suspend store north-7").exit, Exit::Done);
     let same = bailiwick(&fake, "propose default set POS --json");
-    assert_eq!((same.exit, same.field("changed"), same.field("proposals")), (Exit::Done, "false".to_owned(), "[]".to_owned()));
+    assert_eq!(
+        (same.exit, same.field("changed"), same.field("proposals")),
+        (Exit::Done, "false".to_owned(), "[]".to_owned())
+    );
 }
 
 #[test]
@@ -159,7 +219,11 @@ fn secrets_undo_and_files_are_proposed_as_well() {
     let path = fake.jobs.path().join("zones.csv");
     std::fs::write(&path, "code,name\nwest,West\n").expect("written");
     let imported = bailiwick(&fake, &format!("propose import zones {}", path.display()));
-    assert!(imported.exit == Exit::Done && imported.stderr.contains("bailiwick proposals"), "{}", imported.stderr);
+    assert!(
+        imported.exit == Exit::Done && imported.stderr.contains("bailiwick proposals"),
+        "{}",
+        imported.stderr
+    );
     let id = waiting(&fake);
     assert_eq!(bailiwick(&as_(fake, "ada-key"), &format!("approve {id}")).exit, Exit::Done);
 }
@@ -170,14 +234,26 @@ fn a_change_of_several_parts_is_proposed_unless_one_needs_another() {
     let path = fake.jobs.path().join("zones.yaml");
     let zones: String = (0..1_000).map(|n| format!("  z{n}: {{name: Zone {n}}}\n")).collect();
     let propose = |zone: &str| {
-        std::fs::write(&path, format!("zones:\n{zones}stores:\n  last: {{name: Last{zone}}}\n")).expect("written");
-        bailiwick(&fake, &format!("propose apply {} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS", path.display()))
+        std::fs::write(&path, format!("zones:\n{zones}stores:\n  last: {{name: Last{zone}}}\n"))
+            .expect("written");
+        bailiwick(
+            &fake,
+            &format!("propose apply {} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS", path.display()),
+        )
     };
     let needs = propose(", zone: z0");
-    assert!(needs.exit == Exit::Failed && needs.stderr.contains("part 2 may need an earlier one"), "{}", needs.stderr);
+    assert!(
+        needs.exit == Exit::Failed && needs.stderr.contains("part 2 may need an earlier one"),
+        "{}",
+        needs.stderr
+    );
     assert_eq!(bailiwick(&fake, "proposals").stderr, "none\n");
     let proposed = propose("");
-    assert!(proposed.exit == Exit::Done && proposed.stderr.contains("approve them in this order"), "{}", proposed.stderr);
+    assert!(
+        proposed.exit == Exit::Done && proposed.stderr.contains("approve them in this order"),
+        "{}",
+        proposed.stderr
+    );
     assert_eq!(propose("").stdout, proposed.stdout, "a retry names both parts");
 }
 
@@ -185,10 +261,24 @@ fn a_change_of_several_parts_is_proposed_unless_one_needs_another() {
 fn approval_is_a_switch_of_the_org() {
     let fake = Fake::acme();
     let alone = bailiwick(&fake, "--org acme org settings --approval required");
-    assert!(alone.exit == Exit::Failed && alone.stderr.contains("approvers_required") && alone.stderr.contains("bailiwick user edit"), "{}", alone.stderr);
-    assert!(bailiwick(&fake, "--org acme org settings").stdout.contains("approval                      off"));
+    assert!(
+        alone.exit == Exit::Failed
+            && alone.stderr.contains("approvers_required")
+            && alone.stderr.contains("bailiwick user edit"),
+        "{}",
+        alone.stderr
+    );
+    assert!(
+        bailiwick(&fake, "--org acme org settings")
+            .stdout
+            .contains("approval                      off")
+    );
     let bad = shelled(&fake, "--org acme org settings --approval perhaps");
-    assert!(bad.exit == Exit::Usage && bad.stderr.contains("`required` or `off`"), "{}", bad.stderr);
+    assert!(
+        bad.exit == Exit::Usage && bad.stderr.contains("`required` or `off`"),
+        "{}",
+        bad.stderr
+    );
     let fake = checked();
     assert_eq!(bailiwick(&fake, "org settings --json").field("approval"), "required");
     refused(&bailiwick(&fake, "org settings --approval off --json"), "approval_required");
@@ -208,12 +298,25 @@ fn approving_tells_the_impact_asks_for_a_large_loss_and_holds_to_what_was_told()
     let own = bailiwick(&fake, &format!("proposal show {id} --json")).field("digest");
     let fake = as_(fake, "bob-key");
     let no = super::bailiwick_typing(&fake, &format!("approve {id}"), || Ok("no\n".to_owned()));
-    assert!(no.exit == Exit::Failed && no.stderr.contains("3 stores and 1 till: POS → no group") && no.stderr.contains("not confirmed"), "{}", no.stderr);
+    assert!(
+        no.exit == Exit::Failed
+            && no.stderr.contains("3 stores and 1 till: POS → no group")
+            && no.stderr.contains("not confirmed"),
+        "{}",
+        no.stderr
+    );
     let shown = bailiwick(&fake, &format!("proposal show {id} --json")).field("digest");
     assert_eq!(shown, own, "whoever proposes can say what is to be approved");
     let approved = bailiwick(&fake, &format!("approve {id}"));
-    assert!(approved.exit == Exit::Done && approved.stderr.contains("impact:"), "{}", approved.stderr);
-    assert_eq!(fake.arrived.borrow().last().and_then(|request| request.expect.clone()), Some(shown));
+    assert!(
+        approved.exit == Exit::Done && approved.stderr.contains("impact:"),
+        "{}",
+        approved.stderr
+    );
+    assert_eq!(
+        fake.arrived.borrow().last().and_then(|request| request.expect.clone()),
+        Some(shown)
+    );
 }
 
 #[test]
@@ -225,7 +328,13 @@ fn an_import_tells_the_impact_and_asks_for_a_large_loss() {
     let line = format!("bailiwick import allocations {}", path.display());
     let words = || super::help::shell(&line);
     let no = super::words_of(&fake, words(), Some(|| Ok("\n".to_owned())));
-    assert!(no.exit == Exit::Failed && no.stderr.contains("POS → Kiosk") && no.stderr.contains("not confirmed"), "{}", no.stderr);
+    assert!(
+        no.exit == Exit::Failed
+            && no.stderr.contains("POS → Kiosk")
+            && no.stderr.contains("not confirmed"),
+        "{}",
+        no.stderr
+    );
     assert_eq!(group_of(&fake, "north-7"), None);
     let done = super::words_of(&fake, words(), None);
     assert!(done.exit == Exit::Done && done.stderr.contains("POS → Kiosk"), "{}", done.stderr);

@@ -15,32 +15,88 @@ fn exit_codes() {
     let api = |code: &str| Some(CallError::Api(ApiError::new(code, "…")));
     let none = || Some(CallError::NoNode("no node answered in time".to_owned()));
     let table: [(&str, Option<CallError>, Exit); 34] = [
-        ("check --subject till:north-7/t1 --action POST --resource /v2/customers", None, Exit::Done),
-        ("check --subject till:north-7/t1 --action POST --resource endpoint:/v2/customers", None, Exit::Done),
-        ("check --subject till:north-9/t1 --action POST --resource /v2/customers", None, Exit::Denied),
-        ("check --subject till:north-7/t1 --action POST --resource /v2//customers", None, Exit::Denied),
-        ("explain --subject till:north-7/t1 --action GET --resource /v2/customers", None, Exit::Denied),
+        (
+            "check --subject till:north-7/t1 --action POST --resource /v2/customers",
+            None,
+            Exit::Done,
+        ),
+        (
+            "check --subject till:north-7/t1 --action POST --resource endpoint:/v2/customers",
+            None,
+            Exit::Done,
+        ),
+        (
+            "check --subject till:north-9/t1 --action POST --resource /v2/customers",
+            None,
+            Exit::Denied,
+        ),
+        (
+            "check --subject till:north-7/t1 --action POST --resource /v2//customers",
+            None,
+            Exit::Denied,
+        ),
+        (
+            "explain --subject till:north-7/t1 --action GET --resource /v2/customers",
+            None,
+            Exit::Denied,
+        ),
         ("check --subject user:ada --action POST --resource /v2/customers", None, Exit::Done),
         ("check --subject user:bob --action POST --resource /v2/customers", None, Exit::Denied),
         ("check --subject nobody:ada --action POST --resource /v2/customers", None, Exit::Usage),
         ("check --subject user:ada --module Loyalty+/Basic", None, Exit::Usage),
-        ("check --subject user:ada --module Loyalty+/Basic --do view --place org", None, Exit::Done),
-        ("check --subject user:ada --module Loyalty+/Basic --action view --place org", None, Exit::Done),
+        (
+            "check --subject user:ada --module Loyalty+/Basic --do view --place org",
+            None,
+            Exit::Done,
+        ),
+        (
+            "check --subject user:ada --module Loyalty+/Basic --action view --place org",
+            None,
+            Exit::Done,
+        ),
         ("check --subject user:ada --entity order --do approve", None, Exit::Usage),
         // A place or module that doesn't exist is an error, and no answer about the subject.
-        ("check --subject user:ada --module Loyalty+/Basic --do view --place zone:nowhere", None, Exit::Failed),
-        ("check --subject user:ada --module Loyalty+/Basic --do view --place store:nowhere", None, Exit::Failed),
+        (
+            "check --subject user:ada --module Loyalty+/Basic --do view --place zone:nowhere",
+            None,
+            Exit::Failed,
+        ),
+        (
+            "check --subject user:ada --module Loyalty+/Basic --do view --place store:nowhere",
+            None,
+            Exit::Failed,
+        ),
         ("explain --subject user:ada --module Nonsense/Nowhere --do view", None, Exit::Failed),
         ("what-can --subject user:ada --place zone:nowhere", None, Exit::Failed),
         ("who-can --module Loyalty+/Basic --do view --place zone:nowhere", None, Exit::Failed),
         ("who-can --module Nonsense/Nowhere --do view", None, Exit::Failed),
         ("check --subject till:north-7/t1 --action POST", None, Exit::Usage),
         ("check --subject till:north-7/t1 --action POST --resource module:x", None, Exit::Usage),
-        ("check --at yesterday --subject till:north-7/t1 --action POST --resource /x", None, Exit::Usage),
-        ("check --subject till:north-7/t1 --action POST --resource /x", none(), Exit::Indeterminate),
-        ("check --subject till:north-7/t1 --action POST --resource /x", api(ApiError::BEHIND), Exit::Indeterminate),
-        ("explain --subject till:north-7/t1 --action POST --resource /x", api(ApiError::COMPACTED), Exit::Indeterminate),
-        ("check --subject till:north-7/t1 --action POST --resource /x", api(ApiError::FORBIDDEN), Exit::Failed),
+        (
+            "check --at yesterday --subject till:north-7/t1 --action POST --resource /x",
+            None,
+            Exit::Usage,
+        ),
+        (
+            "check --subject till:north-7/t1 --action POST --resource /x",
+            none(),
+            Exit::Indeterminate,
+        ),
+        (
+            "check --subject till:north-7/t1 --action POST --resource /x",
+            api(ApiError::BEHIND),
+            Exit::Indeterminate,
+        ),
+        (
+            "explain --subject till:north-7/t1 --action POST --resource /x",
+            api(ApiError::COMPACTED),
+            Exit::Indeterminate,
+        ),
+        (
+            "check --subject till:north-7/t1 --action POST --resource /x",
+            api(ApiError::FORBIDDEN),
+            Exit::Failed,
+        ),
         ("store list", None, Exit::Done),
         ("store show nowhere", None, Exit::Failed),
         ("store list", none(), Exit::Failed),
@@ -54,7 +110,8 @@ fn exit_codes() {
     for (line, fault, exit) in table {
         let fake = Fake::acme();
         fake.faults.borrow_mut().extend(fault);
-        let line = if line.contains("--org") { line.to_owned() } else { format!("--org acme {line}") };
+        let line =
+            if line.contains("--org") { line.to_owned() } else { format!("--org acme {line}") };
         let seen = bailiwick(&fake, &line);
         assert_eq!(seen.exit, exit, "{line}: {}{}", seen.stdout, seen.stderr);
     }
@@ -65,10 +122,15 @@ fn an_org_that_is_not_there_is_not_taken_for_an_empty_one() {
     let fake = Fake::acme();
     let file = fake.jobs.path().join("good.csv");
     std::fs::write(&file, "good").expect("written");
-    let (stores, audit) = (format!("export stores {}", file.display()), format!("audit export {}", file.display()));
+    let (stores, audit) =
+        (format!("export stores {}", file.display()), format!("audit export {}", file.display()));
     for line in [stores.as_str(), audit.as_str(), "audit list", "issuer list", "watch --count 0"] {
         let seen = bailiwick(&fake, &format!("--org typo {line}"));
-        assert!(seen.exit == Exit::Failed && seen.stderr.contains("there is no `org:typo`"), "{line}: {}", seen.stderr);
+        assert!(
+            seen.exit == Exit::Failed && seen.stderr.contains("there is no `org:typo`"),
+            "{line}: {}",
+            seen.stderr
+        );
     }
     assert_eq!(std::fs::read_to_string(&file).ok().as_deref(), Some("good"));
 }
@@ -83,16 +145,27 @@ fn ag_34_check_prints_decision_code_reason_revision_and_staleness() {
         "staleness_ms": 40,
     });
     assert_eq!((seen.exit, seen.json()), (Exit::Done, expected));
-    let denied = bailiwick(&fake, "check --subject store:west-1 --action POST --resource /v2/customers --json");
-    assert_eq!((denied.exit, denied.field("code"), denied.field("reason")), (Exit::Denied, "4000".to_owned(), "store_unknown".to_owned()));
+    let denied = bailiwick(
+        &fake,
+        "check --subject store:west-1 --action POST --resource /v2/customers --json",
+    );
+    assert_eq!(
+        (denied.exit, denied.field("code"), denied.field("reason")),
+        (Exit::Denied, "4000".to_owned(), "store_unknown".to_owned())
+    );
 }
 
 #[test]
 fn ag_35_what_cannot_be_told_is_4001_and_never_a_no() {
     let fake = Fake::acme();
-    fake.faults.borrow_mut().push_back(CallError::NoNode("no node answered in time: n1".to_owned()));
+    fake.faults
+        .borrow_mut()
+        .push_back(CallError::NoNode("no node answered in time: n1".to_owned()));
     let seen = bailiwick(&fake, &format!("check {PERMIT} --json"));
-    assert_eq!((seen.exit, seen.field("decision"), seen.field("code")), (Exit::Indeterminate, "indeterminate".to_owned(), "4001".to_owned()));
+    assert_eq!(
+        (seen.exit, seen.field("decision"), seen.field("code")),
+        (Exit::Indeterminate, "indeterminate".to_owned(), "4001".to_owned())
+    );
 }
 
 #[test]
@@ -104,9 +177,18 @@ fn explain_shows_the_chain_and_for_a_deny_the_nearest_miss() {
     assert_eq!((seen.exit, seen.field("reason")), (Exit::Denied, "needs_write".to_owned()));
     let value = seen.json();
     let cell = value.get("nearest_miss").expect("a miss");
-    assert_eq!((cell.get("held"), cell.get("needed")), (Some(&"Read".into()), Some(&"Write".into())));
-    assert!(value.get("chain").and_then(|chain| chain.as_array()).is_some_and(|chain| chain.len() >= 5), "{value}");
-    assert!(value.get("remedies").and_then(|r| r.as_array()).is_some_and(|r| !r.is_empty()), "{value}");
+    assert_eq!(
+        (cell.get("held"), cell.get("needed")),
+        (Some(&"Read".into()), Some(&"Write".into()))
+    );
+    assert!(
+        value.get("chain").and_then(|chain| chain.as_array()).is_some_and(|chain| chain.len() >= 5),
+        "{value}"
+    );
+    assert!(
+        value.get("remedies").and_then(|r| r.as_array()).is_some_and(|r| !r.is_empty()),
+        "{value}"
+    );
     let text = bailiwick(&fake, &format!("explain {PERMIT}"));
     assert!(text.stdout.contains("Kiosk"), "{}", text.stdout);
 }
@@ -123,7 +205,10 @@ fn lists_are_tables_or_json() {
     );
     let json = bailiwick(&fake, "store list --zone north --json").json();
     let via = json.pointer("/items/0/via").and_then(|v| v.as_str());
-    assert_eq!((json.pointer("/items/1/code").and_then(|v| v.as_str()), via), (Some("north-8"), Some("default")));
+    assert_eq!(
+        (json.pointer("/items/1/code").and_then(|v| v.as_str()), via),
+        (Some("north-8"), Some("default"))
+    );
     let none = bailiwick(&fake, "store list --zone west");
     assert_eq!((none.exit, none.stdout.as_str(), none.stderr.as_str()), (Exit::Done, "", "none\n"));
 }
@@ -132,7 +217,9 @@ fn lists_are_tables_or_json() {
 fn ag_8_a_resource_is_found_by_its_endpoints_and_lists_them() {
     let fake = Fake::acme();
     assert!(bailiwick(&fake, "resource list v2/customers").stdout.contains("Customer"));
-    assert!(bailiwick(&fake, "resource show Customer").stdout.contains("DELETE  /v2/customers/{id}"));
+    assert!(
+        bailiwick(&fake, "resource show Customer").stdout.contains("DELETE  /v2/customers/{id}")
+    );
 }
 
 #[test]
@@ -142,7 +229,11 @@ fn a_group_is_named_by_id_or_by_name() {
     let by_name = bailiwick(&fake, "access-group show night_SHIFT");
     assert!(by_name.stdout.contains("Customer (Data) Read+Write"), "{}", by_name.stdout);
     let unknown = bailiwick(&fake, "access-group show Kiosk");
-    assert!(unknown.stderr.contains("there is no access group `Kiosk`") && unknown.exit == Exit::Failed, "{}", unknown.stderr);
+    assert!(
+        unknown.stderr.contains("there is no access group `Kiosk`") && unknown.exit == Exit::Failed,
+        "{}",
+        unknown.stderr
+    );
 }
 
 #[test]
@@ -159,7 +250,10 @@ fn ag_31_the_store_list_says_where_the_group_comes_from() {
     );
     let file = fake.jobs.path().join("out.csv");
     let written = bailiwick(&fake, &format!("export stores {}", file.display()));
-    assert_eq!((written.stdout.as_str(), std::fs::read_to_string(file).ok()), ("", Some(seen.stdout)));
+    assert_eq!(
+        (written.stdout.as_str(), std::fs::read_to_string(file).ok()),
+        ("", Some(seen.stdout))
+    );
 }
 
 #[test]
@@ -186,7 +280,9 @@ fn the_status_of_a_cluster_without_a_quorum_is_a_failure() {
 fn a_watch_goes_on_over_a_failover_and_prints_nothing_that_acts_on_a_terminal() {
     let fake = Fake::acme();
     // The first question is who asks.
-    fake.faults.borrow_mut().extend([1, 2].map(|_| CallError::NoNode("no node answered in time".to_owned())));
+    fake.faults
+        .borrow_mut()
+        .extend([1, 2].map(|_| CallError::NoNode("no node answered in time".to_owned())));
     let event = |revision| Event {
         revision: Revision(revision),
         actor: "ada\u{1b}[2J".to_owned(),
@@ -196,7 +292,12 @@ fn a_watch_goes_on_over_a_failover_and_prints_nothing_that_acts_on_a_terminal() 
         ..Event::default()
     };
     let receipt = |revision| Some(Receipt::new("test", 1, Revision(revision)));
-    let told = [21, 22, 21].map(|revision| WatchReply { events: vec![event(revision)], next: Revision(revision), receipt: receipt(revision), compacted: None });
+    let told = [21, 22, 21].map(|revision| WatchReply {
+        events: vec![event(revision)],
+        next: Revision(revision),
+        receipt: receipt(revision),
+        compacted: None,
+    });
     fake.told.borrow_mut().extend(told);
     let seen = bailiwick(&fake, "watch --from 20 --count 2");
     assert_eq!(
@@ -204,8 +305,16 @@ fn a_watch_goes_on_over_a_failover_and_prints_nothing_that_acts_on_a_terminal() 
         "21  ada\\u{1b}[2J  allocate  store:north-7 and 2 more\n22  ada\\u{1b}[2J  allocate  store:north-7 and 2 more\n"
     );
     let json = bailiwick(&fake, "watch --from test.1.20 --count 1 --json");
-    assert_eq!([json.field("revision"), json.field("command"), json.field("receipt")], ["21", "allocate", "test.1.21"]);
-    let sent: Vec<_> = fake.watched.borrow().iter().map(|request| (request.from, request.receipt.clone())).collect();
+    assert_eq!(
+        [json.field("revision"), json.field("command"), json.field("receipt")],
+        ["21", "allocate", "test.1.21"]
+    );
+    let sent: Vec<_> = fake
+        .watched
+        .borrow()
+        .iter()
+        .map(|request| (request.from, request.receipt.clone()))
+        .collect();
     let from = |revision| Some(Revision(revision));
     assert_eq!(sent, [(from(20), None), (from(21), receipt(21)), (from(20), receipt(20))]);
 }

@@ -20,8 +20,16 @@ fn the_audit_is_listed_newest_first_over_pages_until_the_limit() {
     let seen = done(&fake, "audit list --limit 7");
     let lines: Vec<&str> = seen.stdout.lines().collect();
     assert_eq!(lines.len(), 8, "{}", seen.stdout);
-    assert!(lines[0].starts_with("REVISION  TIME") && lines[1].starts_with(&head.to_string()), "{}", seen.stdout);
-    assert!(lines[1].contains("till create") && lines[1].contains("till:north-7/t1"), "{}", seen.stdout);
+    assert!(
+        lines[0].starts_with("REVISION  TIME") && lines[1].starts_with(&head.to_string()),
+        "{}",
+        seen.stdout
+    );
+    assert!(
+        lines[1].contains("till create") && lines[1].contains("till:north-7/t1"),
+        "{}",
+        seen.stdout
+    );
     assert!(lines[1].contains("2023-11-14T22:13:20Z"), "the fake's clock: {}", seen.stdout);
     assert!(seen.stderr.contains("older entries"), "{}", seen.stderr);
     let oldest = done(&fake, "audit list --oldest-first --limit 1 --json").json();
@@ -42,9 +50,16 @@ fn the_audit_is_listed_newest_first_over_pages_until_the_limit() {
 fn a_text_is_looked_for_in_all_entries_and_all_that_they_changed() {
     let fake = Fake::acme();
     let rows: String = (0..35).map(|n| format!("s{n},Store {n}\n")).collect();
-    done(&fake, &format!("import stores {}", file(&fake, "stores.csv", &format!("code,name\n{rows}"))));
+    done(
+        &fake,
+        &format!("import stores {}", file(&fake, "stores.csv", &format!("code,name\n{rows}"))),
+    );
     let found = done(&fake, "audit list --text store:s30 --json").json();
-    assert_eq!(found.pointer("/entries").and_then(|e| e.as_array()).map(Vec::len), Some(1), "{found}");
+    assert_eq!(
+        found.pointer("/entries").and_then(|e| e.as_array()).map(Vec::len),
+        Some(1),
+        "{found}"
+    );
     // All entries come in one page, and more of them match than are shown.
     fake.page.set(usize::MAX);
     let seen = done(&fake, "audit list --text create --limit 2");
@@ -62,9 +77,17 @@ fn following_the_audit_goes_on_after_a_restore() {
     ];
     fake.told.borrow_mut().extend(told);
     let seen = done(&fake, "audit list --follow --limit 2");
-    assert!(seen.stdout.lines().count() == 2 && seen.stderr.contains("going on from there"), "{seen:?}");
-    let sent: Vec<_> = fake.watched.borrow().iter().map(|request| request.receipt.clone()).collect();
-    assert_eq!(sent, [None, receipt], "only with it is a restore noticed once the cluster has as many entries again");
+    assert!(
+        seen.stdout.lines().count() == 2 && seen.stderr.contains("going on from there"),
+        "{seen:?}"
+    );
+    let sent: Vec<_> =
+        fake.watched.borrow().iter().map(|request| request.receipt.clone()).collect();
+    assert_eq!(
+        sent,
+        [None, receipt],
+        "only with it is a restore noticed once the cluster has as many entries again"
+    );
 }
 
 #[test]
@@ -72,12 +95,17 @@ fn following_the_audit_prints_what_comes_and_ends_at_its_limit() {
     let fake = Fake::acme();
     fake.faults.borrow_mut().push_back(CallError::NoNode("no node answered in time".to_owned()));
     let seen = done(&fake, "audit list --follow --since 2023-01-01 --limit 8");
-    let revisions: Vec<&str> = seen.stdout.lines().filter_map(|line| line.split_whitespace().next()).collect();
+    let revisions: Vec<&str> =
+        seen.stdout.lines().filter_map(|line| line.split_whitespace().next()).collect();
     assert_eq!(revisions, ["1", "2", "3", "4", "5", "6", "7", "8"]);
     // A node that is new lacks the first entries.
     fake.floors.borrow_mut().push_back(Revision(7));
     let late = done(&fake, "audit list --follow --since 2023-01-01 --limit 1");
-    assert!(late.stdout.starts_with("7 ") && late.stderr.contains("entries before revision 7 are no longer kept"), "{late:?}");
+    assert!(
+        late.stdout.starts_with("7 ")
+            && late.stderr.contains("entries before revision 7 are no longer kept"),
+        "{late:?}"
+    );
 }
 
 /// A page has only the first changes of each entry.
@@ -85,11 +113,16 @@ fn following_the_audit_prints_what_comes_and_ends_at_its_limit() {
 fn following_the_audit_as_json_leaves_out_no_change() {
     let fake = Fake::acme();
     let seen = done(&fake, "audit list --follow --since 2023-01-01 --limit 8 --json");
-    let lines: Vec<serde_json::Value> = seen.stdout.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let lines: Vec<serde_json::Value> =
+        seen.stdout.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let revisions: Vec<u64> = lines.iter().filter_map(|line| line["revision"].as_u64()).collect();
     assert_eq!(revisions, [1, 2, 3, 4, 5, 6, 7, 8]);
     for line in &lines {
-        assert_eq!(line["changes"].as_array().map(|changes| changes.len() as u64), line["changes_total"].as_u64(), "{line}");
+        assert_eq!(
+            line["changes"].as_array().map(|changes| changes.len() as u64),
+            line["changes_total"].as_u64(),
+            "{line}"
+        );
     }
     assert!(lines[1]["changes_total"].as_u64() > Some(3), "the org has its groups: {}", lines[1]);
 }
@@ -98,8 +131,16 @@ fn following_the_audit_as_json_leaves_out_no_change() {
 fn an_entry_is_shown_with_all_that_it_changed() {
     let fake = Fake::acme();
     let seen = done(&fake, "audit show 2");
-    assert!(seen.stdout.contains("command   org create") && seen.stdout.contains("+ org:acme"), "{}", seen.stdout);
-    assert!(seen.stdout.lines().filter(|line| line.starts_with("+ ")).count() == 5, "the built-in groups too: {}", seen.stdout);
+    assert!(
+        seen.stdout.contains("command   org create") && seen.stdout.contains("+ org:acme"),
+        "{}",
+        seen.stdout
+    );
+    assert!(
+        seen.stdout.lines().filter(|line| line.starts_with("+ ")).count() == 5,
+        "the built-in groups too: {}",
+        seen.stdout
+    );
     assert_eq!(bailiwick(&fake, "audit show 999").exit, Exit::Failed);
 }
 
@@ -110,9 +151,13 @@ fn an_export_of_the_audit_has_every_entry_whole() {
     let export = format!("audit export {}", path.display());
     done(&fake, &export);
     let again = bailiwick(&fake, &export);
-    assert!(again.exit == Exit::Failed && again.stderr.contains("there is already a file"), "the next one may have less: {again:?}");
+    assert!(
+        again.exit == Exit::Failed && again.stderr.contains("there is already a file"),
+        "the next one may have less: {again:?}"
+    );
     let text = std::fs::read_to_string(path).expect("written");
-    let lines: Vec<serde_json::Value> = text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let lines: Vec<serde_json::Value> =
+        text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     assert_eq!(lines.len() as u64, fake.state.borrow().revision.0);
     for line in &lines {
         let changes = line.get("changes").and_then(|c| c.as_array()).map(|c| c.len() as u64);
@@ -134,9 +179,16 @@ fn what_an_export_of_the_audit_lacks_is_told() {
     fake.floors.borrow_mut().extend([Revision(1), Revision(9)]);
     let late = export("late.jsonl");
     let gap = bailiwick(&fake, &late);
-    assert!(gap.exit == Exit::Failed && gap.stderr.contains("are missing: the node that answers now has none before 9"), "{gap:?}");
+    assert!(
+        gap.exit == Exit::Failed
+            && gap.stderr.contains("are missing: the node that answers now has none before 9"),
+        "{gap:?}"
+    );
     for line in [late.as_str(), "audit list"] {
-        assert!(done(&fake, line).stderr.contains("entries before revision 9 are no longer kept"), "{line}");
+        assert!(
+            done(&fake, line).stderr.contains("entries before revision 9 are no longer kept"),
+            "{line}"
+        );
     }
 }
 
@@ -146,7 +198,12 @@ fn an_entry_can_be_undone_once_and_shown_before() {
     done(&fake, "allocate --group Instore --zone north");
     let entry = fake.state.borrow().revision.0;
     let preview = done(&fake, &format!("preview undo {entry}"));
-    assert!(preview.stdout.contains("~ store:north-7") && preview.stdout.contains("group: Instore → none"), "{}", preview.stdout);
+    assert!(
+        preview.stdout.contains("~ store:north-7")
+            && preview.stdout.contains("group: Instore → none"),
+        "{}",
+        preview.stdout
+    );
     assert_eq!(fake.state.borrow().revision.0, entry);
     done(&fake, &format!("undo {entry} --reason wrong_zone"));
     assert_eq!(done(&fake, "export stores --group Instore").stdout.lines().count(), 1);
@@ -162,7 +219,14 @@ fn a_difference_has_its_changes_and_its_impact() {
     let before = fake.state.borrow().revision.0;
     done(&fake, "default clear");
     let seen = done(&fake, &format!("diff {before}"));
-    assert!(seen.stdout.starts_with(&format!("revision {before} → {}: 1 object changed\n~ org:acme\n", before + 1)), "{}", seen.stdout);
+    assert!(
+        seen.stdout.starts_with(&format!(
+            "revision {before} → {}: 1 object changed\n~ org:acme\n",
+            before + 1
+        )),
+        "{}",
+        seen.stdout
+    );
     assert!(seen.stdout.contains("1 till loses Read+Write on Customer (Data)"), "{}", seen.stdout);
     let json = done(&fake, &format!("diff {before} {} --json", before + 1)).json();
     assert_eq!(json.pointer("/impact/tills"), Some(&1.into()));
@@ -179,18 +243,41 @@ fn denied(count: u64, observed: bool) -> DeniesReply {
         first: Tick(1_700_000_000_000),
         last: Tick(1_700_000_001_000 + count),
     };
-    DeniesReply { rows: vec![row], answered_by: vec![1, 2], silent: vec![3], since: Tick(1_600_000_000_000), dropped: 4 }
+    DeniesReply {
+        rows: vec![row],
+        answered_by: vec![1, 2],
+        silent: vec![3],
+        since: Tick(1_600_000_000_000),
+        dropped: 4,
+    }
 }
 
 #[test]
 fn denials_name_who_was_silent_and_what_is_missing() {
     let fake = Fake::acme();
-    fake.denies.borrow_mut().extend([Ok(denied(3, true)), Ok(denied(3, false)), Ok(DeniesReply::default())]);
+    fake.denies.borrow_mut().extend([
+        Ok(denied(3, true)),
+        Ok(denied(3, false)),
+        Ok(DeniesReply::default()),
+    ]);
     let seen = done(&fake, "denies --text x");
-    assert!(seen.stdout.contains("needs_write (observed: permitted)") && !seen.stdout.contains('\u{1b}'), "{}", seen.stdout);
-    assert!(seen.stderr.contains("no answer from nodes 3") && seen.stderr.contains("4 more are in no row"), "{}", seen.stderr);
+    assert!(
+        seen.stdout.contains("needs_write (observed: permitted)")
+            && !seen.stdout.contains('\u{1b}'),
+        "{}",
+        seen.stdout
+    );
+    assert!(
+        seen.stderr.contains("no answer from nodes 3")
+            && seen.stderr.contains("4 more are in no row"),
+        "{}",
+        seen.stderr
+    );
     let json = done(&fake, "denies --json").json();
-    assert_eq!((json.pointer("/rows/0/count"), json.pointer("/silent/0")), (Some(&3.into()), Some(&3.into())));
+    assert_eq!(
+        (json.pointer("/rows/0/count"), json.pointer("/silent/0")),
+        (Some(&3.into()), Some(&3.into()))
+    );
     assert!(done(&fake, "denies").stderr.starts_with("none\n"));
 }
 
@@ -198,9 +285,18 @@ fn denials_name_who_was_silent_and_what_is_missing() {
 fn following_denials_prints_a_row_again_only_when_it_has_grown() {
     let fake = Fake::acme();
     let end = CallError::Refused("revoked".to_owned());
-    fake.denies.borrow_mut().extend([Ok(denied(3, false)), Ok(denied(3, false)), Ok(denied(5, false)), Err(end)]);
+    fake.denies.borrow_mut().extend([
+        Ok(denied(3, false)),
+        Ok(denied(3, false)),
+        Ok(denied(5, false)),
+        Err(end),
+    ]);
     let seen = super::paused(&fake, "denies --follow --json");
-    let counts: Vec<u64> = seen.stdout.lines().filter_map(|l| serde_json::from_str::<serde_json::Value>(l).ok()?.get("count")?.as_u64()).collect();
+    let counts: Vec<u64> = seen
+        .stdout
+        .lines()
+        .filter_map(|l| serde_json::from_str::<serde_json::Value>(l).ok()?.get("count")?.as_u64())
+        .collect();
     assert_eq!((seen.exit, counts), (Exit::Failed, vec![3, 5]));
 }
 
@@ -209,10 +305,20 @@ fn following_denials_prints_nothing_again_when_a_silent_node_answers() {
     let fake = Fake::acme();
     let whole = DeniesReply { answered_by: vec![1, 2, 3], silent: Vec::new(), ..denied(3, false) };
     let without = DeniesReply { rows: Vec::new(), ..denied(3, false) };
-    fake.denies.borrow_mut().extend([Ok(whole.clone()), Ok(without), Ok(whole), Err(CallError::Refused("revoked".to_owned()))]);
+    fake.denies.borrow_mut().extend([
+        Ok(whole.clone()),
+        Ok(without),
+        Ok(whole),
+        Err(CallError::Refused("revoked".to_owned())),
+    ]);
     let seen = super::paused(&fake, "denies --follow");
     assert_eq!(seen.stdout.lines().count(), 1, "{}", seen.stdout);
-    assert!(seen.stderr.contains("no answer from nodes 3") && seen.stderr.contains("all nodes answer again"), "{}", seen.stderr);
+    assert!(
+        seen.stderr.contains("no answer from nodes 3")
+            && seen.stderr.contains("all nodes answer again"),
+        "{}",
+        seen.stderr
+    );
 }
 
 #[test]
@@ -220,10 +326,20 @@ fn following_denials_prints_no_row_again_that_had_no_room_for_a_while() {
     let fake = Fake::acme();
     let full = |from: u64| {
         let one = denied(3, false);
-        let row = |at: u64| DenyRow { path: format!("/v2/{at}"), last: Tick(at), ..one.rows[0].clone() };
-        DeniesReply { rows: (from..from + DENIES_MAX as u64).rev().map(row).collect(), silent: Vec::new(), ..one.clone() }
+        let row =
+            |at: u64| DenyRow { path: format!("/v2/{at}"), last: Tick(at), ..one.rows[0].clone() };
+        DeniesReply {
+            rows: (from..from + DENIES_MAX as u64).rev().map(row).collect(),
+            silent: Vec::new(),
+            ..one.clone()
+        }
     };
-    fake.denies.borrow_mut().extend([Ok(full(1)), Ok(full(2)), Ok(full(1)), Err(CallError::Refused("revoked".to_owned()))]);
+    fake.denies.borrow_mut().extend([
+        Ok(full(1)),
+        Ok(full(2)),
+        Ok(full(1)),
+        Err(CallError::Refused("revoked".to_owned())),
+    ]);
     let seen = super::paused(&fake, "denies --follow --limit 1");
     assert_eq!(seen.stdout.lines().count(), 2, "{}", seen.stdout);
 }
@@ -232,11 +348,20 @@ fn following_denials_prints_no_row_again_that_had_no_room_for_a_while() {
 fn following_denials_begins_with_as_many_as_its_limit_says() {
     let fake = Fake::acme();
     let mut reply = denied(3, false);
-    let older = DenyRow { path: "/v2/older".to_owned(), ..reply.rows.first().expect("a row").clone() };
+    let older =
+        DenyRow { path: "/v2/older".to_owned(), ..reply.rows.first().expect("a row").clone() };
     reply.rows.push(older);
-    fake.denies.borrow_mut().extend([Ok(reply.clone()), Ok(reply), Err(CallError::Refused("revoked".to_owned()))]);
+    fake.denies.borrow_mut().extend([
+        Ok(reply.clone()),
+        Ok(reply),
+        Err(CallError::Refused("revoked".to_owned())),
+    ]);
     let seen = super::paused(&fake, "denies --follow --limit 1 --json");
-    assert!(seen.stdout.matches("\"count\"").count() == 1 && !seen.stdout.contains("/v2/older"), "{}", seen.stdout);
+    assert!(
+        seen.stdout.matches("\"count\"").count() == 1 && !seen.stdout.contains("/v2/older"),
+        "{}",
+        seen.stdout
+    );
 }
 
 #[test]
@@ -245,9 +370,16 @@ fn the_lint_of_an_org_counts_its_findings() {
     done(&fake, "resource create Gift_cards");
     done(&fake, "endpoint create GET /v2/loose");
     let seen = done(&fake, "lint");
-    assert!(seen.stdout.contains("resource_empty") && seen.stdout.contains("endpoint_unmapped"), "{}", seen.stdout);
+    assert!(
+        seen.stdout.contains("resource_empty") && seen.stdout.contains("endpoint_unmapped"),
+        "{}",
+        seen.stdout
+    );
     let json = done(&fake, "lint --json").json();
-    assert_eq!((json.pointer("/counts/resource_empty"), json.pointer("/counts/endpoint_unmapped")), (Some(&1.into()), Some(&1.into())));
+    assert_eq!(
+        (json.pointer("/counts/resource_empty"), json.pointer("/counts/endpoint_unmapped")),
+        (Some(&1.into()), Some(&1.into()))
+    );
 }
 
 /// Sets as a vendor publishes them: with headings, and with sub-modules under the wrong module or under none.
@@ -268,29 +400,53 @@ fn published_sets_are_imported_and_their_names_that_lie_are_told() {
     let lies = |json: &serde_json::Value| -> Vec<String> {
         let all = json["findings"].as_array().expect("findings").iter();
         let lies = all.filter(|finding| finding["code"] == "name_lies");
-        lies.map(|finding| finding["place"].as_str().unwrap_or_default().replace("permission-set:", "")).collect()
+        lies.map(|finding| {
+            finding["place"].as_str().unwrap_or_default().replace("permission-set:", "")
+        })
+        .collect()
     };
     let expected = ["bulk-import", "desk-viewer", "engage-explore"];
     let read = done(&fake, &format!("lint permission-sets {} --json", file.display())).json();
-    assert_eq!((read["rows"].clone(), read["headings"].clone(), read["sets"].clone()), (5.into(), 1.into(), 4.into()));
+    assert_eq!(
+        (read["rows"].clone(), read["headings"].clone(), read["sets"].clone()),
+        (5.into(), 1.into(), 4.into())
+    );
     assert_eq!(lies(&read), expected);
     assert_eq!(read["counts"]["module_unknown"], 1, "{read}");
 
-    assert!(lies(&done(&fake, "--org acme lint --json").json()).is_empty(), "the sets that come with it are honest");
+    assert!(
+        lies(&done(&fake, "--org acme lint --json").json()).is_empty(),
+        "the sets that come with it are honest"
+    );
     let version = fake.state.borrow().platform.version;
     done(&fake, &format!("catalogue import-sets {}", file.display()));
     let platform = fake.state.borrow().platform.clone();
     assert_eq!(platform.version, version + 1);
-    let told = |id: &str| platform.set(id).expect("a set").grants.iter().map(|g| format!("{} {}", g.module, g.actions)).collect::<Vec<_>>();
+    let told = |id: &str| {
+        platform
+            .set(id)
+            .expect("a set")
+            .grants
+            .iter()
+            .map(|g| format!("{} {}", g.module, g.actions))
+            .collect::<Vec<_>>()
+    };
     assert_eq!(told("engage-explore"), ["Campaign/Workflow VA"]);
     assert_eq!(told("desk-viewer"), ["Insights+/Reports VC", "Member Care/Customer PII V"]);
     assert_eq!(told("builder"), ["Other/View metrics V"]);
-    assert!(platform.module("Other/View metrics").is_some_and(|module| module.offered.is_empty()), "nothing of it is on offer");
+    assert!(
+        platform.module("Other/View metrics").is_some_and(|module| module.offered.is_empty()),
+        "nothing of it is on offer"
+    );
     assert_eq!(lies(&done(&fake, "--org acme lint --json").json()), expected);
 
     std::fs::write(&file, "set\tmodule\tsubmodule\tactions\nA\tB\tC\tDance\n").expect("written");
     let wrong = bailiwick(&fake, &format!("catalogue import-sets {}", file.display()));
-    assert!(wrong.exit == Exit::Failed && wrong.stderr.contains("2: actions: `Dance` is no action"), "{}", wrong.stderr);
+    assert!(
+        wrong.exit == Exit::Failed && wrong.stderr.contains("2: actions: `Dance` is no action"),
+        "{}",
+        wrong.stderr
+    );
     assert_eq!(fake.state.borrow().platform.version, version + 1);
 }
 
@@ -298,13 +454,28 @@ fn published_sets_are_imported_and_their_names_that_lie_are_told() {
 fn the_lint_of_a_file_names_lines_and_asks_nobody() {
     let fake = Fake::acme();
     fake.faults.borrow_mut().push_back(CallError::NoNode("no node answered in time".to_owned()));
-    let path = file(&fake, "e.tsv", "Method\tpath\tset\nGET\t/a/{x}\tPoint\nget\t/a/{y}/\tPoints\nPOST\t/b\t-\n\tno\t\n");
+    let path = file(
+        &fake,
+        "e.tsv",
+        "Method\tpath\tset\nGET\t/a/{x}\tPoint\nget\t/a/{y}/\tPoints\nPOST\t/b\t-\n\tno\t\n",
+    );
     let seen = done(&fake, &format!("lint endpoints {path} --map resource=set"));
-    for told in ["endpoint_repeated_alike", "line 3", "endpoint_unmapped", "line 4", "endpoint_unreadable", "line 5", "resources_alike"] {
+    for told in [
+        "endpoint_repeated_alike",
+        "line 3",
+        "endpoint_unmapped",
+        "line 4",
+        "endpoint_unreadable",
+        "line 5",
+        "resources_alike",
+    ] {
         assert!(seen.stdout.contains(told), "{told}: {}", seen.stdout);
     }
     let json = done(&fake, &format!("lint endpoints {path} --map resource=set --json")).json();
-    assert_eq!((json.pointer("/counts/endpoint_unmapped"), json.get("rows")), (Some(&1.into()), Some(&4.into())));
+    assert_eq!(
+        (json.pointer("/counts/endpoint_unmapped"), json.get("rows")),
+        (Some(&1.into()), Some(&4.into()))
+    );
     assert_eq!(fake.faults.borrow().len(), 1, "the cluster was not asked");
     assert_eq!(bailiwick(&fake, "lint endpoints /nowhere.csv").exit, Exit::Failed);
     let headless = file(&fake, "h.csv", "a,b\n1,2\n");
@@ -315,15 +486,32 @@ fn the_lint_of_a_file_names_lines_and_asks_nobody() {
 fn a_group_is_suggested_from_a_log_printed_as_words_that_work_and_made() {
     let fake = Fake::acme();
     done(&fake, "endpoint create GET /v2/customers/{id} --resource Customer");
-    let log = file(&fake, "calls.csv", "method,path,count\nget,/v2/customers/1?full=1,3\nGET,/v2/customers/1,4\nPOST,/v2/nothing,2\n");
+    let log = file(
+        &fake,
+        "calls.csv",
+        "method,path,count\nget,/v2/customers/1?full=1,3\nGET,/v2/customers/1,4\nPOST,/v2/nothing,2\n",
+    );
     let seen = done(&fake, &format!("suggest access-group --log {log}"));
-    assert!(seen.stdout.contains("Customer (Data) Read") && seen.stdout.contains("permits 7 calls"), "{}", seen.stdout);
+    assert!(
+        seen.stdout.contains("Customer (Data) Read") && seen.stdout.contains("permits 7 calls"),
+        "{}",
+        seen.stdout
+    );
     assert!(seen.stdout.contains("endpoint_unknown"), "{}", seen.stdout);
-    let json = done(&fake, &format!("suggest access-group --log {log} --name Kiosk --narrow --json")).json();
-    assert_eq!(json.get("command").and_then(|c| c.as_str()), Some("bailiwick access-group create Kiosk --grant Customer:Data=R"));
+    let json =
+        done(&fake, &format!("suggest access-group --log {log} --name Kiosk --narrow --json"))
+            .json();
+    assert_eq!(
+        json.get("command").and_then(|c| c.as_str()),
+        Some("bailiwick access-group create Kiosk --grant Customer:Data=R")
+    );
 
-    assert_eq!(bailiwick(&fake, &format!("suggest access-group --log {log} --create")).exit, Exit::Usage);
-    let preview = done(&fake, &format!("preview suggest access-group --log {log} --name Kiosk --create"));
+    assert_eq!(
+        bailiwick(&fake, &format!("suggest access-group --log {log} --create")).exit,
+        Exit::Usage
+    );
+    let preview =
+        done(&fake, &format!("preview suggest access-group --log {log} --name Kiosk --create"));
     assert!(preview.stdout.contains("+ access-group:kiosk"), "{}", preview.stdout);
     let left = "warning: no group can permit 1 different call of the log";
     assert!(preview.stderr.contains(left), "{}", preview.stderr);
@@ -332,25 +520,51 @@ fn a_group_is_suggested_from_a_log_printed_as_words_that_work_and_made() {
     assert!(made.stderr.contains(left), "{}", made.stderr);
     assert!(done(&fake, "access-group show kiosk").stdout.contains("Customer (Data) Read"));
     let wrong = file(&fake, "wrong.csv", "method,path,count\nGET,/v2/x,many\n");
-    assert!(bailiwick(&fake, &format!("suggest access-group --log {wrong}")).stderr.contains("wrong.csv:2: count"));
+    assert!(
+        bailiwick(&fake, &format!("suggest access-group --log {wrong}"))
+            .stderr
+            .contains("wrong.csv:2: count")
+    );
 }
 
 #[test]
 fn ag_6_cells_are_narrowed_shown_and_widened() {
     let fake = Fake::acme();
     let (one, other) = ("POST_/v2/customers", "DELETE_/v2/customers/{id}");
-    done(&fake, &format!("access-group create Kiosk --grant Customer=W --only Customer:Data={one}"));
-    assert!(done(&fake, "access-group show Kiosk").stdout.contains("Customer (Data) Write only POST /v2/customers"));
-    let denied = bailiwick(&fake, "check --subject till:north-7/t1 --action DELETE --resource /v2/customers/1");
+    done(
+        &fake,
+        &format!("access-group create Kiosk --grant Customer=W --only Customer:Data={one}"),
+    );
+    assert!(
+        done(&fake, "access-group show Kiosk")
+            .stdout
+            .contains("Customer (Data) Write only POST /v2/customers")
+    );
+    let denied = bailiwick(
+        &fake,
+        "check --subject till:north-7/t1 --action DELETE --resource /v2/customers/1",
+    );
     assert_eq!(denied.exit, Exit::Done, "POS still decides");
     done(&fake, "allocate --group Kiosk north-7");
-    let denied = bailiwick(&fake, "check --subject till:north-7/t1 --action DELETE --resource /v2/customers/1 --json");
-    assert_eq!((denied.exit, denied.field("reason")), (Exit::Denied, "endpoint_excluded".to_owned()));
+    let denied = bailiwick(
+        &fake,
+        "check --subject till:north-7/t1 --action DELETE --resource /v2/customers/1 --json",
+    );
+    assert_eq!(
+        (denied.exit, denied.field("reason")),
+        (Exit::Denied, "endpoint_excluded".to_owned())
+    );
     done(&fake, &format!("access-group edit Kiosk --except Customer={one}"));
     let json = done(&fake, "access-group show Kiosk --json").json();
-    assert_eq!(json.pointer("/grants/0/except/0").and_then(|e| e.as_str()), Some("POST /v2/customers"));
+    assert_eq!(
+        json.pointer("/grants/0/except/0").and_then(|e| e.as_str()),
+        Some("POST /v2/customers")
+    );
     assert_eq!(json.pointer("/grants/0/levels").and_then(|e| e.as_str()), Some("Write"));
-    let both = bailiwick(&fake, &format!("access-group edit Kiosk --only Customer={one} --except Customer={other}"));
+    let both = bailiwick(
+        &fake,
+        &format!("access-group edit Kiosk --only Customer={one} --except Customer={other}"),
+    );
     assert!(both.exit == Exit::Usage && both.stderr.contains("never both"), "{}", both.stderr);
     done(&fake, "access-group edit Kiosk --widen Customer");
     assert!(!done(&fake, "access-group show Kiosk").stdout.contains("except"));
@@ -396,7 +610,10 @@ fn ag_33_what_observes_is_said_wherever_it_is_shown() {
     let question = "--subject till:north-7/t1 --action POST --resource /v2/customers";
     let seen = done(&fake, &format!("check {question}"));
     assert!(seen.stdout.contains("would deny: resource_none"), "{}", seen.stdout);
-    assert_eq!(done(&fake, &format!("explain {question} --json")).field("would_deny"), "resource_none");
+    assert_eq!(
+        done(&fake, &format!("explain {question} --json")).field("would_deny"),
+        "resource_none"
+    );
 }
 
 #[test]
@@ -410,7 +627,13 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_closes_what_is_below() {
     assert!(preview.stdout.contains("1 change"), "{}", preview.stdout);
     done(&fake, "suspend zone north --reason flooded");
     assert_eq!(fake.ids().len(), 1, "one command");
-    let suspended = || done(&fake, "store list --suspended --json").json().pointer("/items").and_then(|i| i.as_array()).map(Vec::len);
+    let suspended = || {
+        done(&fake, "store list --suspended --json")
+            .json()
+            .pointer("/items")
+            .and_then(|i| i.as_array())
+            .map(Vec::len)
+    };
     assert_eq!(suspended(), Some(3));
     assert_eq!(done(&fake, "store show isle-1 --json").field("closed_by"), "zone:north");
     for closed in ["zone show north", "zone show isles", "till show north-7/t1"] {
@@ -420,7 +643,11 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_closes_what_is_below() {
     assert_eq!(suspended(), Some(1), "north-8 was suspended by itself");
     done(&fake, "suspend concept quayside");
     let none = bailiwick(&fake, "suspend zone west");
-    assert!(none.exit == Exit::Failed && none.stderr.contains("there is no zone"), "{}", none.stderr);
+    assert!(
+        none.exit == Exit::Failed && none.stderr.contains("there is no zone"),
+        "{}",
+        none.stderr
+    );
 }
 
 #[test]
@@ -444,12 +671,30 @@ fn ag_40_allocations_are_imported_row_by_row_or_not_at_all() {
     done(&fake, "allocate --group Instore north-8");
     let good = file(&fake, "a.csv", "store,access_group\nnorth-7,Instore\nnorth-8,\n");
     let dry = done(&fake, &format!("import allocations {good} --dry-run"));
-    assert!(dry.stdout.contains("2 changes") && dry.stdout.contains("nothing has been changed"), "{}", dry.stdout);
+    assert!(
+        dry.stdout.contains("2 changes") && dry.stdout.contains("nothing has been changed"),
+        "{}",
+        dry.stdout
+    );
     done(&fake, &format!("import allocations {good}"));
-    assert_eq!(done(&fake, "export stores --group Instore").stdout.lines().filter(|l| l.starts_with("north-7")).count(), 1);
+    assert_eq!(
+        done(&fake, "export stores --group Instore")
+            .stdout
+            .lines()
+            .filter(|l| l.starts_with("north-7"))
+            .count(),
+        1
+    );
     assert_eq!(done(&fake, "export stores --group Instore").stdout.lines().count(), 2);
-    let bad = file(&fake, "b.csv", "store,access_group\nnorth-7,Admin\nnowhere,POS\nnorth-8,Nobody\n");
+    let bad =
+        file(&fake, "b.csv", "store,access_group\nnorth-7,Admin\nnowhere,POS\nnorth-8,Nobody\n");
     let seen = bailiwick(&fake, &format!("import allocations {bad}"));
-    assert!(seen.exit == Exit::Failed && seen.stderr.contains(":3: store:") && seen.stderr.contains(":4: access"), "{}", seen.stderr);
+    assert!(
+        seen.exit == Exit::Failed
+            && seen.stderr.contains(":3: store:")
+            && seen.stderr.contains(":4: access"),
+        "{}",
+        seen.stderr
+    );
     assert_eq!(done(&fake, "export stores --group Admin").stdout.lines().count(), 1);
 }

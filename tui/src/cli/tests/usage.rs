@@ -25,12 +25,26 @@ fn used() -> Fake {
 fn every_page_is_read_and_what_was_never_used_says_so() {
     let fake = used();
     let seen = done(&fake, "--org acme usage");
-    let has = |line: &str| seen.stdout.lines().any(|row| row.split_whitespace().collect::<Vec<_>>().join(" ") == line);
-    assert!(has("2023-11-13T22:13:20Z default-group group `POS` as the default"), "{}", seen.stdout);
+    let has = |line: &str| {
+        seen.stdout.lines().any(|row| row.split_whitespace().collect::<Vec<_>>().join(" ") == line)
+    };
+    assert!(
+        has("2023-11-13T22:13:20Z default-group group `POS` as the default"),
+        "{}",
+        seen.stdout
+    );
     assert!(has("never user user `bob`"), "{}", seen.stdout);
     assert!(has("never owner user `ada` as owner"), "{}", seen.stdout);
-    assert!(seen.stderr.contains("counted since 2023-11-14T22:13:19Z, by nodes 1, 2"), "{}", seen.stderr);
-    assert!(seen.stderr.contains("no answer from nodes 3: what was used there is missing"), "{}", seen.stderr);
+    assert!(
+        seen.stderr.contains("counted since 2023-11-14T22:13:19Z, by nodes 1, 2"),
+        "{}",
+        seen.stderr
+    );
+    assert!(
+        seen.stderr.contains("no answer from nodes 3: what was used there is missing"),
+        "{}",
+        seen.stderr
+    );
     assert!(seen.stderr.contains("node 1 had no room for 3 uses"), "{}", seen.stderr);
 }
 
@@ -44,12 +58,21 @@ fn grants_of_one_object_and_those_that_nobody_used() {
     };
     assert_eq!(kinds("--org acme usage --of user:bob --json"), ["membership", "user"]);
     assert!(kinds("--org acme usage --json").contains(&"default-group".to_owned()));
-    assert!(!kinds("--org acme usage --unused --json").contains(&"default-group".to_owned()), "used yesterday");
-    assert!(kinds("--org acme usage --unused 0 --json").contains(&"default-group".to_owned()), "not used today");
+    assert!(
+        !kinds("--org acme usage --unused --json").contains(&"default-group".to_owned()),
+        "used yesterday"
+    );
+    assert!(
+        kinds("--org acme usage --unused 0 --json").contains(&"default-group".to_owned()),
+        "not used today"
+    );
     let unused = done(&fake, "--org acme usage --unused --of user:bob").stdout;
     assert!(unused.contains("never (new)"), "he joined today: {unused}");
     let json = done(&fake, "--org acme usage --limit 3 --json").json();
-    assert_eq!((json["rows"].as_array().map(Vec::len), json["more"].as_bool()), (Some(3), Some(true)));
+    assert_eq!(
+        (json["rows"].as_array().map(Vec::len), json["more"].as_bool()),
+        (Some(3), Some(true))
+    );
     assert_eq!(json["windows"][0]["missed"], 3);
     assert_eq!(json["silent"][0], 3);
 }
@@ -59,7 +82,11 @@ fn what_is_no_object_is_refused_by_name() {
     let fake = used();
     let seen = bailiwick(&fake, "--org acme usage --of planet:mars");
     assert_eq!(seen.exit, Exit::Failed);
-    assert!(seen.stderr.contains("`planet:mars` is no object that grants are about"), "{}", seen.stderr);
+    assert!(
+        seen.stderr.contains("`planet:mars` is no object that grants are about"),
+        "{}",
+        seen.stderr
+    );
     assert_eq!(bailiwick(&fake, "--org acme usage --unused soon").exit, Exit::Usage);
     assert!(done(&fake, "--org acme usage --of user:nobody").stderr.starts_with("none\n"));
 }

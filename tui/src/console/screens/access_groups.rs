@@ -19,32 +19,69 @@ use crate::console::stage::Bundle;
 pub static SCREEN: Screen = Screen {
     title: "Access groups",
     keys: &[
-        Binding::new("open", "enter", "open", "open the matrix of the group; on a store: its tills", |model, _| match record(model).cloned() {
-            _ if matches!(model.item(), Some(Item::Store { .. })) => *pane_mut(model) += 1,
-            Some(group) => matrix::open_item(model, &group),
-            None => {}
-        })
+        Binding::new(
+            "open",
+            "enter",
+            "open",
+            "open the matrix of the group; on a store: its tills",
+            |model, _| match record(model).cloned() {
+                _ if matches!(model.item(), Some(Item::Store { .. })) => *pane_mut(model) += 1,
+                Some(group) => matrix::open_item(model, &group),
+                None => {}
+            },
+        )
         .when(has_record),
         NEW,
         NEW_LIKE,
         EDIT,
         MAKE_DEFAULT,
-        Binding::change("suspend-or-resume", "A", "(de)activate", "deactivate or reactivate the group; on a store or a till: suspend or resume it", SUSPEND.run)
-            .when(|model| SUSPEND.availability(model)),
-        Binding::new("export", "X", "download", "write the group's stores to a CSV file, which `import` takes back", |model, _| {
-            let file = format!("stores-of-{}.csv", record(model).map(Item::key).unwrap_or_default());
-            fill(model, "Stores to a CSV file", "what `import stores` and `import allocations` take", &["access-group", "stores", IT], &[("--out", &file)]);
-        })
+        Binding::change(
+            "suspend-or-resume",
+            "A",
+            "(de)activate",
+            "deactivate or reactivate the group; on a store or a till: suspend or resume it",
+            SUSPEND.run,
+        )
+        .when(|model| SUSPEND.availability(model)),
+        Binding::new(
+            "export",
+            "X",
+            "download",
+            "write the group's stores to a CSV file, which `import` takes back",
+            |model, _| {
+                let file =
+                    format!("stores-of-{}.csv", record(model).map(Item::key).unwrap_or_default());
+                fill(
+                    model,
+                    "Stores to a CSV file",
+                    "what `import stores` and `import allocations` take",
+                    &["access-group", "stores", IT],
+                    &[("--out", &file)],
+                );
+            },
+        )
         .when(has_record),
         OBSERVE,
-        Binding::change("clear-default", "C", "", "leave the org without a default", |model, _| stage_default(model, None, false))
-            .when(|model| model.default_group().map(|_| ()).ok_or("there is no default"))
-            .rowless(),
-        Binding::new("filter-status", "t", "status", "show all, active or inactive groups", |model, _| {
-            let text = model.filter_text(model.view).to_owned();
-            let next = if text.contains("status:active") { Some("inactive") } else { Some("active").filter(|_| !text.contains("status:")) };
-            model.set_filter(model.view, &with_column(&text, "status", next));
+        Binding::change("clear-default", "C", "", "leave the org without a default", |model, _| {
+            stage_default(model, None, false)
         })
+        .when(|model| model.default_group().map(|_| ()).ok_or("there is no default"))
+        .rowless(),
+        Binding::new(
+            "filter-status",
+            "t",
+            "status",
+            "show all, active or inactive groups",
+            |model, _| {
+                let text = model.filter_text(model.view).to_owned();
+                let next = if text.contains("status:active") {
+                    Some("inactive")
+                } else {
+                    Some("active").filter(|_| !text.contains("status:"))
+                };
+                model.set_filter(model.view, &with_column(&text, "status", next));
+            },
+        )
         .rowless(),
     ],
     noun: "access-group",
@@ -53,15 +90,38 @@ pub static SCREEN: Screen = Screen {
     fields: &[
         field("name", 16, 34, 0),
         own(text("status", 8, 10, 3), status),
-        own(text("kind", 8, 8, 4), |model, item| Cell::new(of(item).map(|group| group.kind.to_string()).unwrap_or_default(), model.theme.dim)),
-        own(figure("explicit", 8, 1), |_, item| if let Item::Group { explicit, .. } = item { count(*explicit).into() } else { Cell::default() }),
-        own(figure("inherited", 9, 2), |_, item| if let Item::Group { inherited, .. } = item { count(*inherited).into() } else { Cell::default() }),
-        own(text("default", 9, 9, 5), default_word),
-        own(text("narrowed", 8, 8, 7), |model, item| match of(item).map_or(0, |group| group.grants.iter().filter(|grant| grant.narrow.is_some()).count()) {
-            0 => Cell::default(),
-            narrowed => Cell::new(format!("◑ {}", count(narrowed as u64)), model.theme.accent),
+        own(text("kind", 8, 8, 4), |model, item| {
+            Cell::new(
+                of(item).map(|group| group.kind.to_string()).unwrap_or_default(),
+                model.theme.dim,
+            )
         }),
-        own(text("updated", 10, 12, 6), |model, item| of(item).map(|group| Cell::age(model, group.meta.updated_at.0)).unwrap_or_default()),
+        own(figure("explicit", 8, 1), |_, item| {
+            if let Item::Group { explicit, .. } = item {
+                count(*explicit).into()
+            } else {
+                Cell::default()
+            }
+        }),
+        own(figure("inherited", 9, 2), |_, item| {
+            if let Item::Group { inherited, .. } = item {
+                count(*inherited).into()
+            } else {
+                Cell::default()
+            }
+        }),
+        own(text("default", 9, 9, 5), default_word),
+        own(text("narrowed", 8, 8, 7), |model, item| {
+            match of(item).map_or(0, |group| {
+                group.grants.iter().filter(|grant| grant.narrow.is_some()).count()
+            }) {
+                0 => Cell::default(),
+                narrowed => Cell::new(format!("◑ {}", count(narrowed as u64)), model.theme.accent),
+            }
+        }),
+        own(text("updated", 10, 12, 6), |model, item| {
+            of(item).map(|group| Cell::age(model, group.meta.updated_at.0)).unwrap_or_default()
+        }),
         named("created by", "created_by", 10, 20, 8),
     ],
     tabs: &[
@@ -90,9 +150,15 @@ pub static SCREEN: Screen = Screen {
 };
 
 /// Makes the group under the cursor the default. Also a key of Allocate, where groups are listed too.
-pub const MAKE_DEFAULT: Binding = Binding::change("set-default", "=", "default", "make this group the org's default", |model, _| {
-    stage_default(model, group(model).cloned(), false);
-})
+pub const MAKE_DEFAULT: Binding = Binding::change(
+    "set-default",
+    "=",
+    "default",
+    "make this group the org's default",
+    |model, _| {
+        stage_default(model, group(model).cloned(), false);
+    },
+)
 .when(|model| match group(model) {
     None if model.view == View::Allocate && pane(model) == 0 => Err("choose a group first: tab"),
     None => Err("no group here"),
@@ -102,9 +168,15 @@ pub const MAKE_DEFAULT: Binding = Binding::change("set-default", "=", "default",
 });
 
 /// Lets the default, which the cursor is on, only observe, or enforce again. Allocate does it too, where groups are listed.
-pub const OBSERVE: Binding = Binding::change("observe", "o", "", "let the default only observe, or enforce again: what it denies is let through, and marked", |model, _| {
-    stage_default(model, group(model).cloned(), !model.default_observes());
-})
+pub const OBSERVE: Binding = Binding::change(
+    "observe",
+    "o",
+    "",
+    "let the default only observe, or enforce again: what it denies is let through, and marked",
+    |model, _| {
+        stage_default(model, group(model).cloned(), !model.default_observes());
+    },
+)
 .when(|model| match (group(model), model.default_group()) {
     (Some(group), Some(default)) if group.id == *default => Ok(()),
     (_, None) => Err("there is no default"),
@@ -124,11 +196,16 @@ fn group(model: &Model) -> Option<&Arc<Group>> {
 pub fn default_word(model: &Model, item: &Item) -> Cell {
     let Item::Group { group, default, .. } = item else { return Cell::default() };
     let theme = &model.theme;
-    let staged = model.stage.commands().find_map(|command| if let Command::SetDefault { group, .. } = command { Some(group) } else { None });
+    let staged = model.stage.commands().find_map(|command| {
+        if let Command::SetDefault { group, .. } = command { Some(group) } else { None }
+    });
     match (default, staged) {
         (_, Some(Some(to))) if *to.0 == *group.id.as_str() => Cell::new("± default", theme.changed),
         (true, Some(_)) => Cell::new("± default", theme.disabled),
-        (true, None) => Cell::new(format!("★ {}", if model.default_observes() { "observe" } else { "default" }), theme.accent),
+        (true, None) => Cell::new(
+            format!("★ {}", if model.default_observes() { "observe" } else { "default" }),
+            theme.accent,
+        ),
         (false, _) => Cell::default(),
     }
 }
@@ -137,12 +214,19 @@ pub fn default_word(model: &Model, item: &Item) -> Cell {
 fn stage_default(model: &mut Model, group: Option<Arc<Group>>, observe: bool) {
     let Some(org) = model.org.clone() else { return };
     let title = match &group {
-        Some(group) => format!("set the default to {}{}", group.name, if observe { ", observing" } else { "" }),
+        Some(group) => {
+            format!("set the default to {}{}", group.name, if observe { ", observing" } else { "" })
+        }
         None => "clear the default: stores without a group are denied everything".to_owned(),
     };
     let text = format!("staged: {title}; p previews");
-    let command = Command::SetDefault { org: org.clone(), group: group.map(|group| GroupRef::from(group.id.clone())), observe };
-    let staged = model.stage.put(Staged { target: Some(ObjectId::Org(org)), ..Staged::new(title, command) });
+    let command = Command::SetDefault {
+        org: org.clone(),
+        group: group.map(|group| GroupRef::from(group.id.clone())),
+        observe,
+    };
+    let staged =
+        model.stage.put(Staged { target: Some(ObjectId::Org(org)), ..Staged::new(title, command) });
     pipeline::staged(model, staged.map(|_| ()), text);
 }
 
@@ -151,39 +235,78 @@ pub static SHEET: Sheet = Sheet {
     view: View::Groups,
     blank: |org, name| {
         let (id, kind) = (matrix::staged_id(&name)?, GroupKind::Custom);
-        let group = Group { org, id, name, description: "".into(), kind, active: true, wildcard: false, grants: Arc::default(), meta: Meta::default() };
+        let group = Group {
+            org,
+            id,
+            name,
+            description: "".into(),
+            kind,
+            active: true,
+            wildcard: false,
+            grants: Arc::default(),
+            meta: Meta::default(),
+        };
         Some(Object::Group(Arc::new(group)))
     },
     rows: List::Resources,
     row: "resource",
     columns: &["Data", "Config"],
     values: &["None", "Read", "Write", "Read+Write"],
-    value: |item, resource, column| of(item).zip(resource.parse().ok()).map_or(0, |(group, resource)| group.levels(&resource, class_of(column)).bits()),
+    value: |item, resource, column| {
+        of(item)
+            .zip(resource.parse().ok())
+            .map_or(0, |(group, resource)| group.levels(&resource, class_of(column)).bits())
+    },
     offered: |item, column| endpoints_of(item, column) > 0,
     beside: &[
-        own(figure("data endpoints", 14, 2), |model, item| Cell::new(count(endpoints_of(item, 0)), model.theme.dim)),
-        own(figure("config endpoints", 16, 3), |model, item| Cell::new(count(endpoints_of(item, 1)), model.theme.dim)),
+        own(figure("data endpoints", 14, 2), |model, item| {
+            Cell::new(count(endpoints_of(item, 0)), model.theme.dim)
+        }),
+        own(figure("config endpoints", 16, 3), |model, item| {
+            Cell::new(count(endpoints_of(item, 1)), model.theme.dim)
+        }),
     ],
     command: |cells, org, name, description| {
         let (group, is_new) = (of(&cells.bundle.item)?, cells.bundle.is_new);
         let (mut grants, mut widen) = (Vec::new(), Vec::new());
         for ((resource, column), cell) in &cells.cells {
-            let (resource, class): (ResourceId, Class) = (resource.parse().ok()?, class_of(*column));
+            let (resource, class): (ResourceId, Class) =
+                (resource.parse().ok()?, class_of(*column));
             // A new group has the narrowing of the one that it is like.
-            let kept = || narrowed(&cells.bundle.item, resource.as_str(), *column).filter(|_| is_new);
+            let kept =
+                || narrowed(&cells.bundle.item, resource.as_str(), *column).filter(|_| is_new);
             let narrow = cell.narrow.clone().unwrap_or_else(kept);
             if cell.narrow == Some(None) {
                 widen.push((resource.clone(), class));
             }
-            grants.push(Grant { resource, class, levels: Levels::from_bits_truncate(cell.to), narrow });
+            grants.push(Grant {
+                resource,
+                class,
+                levels: Levels::from_bits_truncate(cell.to),
+                narrow,
+            });
         }
         Some(if is_new {
-            let untouched = |grant: &&Grant| !cells.cells.contains_key(&(grant.resource.to_string(), grant.class as u8));
+            let untouched = |grant: &&Grant| {
+                !cells.cells.contains_key(&(grant.resource.to_string(), grant.class as u8))
+            };
             grants.extend(group.grants.iter().filter(untouched).cloned());
             grants.retain(|grant| !grant.levels.is_empty());
-            Command::CreateGroup { org, name: name?, description: description.unwrap_or_default(), grants }
+            Command::CreateGroup {
+                org,
+                name: name?,
+                description: description.unwrap_or_default(),
+                grants,
+            }
         } else {
-            Command::EditGroup { org, group: GroupRef::from(group.id.clone()), name, description, cells: grants, widen }
+            Command::EditGroup {
+                org,
+                group: GroupRef::from(group.id.clone()),
+                name,
+                description,
+                cells: grants,
+                widen,
+            }
         })
     },
 };
@@ -211,20 +334,41 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     if let Some(item) = model.row(matrix::ROWS)
         && let (levels, Some(narrow), _) = matrix::shown(model, bundle, &item.key(), column)
     {
-        let names: Vec<&str> = narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
+        let names: Vec<&str> =
+            narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
         let word = if matches!(narrow, Narrow::Only(_)) { "only" } else { "all but" };
-        let words = format!("{word} {} of {} endpoints: {}", names.len(), endpoints_of(item, column), names.join(", "));
-        notes.push((format!("◑ {} ({}): {}, {words}", item.key(), class_of(column), SHEET.word(levels)), theme.accent));
+        let words = format!(
+            "{word} {} of {} endpoints: {}",
+            names.len(),
+            endpoints_of(item, column),
+            names.join(", ")
+        );
+        notes.push((
+            format!("◑ {} ({}): {}, {words}", item.key(), class_of(column), SHEET.word(levels)),
+            theme.accent,
+        ));
     }
     if let Err(why) = matrix::can_edit(model) {
-        let more = if group.wildcard { "it grants everything, present and future" } else { "make a custom group instead (2, n)" };
+        let more = if group.wildcard {
+            "it grants everything, present and future"
+        } else {
+            "make a custom group instead (2, n)"
+        };
         notes.push((format!("{why}; {more}"), theme.dim));
     }
     // Of the resources whose names the filter lets through, the list has all that the catalogue has.
     if let Some(list) = model.lists.get(&matrix::ROWS).filter(|list| list.is_whole()) {
-        let (text, known): (String, BTreeSet<String>) = (search_form(&list.query.text), list.rows.iter().map(Item::key).collect());
-        let absent = |grant: &&Grant| !known.contains(grant.resource.as_str()) && has_words(grant.resource.as_str(), &text);
-        let inert: Vec<String> = group.grants.iter().filter(absent).map(|grant| format!("{} ({}: {})", grant.resource, grant.class, grant.levels)).collect();
+        let (text, known): (String, BTreeSet<String>) =
+            (search_form(&list.query.text), list.rows.iter().map(Item::key).collect());
+        let absent = |grant: &&Grant| {
+            !known.contains(grant.resource.as_str()) && has_words(grant.resource.as_str(), &text)
+        };
+        let inert: Vec<String> = group
+            .grants
+            .iter()
+            .filter(absent)
+            .map(|grant| format!("{} ({}: {})", grant.resource, grant.class, grant.levels))
+            .collect();
         if !inert.is_empty() {
             notes.push((format!("inert, not in the catalogue: {}", inert.join(", ")), theme.warn));
         }

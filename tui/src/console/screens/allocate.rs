@@ -33,20 +33,41 @@ pub static SCREEN: Screen = Screen {
     // Named fields would describe each visible store as JSON, for every frame.
     fields: &[
         own(text("store", 12, 20, 0), |_, item| item.key().into()),
-        own(text("name", 16, 32, 3), |_, item| stores::of(item).map_or("", |store| store.name.as_str()).into()),
+        own(text("name", 16, 32, 3), |_, item| {
+            stores::of(item).map_or("", |store| store.name.as_str()).into()
+        }),
         own(text("zone", 7, 14, 2), zone),
-        own(text("concept", 11, 14, 5), |_, item| stores::of(item).and_then(|store| store.concept.as_ref()).map_or("", |concept| concept.as_str()).into()),
+        own(text("concept", 11, 14, 5), |_, item| {
+            stores::of(item)
+                .and_then(|store| store.concept.as_ref())
+                .map_or("", |concept| concept.as_str())
+                .into()
+        }),
         own(text("group", 16, 34, 1), |model, item| group_cells(model, item).0),
         own(text("from", 9, 18, 4), |model, item| group_cells(model, item).1),
-        own(figure("tills", 5, 7), |_, item| if let Item::Store { tills, .. } = item { count(*tills).into() } else { Cell::default() }),
+        own(figure("tills", 5, 7), |_, item| {
+            if let Item::Store { tills, .. } = item {
+                count(*tills).into()
+            } else {
+                Cell::default()
+            }
+        }),
         own(text("status", 9, 9, 6), status),
     ],
     tabs: &[Tab::Rows {
         name: "Groups",
         list: |_| Some(List::Groups { active: Some(true) }),
         fields: &[
-            own(text("group", 10, 26, 0), |_, item| access_groups::of(item).map_or("", |group| group.name.as_str()).into()),
-            own(figure("stores", 6, 1), |_, item| if let Item::Group { explicit, inherited, .. } = item { count(explicit + inherited).into() } else { Cell::default() }),
+            own(text("group", 10, 26, 0), |_, item| {
+                access_groups::of(item).map_or("", |group| group.name.as_str()).into()
+            }),
+            own(figure("stores", 6, 1), |_, item| {
+                if let Item::Group { explicit, inherited, .. } = item {
+                    count(explicit + inherited).into()
+                } else {
+                    Cell::default()
+                }
+            }),
             own(text("", 9, 9, 2), default_word),
         ],
         empty: ("no active groups", "2 and n create one"),
@@ -54,9 +75,13 @@ pub static SCREEN: Screen = Screen {
     awaits: |model| model.marking.as_ref().map(|_| ALL),
     queries: |model| {
         let mut queries = (RECORDS.queries)(model)?;
-        queries.extend(model.marking.clone().map(|query| Query::read(ALL, Read::ListAll(query, model.at(), MARKS_MAX), Fresh::Once)));
+        queries.extend(model.marking.clone().map(|query| {
+            Query::read(ALL, Read::ListAll(query, model.at(), MARKS_MAX), Fresh::Once)
+        }));
         // To tell which marks a filter by a place hides, the places below it must be known.
-        if !model.marks(View::Allocate).is_empty() && model.filter_text(View::Allocate).contains(':') {
+        if !model.marks(View::Allocate).is_empty()
+            && model.filter_text(View::Allocate).contains(':')
+        {
             queries.extend(places::queries(model));
         }
         Ok(queries)
@@ -71,7 +96,11 @@ pub static SCREEN: Screen = Screen {
                 marks.range = None;
                 marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
                 let added = counted((marks.rows.len() - before) as u64, "store");
-                let (tone, rest) = if more { (Tone::Warn, format!("; there are more than {MARKS_MAX}: narrow the filter")) } else { (Tone::Plain, String::new()) };
+                let (tone, rest) = if more {
+                    (Tone::Warn, format!("; there are more than {MARKS_MAX}: narrow the filter"))
+                } else {
+                    (Tone::Plain, String::new())
+                };
                 model.notify(tone, format!("{added} marked{rest}"));
             }
             Ok(_) => {}
@@ -82,8 +111,12 @@ pub static SCREEN: Screen = Screen {
     close: |model| marks::cancel_range(model) || (RECORDS.close)(model),
     trail: BLANK.trail,
     draw: |model, canvas, area| {
-        let [lists, foot] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
-        let both: [Draw; 2] = [|model, canvas, area| draw_rows(model, canvas, area, 0, "Stores"), |model, canvas, area| draw_rows(model, canvas, area, 1, "Groups")];
+        let [lists, foot] =
+            Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
+        let both: [Draw; 2] = [
+            |model, canvas, area| draw_rows(model, canvas, area, 0, "Stores"),
+            |model, canvas, area| draw_rows(model, canvas, area, 1, "Groups"),
+        ];
         panes(model, canvas, lists, [5, 2], both);
         footer(model, canvas, foot);
     },
@@ -139,19 +172,31 @@ const KEYS: &[Binding] = &[
 ];
 
 /// Suspends or resumes the marked stores, else the object under the cursor. Also a key of other screens.
-pub const SUSPEND: Binding = Binding::change("suspend-or-resume", "A", "suspend", "suspend or resume it or all marked; a zone closes all below it", |model, _| {
-    let marks = model.marks(model.view);
-    if !marks.is_empty() {
-        let active = marks.values().filter_map(stores::of).all(|store| !store.active);
-        let title = if active { "resume {}" } else { "suspend {}" };
-        stage_chosen(model, title, |org, stores| Command::SetStoresActive { org, stores: stores.to_vec(), active });
-    } else if let Some((target, active)) = model.item().and_then(target) {
-        stage_opposite(model, target, active);
-    }
-})
+pub const SUSPEND: Binding = Binding::change(
+    "suspend-or-resume",
+    "A",
+    "suspend",
+    "suspend or resume it or all marked; a zone closes all below it",
+    |model, _| {
+        let marks = model.marks(model.view);
+        if !marks.is_empty() {
+            let active = marks.values().filter_map(stores::of).all(|store| !store.active);
+            let title = if active { "resume {}" } else { "suspend {}" };
+            stage_chosen(model, title, |org, stores| Command::SetStoresActive {
+                org,
+                stores: stores.to_vec(),
+                active,
+            });
+        } else if let Some((target, active)) = model.item().and_then(target) {
+            stage_opposite(model, target, active);
+        }
+    },
+)
 .when(|model| match model.item() {
     _ if !model.marks(model.view).is_empty() => has_stores(model),
-    Some(Item::Group { group, .. }) if group.kind == GroupKind::BuiltIn => Err("built-in: can't be deactivated"),
+    Some(Item::Group { group, .. }) if group.kind == GroupKind::BuiltIn => {
+        Err("built-in: can't be deactivated")
+    }
     item if item.and_then(target).is_none() => Err("choose what to suspend or to resume"),
     _ if model.view == View::Allocate => has_stores(model),
     _ => Ok(()),
@@ -167,8 +212,10 @@ fn has_stores(model: &Model) -> Result<(), &'static str> {
 
 /// The number of marked stores that the filter hides.
 pub fn marks_hidden(model: &Model) -> usize {
-    let filter = parse_stores(model.filter_text(View::Allocate)).map(|(list, text)| (list, search_form(&text)));
-    let is_hidden = |store: &&Item| !filter.as_ref().is_ok_and(|filter| filter::matches(filter, store, model));
+    let filter = parse_stores(model.filter_text(View::Allocate))
+        .map(|(list, text)| (list, search_form(&text)));
+    let is_hidden =
+        |store: &&Item| !filter.as_ref().is_ok_and(|filter| filter::matches(filter, store, model));
     model.marks(View::Allocate).values().filter(is_hidden).count()
 }
 
@@ -178,7 +225,9 @@ fn codes(model: &Model) -> Vec<StoreCode> {
 
 fn allocate_group(model: &mut Model, item: &Item) {
     match item {
-        Item::Group { group, .. } if group.active => allocate(model, Some((group.id.clone(), group.name.as_str().into()))),
+        Item::Group { group, .. } if group.active => {
+            allocate(model, Some((group.id.clone(), group.name.as_str().into())))
+        }
         _ => model.notify(Tone::Warn, "the group is inactive: it can't be allocated"),
     }
 }
@@ -194,11 +243,24 @@ fn allocate(model: &mut Model, group: Option<GroupLabel>) {
 
 /// Stages a command about the chosen stores, or several if one has no room for all of them. In its title, `{}` stands for their
 /// number.
-fn stage_chosen(model: &mut Model, title: &str, command: impl Fn(OrgCode, &[StoreCode]) -> Command) {
+fn stage_chosen(
+    model: &mut Model,
+    title: &str,
+    command: impl Fn(OrgCode, &[StoreCode]) -> Command,
+) {
     let (Some(org), stores) = (model.org.clone(), codes(model)) else { return };
     let mut parts = stores.chunks(ALLOCATE_STORES_MAX);
-    let done = parts.try_for_each(|part| model.stage.put(Staged::new(title, command(org.clone(), part))).map(|_| ()));
-    staged(model, done, format!("staged: {}; p previews", title.replacen("{}", &counted(stores.len() as u64, "store"), 1)));
+    let done = parts.try_for_each(|part| {
+        model.stage.put(Staged::new(title, command(org.clone(), part))).map(|_| ())
+    });
+    staged(
+        model,
+        done,
+        format!(
+            "staged: {}; p previews",
+            title.replacen("{}", &counted(stores.len() as u64, "store"), 1)
+        ),
+    );
 }
 
 /// A store with the group that it has explicitly, as staged or else in force, and whether this only observes there. A group that
@@ -209,7 +271,8 @@ fn explicit(model: &Model, row: &Item) -> Option<(StoreCode, GroupLabel, bool)> 
         let (id, name) = to?;
         return Some((store.code.clone(), (id.parse().ok()?, name.into()), observes));
     }
-    let group = group.clone().filter(|(id, _)| store.group.as_ref() == Some(id) && over.is_none())?;
+    let group =
+        group.clone().filter(|(id, _)| store.group.as_ref() == Some(id) && over.is_none())?;
     Some((store.code.clone(), group, store.observe))
 }
 
@@ -220,15 +283,25 @@ fn observe(model: &mut Model) {
     let stores: Vec<_> = chosen(model).filter_map(|row| explicit(model, row)).collect();
     let (count, left) = (stores.len(), chosen(model).count() - stores.len());
     if count == 0 {
-        return model.notify(Tone::Warn, "they inherit or borrow a group: press o on the default to let it observe");
+        return model.notify(
+            Tone::Warn,
+            "they inherit or borrow a group: press o on the default to let it observe",
+        );
     }
     let on = stores.iter().any(|(.., observes)| !observes);
     let mut by_group = BTreeMap::<GroupLabel, Vec<StoreCode>>::new();
     stores.into_iter().for_each(|(store, group, _)| by_group.entry(group).or_default().push(store));
-    let done = by_group.into_iter().try_for_each(|(group, stores)| model.stage.allocate(&org, Some(&group), on, stores));
-    let left = if left > 0 { format!("; {left} inherit or borrow one: left out") } else { String::new() };
+    let done = by_group
+        .into_iter()
+        .try_for_each(|(group, stores)| model.stage.allocate(&org, Some(&group), on, stores));
+    let left =
+        if left > 0 { format!("; {left} inherit or borrow one: left out") } else { String::new() };
     let word = if on { "observing" } else { "enforcing" };
-    staged(model, done, format!("staged: {} {word}{left}; p previews", counted(count as u64, "store")));
+    staged(
+        model,
+        done,
+        format!("staged: {} {word}{left}; p previews", counted(count as u64, "store")),
+    );
 }
 
 /// An object that can be suspended or resumed, and whether it is active by itself: a place above may close it.
@@ -248,19 +321,31 @@ fn target(item: &Item) -> Option<(ObjectId, bool)> {
 pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
     let is_of_many = |command: &Command| matches!((command, &target), (Command::SetStoresActive { stores, .. }, ObjectId::Store(_, store)) if stores.contains(store));
     if model.stage.commands().any(is_of_many) {
-        return model.notify(Tone::Warn, "it is staged together with others: p, and d discards them");
+        return model
+            .notify(Tone::Warn, "it is staged together with others: p, and d discards them");
     }
     // Others may have made the staged change meanwhile.
     let active = model.stage.active(&target).unwrap_or(!active);
     let (word, command) = match (&target, active) {
-        (ObjectId::Group(org, group), true) => ("reactivate", Command::ReactivateGroup { org: org.clone(), group: GroupRef::from(group.clone()) }),
-        (ObjectId::Group(org, group), false) => ("deactivate", Command::DeactivateGroup { org: org.clone(), group: GroupRef::from(group.clone()) }),
+        (ObjectId::Group(org, group), true) => (
+            "reactivate",
+            Command::ReactivateGroup { org: org.clone(), group: GroupRef::from(group.clone()) },
+        ),
+        (ObjectId::Group(org, group), false) => (
+            "deactivate",
+            Command::DeactivateGroup { org: org.clone(), group: GroupRef::from(group.clone()) },
+        ),
         (_, true) => ("resume", Command::Resume { target: target.clone() }),
         (_, false) => ("suspend", Command::Suspend { target: target.clone() }),
     };
     let title = format!("{word} {target}");
-    let staged = model.stage.toggle(Staged { target: Some(target), ..Staged::new(title.clone(), command) });
-    let text = if staged == Ok(true) { format!("staged: {title}; p previews") } else { format!("taken back: {title}") };
+    let staged =
+        model.stage.toggle(Staged { target: Some(target), ..Staged::new(title.clone(), command) });
+    let text = if staged == Ok(true) {
+        format!("staged: {title}; p previews")
+    } else {
+        format!("taken back: {title}")
+    };
     pipeline::staged(model, staged.map(|_| ()), text);
 }
 
@@ -268,7 +353,9 @@ pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
 fn zone(model: &Model, item: &Item) -> Cell {
     let Some(store) = stores::of(item) else { return Cell::default() };
     match model.stage.zone(&store.code) {
-        Some(to) => Cell::new(format!("→ {}", to.map_or("no zone", |to| to.as_str())), model.theme.changed),
+        Some(to) => {
+            Cell::new(format!("→ {}", to.map_or("no zone", |to| to.as_str())), model.theme.changed)
+        }
         None => Cell::from(store.zone.as_ref().map_or("", |zone| zone.as_str())),
     }
 }
@@ -284,10 +371,15 @@ pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
         return (Cell::new(group, theme.changed), Cell::new("staged", theme.dim));
     }
     let from = match (via, over) {
-        (_, Some(over)) => Cell::new(format!("break-glass, {}", span_of(over.until.0.saturating_sub(model.wall_ms))), theme.warn),
+        (_, Some(over)) => Cell::new(
+            format!("break-glass, {}", span_of(over.until.0.saturating_sub(model.wall_ms))),
+            theme.warn,
+        ),
         (Some(Via::Explicit), None) if store.observe => Cell::new("observing", theme.accent),
         (Some(Via::Explicit), None) => Cell::new("explicit", theme.dim),
-        (Some(Via::Default), None) if model.default_observes() => Cell::new("inherits observing", theme.accent),
+        (Some(Via::Default), None) if model.default_observes() => {
+            Cell::new("inherits observing", theme.accent)
+        }
         (Some(Via::Default), None) => Cell::new("inherited", theme.dim),
         (None, None) => Cell::default(),
     };
@@ -297,13 +389,29 @@ pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
 fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     let (marks, hidden) = (model.marks(View::Allocate).len(), marks_hidden(model));
-    let staged: usize = model.stage.commands().map(|command| if let Command::Allocate { stores, .. } = command { stores.len() } else { 0 }).sum();
+    let staged: usize = model
+        .stage
+        .commands()
+        .map(
+            |command| if let Command::Allocate { stores, .. } = command { stores.len() } else { 0 },
+        )
+        .sum();
     let parts = [
-        Some(if marks == 0 { "nothing marked".to_owned() } else { format!("● {} marked", count(marks as u64)) }),
+        Some(if marks == 0 {
+            "nothing marked".to_owned()
+        } else {
+            format!("● {} marked", count(marks as u64))
+        }),
         (hidden > 0).then(|| format!("{} of them hidden by the filter", count(hidden as u64))),
         (staged > 0).then(|| format!("{} staged", count(staged as u64))),
     ];
-    let style = if hidden > 0 { theme.warn } else if marks > 0 { theme.marked } else { theme.dim };
+    let style = if hidden > 0 {
+        theme.warn
+    } else if marks > 0 {
+        theme.marked
+    } else {
+        theme.dim
+    };
     let line = parts.into_iter().flatten().collect::<Vec<_>>().join(" · ");
     canvas.text((area.x + 1, area.y), area.width.saturating_sub(1), &line, style);
 }
@@ -312,7 +420,11 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 pub fn status(model: &Model, item: &Item) -> Cell {
     let theme = &model.theme;
     let Some((id, active)) = target(item) else { return Cell::default() };
-    let (is, becomes) = if matches!(item, Item::Group { .. }) { ("inactive", "inactive") } else { ("suspended", "suspend") };
+    let (is, becomes) = if matches!(item, Item::Group { .. }) {
+        ("inactive", "inactive")
+    } else {
+        ("suspended", "suspend")
+    };
     match model.stage.active(&id) {
         Some(true) => Cell::new("→ active", theme.changed),
         Some(false) => Cell::new(format!("→ {becomes}"), theme.changed),

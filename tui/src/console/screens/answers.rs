@@ -34,33 +34,59 @@ impl Output {
     }
 
     /// Draws the lines that the filter lets through. `empty` is the message if there are none yet, and a hint.
-    fn draw(&self, model: &Model, canvas: &mut Canvas<'_>, area: Rect, note: &str, empty: (&str, &str)) {
-        let title = if self.words.is_empty() { model.view.title().to_owned() } else { quoted(&self.words) };
+    fn draw(
+        &self,
+        model: &Model,
+        canvas: &mut Canvas<'_>,
+        area: Rect,
+        note: &str,
+        empty: (&str, &str),
+    ) {
+        let title =
+            if self.words.is_empty() { model.view.title().to_owned() } else { quoted(&self.words) };
         let inner = canvas.titled(area, &title, note, true);
         if self.lines.is_empty() {
             return canvas.centered(inner, empty.0, model.theme.dim, empty.1);
         }
         let text = model.filter_text(model.view).to_lowercase();
-        let shown = self.lines.iter().filter(|(_, line)| line.to_lowercase().contains(&text)).map(|(how, line)| (line.clone(), tone(&model.theme, *how).1));
+        let shown = self
+            .lines
+            .iter()
+            .filter(|(_, line)| line.to_lowercase().contains(&text))
+            .map(|(how, line)| (line.clone(), tone(&model.theme, *how).1));
         let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-        canvas.scrolled(inner, &folded(shown, usize::from(inner.width)), model.cursor(model.view).scroll);
+        canvas.scrolled(
+            inner,
+            &folded(shown, usize::from(inner.width)),
+            model.cursor(model.view).scroll,
+        );
     }
 }
 
 pub static ANSWERS: Screen = Screen {
     title: "Answers",
     needs_org: false,
-    keys: &[Binding::new("again", "R", "again", "ask the same again", |model, _| ask(model, model.answers.words.clone()))],
+    keys: &[Binding::new("again", "R", "again", "ask the same again", |model, _| {
+        ask(model, model.answers.words.clone())
+    })],
     filter: Some("part of a line"),
     draw: |model, canvas, area| {
         let empty = match (model.answers.words.is_empty(), model.asked.contains_key(&ANSWER)) {
-            (true, _) => ("ask who can do something, what somebody can, or anything that the command line answers", "w, W, c or !"),
+            (true, _) => (
+                "ask who can do something, what somebody can, or anything that the command line answers",
+                "w, W, c or !",
+            ),
             (false, true) => ("asking", ""),
             (false, false) => ("no answer", "R asks again"),
         };
         model.answers.draw(model, canvas, area, "", empty);
     },
-    command_line: |model| Some(of_org(model.org.as_ref(), &model.answers.words.iter().map(String::as_str).collect::<Vec<_>>())),
+    command_line: |model| {
+        Some(of_org(
+            model.org.as_ref(),
+            &model.answers.words.iter().map(String::as_str).collect::<Vec<_>>(),
+        ))
+    },
     ..BLANK
 };
 
@@ -70,22 +96,56 @@ pub static JOBS: Screen = Screen {
     needs_org: false,
     keys: KEYS,
     age_query: Some(BEGUN),
-    queries: |model| Ok(vec![Query::read(BEGUN, Read::Answer(asking(model, vec!["jobs".to_owned()])), Fresh::Every(5_000))]),
+    queries: |model| {
+        Ok(vec![Query::read(
+            BEGUN,
+            Read::Answer(asking(model, vec!["jobs".to_owned()])),
+            Fresh::Every(5_000),
+        )])
+    },
     draw: |model, canvas, area| {
         if model.no_org && model.jobs.words.is_empty() {
             return super::getting_started::draw(model, canvas, area);
         }
         let [now, begun] = Layout::vertical([Constraint::Fill(2), Constraint::Fill(1)]).areas(area);
-        let note = if model.jobs.tried.is_some() { "nothing has changed yet: enter imports it" } else { "" };
+        let note = if model.jobs.tried.is_some() {
+            "nothing has changed yet: enter imports it"
+        } else {
+            ""
+        };
         let note = if model.jobs.is_running { "on its way" } else { note };
-        let empty = ("a file of stores, tills, users, endpoints … as a spreadsheet saves it", "i tries one, and says what it would do");
-        model.jobs.draw(model, canvas, now, note, if is_trying(model) { (TRYING, "") } else { empty });
+        let empty = (
+            "a file of stores, tills, users, endpoints … as a spreadsheet saves it",
+            "i tries one, and says what it would do",
+        );
+        model.jobs.draw(
+            model,
+            canvas,
+            now,
+            note,
+            if is_trying(model) { (TRYING, "") } else { empty },
+        );
         let below = canvas.titled(begun, "Begun on this machine", "", false);
         if let Some((_, Response::Answer(Answer::Lines(lines, _)))) = model.requests.reply(BEGUN) {
-            canvas.lines(below, &lines.iter().map(|line| (line.clone(), model.theme.dim)).collect::<Vec<_>>());
+            canvas.lines(
+                below,
+                &lines.iter().map(|line| (line.clone(), model.theme.dim)).collect::<Vec<_>>(),
+            );
         }
     },
-    command_line: |model| Some([of_org(model.org.as_ref(), &[]), if model.jobs.words.is_empty() { vec!["jobs".to_owned()] } else { model.jobs.words.clone() }].concat()),
+    command_line: |model| {
+        Some(
+            [
+                of_org(model.org.as_ref(), &[]),
+                if model.jobs.words.is_empty() {
+                    vec!["jobs".to_owned()]
+                } else {
+                    model.jobs.words.clone()
+                },
+            ]
+            .concat(),
+        )
+    },
     ..BLANK
 };
 
@@ -114,7 +174,11 @@ const KEYS: &[Binding] = &[
 ];
 
 pub fn none_runs(model: &Model) -> Result<(), &'static str> {
-    if model.jobs.is_running { Err("an import or a change of members is on its way") } else { Ok(()) }
+    if model.jobs.is_running {
+        Err("an import or a change of members is on its way")
+    } else {
+        Ok(())
+    }
 }
 
 /// Whether the import that Jobs shows is being tried.
@@ -140,20 +204,34 @@ fn lead(model: &mut Model, view: View, told: &str, is_busy: bool) {
 }
 
 /// Shows what a command line would do. One that a typed text confirms is asked about at once, unless the operator is busy.
-pub fn on_tried(model: &mut Model, words: Vec<String>, (lines, exit): (Vec<String>, Exit), tried: Tried, is_busy: bool) {
+pub fn on_tried(
+    model: &mut Model,
+    words: Vec<String>,
+    (lines, exit): (Vec<String>, Exit),
+    tried: Tried,
+    is_busy: bool,
+) {
     if let Err(why) = none_runs(model) {
         return model.notify(Tone::Warn, why);
     }
     match &tried.typed {
-        Some(_) if is_busy => model.notify(Tone::Warn, "what it would do came while you were busy: ask again"),
+        Some(_) if is_busy => {
+            model.notify(Tone::Warn, "what it would do came while you were busy: ask again")
+        }
         Some(typed) => {
             let risk = Risk::Typed(typed.clone());
             let text = std::iter::once(quoted(&words)).chain(lines).collect();
             Confirm::open(model, text, risk, Act::Run(words, tried));
         }
         None => {
-            let (tone, tried) = if exit == Exit::Done { (Tone::Plain, Some(tried)) } else { (Tone::Bad, None) };
-            model.jobs = Output { words, tried, is_running: false, lines: lines.into_iter().map(|line| (tone, line)).collect() };
+            let (tone, tried) =
+                if exit == Exit::Done { (Tone::Plain, Some(tried)) } else { (Tone::Bad, None) };
+            model.jobs = Output {
+                words,
+                tried,
+                is_running: false,
+                lines: lines.into_iter().map(|line| (tone, line)).collect(),
+            };
             lead(model, View::Jobs, "tried: 0 0 says what it would do", is_busy);
         }
     }
@@ -171,7 +249,11 @@ pub fn run(model: &mut Model, words: Vec<String>, tried: Tried, fx: &mut Effects
 
 pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     model.jobs.is_running = false;
-    let (what, look) = if model.jobs.is_import() { ("the import", "0 0 shows what it says") } else { ("the change of members", "8 shows the members") };
+    let (what, look) = if model.jobs.is_import() {
+        ("the import", "0 0 shows what it says")
+    } else {
+        ("the change of members", "8 shows the members")
+    };
     let (tone, text) = match result {
         Ok(Exit::Done) => {
             model.forms.remove(&Form::TRIED);
@@ -194,9 +276,18 @@ pub fn ask(model: &mut Model, words: Vec<String>) {
 }
 
 /// Keeps the output of a command line, and shows it unless the operator does something else by now.
-pub fn show(model: &mut Model, words: Vec<String>, (tone, lines): (Tone, Vec<String>), is_busy: bool) {
+pub fn show(
+    model: &mut Model,
+    words: Vec<String>,
+    (tone, lines): (Tone, Vec<String>),
+    is_busy: bool,
+) {
     model.cursors.remove(&View::Answers);
-    model.answers = Output { words, lines: lines.into_iter().map(|line| (tone, line)).collect(), ..Output::default() };
+    model.answers = Output {
+        words,
+        lines: lines.into_iter().map(|line| (tone, line)).collect(),
+        ..Output::default()
+    };
     lead(model, View::Answers, "answered: `:answers` shows it", is_busy);
 }
 
@@ -204,10 +295,16 @@ pub fn show(model: &mut Model, words: Vec<String>, (tone, lines): (Tone, Vec<Str
 pub fn who_can(model: &mut Model) {
     let question = question_here(model);
     let known: &[&str] = match (model.item(), &question) {
-        (Some(Item::Endpoint { endpoint }), _) => &["who-can", "--action", &endpoint.method, "--resource", &endpoint.template],
+        (Some(Item::Endpoint { endpoint }), _) => {
+            &["who-can", "--action", &endpoint.method, "--resource", &endpoint.template]
+        }
         (Some(Item::Scope { scope, .. }), _) => &["who-can", "--scope", scope.as_str()],
-        (Some(Item::Module { module }), _) => &["who-can", "--module", module.id.as_str(), "--do", "view"],
-        (None, Some(question)) => &["who-can", "--action", &question.action, "--resource", &question.resource],
+        (Some(Item::Module { module }), _) => {
+            &["who-can", "--module", module.id.as_str(), "--do", "view"]
+        }
+        (None, Some(question)) => {
+            &["who-can", "--action", &question.action, "--resource", &question.resource]
+        }
         _ => &[],
     };
     let words: Vec<String> = known.iter().map(|word| (*word).to_owned()).collect();
@@ -215,10 +312,21 @@ pub fn who_can(model: &mut Model) {
         return ask(model, words);
     }
     let place = match model.item() {
-        Some(item @ (Item::Store { .. } | Item::Zone { .. } | Item::Concept { .. } | Item::Till { .. })) => id(item).map(|id| id.to_string()),
+        Some(
+            item @ (Item::Store { .. }
+            | Item::Zone { .. }
+            | Item::Concept { .. }
+            | Item::Till { .. }),
+        ) => id(item).map(|id| id.to_string()),
         _ => None,
     };
-    let fields = [("--action", ""), ("--resource", ""), ("--place", place.as_deref().unwrap_or_default()), ("--kind", ""), ("--at", "")];
+    let fields = [
+        ("--action", ""),
+        ("--resource", ""),
+        ("--place", place.as_deref().unwrap_or_default()),
+        ("--kind", ""),
+        ("--at", ""),
+    ];
     let note = "GET and /v2/customers/42; only there; only of this kind: user, application, store, till; as it was then: at_exactly=REVISION";
     Form::words("Who can do this?", note, &["who-can"], &fields).open(model);
 }
@@ -232,20 +340,37 @@ fn subject_here(model: &Model) -> Option<String> {
 pub fn what_can(model: &mut Model) {
     match subject_here(model) {
         Some(subject) => ask(model, vec!["what-can".to_owned(), "--subject".to_owned(), subject]),
-        None => Form::words("What can this subject do?", "user:ID, application:ID, store:CODE or till:STORE/TILL", &["what-can"], &[("--subject", ""), ("--place", "")]).open(model),
+        None => Form::words(
+            "What can this subject do?",
+            "user:ID, application:ID, store:CODE or till:STORE/TILL",
+            &["what-can"],
+            &[("--subject", ""), ("--place", "")],
+        )
+        .open(model),
     }
 }
 
 pub fn compare(model: &mut Model) {
     let first = subject_here(model).unwrap_or_default();
-    Form::words("Compare two subjects", "user:ID, application:ID, store:CODE or till:STORE/TILL", &["compare"], &[("the one", &first), ("the other", ""), ("--place", "")]).open(model);
+    Form::words(
+        "Compare two subjects",
+        "user:ID, application:ID, store:CODE or till:STORE/TILL",
+        &["compare"],
+        &[("the one", &first), ("the other", ""), ("--place", "")],
+    )
+    .open(model);
 }
 
 pub fn any(model: &mut Model) {
-    Form::new("bailiwick …", "any question or change of the command line: changes are staged and previewed here", &[("words", "")], |model, form, _| {
-        let words = command_line::parsed(form.text(0), &model.flags)?;
-        command_line::ask(model, words, None, Some(Box::new(form.clone())));
-        Ok(())
-    })
+    Form::new(
+        "bailiwick …",
+        "any question or change of the command line: changes are staged and previewed here",
+        &[("words", "")],
+        |model, form, _| {
+            let words = command_line::parsed(form.text(0), &model.flags)?;
+            command_line::ask(model, words, None, Some(Box::new(form.clone())));
+            Ok(())
+        },
+    )
     .open(model);
 }

@@ -27,7 +27,8 @@ const EMPTY_PAGES_MAX: usize = 10;
 const LINES_MAX: usize = 300;
 const MINUTE_MS: u64 = 60_000;
 /// The columns of the filter, with their possible values.
-const COLUMNS: &str = "by:PERSON actor:CREDENTIAL object:KIND:ID since:2h|3d|2026-11-22 until:2h|2026-11-22";
+const COLUMNS: &str =
+    "by:PERSON actor:CREDENTIAL object:KIND:ID since:2h|3d|2026-11-22 until:2h|2026-11-22";
 
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
@@ -48,7 +49,9 @@ pub static SCREEN: Screen = Screen {
     keys: KEYS,
     filter: Some(COLUMNS),
     age_query: Some(ENTRIES),
-    awaits: |model| (model.requests.answered(ENTRIES).is_none() || !is_held(model)).then_some(ENTRIES),
+    awaits: |model| {
+        (model.requests.answered(ENTRIES).is_none() || !is_held(model)).then_some(ENTRIES)
+    },
     queries: |model| {
         if model.who.is_none() {
             return Ok(Vec::new());
@@ -56,10 +59,23 @@ pub static SCREEN: Screen = Screen {
         let (query, AuditReply { entries, next, .. }) = (filter(model)?, &model.audit.loaded);
         let mut queries = vec![Query::read(ENTRIES, Read::Audit(query.clone()), Fresh::OnChange)];
         let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
-        if next.is_some() && is_near_end && entries.len() < HELD_MAX && !is_paused(&model.audit) && is_held(model) {
-            queries.push(Query::read(OLDER, Read::Audit(AuditQuery { cursor: *next, ..query }), Fresh::Once));
+        if next.is_some()
+            && is_near_end
+            && entries.len() < HELD_MAX
+            && !is_paused(&model.audit)
+            && is_held(model)
+        {
+            queries.push(Query::read(
+                OLDER,
+                Read::Audit(AuditQuery { cursor: *next, ..query }),
+                Fresh::Once,
+            ));
         }
-        queries.extend(current(model).filter(is_part).map(|entry| Query::read(ENTRY, Read::AuditEntry(entry.revision), Fresh::Once)));
+        queries.extend(
+            current(model)
+                .filter(is_part)
+                .map(|entry| Query::read(ENTRY, Read::AuditEntry(entry.revision), Fresh::Once)),
+        );
         Ok(queries)
     },
     respond,
@@ -71,31 +87,59 @@ pub static SCREEN: Screen = Screen {
     command_line: |model| {
         let (columns, text) = split(model.filter_text(View::Audit), COLUMNS).ok()?;
         let text = Some(("text", text.as_str())).filter(|(_, text)| !text.is_empty());
-        let flags = columns.into_iter().chain(text).map(|(column, value)| format!("--{column}={value}"));
+        let flags =
+            columns.into_iter().chain(text).map(|(column, value)| format!("--{column}={value}"));
         Some(of_org(model.org.as_ref(), &["audit", "list"]).into_iter().chain(flags).collect())
     },
     ..BLANK
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new("open", "enter", "details", "all that the entry changed; where nothing was found for long: look further back", |model, _| {
-        model.audit.empty_pages = 0;
-        *pane_mut(model) = u8::from(current(model).is_some());
-    })
-    .when(|model| if current(model).is_some() || is_paused(&model.audit) { Ok(()) } else { Err("no entry here") }),
-    Binding::change("undo", "z", "undo", "undo the entry under the cursor: its inverse is staged and previewed", |model, _| {
-        undo(model, current(model).map(|entry| (entry.revision, entry.command.clone())));
-    })
+    Binding::new(
+        "open",
+        "enter",
+        "details",
+        "all that the entry changed; where nothing was found for long: look further back",
+        |model, _| {
+            model.audit.empty_pages = 0;
+            *pane_mut(model) = u8::from(current(model).is_some());
+        },
+    )
+    .when(|model| {
+        if current(model).is_some() || is_paused(&model.audit) {
+            Ok(())
+        } else {
+            Err("no entry here")
+        }
+    }),
+    Binding::change(
+        "undo",
+        "z",
+        "undo",
+        "undo the entry under the cursor: its inverse is staged and previewed",
+        |model, _| {
+            undo(model, current(model).map(|entry| (entry.revision, entry.command.clone())));
+        },
+    )
     .when(|model| current(model).map(|_| ()).ok_or("no entry here")),
 ];
 
 /// The query that the filter makes.
 fn filter(model: &Model) -> Result<AuditQuery, String> {
     let (columns, text) = split(model.filter_text(View::Audit), COLUMNS)?;
-    let mut query = AuditQuery { org: model.org.clone(), text, max: PAGE, at: model.at(), ..AuditQuery::default() };
+    let mut query = AuditQuery {
+        org: model.org.clone(),
+        text,
+        max: PAGE,
+        at: model.at(),
+        ..AuditQuery::default()
+    };
     // Lengths of time count from a whole minute, so that the query doesn't change more often. `since` counts from the last one and
     // `until` from the next one: no entry is left out.
-    let (last_minute, next_minute) = (Tick(model.wall_ms / MINUTE_MS * MINUTE_MS), Tick(model.wall_ms.next_multiple_of(MINUTE_MS)));
+    let (last_minute, next_minute) = (
+        Tick(model.wall_ms / MINUTE_MS * MINUTE_MS),
+        Tick(model.wall_ms.next_multiple_of(MINUTE_MS)),
+    );
     for (column, value) in columns {
         match column {
             "by" => query.actor = Some(format!("user:{}", value.trim_start_matches("user:"))),
@@ -128,7 +172,10 @@ pub fn rows(model: &Model) -> &[AuditEntry] {
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let (query, mut reply) = match (read, result) {
         (Read::Audit(query), Ok(Response::Audit(reply))) => (query, reply),
-        (_, Ok(Response::AuditEntry(entry))) => return model.audit.whole = (entry.revision, changes_lines(&entry.changes, entry.changes_total, LINES_MAX)),
+        (_, Ok(Response::AuditEntry(entry))) => {
+            return model.audit.whole =
+                (entry.revision, changes_lines(&entry.changes, entry.changes_total, LINES_MAX));
+        }
         _ => return,
     };
     if filter(model).is_err() {
@@ -145,14 +192,21 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
         loaded.next = reply.next;
         return;
     }
-    let joins = held && loaded.entries.len() < HELD_MAX && reply.next.is_none_or(|next| next <= loaded.revision);
+    let joins = held
+        && loaded.entries.len() < HELD_MAX
+        && reply.next.is_none_or(|next| next <= loaded.revision);
     if held && !joins && at > 0 {
         // The entry that is being read would leave the list. New ones come when the cursor is at the top again.
         return;
     }
     if joins {
         // The new entries replace loaded ones, since they say what was undone meanwhile.
-        reply.entries.extend(loaded.entries.drain(..).filter(|entry| reply.next.is_some_and(|next| entry.revision < next)));
+        reply.entries.extend(
+            loaded
+                .entries
+                .drain(..)
+                .filter(|entry| reply.next.is_some_and(|next| entry.revision < next)),
+        );
         reply.next = reply.next.min(loaded.next);
     } else {
         // A page that is under way would continue the entries before.
@@ -182,7 +236,13 @@ pub fn undo(model: &mut Model, of: Option<(Revision, String)>) {
 }
 
 fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    const COLUMNS: &[Column] = &[figure("rev", 7, 0), text("when", 10, 10, 2), text("what", 14, 24, 0), text("by", 10, 18, 1), text("objects", 14, 80, 3)];
+    const COLUMNS: &[Column] = &[
+        figure("rev", 7, 0),
+        text("when", 10, 10, 2),
+        text("what", 14, 24, 0),
+        text("by", 10, 18, 1),
+        text("objects", 14, 80, 3),
+    ];
     let (audit, rows) = (&model.audit, rows(model));
     let note = match (model.frozen, model.cursor(View::Audit).at) {
         (true, _) => "frozen".to_owned(),
@@ -196,18 +256,30 @@ fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             (Load::Ready, _) if !is_held(model) => Load::Loading,
             (Load::Ready, Some(error)) => Load::Failed(error.clone()),
             // A node looks through some thousand entries at a time.
-            (Load::Ready, None) if audit.loaded.next.is_some() && !is_paused(audit) => Load::Loading,
+            (Load::Ready, None) if audit.loaded.next.is_some() && !is_paused(audit) => {
+                Load::Loading
+            }
             (load, _) => load,
         };
         // Where entries are gone, or weren't looked at, some may match.
         let is_certain = audit.loaded.next.is_none() && audit.loaded.floor <= Revision(1);
-        let (filtered, (text, _)) = (is_certain && !model.filter_text(View::Audit).is_empty(), beyond(model));
-        return absent(canvas, inner, &load, filtered, if is_certain { model.none(("no entries", "")) } else { (text.as_str(), "") });
+        let (filtered, (text, _)) =
+            (is_certain && !model.filter_text(View::Audit).is_empty(), beyond(model));
+        return absent(
+            canvas,
+            inner,
+            &load,
+            filtered,
+            if is_certain { model.none(("no entries", "")) } else { (text.as_str(), "") },
+        );
     }
     // The last line says what comes after the last entry: older entries, or none.
     let above = Rect { height: area.height.saturating_sub(1), ..area };
-    let left = table.rows(canvas, above, rows, Some(model.cursor(View::Audit)), |_, entry| row(model, &event(entry), entry.undone_by));
-    let seen = model.cursor(View::Audit).top + usize::from(above.height.saturating_sub(2)) >= rows.len();
+    let left = table.rows(canvas, above, rows, Some(model.cursor(View::Audit)), |_, entry| {
+        row(model, &event(entry), entry.undone_by)
+    });
+    let seen =
+        model.cursor(View::Audit).top + usize::from(above.height.saturating_sub(2)) >= rows.len();
     if seen {
         let (text, style) = beyond(model);
         canvas.text((area.x + 2, left.y), area.width.saturating_sub(2), &text, style);
@@ -221,8 +293,18 @@ fn is_part(entry: &&AuditEntry) -> bool {
 
 fn event(entry: &AuditEntry) -> Event {
     let objects = entry.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
-    let (actor, command, reason) = (entry.actor_label.clone(), entry.command.clone(), entry.reason.clone());
-    Event { revision: entry.revision, at: entry.at, org: None, actor, command, reason, objects, objects_total: entry.changes_total }
+    let (actor, command, reason) =
+        (entry.actor_label.clone(), entry.command.clone(), entry.reason.clone());
+    Event {
+        revision: entry.revision,
+        at: entry.at,
+        org: None,
+        actor,
+        command,
+        reason,
+        objects,
+        objects_total: entry.changes_total,
+    }
 }
 
 /// A change in a list: its revision, when it was made, what and by whom, and some of the objects that were changed, and why.
@@ -235,7 +317,10 @@ pub fn row(model: &Model, change: &Event, undone_by: Option<Revision>) -> Row {
     vec![
         Cell::from(format!("r{}", change.revision)),
         Cell::age(model, change.at.0),
-        Cell::new(change.command.as_str(), if undone_by.is_some() { theme.disabled } else { theme.text }),
+        Cell::new(
+            change.command.as_str(),
+            if undone_by.is_some() { theme.disabled } else { theme.text },
+        ),
         Cell::from(change.actor.as_str()),
         Cell::new(format!("{undone}{}{more}{reason}", change.objects.join(", ")), theme.dim),
     ]
@@ -247,25 +332,49 @@ fn beyond(model: &Model) -> TextLine {
     let (theme, AuditReply { entries, next, floor, .. }) = (&model.theme, &model.audit.loaded);
     match (model.requests.error(ENTRIES).or(model.requests.error(OLDER)), next) {
         (Some(error), _) => (format!("▲ out of date: {error}"), theme.warn),
-        (None, Some(_)) if entries.len() >= HELD_MAX => (format!("{} entries are held: filter to see older ones", count(entries.len() as u64)), theme.warn),
-        (None, Some(next)) if is_paused(&model.audit) => (format!("nothing more down to r{next}: enter looks further"), theme.warn),
+        (None, Some(_)) if entries.len() >= HELD_MAX => (
+            format!("{} entries are held: filter to see older ones", count(entries.len() as u64)),
+            theme.warn,
+        ),
+        (None, Some(next)) if is_paused(&model.audit) => {
+            (format!("nothing more down to r{next}: enter looks further"), theme.warn)
+        }
         (None, Some(_)) => ("◌ older ones are being asked for".to_owned(), theme.dim),
-        (None, None) if *floor > Revision(1) => (format!("compacted: entries before r{floor} are no longer kept"), theme.warn),
-        (None, None) => (if model.sees_all() { "the first entry there is" } else { "the first entry that you may see" }.to_owned(), theme.dim),
+        (None, None) if *floor > Revision(1) => {
+            (format!("compacted: entries before r{floor} are no longer kept"), theme.warn)
+        }
+        (None, None) => (
+            if model.sees_all() {
+                "the first entry there is"
+            } else {
+                "the first entry that you may see"
+            }
+            .to_owned(),
+            theme.dim,
+        ),
     }
 }
 
 /// Draws all that is known of the entry under the cursor. Until all its changes have come, those that came with its page.
 fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let (theme, entry) = (&model.theme, current(model));
-    let title = entry.map_or("Entry".to_owned(), |entry| format!("r{}: {}", entry.revision, entry.command));
+    let title =
+        entry.map_or("Entry".to_owned(), |entry| format!("r{}: {}", entry.revision, entry.command));
     let inner = canvas.titled(area, &title, "", pane(model) > 0);
     let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
     let Some(entry) = entry else { return };
     let whole = Some(&model.audit.whole).filter(|(revision, _)| *revision == entry.revision);
-    let changes = whole.map_or_else(|| changes_lines(&entry.changes, entry.changes_total, LINES_MAX), |(_, lines)| lines.clone());
+    let changes = whole.map_or_else(
+        || changes_lines(&entry.changes, entry.changes_total, LINES_MAX),
+        |(_, lines)| lines.clone(),
+    );
     let error = model.requests.error(ENTRY).filter(|_| whole.is_none() && is_part(&entry));
     let error = error.map(|error| (format!("▲ the others can't be read: {error}"), theme.warn));
-    let lines = entry_lines(entry).into_iter().chain(changes).map(|line| (line, theme.text)).chain(error);
-    canvas.scrolled(inner, &folded(lines, usize::from(inner.width)), model.cursor(View::Audit).scroll);
+    let lines =
+        entry_lines(entry).into_iter().chain(changes).map(|line| (line, theme.text)).chain(error);
+    canvas.scrolled(
+        inner,
+        &folded(lines, usize::from(inner.width)),
+        model.cursor(View::Audit).scroll,
+    );
 }

@@ -17,7 +17,12 @@ pub static SETS: Screen = Screen {
     title: "Permission sets",
     noun: "permission-set",
     list: |text| only(List::Sets, text),
-    fields: &[field("name", 16, 36, 0), own(text("kind", 8, 8, 2), made_by), field("users", 5, 8, 1), field("description", 12, 60, 3)],
+    fields: &[
+        field("name", 16, 36, 0),
+        own(text("kind", 8, 8, 2), made_by),
+        field("users", 5, 8, 1),
+        field("description", 12, 60, 3),
+    ],
     ..BUNDLES
 };
 
@@ -26,7 +31,12 @@ pub static CONTROLS: Screen = Screen {
     title: "Access controls",
     noun: "access-control",
     list: |text| only(List::Controls, text),
-    fields: &[field("name", 16, 36, 0), own(text("kind", 10, 10, 2), made_by), field("groups", 6, 8, 1), field("scopes", 12, 60, 3)],
+    fields: &[
+        field("name", 16, 36, 0),
+        own(text("kind", 10, 10, 2), made_by),
+        field("groups", 6, 8, 1),
+        field("scopes", 12, 60, 3),
+    ],
     ..BUNDLES
 };
 
@@ -47,7 +57,12 @@ pub static ROLES: Screen = Screen {
 
 /// Whether a bundle belongs to the platform, and so can't be changed.
 pub fn is_predefined(item: &Item) -> bool {
-    matches!(item, Item::Set { standard: true, .. } | Item::Control { predefined: true, .. } | Item::Role { predefined: true, .. })
+    matches!(
+        item,
+        Item::Set { standard: true, .. }
+            | Item::Control { predefined: true, .. }
+            | Item::Role { predefined: true, .. }
+    )
 }
 
 fn made_by(model: &Model, item: &Item) -> Cell {
@@ -59,7 +74,14 @@ fn made_by(model: &Model, item: &Item) -> Cell {
 pub static SET_SHEET: Sheet = Sheet {
     view: View::Sets,
     blank: |org, name| {
-        let set = PermissionSet { org, id: staged_id(&name)?, name, description: "".into(), grants: Arc::default(), meta: Meta::default() };
+        let set = PermissionSet {
+            org,
+            id: staged_id(&name)?,
+            name,
+            description: "".into(),
+            grants: Arc::default(),
+            meta: Meta::default(),
+        };
         Some(Object::Set(Arc::new(set)))
     },
     rows: List::Modules,
@@ -76,17 +98,41 @@ pub static SET_SHEET: Sheet = Sheet {
     command: |cells, org, name, description| {
         let Item::Set { set, .. } = &cells.bundle.item else { return None };
         let is_new = cells.bundle.is_new;
-        let mut held: BTreeMap<&str, Actions> = set.grants.iter().map(|grant| (grant.module.as_str(), grant.actions)).collect();
+        let mut held: BTreeMap<&str, Actions> =
+            set.grants.iter().map(|grant| (grant.module.as_str(), grant.actions)).collect();
         for ((module, column), cell) in &cells.cells {
             held.entry(module).or_default().set(action(*column), cell.to > 0);
         }
         // A grant replaces all actions of its sub-module.
-        held.retain(|module, actions| if is_new { !actions.is_empty() } else { cells.cells.keys().any(|(touched, _)| touched == module) });
-        let grants = held.into_iter().filter_map(|(module, actions)| Some(ModuleGrant { module: module.parse().ok()?, actions })).collect();
+        held.retain(|module, actions| {
+            if is_new {
+                !actions.is_empty()
+            } else {
+                cells.cells.keys().any(|(touched, _)| touched == module)
+            }
+        });
+        let grants = held
+            .into_iter()
+            .filter_map(|(module, actions)| {
+                Some(ModuleGrant { module: module.parse().ok()?, actions })
+            })
+            .collect();
         Some(if is_new {
-            Command::CreateSet { org, name: name?, description: description.unwrap_or_default(), grants, clone_of: None }
+            Command::CreateSet {
+                org,
+                name: name?,
+                description: description.unwrap_or_default(),
+                grants,
+                clone_of: None,
+            }
         } else {
-            Command::EditSet { org, set: Reference::from(set.id.as_str()), name, description, grants }
+            Command::EditSet {
+                org,
+                set: Reference::from(set.id.as_str()),
+                name,
+                description,
+                grants,
+            }
         })
     },
 };
@@ -99,23 +145,53 @@ fn action(column: u8) -> Actions {
 pub static CONTROL_SHEET: Sheet = Sheet {
     view: View::Controls,
     blank: |org, name| {
-        let control = Control { org, id: staged_id(&name)?, name, description: "".into(), audience: None, scopes: Arc::default(), meta: Meta::default() };
+        let control = Control {
+            org,
+            id: staged_id(&name)?,
+            name,
+            description: "".into(),
+            audience: None,
+            scopes: Arc::default(),
+            meta: Meta::default(),
+        };
         Some(Object::Control(Arc::new(control)))
     },
     rows: List::Scopes,
     row: "scope",
     columns: &["has it"],
     values: TICKS,
-    value: |item, scope, _| u8::from(matches!(item, Item::Control { control, .. } if control.scopes.iter().any(|held| held.as_str() == scope))),
+    value: |item, scope, _| {
+        u8::from(
+            matches!(item, Item::Control { control, .. } if control.scopes.iter().any(|held| held.as_str() == scope)),
+        )
+    },
     offered: |_, _| true,
-    beside: &[field("domain", 8, 20, 1), field("includes", 10, 40, 2), field("description", 10, 60, 3)],
+    beside: &[
+        field("domain", 8, 20, 1),
+        field("includes", 10, 40, 2),
+        field("description", 10, 60, 3),
+    ],
     command: |cells, org, name, description| {
         let Item::Control { control, .. } = &cells.bundle.item else { return None };
         let (verb, scopes) = cells.ticks(&control.scopes);
         Some(if cells.bundle.is_new {
-            Command::CreateControl { org, name: name?, description: description.unwrap_or_default(), audience: control.audience, scopes }
+            Command::CreateControl {
+                org,
+                name: name?,
+                description: description.unwrap_or_default(),
+                audience: control.audience,
+                scopes,
+            }
         } else {
-            Command::EditControl { org, control: Reference::from(control.id.as_str()), name, description, verb, scopes, audience: None }
+            Command::EditControl {
+                org,
+                control: Reference::from(control.id.as_str()),
+                name,
+                description,
+                verb,
+                scopes,
+                audience: None,
+            }
         })
     },
 };
@@ -124,14 +200,25 @@ pub static CONTROL_SHEET: Sheet = Sheet {
 pub static ROLE_SHEET: Sheet = Sheet {
     view: View::Roles,
     blank: |org, name| {
-        let role = Role { org, id: staged_id(&name)?, name, description: "".into(), rights: Arc::default(), meta: Meta::default() };
+        let role = Role {
+            org,
+            id: staged_id(&name)?,
+            name,
+            description: "".into(),
+            rights: Arc::default(),
+            meta: Meta::default(),
+        };
         Some(Object::Role(Arc::new(role)))
     },
     rows: List::Privileges,
     row: "privilege",
     columns: &["has it"],
     values: TICKS,
-    value: |item, privilege, _| u8::from(matches!(item, Item::Role { role, .. } if role.rights.iter().any(|held| held.as_str() == privilege))),
+    value: |item, privilege, _| {
+        u8::from(
+            matches!(item, Item::Role { role, .. } if role.rights.iter().any(|held| held.as_str() == privilege)),
+        )
+    },
     offered: |_, _| true,
     beside: &[field("kind", 10, 12, 2), named("what it opens", "description", 16, 70, 1)],
     command: |cells, org, name, description| {
@@ -139,9 +226,22 @@ pub static ROLE_SHEET: Sheet = Sheet {
         let (verb, rights) = cells.ticks(&role.rights);
         Some(if cells.bundle.is_new {
             let name = name?;
-            Command::CreateRole { org, id: id_text(&name).parse().ok()?, name, description: description.unwrap_or_default(), rights }
+            Command::CreateRole {
+                org,
+                id: id_text(&name).parse().ok()?,
+                name,
+                description: description.unwrap_or_default(),
+                rights,
+            }
         } else {
-            Command::EditRole { org, role: Reference::from(role.id.as_str()), name, description, verb, rights }
+            Command::EditRole {
+                org,
+                role: Reference::from(role.id.as_str()),
+                name,
+                description,
+                verb,
+                rights,
+            }
         })
     },
 };

@@ -7,13 +7,23 @@ pub static RESOURCES: Screen = Screen {
     title: "Resources",
     noun: "resource",
     keys: &[
-        Binding::new("open", "enter", "endpoints", "the endpoints of the resource", |model, _| endpoints::open(model)),
+        Binding::new("open", "enter", "endpoints", "the endpoints of the resource", |model, _| {
+            endpoints::open(model)
+        }),
         NEW,
         REMOVE,
     ],
-    new: ("a set of endpoints that access groups grant together; its name is its id", &[("name", ""), ("--description", "")]),
+    new: (
+        "a set of endpoints that access groups grant together; its name is its id",
+        &[("name", ""), ("--description", "")],
+    ),
     list: |text| only(List::Resources, text),
-    fields: &[field("name", 16, 36, 0), named("data", "data_endpoints", 5, 6, 1), named("config", "config_endpoints", 6, 6, 2), field("description", 12, 60, 3)],
+    fields: &[
+        field("name", 16, 36, 0),
+        named("data", "data_endpoints", 5, 6, 1),
+        named("config", "config_endpoints", 6, 6, 2),
+        field("description", 12, 60, 3),
+    ],
     ..RECORDS
 };
 
@@ -22,9 +32,17 @@ pub static SCOPES: Screen = Screen {
     title: "Scopes",
     noun: "scope",
     keys: &[OPEN, NEW, REMOVE],
-    new: ("its name is its id: orders.approve; nobody's access changes until an access control has it", &[("name", ""), ("--description", "")]),
+    new: (
+        "its name is its id: orders.approve; nobody's access changes until an access control has it",
+        &[("name", ""), ("--description", "")],
+    ),
     list: |text| only(List::Scopes, text),
-    fields: &[field("id", 20, 44, 0), field("tier", 8, 9, 2), field("domain", 8, 20, 1), field("description", 12, 60, 3)],
+    fields: &[
+        field("id", 20, 44, 0),
+        field("tier", 8, 9, 2),
+        field("domain", 8, 20, 1),
+        field("description", 12, 60, 3),
+    ],
     tabs: &[ABOUT],
     ..RECORDS
 };

@@ -35,7 +35,9 @@ pub static SCREEN: Screen = Screen {
     needs_org: false,
     keys: KEYS,
     age_query: Some(QueryKey::Status),
-    focus: |model| Focus::Rows(model.cluster.status.as_ref().map_or(0, |status| status.nodes.len())),
+    focus: |model| {
+        Focus::Rows(model.cluster.status.as_ref().map_or(0, |status| status.nodes.len()))
+    },
     copied: |model| current(model).map(|node| node.client.clone()),
     draw,
     command_line: |_| Some(["cluster", "status"].map(str::to_owned).to_vec()),
@@ -43,17 +45,55 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::change("add-member", "n", "add", "add a node, as a learner: it gets the log and has no vote", |model, _| {
-        let fields = [("id", ""), ("--peer", ""), ("--client", "")];
-        Form::words("Add a node", "its id, new for ever; host:port for its peers and for callers", &["cluster", "add"], &fields).open(model);
-    })
+    Binding::change(
+        "add-member",
+        "n",
+        "add",
+        "add a node, as a learner: it gets the log and has no vote",
+        |model, _| {
+            let fields = [("id", ""), ("--peer", ""), ("--client", "")];
+            Form::words(
+                "Add a node",
+                "its id, new for ever; host:port for its peers and for callers",
+                &["cluster", "add"],
+                &fields,
+            )
+            .open(model);
+        },
+    )
     .when(can_change),
-    Binding::change("promote-member", "P", "promote", "make the learner a voter", |model, _| ask(model, &["cluster", "promote"]))
-        .when(|model| can_change(model).and_then(|()| if role(model)? == "voter" { Err("it is a voter already") } else { Ok(()) })),
-    Binding::change("remove-member", "d delete", "remove", "remove the node: its id is never used again", |model, _| ask(model, &["cluster", "remove"]))
-        .when(|model| can_change(model).and_then(|()| role(model).map(|_| ()))),
-    Binding::change("transfer-leadership", "t", "lead", "move leadership to the node", |model, _| ask(model, &["cluster", "transfer", "--to"]))
-        .when(|model| can_change(model).and_then(|()| if role(model)? == "learner" { Err("a learner can't lead: promote it first") } else { Ok(()) })),
+    Binding::change("promote-member", "P", "promote", "make the learner a voter", |model, _| {
+        ask(model, &["cluster", "promote"])
+    })
+    .when(|model| {
+        can_change(model).and_then(|()| {
+            if role(model)? == "voter" { Err("it is a voter already") } else { Ok(()) }
+        })
+    }),
+    Binding::change(
+        "remove-member",
+        "d delete",
+        "remove",
+        "remove the node: its id is never used again",
+        |model, _| ask(model, &["cluster", "remove"]),
+    )
+    .when(|model| can_change(model).and_then(|()| role(model).map(|_| ()))),
+    Binding::change(
+        "transfer-leadership",
+        "t",
+        "lead",
+        "move leadership to the node",
+        |model, _| ask(model, &["cluster", "transfer", "--to"]),
+    )
+    .when(|model| {
+        can_change(model).and_then(|()| {
+            if role(model)? == "learner" {
+                Err("a learner can't lead: promote it first")
+            } else {
+                Ok(())
+            }
+        })
+    }),
 ];
 
 fn current(model: &Model) -> Option<&NodeStatus> {
@@ -72,24 +112,40 @@ fn can_change(model: &Model) -> Result<(), &'static str> {
 /// Asks what a command would do with the node under the cursor.
 fn ask(model: &mut Model, words: &[&str]) {
     let Some(id) = current(model).map(|node| node.id.to_string()) else { return };
-    command_line::ask(model, words.iter().copied().chain([id.as_str()]).map(str::to_owned).collect(), None, None);
+    command_line::ask(
+        model,
+        words.iter().copied().chain([id.as_str()]).map(str::to_owned).collect(),
+        None,
+        None,
+    );
 }
 
 /// Handles the status of the nodes.
 pub fn on_status(model: &mut Model, status: ClusterStatus) {
     let cluster = &mut model.cluster;
     let elapsed_ms = model.now_ms.saturating_sub(cluster.came_ms).max(1);
-    if let Some(before) = cluster.status.as_ref().filter(|_| status.nodes.iter().any(|node| !node.decisions.is_empty())) {
-        let before = |node: &NodeStatus| before.nodes.iter().find(|was| was.id == node.id && was.error.is_none());
+    if let Some(before) = cluster
+        .status
+        .as_ref()
+        .filter(|_| status.nodes.iter().any(|node| !node.decisions.is_empty()))
+    {
+        let before = |node: &NodeStatus| {
+            before.nodes.iter().find(|was| was.id == node.id && was.error.is_none())
+        };
         let per_second = |total: fn(&NodeStatus) -> u64| {
             // A node that was restarted counts from 0 again.
-            let grown: u64 = status.nodes.iter().filter_map(|node| Some(total(node).saturating_sub(total(before(node)?)))).sum();
+            let grown: u64 = status
+                .nodes
+                .iter()
+                .filter_map(|node| Some(total(node).saturating_sub(total(before(node)?))))
+                .sum();
             grown.saturating_mul(1_000) / elapsed_ms
         };
         cluster.samples.push_front((per_second(checks), per_second(denies)));
         cluster.samples.truncate(SAMPLES_MAX);
     }
-    model.revision = status.nodes.iter().map(|node| node.revision).fold(model.revision, Revision::max);
+    model.revision =
+        status.nodes.iter().map(|node| node.revision).fold(model.revision, Revision::max);
     (cluster.status, cluster.came_ms) = (Some(status), model.now_ms);
 }
 
@@ -101,7 +157,10 @@ fn checks(node: &NodeStatus) -> u64 {
 /// Checks that it has denied. A newer node may send unknown reasons; they count as a deny unless they start with "permit".
 fn denies(node: &NodeStatus) -> u64 {
     let known = |reason: &str| Reason::ALL.iter().find(|known| known.as_str() == reason);
-    let is_deny = |reason: &str| known(reason).map_or(!reason.starts_with("permit"), |known| known.verdict() == Verdict::Deny);
+    let is_deny = |reason: &str| {
+        known(reason)
+            .map_or(!reason.starts_with("permit"), |known| known.verdict() == Verdict::Deny)
+    };
     node.decisions.iter().filter(|(reason, _)| is_deny(reason)).map(|(_, n)| n).sum()
 }
 
@@ -136,13 +195,18 @@ const FIELDS: &[FieldOf<NodeStatus>] = &[
     (figure("last log", 10, 10), |_, node| count(node.last_log).into()),
     (figure("lag", 6, 2), |model, node| {
         let behind = model.cluster.status.as_ref().map_or(0, |status| lag(status, node));
-        Cell::new(count(behind), if behind > LAG_MANY { model.theme.warn } else { model.theme.text })
+        Cell::new(
+            count(behind),
+            if behind > LAG_MANY { model.theme.warn } else { model.theme.text },
+        )
     }),
     (figure("revision", 9, 4), |_, node| count(node.revision.0).into()),
     (figure("stale", 8, 3), |model, node| staleness(&model.theme, node)),
     (figure("read index", 10, 9), |_, node| micros(node.read_index_us).into()),
     (figure("write p99", 9, 7), |_, node| micros(node.write_p99_us).into()),
-    (figure("writes", 9, 12), |model, node| is_operator(model).map(|()| count(node.writes)).unwrap_or_default().into()),
+    (figure("writes", 9, 12), |model, node| {
+        is_operator(model).map(|()| count(node.writes)).unwrap_or_default().into()
+    }),
     (figure("disk free", 9, 11), |_, node| bytes(node.disk_free_bytes).into()),
     (figure("memory", 9, 13), |_, node| bytes(node.resident_bytes).into()),
     (figure("up", 7, 14), |_, node| span_of(node.uptime_s.saturating_mul(1_000)).into()),
@@ -152,25 +216,43 @@ const FIELDS: &[FieldOf<NodeStatus>] = &[
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
-    let Some(status) = &model.cluster.status else { return absent(canvas, area, &model.load(QueryKey::Status), false, ("", "")) };
-    let error = model.requests.error(QueryKey::Status).map(|error| (format!("▲ out of date: {error}"), theme.warn));
+    let Some(status) = &model.cluster.status else {
+        return absent(canvas, area, &model.load(QueryKey::Status), false, ("", ""));
+    };
+    let error = model
+        .requests
+        .error(QueryKey::Status)
+        .map(|error| (format!("▲ out of date: {error}"), theme.warn));
     let (is_lost, quorum) = quorum(status);
     let (glyph, style) = tone(theme, if is_lost { Tone::Bad } else { Tone::Plain });
     let quorum = (!quorum.is_empty()).then(|| (format!("{glyph} {quorum}"), style));
     let told = folded(error.into_iter().chain(quorum), usize::from(area.width.saturating_sub(2)));
     let lines = u16::try_from(told.len()).unwrap_or(1);
-    let height = u16::try_from(status.nodes.len()).unwrap_or(3).min(area.height.saturating_sub(3 + lines)).saturating_add(2);
+    let height = u16::try_from(status.nodes.len())
+        .unwrap_or(3)
+        .min(area.height.saturating_sub(3 + lines))
+        .saturating_add(2);
     let bars = if area.height >= height + 17 { 5 } else { 0 };
-    let [nodes, below, busy, detail] = Layout::vertical([Constraint::Length(height), Constraint::Length(lines), Constraint::Length(bars), Constraint::Min(0)]).areas(area);
+    let [nodes, below, busy, detail] = Layout::vertical([
+        Constraint::Length(height),
+        Constraint::Length(lines),
+        Constraint::Length(bars),
+        Constraint::Min(0),
+    ])
+    .areas(area);
     canvas.lines(Rect { x: below.x + 2, width: below.width.saturating_sub(2), ..below }, &told);
     how_busy(model, canvas, busy);
     let columns: Vec<Column> = FIELDS.iter().map(|(column, _)| *column).collect();
     let title = format!("Nodes as node {} sees them", status.answered_by);
     let table = Table::new(&title, &columns, true);
-    table.rows(canvas, nodes, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| match &node.error {
-        // The reason takes the whole row.
-        Some(error) => vec![Cell::new(format!("n{:<4} ✗ no answer: {error}", node.id), theme.bad)].into(),
-        None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
+    table.rows(canvas, nodes, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| {
+        match &node.error {
+            // The reason takes the whole row.
+            Some(error) => {
+                vec![Cell::new(format!("n{:<4} ✗ no answer: {error}", node.id), theme.bad)].into()
+            }
+            None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
+        }
     });
     if let Some(node) = current(model) {
         about(model, canvas, detail, status, node);
@@ -180,33 +262,62 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 /// Checks and denies of the last minutes.
 fn how_busy(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     type Line = (&'static str, fn(&(u64, u64)) -> u64, Style);
-    let lines: [Line; 2] = [("checks/s", |(checks, _)| *checks, model.theme.good), ("denied/s", |(_, denies)| *denies, model.theme.warn)];
-    let halves: [Rect; 2] = Layout::horizontal([Constraint::Fill(1), Constraint::Fill(1)]).areas(area);
+    let lines: [Line; 2] = [
+        ("checks/s", |(checks, _)| *checks, model.theme.good),
+        ("denied/s", |(_, denies)| *denies, model.theme.warn),
+    ];
+    let halves: [Rect; 2] =
+        Layout::horizontal([Constraint::Fill(1), Constraint::Fill(1)]).areas(area);
     for ((name, value, style), half) in lines.into_iter().zip(halves) {
-        let now = model.cluster.samples.front().map(|sample| count(value(sample))).unwrap_or_default();
+        let now =
+            model.cluster.samples.front().map(|sample| count(value(sample))).unwrap_or_default();
         let inner = canvas.titled(half, name, &now, false).inner(Margin::new(1, 0));
         let newest = || model.cluster.samples.iter().take(usize::from(inner.width)).map(value);
         // A value above 0 is always visible.
         let least = newest().max().unwrap_or(0).div_ceil(8 * u64::from(inner.height.max(1)));
         let bars = newest().map(|n| if n > 0 { n.max(least) } else { 0 });
-        Sparkline::default().data(bars).direction(RenderDirection::RightToLeft).style(style).render(inner, canvas.buffer);
+        Sparkline::default()
+            .data(bars)
+            .direction(RenderDirection::RightToLeft)
+            .style(style)
+            .render(inner, canvas.buffer);
     }
 }
 
 /// All that is known of a node, or why it doesn't answer.
-fn about(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &ClusterStatus, node: &NodeStatus) {
+fn about(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    status: &ClusterStatus,
+    node: &NodeStatus,
+) {
     let theme = &model.theme;
     let inner = canvas.titled(area, &format!("Node {}", node.id), &node.client, false);
     let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
     if let Some(error) = &node.error {
-        return canvas.lines(inner, &folded([(error.clone(), theme.bad)], usize::from(inner.width)));
+        return canvas
+            .lines(inner, &folded([(error.clone(), theme.bad)], usize::from(inner.width)));
     }
     // An alarm ends with its remedy, so it is never cut to a column.
-    let alarms = folded(node.alarms.iter().map(|alarm| (format!("alarm: {alarm}"), theme.bad)), usize::from(inner.width));
-    let [top, inner] = Layout::vertical([Constraint::Length(u16::try_from(alarms.len()).unwrap_or(u16::MAX)), Constraint::Fill(1)]).areas(inner);
+    let alarms = folded(
+        node.alarms.iter().map(|alarm| (format!("alarm: {alarm}"), theme.bad)),
+        usize::from(inner.width),
+    );
+    let [top, inner] = Layout::vertical([
+        Constraint::Length(u16::try_from(alarms.len()).unwrap_or(u16::MAX)),
+        Constraint::Fill(1),
+    ])
+    .areas(inner);
     canvas.lines(top, &alarms);
     let facts = facts(model, status, node);
-    let columns = if inner.width >= 150 { 3 } else if inner.width >= 76 { 2 } else { 1 };
+    let columns = if inner.width >= 150 {
+        3
+    } else if inner.width >= 76 {
+        2
+    } else {
+        1
+    };
     // Fill the columns one after the other, with about the same number of facts in each.
     let each = facts.len().div_ceil(columns).min(usize::from(inner.height)).max(1);
     let areas = Layout::horizontal(vec![Constraint::Fill(1); columns]).spacing(2).split(inner);
@@ -219,19 +330,57 @@ fn facts(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<TextLi
         ("applied", format!("{}, {} to go", count(node.applied), count(lag(status, node)))),
         ("persisted", count(node.persisted)),
         ("snapshot", format!("{}, purged to {}", count(node.snapshot), count(node.purged))),
-        ("leader", node.leader.map_or("unknown".to_owned(), |id| format!("n{id} in term {}", node.term))),
-        ("staleness", format!("{} of {} allowed", staleness(&model.theme, node).text, span_of(node.staleness_bound_ms))),
+        (
+            "leader",
+            node.leader.map_or("unknown".to_owned(), |id| format!("n{id} in term {}", node.term)),
+        ),
+        (
+            "staleness",
+            format!(
+                "{} of {} allowed",
+                staleness(&model.theme, node).text,
+                span_of(node.staleness_bound_ms)
+            ),
+        ),
         ("read index", micros(node.read_index_us)),
-        ("writes", format!("{}p50 {}, p99 {}", is_operator(model).map(|()| count(node.writes) + ", ").unwrap_or_default(), micros(node.write_p50_us), micros(node.write_p99_us))),
+        (
+            "writes",
+            format!(
+                "{}p50 {}, p99 {}",
+                is_operator(model).map(|()| count(node.writes) + ", ").unwrap_or_default(),
+                micros(node.write_p50_us),
+                micros(node.write_p99_us)
+            ),
+        ),
         ("disk free", bytes(node.disk_free_bytes)),
         ("memory", bytes(node.resident_bytes)),
-        ("version", format!("{}, up {}", node.version, span_of(node.uptime_s.saturating_mul(1_000)))),
+        (
+            "version",
+            format!("{}, up {}", node.version, span_of(node.uptime_s.saturating_mul(1_000))),
+        ),
         ("history", node.history_hash.chars().take(16).collect()),
-        ("checks", is_operator(model).map_or("only operators are told".to_owned(), |()| count(checks(node)))),
+        (
+            "checks",
+            is_operator(model)
+                .map_or("only operators are told".to_owned(), |()| count(checks(node))),
+        ),
     ];
     let mut reasons: Vec<_> = node.decisions.iter().collect();
     reasons.sort_by_key(|(_, times)| Reverse(**times));
-    facts.extend(reasons.into_iter().take(4).map(|(reason, times)| ("", format!("{reason} {}", count(*times)))));
-    facts.extend(node.members.iter().map(|member| ("member", format!("n{}: {} {} (peers {})", member.id, member.role, member.client, member.peer))));
-    facts.into_iter().map(|(name, value)| (format!("{name:<12} {value}"), model.theme.text)).collect()
+    facts.extend(
+        reasons
+            .into_iter()
+            .take(4)
+            .map(|(reason, times)| ("", format!("{reason} {}", count(*times)))),
+    );
+    facts.extend(node.members.iter().map(|member| {
+        (
+            "member",
+            format!("n{}: {} {} (peers {})", member.id, member.role, member.client, member.peer),
+        )
+    }));
+    facts
+        .into_iter()
+        .map(|(name, value)| (format!("{name:<12} {value}"), model.theme.text))
+        .collect()
 }

@@ -10,24 +10,66 @@ pub static SCREEN: Screen = Screen {
     needs_org: false,
     noun: "credential",
     keys: &[
-        Binding::create("new-credential", "n", "new", "let in a gateway, or any program that asks for decisions: its token is shown once", |model, _| {
-            Form::words("New enforcement point", "a gateway, or another program that asks for decisions", &["credential", "create", "enforcement-point"], &[("id", ""), ("--label", "")]).open(model);
-        }),
-        Binding::create("new-login", "u", "for a user", "let a user in by a token of its own; 4 and i invites one instead", |model, _| {
-            Form::words("New credential of a user", "the user's id; i in Users makes a code to sign in with instead", &["credential", "create", "user"], &[("id", ""), ("--user", ""), ("--label", "")]).open(model);
-        }),
-        Binding::create("new-operator", "O", "operator", "let in a platform operator: everything, in every org", |model, _| {
-            Form::words("New platform operator", "it may do everything, in every org", &["credential", "create", "operator"], &[("id", ""), ("--label", "")]).open(model);
-        })
+        Binding::create(
+            "new-credential",
+            "n",
+            "new",
+            "let in a gateway, or any program that asks for decisions: its token is shown once",
+            |model, _| {
+                Form::words(
+                    "New enforcement point",
+                    "a gateway, or another program that asks for decisions",
+                    &["credential", "create", "enforcement-point"],
+                    &[("id", ""), ("--label", "")],
+                )
+                .open(model);
+            },
+        ),
+        Binding::create(
+            "new-login",
+            "u",
+            "for a user",
+            "let a user in by a token of its own; 4 and i invites one instead",
+            |model, _| {
+                Form::words(
+                    "New credential of a user",
+                    "the user's id; i in Users makes a code to sign in with instead",
+                    &["credential", "create", "user"],
+                    &[("id", ""), ("--user", ""), ("--label", "")],
+                )
+                .open(model);
+            },
+        ),
+        Binding::create(
+            "new-operator",
+            "O",
+            "operator",
+            "let in a platform operator: everything, in every org",
+            |model, _| {
+                Form::words(
+                    "New platform operator",
+                    "it may do everything, in every org",
+                    &["credential", "create", "operator"],
+                    &[("id", ""), ("--label", "")],
+                )
+                .open(model);
+            },
+        )
         .when(is_operator),
-        Binding::new("revoke", "d delete", "revoke", "revoke the credential, for good", |model, _| ask(model, &["credential", "revoke", IT]))
-            // One's own needs no right to change anything.
-            .when(|model| match record(model).and_then(of) {
-                _ if model.read_only => Err("read-only"),
-                Some(credential) if credential.revoked => Err("it is revoked already"),
-                Some(_) => Ok(()),
-                None => Err("no credential here"),
-            }),
+        Binding::new(
+            "revoke",
+            "d delete",
+            "revoke",
+            "revoke the credential, for good",
+            |model, _| ask(model, &["credential", "revoke", IT]),
+        )
+        // One's own needs no right to change anything.
+        .when(|model| match record(model).and_then(of) {
+            _ if model.read_only => Err("read-only"),
+            Some(credential) if credential.revoked => Err("it is revoked already"),
+            Some(_) => Ok(()),
+            None => Err("no credential here"),
+        }),
     ],
     list: |text| only(List::Credentials, text),
     empty: ("no credential to be seen", "n creates one"),
@@ -37,14 +79,27 @@ pub static SCREEN: Screen = Screen {
             let you = model.who.as_ref().is_some_and(|who| who.credential == id);
             Cell::from(if you { format!("{id} (you)") } else { id })
         }),
-        own(text("kind", 17, 17, 1), |_, item| of(item).map(|credential| kind_words(&credential.kind).0.into()).unwrap_or_default()),
-        own(text("lets in", 14, 34, 2), |model, item| Cell::new(of(item).map(|credential| kind_words(&credential.kind).1).unwrap_or_default(), model.theme.dim)),
+        own(text("kind", 17, 17, 1), |_, item| {
+            of(item).map(|credential| kind_words(&credential.kind).0.into()).unwrap_or_default()
+        }),
+        own(text("lets in", 14, 34, 2), |model, item| {
+            Cell::new(
+                of(item).map(|credential| kind_words(&credential.kind).1).unwrap_or_default(),
+                model.theme.dim,
+            )
+        }),
         own(text("status", 9, 9, 0), |model, item| {
             let theme = &model.theme;
             match (of(item).is_some_and(|credential| credential.revoked), is_staged(model, item)) {
                 (true, _) => Cell::new("revoked", theme.disabled),
                 (false, true) => Cell::new("→ revoke", theme.changed),
-                (false, false) if of(item).and_then(|credential| credential.bounds.not_after).is_some_and(|end| end.0 <= model.wall_ms) => Cell::new("ended", theme.disabled),
+                (false, false)
+                    if of(item)
+                        .and_then(|credential| credential.bounds.not_after)
+                        .is_some_and(|end| end.0 <= model.wall_ms) =>
+                {
+                    Cell::new("ended", theme.disabled)
+                }
                 (false, false) => Cell::new("in force", theme.good),
             }
         }),
@@ -65,7 +120,11 @@ fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
         CredentialKind::Operator => ("operator", "everything, in every org".to_owned()),
         CredentialKind::User { org, user } => ("user", format!("{user} of {org}")),
         CredentialKind::EnforcementPoint { org } => ("enforcement point", org.to_string()),
-        CredentialKind::Application { org, application } => ("application", format!("{application} of {org}")),
-        CredentialKind::Invitation { org, user } => ("invitation", format!("{user} of {org}, once")),
+        CredentialKind::Application { org, application } => {
+            ("application", format!("{application} of {org}"))
+        }
+        CredentialKind::Invitation { org, user } => {
+            ("invitation", format!("{user} of {org}, once"))
+        }
     }
 }

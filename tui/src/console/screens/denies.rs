@@ -16,33 +16,43 @@ pub static SCREEN: Screen = Screen {
     keys: KEYS,
     filter: Some("status:denied|observed, or part of subject, path or reason"),
     age_query: Some(ROWS),
-    awaits: |model| (request(model).ok().as_ref() != answer(model).map(|(request, _)| request)).then_some(ROWS),
-    queries: |model| Ok(vec![Query::read(ROWS, Read::Denies(request(model)?), Fresh::Every(EVERY_MS))]),
+    awaits: |model| {
+        (request(model).ok().as_ref() != answer(model).map(|(request, _)| request)).then_some(ROWS)
+    },
+    queries: |model| {
+        Ok(vec![Query::read(ROWS, Read::Denies(request(model)?), Fresh::Every(EVERY_MS))])
+    },
     respond: |model, query, read, result| {
         // The cursor stays on its call, wherever the row has moved.
         let here = current(model).map(key).filter(|_| model.cursor(View::Denies).at > 0);
         (BLANK.respond)(model, query, read, result);
-        if let Some(at) = here.and_then(|here| rows(model).iter().position(|row| key(row) == here)) {
+        if let Some(at) = here.and_then(|here| rows(model).iter().position(|row| key(row) == here))
+        {
             model.cursors.entry(View::Denies).or_default().at = at;
         }
     },
     focus: |model| Focus::Rows(rows(model).len()),
-    copied: |model| current(model).map(|row| format!("{} {} {}", row.subject, row.method, row.path)),
+    copied: |model| {
+        current(model).map(|row| format!("{} {} {}", row.subject, row.method, row.path))
+    },
     draw,
     command_line: |model| {
         let (text, observed) = filter(model).ok()?;
         let mut words = of_org(model.org.as_ref(), &["denies"]);
-        words.extend(observed.map(|observed| if observed { "--observed" } else { "--denied" }.to_owned()));
+        words.extend(
+            observed.map(|observed| if observed { "--observed" } else { "--denied" }.to_owned()),
+        );
         words.extend((!text.is_empty()).then(|| format!("--text={text}")));
         Some(words)
     },
     ..BLANK
 };
 
-const KEYS: &[Binding] = &[
-    Binding::new("open", "enter x", "explain", "explain the row", |model, _| explain::open(model, View::Explain))
-        .when(|model| current(model).map(|_| ()).ok_or("no row here")),
-];
+const KEYS: &[Binding] =
+    &[Binding::new("open", "enter x", "explain", "explain the row", |model, _| {
+        explain::open(model, View::Explain)
+    })
+    .when(|model| current(model).map(|_| ()).ok_or("no row here"))];
 
 fn request(model: &Model) -> Result<DeniesRequest, String> {
     let (text, observed) = filter(model)?;
@@ -56,10 +66,15 @@ fn filter(model: &Model) -> Result<(String, Option<bool>), String> {
     for word in model.filter_text(View::Denies).split_whitespace() {
         match word.strip_prefix("status:") {
             None => words.push(word),
-            Some("") => return Err("`status:` has no value right behind it: it is `denied` or `observed`".to_owned()),
+            Some("") => {
+                return Err("`status:` has no value right behind it: it is `denied` or `observed`"
+                    .to_owned());
+            }
             Some(status) if "observed".starts_with(status) => observed = Some(true),
             Some(status) if "denied".starts_with(status) => observed = Some(false),
-            Some(status) => return Err(format!("`{status}` is no status: it is `denied` or `observed`")),
+            Some(status) => {
+                return Err(format!("`{status}` is no status: it is `denied` or `observed`"));
+            }
         }
     }
     Ok((words.join(" "), observed))
@@ -67,7 +82,11 @@ fn filter(model: &Model) -> Result<(String, Option<bool>), String> {
 
 /// The last answer, with its question.
 fn answer(model: &Model) -> Option<(&DeniesRequest, &DeniesReply)> {
-    if let (Read::Denies(request), Response::Denies(reply)) = model.requests.reply(ROWS)? { Some((request, reply)) } else { None }
+    if let (Read::Denies(request), Response::Denies(reply)) = model.requests.reply(ROWS)? {
+        Some((request, reply))
+    } else {
+        None
+    }
 }
 
 /// The rows that the cluster has found; none while the filter is faulty.
@@ -84,7 +103,13 @@ const FIELDS: &[FieldOf<DenyRow>] = &[
     (text("method", 6, 8, 2), |_, row| row.method.as_str().into()),
     (text("path", 16, 70, 0), |_, row| row.path.as_str().into()),
     (text("reason", 14, 20, 1), |model, row| Cell::new(row.reason.as_str(), model.theme.warn)),
-    (text("", 8, 8, 4), |model, row| if row.observed { Cell::new("observed", model.theme.accent) } else { Cell::new("denied", model.theme.dim) }),
+    (text("", 8, 8, 4), |model, row| {
+        if row.observed {
+            Cell::new("observed", model.theme.accent)
+        } else {
+            Cell::new("denied", model.theme.dim)
+        }
+    }),
     (figure("count", 7, 3), |_, row| count(row.count).into()),
     (figure("last", 10, 5), |model, row| Cell::age(model, row.last.0)),
 ];
@@ -94,19 +119,38 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let columns: Vec<Column> = FIELDS.iter().map(|(column, _)| *column).collect();
     // Since when calls are counted, and whether the list is updated.
     let since = answer(model).map(|(_, reply)| reply.since.0).filter(|since| *since > 0);
-    let since = since.map(|since| format!("since {}, ", ago(model.wall_ms, since))).unwrap_or_default();
+    let since =
+        since.map(|since| format!("since {}, ", ago(model.wall_ms, since))).unwrap_or_default();
     let note = format!("{since}{}", if model.frozen { "frozen" } else { "as they come" });
     let table = Table { note, ..Table::new("Denies", &columns, true) };
     if rows.is_empty() {
         let inner = canvas.titled(area, table.title, &table.note, true);
-        let empty = ("nothing was denied lately", "nodes forget their counts when they are started again");
-        return absent(canvas, inner, &model.load(ROWS), !model.filter_text(View::Denies).is_empty(), empty);
+        let empty =
+            ("nothing was denied lately", "nodes forget their counts when they are started again");
+        return absent(
+            canvas,
+            inner,
+            &model.load(ROWS),
+            !model.filter_text(View::Denies).is_empty(),
+            empty,
+        );
     }
     let outdated = model.requests.error(ROWS).map(|error| format!("out of date: {error}"));
-    let missing = outdated.into_iter().chain(answer(model).map(|(_, reply)| missing(reply)).unwrap_or_default()).collect::<Vec<_>>().join("; ");
+    let missing = outdated
+        .into_iter()
+        .chain(answer(model).map(|(_, reply)| missing(reply)).unwrap_or_default())
+        .collect::<Vec<_>>()
+        .join("; ");
     let above = Rect { height: area.height.saturating_sub(u16::from(!missing.is_empty())), ..area };
-    table.rows(canvas, above, rows, Some(model.cursor(View::Denies)), |_, row| FIELDS.iter().map(|(_, cell)| cell(model, row)).collect::<Vec<_>>().into());
+    table.rows(canvas, above, rows, Some(model.cursor(View::Denies)), |_, row| {
+        FIELDS.iter().map(|(_, cell)| cell(model, row)).collect::<Vec<_>>().into()
+    });
     if !missing.is_empty() {
-        canvas.text((area.x + 2, area.bottom().saturating_sub(1)), area.width.saturating_sub(2), &format!("▲ {missing}"), model.theme.warn);
+        canvas.text(
+            (area.x + 2, area.bottom().saturating_sub(1)),
+            area.width.saturating_sub(2),
+            &format!("▲ {missing}"),
+            model.theme.warn,
+        );
     }
 }

@@ -27,13 +27,20 @@ pub static SCREEN: Screen = Screen {
             Some(needed) if needed != Levels::all() => needed.to_string().into(),
             _ => "any".into(),
         }),
-        own(text("this group", 10, 12, 1), |model, item| of(item).map(|endpoint| verdict(model, endpoint)).unwrap_or_default()),
+        own(text("this group", 10, 12, 1), |model, item| {
+            of(item).map(|endpoint| verdict(model, endpoint)).unwrap_or_default()
+        }),
         field("name", 10, 40, 4),
     ],
     tabs: &[],
     queries: |model| {
         let list = List::Endpoints { resource: model.resource.clone(), class: None };
-        Ok(vec![Query::rows(model, QueryKey::Rows(View::Endpoints, 0), list, model.filter_text(View::Endpoints))])
+        Ok(vec![Query::rows(
+            model,
+            QueryKey::Rows(View::Endpoints, 0),
+            list,
+            model.filter_text(View::Endpoints),
+        )])
     },
     close: |model| model.marks.remove(&View::Endpoints).is_some_and(|marks| !marks.rows.is_empty()),
     trail: |model| {
@@ -42,36 +49,89 @@ pub static SCREEN: Screen = Screen {
     },
     draw: |model, canvas, area| {
         let notes = notes(model);
-        let [above, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(u16::try_from(notes.len()).unwrap_or(0).min(3))]).areas(area);
-        let title = model.resource.as_ref().map_or_else(|| "Endpoints".to_owned(), |resource| format!("Endpoints of {resource}"));
+        let [above, below] = Layout::vertical([
+            Constraint::Min(0),
+            Constraint::Length(u16::try_from(notes.len()).unwrap_or(0).min(3)),
+        ])
+        .areas(area);
+        let title = model
+            .resource
+            .as_ref()
+            .map_or_else(|| "Endpoints".to_owned(), |resource| format!("Endpoints of {resource}"));
         draw_rows(model, canvas, above, 0, &title);
-        canvas.lines(Rect { x: below.x + 1, width: below.width.saturating_sub(1), ..below }, &notes);
+        canvas
+            .lines(Rect { x: below.x + 1, width: below.width.saturating_sub(1), ..below }, &notes);
     },
     ..RECORDS
 };
 
 const KEYS: &[Binding] = &[
     MARK.when(has_item),
-    editing("narrow-only", "o", "only these", "narrow the cell to the marked endpoints: what is added later isn't among them", |model, _| {
-        narrow(model, |endpoints| Some(Narrow::Only(endpoints)));
+    editing(
+        "narrow-only",
+        "o",
+        "only these",
+        "narrow the cell to the marked endpoints: what is added later isn't among them",
+        |model, _| {
+            narrow(model, |endpoints| Some(Narrow::Only(endpoints)));
+        },
+    ),
+    editing(
+        "narrow-except",
+        "b",
+        "all but these",
+        "leave the marked endpoints out of what the cell reaches",
+        |model, _| {
+            narrow(model, |endpoints| Some(Narrow::Except(endpoints)));
+        },
+    ),
+    editing("widen", "w", "widen", "let the cell reach all its endpoints again", |model, _| {
+        narrow(model, |_| None)
     }),
-    editing("narrow-except", "b", "all but these", "leave the marked endpoints out of what the cell reaches", |model, _| {
-        narrow(model, |endpoints| Some(Narrow::Except(endpoints)));
-    }),
-    editing("widen", "w", "widen", "let the cell reach all its endpoints again", |model, _| narrow(model, |_| None)),
     UNMARK,
-    Binding::new("open", "enter", "explain", "ask why a store may or may not call this endpoint", |model, _| super::explain::open(model, View::Explain)).when(has_item),
+    Binding::new(
+        "open",
+        "enter",
+        "explain",
+        "ask why a store may or may not call this endpoint",
+        |model, _| super::explain::open(model, View::Explain),
+    )
+    .when(has_item),
     Binding::create("new", "n", "new", "a new endpoint of this resource", |model, _| {
         let resource = model.resource.as_ref().map(ToString::to_string).unwrap_or_default();
-        let fields = [("method", "GET"), ("path", ""), ("--resource", &*resource), ("--class", "data"), ("--name", ""), ("--scopes", "")];
-        Form::words("New endpoint", "path: /v2/customers/{id}; class: data or config; scopes open it too", &["endpoint", "create"], &fields).open(model);
+        let fields = [
+            ("method", "GET"),
+            ("path", ""),
+            ("--resource", &*resource),
+            ("--class", "data"),
+            ("--name", ""),
+            ("--scopes", ""),
+        ];
+        Form::words(
+            "New endpoint",
+            "path: /v2/customers/{id}; class: data or config; scopes open it too",
+            &["endpoint", "create"],
+            &fields,
+        )
+        .open(model);
     }),
-    Binding::change("edit", "e", "edit", "edit its resource, class, name and scopes", |model, _| {
-        let Some(endpoint) = record(model).and_then(of).cloned() else { return };
-        let words = ["endpoint", "edit", &*endpoint.method, &*endpoint.template];
-        let fields = [("--resource", "resource"), ("--class", "class"), ("--name", "name"), ("--scopes", "scopes")];
-        edit(model, "class: data or config; scopes by commas open it too", &words, &fields);
-    })
+    Binding::change(
+        "edit",
+        "e",
+        "edit",
+        "edit its resource, class, name and scopes",
+        |model, _| {
+            let Some(endpoint) = record(model).and_then(of).cloned() else { return };
+            let words = ["endpoint", "edit", &*endpoint.method, &*endpoint.template];
+            let fields = [
+                ("--resource", "resource"),
+                ("--class", "class"),
+                ("--name", "name"),
+                ("--scopes", "scopes"),
+            ];
+            edit(model, "class: data or config; scopes by commas open it too", &words, &fields);
+        },
+    )
     .when(has_item),
     REMOVE,
 ];
@@ -99,20 +159,32 @@ pub fn open(model: &mut Model) {
 
 /// Narrows the cells by the marked endpoints, or by the one under the cursor if none is marked.
 fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
-    let (Some(bundle), Some(resource)) = (model.matrix.bundle.clone(), model.resource.clone()) else { return };
+    let (Some(bundle), Some(resource)) = (model.matrix.bundle.clone(), model.resource.clone())
+    else {
+        return;
+    };
     let mut wanted = Vec::new();
     for class in Class::ALL {
-        let endpoints: Vec<EndpointId> = chosen(model).filter_map(of).filter(|endpoint| endpoint.class == class).map(|endpoint| endpoint.id.clone()).collect();
+        let endpoints: Vec<EndpointId> = chosen(model)
+            .filter_map(of)
+            .filter(|endpoint| endpoint.class == class)
+            .map(|endpoint| endpoint.id.clone())
+            .collect();
         if endpoints.is_empty() {
             continue;
         }
         let (to, before, _) = shown(model, &bundle, resource.as_str(), class as u8);
         if to == 0 {
-            return model.notify(Tone::Warn, format!("{resource} ({class}) grants nothing: set a level in the matrix first"));
+            return model.notify(
+                Tone::Warn,
+                format!("{resource} ({class}) grants nothing: set a level in the matrix first"),
+            );
         }
         let narrow = match (how(endpoints), before) {
             // What was left out before stays out.
-            (Some(Narrow::Except(more)), Some(Narrow::Except(out))) => Some(Narrow::Except([out, more].concat())),
+            (Some(Narrow::Except(more)), Some(Narrow::Except(out))) => {
+                Some(Narrow::Except([out, more].concat()))
+            }
             (Some(Narrow::Except(more)), Some(Narrow::Only(mut left))) => {
                 left.retain(|endpoint| !more.contains(endpoint));
                 Some(Narrow::Only(left))
@@ -120,7 +192,11 @@ fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
             (how, _) => how,
         };
         let is_empty = matches!(&narrow, Some(Narrow::Only(left)) if left.is_empty());
-        let edit = if is_empty { CellEdit { to: 0, narrow: None } } else { CellEdit { to, narrow: Some(narrow.map(Narrow::in_order)) } };
+        let edit = if is_empty {
+            CellEdit { to: 0, narrow: None }
+        } else {
+            CellEdit { to, narrow: Some(narrow.map(Narrow::in_order)) }
+        };
         wanted.push(((resource.to_string(), class as u8), edit));
     }
     let text = format!("{} staged; p previews", counted(wanted.len() as u64, "cell"));
@@ -131,18 +207,30 @@ fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
 /// Whether the group permits an endpoint, or will after the staged edits.
 fn verdict(model: &Model, endpoint: &Endpoint) -> Cell {
     let (theme, needed) = (&model.theme, endpoint.needed());
-    let (Some(bundle), Some(resource)) = (&model.matrix.bundle, &endpoint.resource) else { return Cell::default() };
+    let (Some(bundle), Some(resource)) = (&model.matrix.bundle, &endpoint.resource) else {
+        return Cell::default();
+    };
     let Some(group) = access_groups::of(&bundle.item) else { return Cell::default() };
     let (value, narrow, staged) = shown(model, bundle, resource.as_str(), endpoint.class as u8);
-    let cell = Grant { resource: resource.clone(), class: endpoint.class, levels: Levels::from_bits_truncate(value), narrow };
+    let cell = Grant {
+        resource: resource.clone(),
+        class: endpoint.class,
+        levels: Levels::from_bits_truncate(value),
+        narrow,
+    };
     let (word, style) = match (cell.levels.intersects(needed), cell.admits(&endpoint.id)) {
         _ if !endpoint.matchable => return Cell::new("never", theme.warn),
         (true, true) => ("permit", theme.good),
         (true, false) => ("left out", theme.warn),
         (false, _) => ("deny", theme.warn),
     };
-    let did = group.levels(resource, endpoint.class).intersects(needed) && group.admits(resource, endpoint.class, &endpoint.id);
-    if staged && did != (word == "permit") { Cell::new(format!("±{word}"), theme.changed) } else { Cell::new(word, style) }
+    let did = group.levels(resource, endpoint.class).intersects(needed)
+        && group.admits(resource, endpoint.class, &endpoint.id);
+    if staged && did != (word == "permit") {
+        Cell::new(format!("±{word}"), theme.changed)
+    } else {
+        Cell::new(word, style)
+    }
 }
 
 /// The notes below the list: how the resource's cells are narrowed, and how many endpoints are marked.
@@ -155,9 +243,15 @@ fn notes(model: &Model) -> Vec<TextLine> {
     }
     if let (Some(bundle), Some(resource)) = (&model.matrix.bundle, &model.resource) {
         for class in Class::ALL {
-            if let (value, Some(narrow), staged) = shown(model, bundle, resource.as_str(), class as u8) {
-                let (mark, style) = if staged { ("±", theme.changed) } else { ("◑", theme.accent) };
-                notes.push((format!("{mark} {class}: {}, {narrow}", bundle.sheet().word(value)), style));
+            if let (value, Some(narrow), staged) =
+                shown(model, bundle, resource.as_str(), class as u8)
+            {
+                let (mark, style) =
+                    if staged { ("±", theme.changed) } else { ("◑", theme.accent) };
+                notes.push((
+                    format!("{mark} {class}: {}, {narrow}", bundle.sheet().word(value)),
+                    style,
+                ));
             }
         }
     }

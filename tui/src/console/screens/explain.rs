@@ -25,7 +25,9 @@ pub struct Explain {
 impl Explain {
     /// Whether the question is complete, so that it is asked.
     fn is_asked(&self) -> bool {
-        [&self.question.subject, &self.question.action, &self.question.resource].iter().all(|text| !text.is_empty())
+        [&self.question.subject, &self.question.action, &self.question.resource]
+            .iter()
+            .all(|text| !text.is_empty())
     }
 }
 
@@ -35,17 +37,34 @@ pub static SCREEN: Screen = Screen {
     queries: |model| {
         let request = request(model);
         let (action, resource) = (request.action.clone(), request.resource.clone());
-        let others = WhoCanRequest { org: model.org.clone(), action, resource, max: 1, at: model.at(), ..WhoCanRequest::default() };
+        let others = WhoCanRequest {
+            org: model.org.clone(),
+            action,
+            resource,
+            max: 1,
+            at: model.at(),
+            ..WhoCanRequest::default()
+        };
         let queries = [(ANSWER, Read::Explain(request)), (OTHERS, Read::WhoCan(others))];
-        Ok(queries.into_iter().filter(|_| model.explain.is_asked()).map(|(key, read)| Query::read(key, read, Fresh::Once)).collect())
+        Ok(queries
+            .into_iter()
+            .filter(|_| model.explain.is_asked())
+            .map(|(key, read)| Query::read(key, read, Fresh::Once))
+            .collect())
     },
     awaits: |model| (model.explain.is_asked() && reply(model).is_none()).then_some(ANSWER),
     focus: |model| Focus::RowsOverText(remedies(model).len()),
     open,
     draw,
     command_line: |model| {
-        let Explain { question: CheckRequest { subject, action, resource, .. }, as_if } = &model.explain;
-        let mut words = model.explain.is_asked().then(|| of_org(model.org.as_ref(), &["explain", "--subject", subject, "--action", action, "--resource", resource]))?;
+        let Explain { question: CheckRequest { subject, action, resource, .. }, as_if } =
+            &model.explain;
+        let mut words = model.explain.is_asked().then(|| {
+            of_org(
+                model.org.as_ref(),
+                &["explain", "--subject", subject, "--action", action, "--resource", resource],
+            )
+        })?;
         for staged in model.stage.edits.iter().filter(|_| *as_if) {
             words.extend(["--if".to_owned(), quoted(staged.words()?)]);
         }
@@ -55,31 +74,80 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new("open", "enter", "", "stage the remedy under the cursor and preview it; without one, ask", |model, _| {
-        if can_remedy(model).is_ok() && !model.read_only { stage_remedy(model) } else { question(model) }
+    Binding::new(
+        "open",
+        "enter",
+        "",
+        "stage the remedy under the cursor and preview it; without one, ask",
+        |model, _| {
+            if can_remedy(model).is_ok() && !model.read_only {
+                stage_remedy(model)
+            } else {
+                question(model)
+            }
+        },
+    ),
+    Binding::change(
+        "stage-remedy",
+        "a",
+        "remedy",
+        "stage the remedy under the cursor and preview it",
+        |model, _| stage_remedy(model),
+    )
+    .when(can_remedy),
+    Binding::new(
+        "as-if",
+        "i",
+        "what if",
+        "the answer as if all that is staged were done; again: as it is",
+        |model, _| model.explain.as_if = !model.explain.as_if,
+    )
+    .when(|model| {
+        if model.explain.as_if || !model.stage.edits.is_empty() {
+            Ok(())
+        } else {
+            Err("nothing is staged")
+        }
     }),
-    Binding::change("stage-remedy", "a", "remedy", "stage the remedy under the cursor and preview it", |model, _| stage_remedy(model)).when(can_remedy),
-    Binding::new("as-if", "i", "what if", "the answer as if all that is staged were done; again: as it is", |model, _| model.explain.as_if = !model.explain.as_if)
-        .when(|model| if model.explain.as_if || !model.stage.edits.is_empty() { Ok(()) } else { Err("nothing is staged") }),
-    Binding::new("edit-question", "e", "ask", "ask about a subject, method and path", |model, _| question(model)).rowless(),
+    Binding::new(
+        "edit-question",
+        "e",
+        "ask",
+        "ask about a subject, method and path",
+        |model, _| question(model),
+    )
+    .rowless(),
 ];
 
 /// The question that is open, with the edits that it assumes to be made.
 fn request(model: &Model) -> CheckRequest {
-    let staged = model.stage.edits.iter().filter(|staged| model.explain.as_if && !staged.phase.is_under_way());
+    let staged = model
+        .stage
+        .edits
+        .iter()
+        .filter(|staged| model.explain.as_if && !staged.phase.is_under_way());
     let given = staged.filter_map(|staged| encode_command(&staged.command).ok()).collect();
-    CheckRequest { org: model.org.as_ref().map(ToString::to_string), at: model.at(), given, ..model.explain.question.clone() }
+    CheckRequest {
+        org: model.org.as_ref().map(ToString::to_string),
+        at: model.at(),
+        given,
+        ..model.explain.question.clone()
+    }
 }
 
 /// The answer to the question that is open; none until it has come.
 pub fn reply(model: &Model) -> Option<&ExplainReply> {
-    let (Read::Explain(asked), Response::Explain(reply)) = model.requests.reply(ANSWER)? else { return None };
+    let (Read::Explain(asked), Response::Explain(reply)) = model.requests.reply(ANSWER)? else {
+        return None;
+    };
     // After a change the question is sent again, with a later state to read from. Its old answer stays until then.
     (CheckRequest { at: asked.at.clone(), ..request(model) } == *asked).then_some(reply)
 }
 
 fn remedies(model: &Model) -> &[Remedy] {
-    reply(model).and_then(|reply| reply.explanation.as_ref()).map_or(&[][..], |explanation| &explanation.remedies)
+    reply(model)
+        .and_then(|reply| reply.explanation.as_ref())
+        .map_or(&[][..], |explanation| &explanation.remedies)
 }
 
 fn can_remedy(model: &Model) -> Result<(), &'static str> {
@@ -89,7 +157,12 @@ fn can_remedy(model: &Model) -> Result<(), &'static str> {
 /// The call under the cursor of Denies, or the question of Explain; none on other screens.
 pub fn question_here(model: &Model) -> Option<CheckRequest> {
     match model.view {
-        View::Denies => denies::current(model).cloned().map(|row| CheckRequest { subject: row.subject, action: row.method, resource: row.path, ..Default::default() }),
+        View::Denies => denies::current(model).cloned().map(|row| CheckRequest {
+            subject: row.subject,
+            action: row.method,
+            resource: row.path,
+            ..Default::default()
+        }),
         View::Explain if model.explain.is_asked() => Some(model.explain.question.clone()),
         _ => None,
     }
@@ -98,10 +171,13 @@ pub fn question_here(model: &Model) -> Option<CheckRequest> {
 /// Opens Explain for the object or the call under the cursor.
 pub fn open(model: &mut Model, _: View) {
     let came_from = model.view;
-    let CheckRequest { subject, action, resource, .. } = question_here(model).unwrap_or_else(|| model.explain.question.clone());
+    let CheckRequest { subject, action, resource, .. } =
+        question_here(model).unwrap_or_else(|| model.explain.question.clone());
     let subject = model.item().and_then(super::records::subject).unwrap_or(subject);
     let (action, resource) = match model.item() {
-        Some(Item::Endpoint { endpoint }) => (endpoint.method.to_string(), endpoint.template.to_string()),
+        Some(Item::Endpoint { endpoint }) => {
+            (endpoint.method.to_string(), endpoint.template.to_string())
+        }
         Some(Item::Scope { scope, .. }) => ("use".to_owned(), format!("scope:{scope}")),
         _ => (action, resource),
     };
@@ -144,28 +220,50 @@ fn stage_remedy(model: &mut Model) {
         return model.notify(Tone::Plain, "this would allow it: the same key stages it");
     }
     let Some(remedy) = remedies(model).get(model.cursor(View::Explain).at).cloned() else { return };
-    pipeline::stage(model, remedy.commands.into_iter().map(|command| Staged::new(remedy.text.clone(), command)));
+    pipeline::stage(
+        model,
+        remedy.commands.into_iter().map(|command| Staged::new(remedy.text.clone(), command)),
+    );
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
-    let Explain { question: CheckRequest { subject, action, resource, .. }, as_if } = &model.explain;
-    let title = if resource.is_empty() { "no question yet".to_owned() } else { format!("{}may {subject} {action} {resource}?", if *as_if { "with all that is staged: " } else { "" }) };
+    let Explain { question: CheckRequest { subject, action, resource, .. }, as_if } =
+        &model.explain;
+    let title = if resource.is_empty() {
+        "no question yet".to_owned()
+    } else {
+        format!(
+            "{}may {subject} {action} {resource}?",
+            if *as_if { "with all that is staged: " } else { "" }
+        )
+    };
     let inner = canvas.titled(area, &title, "", true);
     match (model.requests.error(ANSWER), reply(model)) {
-        (Some(error), _) => canvas.centered(inner, &format!("✗ {error}"), theme.bad, "e asks again"),
+        (Some(error), _) => {
+            canvas.centered(inner, &format!("✗ {error}"), theme.bad, "e asks again")
+        }
         (None, None) if model.explain.is_asked() => canvas.centered(inner, "asking", theme.dim, ""),
-        (None, None) => canvas.centered(inner, "ask about a till or a store, a method and a path", theme.dim, "e or enter asks"),
+        (None, None) => canvas.centered(
+            inner,
+            "ask about a till or a store, a method and a path",
+            theme.dim,
+            "e or enter asks",
+        ),
         (None, Some(reply)) => {
             let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
             let (cursor, columns) = (model.cursor(View::Explain), usize::from(inner.width));
             // The remedies are the last lines. So many of them are behind the chosen one:
-            let (text, left) = (text(model, reply), remedies(model).len().saturating_sub(cursor.at + 1));
-            let [behind, from] = [left, left + 1].map(|last| folded(text.iter().rev().take(last).cloned(), columns).len());
+            let (text, left) =
+                (text(model, reply), remedies(model).len().saturating_sub(cursor.at + 1));
+            let [behind, from] = [left, left + 1]
+                .map(|last| folded(text.iter().rev().take(last).cloned(), columns).len());
             let lines = folded(text, columns);
             canvas.paged(inner, &lines, cursor.scroll);
             // The last row may say that there is more.
-            let first = (lines.len() + 1).saturating_sub(behind + usize::from(inner.height)).min(canvas.scroll_end);
+            let first = (lines.len() + 1)
+                .saturating_sub(behind + usize::from(inner.height))
+                .min(canvas.scroll_end);
             canvas.scroll_chosen = (first, lines.len().saturating_sub(from));
         }
     }
@@ -179,17 +277,33 @@ fn text(model: &Model, reply: &ExplainReply) -> Vec<TextLine> {
         _ => ("◌", theme.warn),
     };
     let mut out = vec![
-        (format!("{glyph} {} · {} (code {})", answer.decision.to_uppercase(), answer.reason, answer.code), style),
+        (
+            format!(
+                "{glyph} {} · {} (code {})",
+                answer.decision.to_uppercase(),
+                answer.reason,
+                answer.code
+            ),
+            style,
+        ),
         (format!("at {}", at_line(answer)), theme.dim),
     ];
     // A caller without the right to this question still sees the decision.
     if let Some((Read::WhoCan(asked), Response::WhoCan(others))) = model.requests.reply(OTHERS)
-        && (&asked.action, &asked.resource) == (&model.explain.question.action, &model.explain.question.resource)
+        && (&asked.action, &asked.resource)
+            == (&model.explain.question.action, &model.explain.question.resource)
     {
-        let totals: Vec<String> = others.totals.iter().map(|(kind, total)| counted(*total, kind)).collect();
+        let totals: Vec<String> =
+            others.totals.iter().map(|(kind, total)| counted(*total, kind)).collect();
         // Only who sees the whole org is told how many there are.
         if !totals.is_empty() || model.sees_all() {
-            out.push((format!("in all, permitted to {}", if totals.is_empty() { "nobody".to_owned() } else { totals.join(", ") }), theme.dim));
+            out.push((
+                format!(
+                    "in all, permitted to {}",
+                    if totals.is_empty() { "nobody".to_owned() } else { totals.join(", ") }
+                ),
+                theme.dim,
+            ));
         }
     }
     out.push((String::new(), theme.text));
@@ -198,7 +312,13 @@ fn text(model: &Model, reply: &ExplainReply) -> Vec<TextLine> {
     // The remedies are the last lines: one can be chosen.
     let lines = explanation.lines();
     let chosen = lines.len() - explanation.remedies.len() + model.cursor(View::Explain).at;
-    let marked = |(at, line): (usize, String)| if at == chosen { (line.replacen("    ", "  ▸ ", 1), theme.accent) } else { (line, theme.text) };
+    let marked = |(at, line): (usize, String)| {
+        if at == chosen {
+            (line.replacen("    ", "  ▸ ", 1), theme.accent)
+        } else {
+            (line, theme.text)
+        }
+    };
     out.extend(lines.into_iter().enumerate().map(marked));
     out
 }

@@ -22,22 +22,30 @@ pub const MARK: Binding = Binding::new("mark", "space", "mark", "mark or unmark 
 })
 .when(|model| is_in_list(model).and_then(|()| in_reach(model)));
 
-pub const RANGE: Binding = Binding::new("range", "v", "range", "start a range of marks, or end it", |model, _| {
-    let (here, reaches) = (record(model).map(Item::key), in_reach(model));
-    let marks = model.marks.entry(model.view).or_default();
-    marks.range = if marks.range.is_some() { None } else { here.map(|from| (from, BTreeSet::new())) };
-    if let Err(why) = reaches {
-        model.notify(Tone::Warn, format!("the range has ended and marks nothing: {why}"));
-    }
-})
-.when(is_in_list);
+pub const RANGE: Binding =
+    Binding::new("range", "v", "range", "start a range of marks, or end it", |model, _| {
+        let (here, reaches) = (record(model).map(Item::key), in_reach(model));
+        let marks = model.marks.entry(model.view).or_default();
+        marks.range =
+            if marks.range.is_some() { None } else { here.map(|from| (from, BTreeSet::new())) };
+        if let Err(why) = reaches {
+            model.notify(Tone::Warn, format!("the range has ended and marks nothing: {why}"));
+        }
+    })
+    .when(is_in_list);
 
-pub const UNMARK: Binding = Binding::new("unmark", "u", "unmark", "take all marks away, hidden ones too", |model, _| {
-    let marks = model.marks.remove(&model.view).unwrap_or_default();
-    model.notify(Tone::Plain, format!("{} taken away", counted(marks.rows.len() as u64, "mark")));
-})
-.when(|model| if model.marks(model.view).is_empty() { Err("nothing is marked") } else { Ok(()) })
-.rowless();
+pub const UNMARK: Binding =
+    Binding::new("unmark", "u", "unmark", "take all marks away, hidden ones too", |model, _| {
+        let marks = model.marks.remove(&model.view).unwrap_or_default();
+        model.notify(
+            Tone::Plain,
+            format!("{} taken away", counted(marks.rows.len() as u64, "mark")),
+        );
+    })
+    .when(
+        |model| if model.marks(model.view).is_empty() { Err("nothing is marked") } else { Ok(()) },
+    )
+    .rowless();
 
 fn is_in_list(model: &Model) -> Result<(), &'static str> {
     if pane(model) > 0 { Err("marks are in the list: tab") } else { Ok(()) }
@@ -46,8 +54,17 @@ fn is_in_list(model: &Model) -> Result<(), &'static str> {
 /// Fails if the start of a range isn't loaded: the marks then aren't what the operator means.
 pub fn in_reach(model: &Model) -> Result<(), &'static str> {
     let range = model.marks.get(&model.view).and_then(|marks| marks.range.as_ref());
-    let reaches = |from: &str| model.lists.get(&QueryKey::Rows(model.view, 0)).is_some_and(|list| list.range_from(from).is_some());
-    if range.is_none_or(|(from, _)| reaches(from)) { Ok(()) } else { Err("the start of the range is too far away: filter, and mark all with *") }
+    let reaches = |from: &str| {
+        model
+            .lists
+            .get(&QueryKey::Rows(model.view, 0))
+            .is_some_and(|list| list.range_from(from).is_some())
+    };
+    if range.is_none_or(|(from, _)| reaches(from)) {
+        Ok(())
+    } else {
+        Err("the start of the range is too far away: filter, and mark all with *")
+    }
 }
 
 /// Marks what lies in the range now, and updates what is known of the marked records. While a dialog asks what to do with them,
@@ -57,7 +74,8 @@ pub fn refresh(model: &mut Model) {
     let (Some(list), Some(marks)) = (list, model.marks.get_mut(&model.view)) else { return };
     if let Some((from, added)) = &mut marks.range {
         std::mem::take(added).iter().for_each(|key| drop(marks.rows.remove(key)));
-        for row in list.range_from(from).and_then(|range| list.rows.get(range)).unwrap_or_default() {
+        for row in list.range_from(from).and_then(|range| list.rows.get(range)).unwrap_or_default()
+        {
             if marks.rows.insert(row.key(), row.clone()).is_none() {
                 added.insert(row.key());
             }

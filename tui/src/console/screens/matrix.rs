@@ -88,7 +88,9 @@ pub static SCREEN: Screen = Screen {
     keys: KEYS,
     filter: Some("part of the name or path of its endpoints"),
     age_query: Some(ROWS),
-    awaits: |model| (model.matrix.open.is_some() && model.matrix.bundle.is_none()).then_some(BUNDLE),
+    awaits: |model| {
+        (model.matrix.open.is_some() && model.matrix.bundle.is_none()).then_some(BUNDLE)
+    },
     queries: |model| {
         let Some(id) = &model.matrix.open else { return Ok(Vec::new()) };
         let get = Query::read(BUNDLE, Read::Get(id.clone(), model.at()), Fresh::OnChange);
@@ -96,10 +98,18 @@ pub static SCREEN: Screen = Screen {
             return Ok(vec![get]);
         }
         let is_new = model.matrix.bundle.as_ref().is_some_and(|bundle| bundle.is_new);
-        let rows = Query::rows(model, ROWS, sheet(model).rows.clone(), model.filter_text(View::Matrix));
+        let rows =
+            Query::rows(model, ROWS, sheet(model).rows.clone(), model.filter_text(View::Matrix));
         let before = model.matrix.is_going_back.then(|| {
             let cursor = model.matrix.beside.as_ref().and_then(|(_, before)| *before);
-            let query = AuditQuery { org: model.org.clone(), object: Some(id.clone()), max: 1, cursor, at: model.at(), ..AuditQuery::default() };
+            let query = AuditQuery {
+                org: model.org.clone(),
+                object: Some(id.clone()),
+                max: 1,
+                cursor,
+                at: model.at(),
+                ..AuditQuery::default()
+            };
             Query::read(BEFORE, Read::Audit(query), Fresh::Once)
         });
         Ok(Some(get).filter(|_| !is_new).into_iter().chain([rows]).chain(before).collect())
@@ -108,11 +118,14 @@ pub static SCREEN: Screen = Screen {
         Ok(Response::Audit(reply)) => {
             model.matrix.is_going_back = false;
             let before = reply.entries.first().and_then(|entry| {
-                let change = entry.changes.iter().find(|change| change.id() == model.matrix.open)?;
+                let change =
+                    entry.changes.iter().find(|change| change.id() == model.matrix.open)?;
                 Some((bundle_of(&item_of(change.before.clone()?)?)?, Some(entry.revision)))
             });
             match before {
-                None => model.notify(Tone::Warn, "that is how it began: nothing is known of it before"),
+                None => {
+                    model.notify(Tone::Warn, "that is how it began: nothing is known of it before")
+                }
                 before => model.matrix.beside = before,
             }
         }
@@ -124,7 +137,9 @@ pub static SCREEN: Screen = Screen {
             }
         }
         Ok(Response::Get(reply)) => {
-            if let Some(bundle) = bundle_of(&reply.item).filter(|bundle| Some(&bundle.id) == model.matrix.open.as_ref()) {
+            if let Some(bundle) = bundle_of(&reply.item)
+                .filter(|bundle| Some(&bundle.id) == model.matrix.open.as_ref())
+            {
                 model.matrix.bundle = Some(bundle);
             }
         }
@@ -139,7 +154,10 @@ pub static SCREEN: Screen = Screen {
     close: |model| model.matrix.selection.take().is_some() || model.matrix.beside.take().is_some(),
     trail: |model| {
         let name = model.matrix.bundle.as_ref().map(|bundle| bundle.name.to_string());
-        std::iter::once(sheet(model).view.title().to_owned()).chain(name).chain([View::Matrix.title().to_owned()]).collect()
+        std::iter::once(sheet(model).view.title().to_owned())
+            .chain(name)
+            .chain([View::Matrix.title().to_owned()])
+            .collect()
     },
     draw,
     command_line: |model| {
@@ -152,62 +170,160 @@ pub static SCREEN: Screen = Screen {
 
 const KEYS: &[Binding] = &[
     EDIT,
-    editing("set-none", "n", "none", "set the selected cells to None", |model, _| set(model, Some(0))),
-    editing("set-read", "r", "read", "set the selected cells to Read", |model, _| set(model, Some(1))).when(has_levels),
-    editing("set-write", "w", "write", "set the selected cells to Write, which does not imply Read", |model, _| set(model, Some(2))).when(has_levels),
-    editing("set-all", "b", "all", "set the selected cells to all there is: Read+Write, or a tick", |model, _| set(model, Some(last(sheet(model).values)))),
-    editing("cycle", "space", "next", "the next value: None, Read, Write, Read+Write; or a tick and none", |model, _| {
-        if let (Some(bundle), Some(row)) = (&model.matrix.bundle, model.row(ROWS)) {
-            let (value, ..) = shown(model, bundle, &row.key(), model.matrix.column);
-            set(model, Some((value + 1) % (last(sheet(model).values) + 1)));
-        }
+    editing("set-none", "n", "none", "set the selected cells to None", |model, _| {
+        set(model, Some(0))
     }),
+    editing("set-read", "r", "read", "set the selected cells to Read", |model, _| {
+        set(model, Some(1))
+    })
+    .when(has_levels),
+    editing(
+        "set-write",
+        "w",
+        "write",
+        "set the selected cells to Write, which does not imply Read",
+        |model, _| set(model, Some(2)),
+    )
+    .when(has_levels),
+    editing(
+        "set-all",
+        "b",
+        "all",
+        "set the selected cells to all there is: Read+Write, or a tick",
+        |model, _| set(model, Some(last(sheet(model).values))),
+    ),
+    editing(
+        "cycle",
+        "space",
+        "next",
+        "the next value: None, Read, Write, Read+Write; or a tick and none",
+        |model, _| {
+            if let (Some(bundle), Some(row)) = (&model.matrix.bundle, model.row(ROWS)) {
+                let (value, ..) = shown(model, bundle, &row.key(), model.matrix.column);
+                set(model, Some((value + 1) % (last(sheet(model).values) + 1)));
+            }
+        },
+    ),
     Binding::new("range", "v", "range", "start a range of cells, or end it", |model, _| {
         if let Some(row) = model.row(ROWS).map(Item::key) {
             select(model, Selection::Range(row, model.matrix.column));
         }
     }),
-    Binding::new("select-row", "V", "row", "select the row", |model, _| select(model, Selection::Row)).when(can_edit),
-    Binding::new("select-column", "C", "column", "select the column, as far as the filter lets through", |model, _| select(model, Selection::Column)).when(can_edit),
-    Binding::new("unstage", "u backspace", "take back", "take back what is staged in the selected cells", |model, _| set(model, None)).when(has_item),
-    Binding::new("open", "enter", "endpoints", "list the endpoints of the resource", |model, _| endpoints::open(model)).when(|model| match has_item(model) {
+    Binding::new("select-row", "V", "row", "select the row", |model, _| {
+        select(model, Selection::Row)
+    })
+    .when(can_edit),
+    Binding::new(
+        "select-column",
+        "C",
+        "column",
+        "select the column, as far as the filter lets through",
+        |model, _| select(model, Selection::Column),
+    )
+    .when(can_edit),
+    Binding::new(
+        "unstage",
+        "u backspace",
+        "take back",
+        "take back what is staged in the selected cells",
+        |model, _| set(model, None),
+    )
+    .when(has_item),
+    Binding::new("open", "enter", "endpoints", "list the endpoints of the resource", |model, _| {
+        endpoints::open(model)
+    })
+    .when(|model| match has_item(model) {
         Ok(()) if sheet(model).rows != List::Resources => Err("only resources have endpoints"),
         found => found,
     }),
-    Binding::new("pick-group", "g", "another", "open the sheet of another one", |model, _| pick(model, "Whose sheet?", open_item)).rowless(),
-    Binding::new("beside", "c", "beside", "another one beside it: cells that differ show both", |model, _| {
-        pick(model, "Beside it?", |model, item| model.matrix.beside = bundle_of(item).map(|bundle| (bundle, None)));
+    Binding::new("pick-group", "g", "another", "open the sheet of another one", |model, _| {
+        pick(model, "Whose sheet?", open_item)
     })
     .rowless(),
-    Binding::new("before", "B", "before", "beside it the same, as it was before its last change; again: before the one before that", |model, _| {
-        model.requests.forget(BEFORE);
-        model.matrix.is_going_back = true;
+    Binding::new(
+        "beside",
+        "c",
+        "beside",
+        "another one beside it: cells that differ show both",
+        |model, _| {
+            pick(model, "Beside it?", |model, item| {
+                model.matrix.beside = bundle_of(item).map(|bundle| (bundle, None))
+            });
+        },
+    )
+    .rowless(),
+    Binding::new(
+        "before",
+        "B",
+        "before",
+        "beside it the same, as it was before its last change; again: before the one before that",
+        |model, _| {
+            model.requests.forget(BEFORE);
+            model.matrix.is_going_back = true;
+        },
+    )
+    .when(|model| {
+        if model.matrix.bundle.as_ref().is_some_and(|bundle| !bundle.is_new) {
+            Ok(())
+        } else {
+            Err("it is new")
+        }
     })
-    .when(|model| if model.matrix.bundle.as_ref().is_some_and(|bundle| !bundle.is_new) { Ok(()) } else { Err("it is new") })
     .rowless(),
 ];
 
 /// A key that changes cells.
-pub const fn editing(name: &'static str, keys: &'static str, label: &'static str, help: &'static str, run: Run) -> Binding {
-    Binding::change(name, keys, label, help, run).when(|model| can_edit(model).and_then(|()| has_item(model)))
+pub const fn editing(
+    name: &'static str,
+    keys: &'static str,
+    label: &'static str,
+    help: &'static str,
+    run: Run,
+) -> Binding {
+    Binding::change(name, keys, label, help, run)
+        .when(|model| can_edit(model).and_then(|()| has_item(model)))
 }
 
 fn has_levels(model: &Model) -> Result<(), &'static str> {
-    if sheet(model).values.len() > 2 { can_edit(model).and_then(|()| has_item(model)) } else { Err("ticks have no levels") }
+    if sheet(model).values.len() > 2 {
+        can_edit(model).and_then(|()| has_item(model))
+    } else {
+        Err("ticks have no levels")
+    }
 }
 
-pub const OPEN: Binding = Binding::new("open", "enter", "sheet", "what it grants, to be seen and edited", |model, _| open_in_force(model)).when(has_item);
+pub const OPEN: Binding =
+    Binding::new("open", "enter", "sheet", "what it grants, to be seen and edited", |model, _| {
+        open_in_force(model)
+    })
+    .when(has_item);
 
-pub const NEW: Binding = Binding::create("new", "n", "new", "a new one: its name, then what it grants; it is made as one change", |model, _| name_new(model, None))
-    .when(|model| model.org.as_ref().map(|_| ()).ok_or("there is no org yet: 1 says what to do"));
+pub const NEW: Binding = Binding::create(
+    "new",
+    "n",
+    "new",
+    "a new one: its name, then what it grants; it is made as one change",
+    |model, _| name_new(model, None),
+)
+.when(|model| model.org.as_ref().map(|_| ()).ok_or("there is no org yet: 1 says what to do"));
 
-pub const NEW_LIKE: Binding = Binding::change("new-like", "N", "like it", "a new one that grants at first what this one grants", |model, _| name_new(model, model.item().cloned()))
-    .when(|model| match bundle(model).ok_or("nothing here")?.item {
-        Item::Group { group, .. } if group.wildcard => Err("it grants everything, also what is to come: no other group can"),
-        _ => Ok(()),
-    });
+pub const NEW_LIKE: Binding = Binding::change(
+    "new-like",
+    "N",
+    "like it",
+    "a new one that grants at first what this one grants",
+    |model, _| name_new(model, model.item().cloned()),
+)
+.when(|model| match bundle(model).ok_or("nothing here")?.item {
+    Item::Group { group, .. } if group.wildcard => {
+        Err("it grants everything, also what is to come: no other group can")
+    }
+    _ => Ok(()),
+});
 
-pub const EDIT: Binding = Binding::change("edit", "e", "edit", "edit name and description", |model, _| rename(model)).when(can_edit);
+pub const EDIT: Binding =
+    Binding::change("edit", "e", "edit", "edit name and description", |model, _| rename(model))
+        .when(can_edit);
 
 /// The open bundle, or the one under the cursor.
 pub fn bundle(model: &Model) -> Option<Bundle> {
@@ -221,7 +337,9 @@ pub fn bundle(model: &Model) -> Option<Bundle> {
 pub fn can_edit(model: &Model) -> Result<(), &'static str> {
     match bundle(model).ok_or("nothing here")? {
         Bundle { is_new: true, .. } => Ok(()),
-        Bundle { item: Item::Group { group, .. }, .. } if group.kind == GroupKind::BuiltIn => Err("built-in: can't be edited"),
+        Bundle { item: Item::Group { group, .. }, .. } if group.kind == GroupKind::BuiltIn => {
+            Err("built-in: can't be edited")
+        }
         Bundle { item, .. } if is_predefined(&item) => Err("the platform's: can't be edited"),
         _ => Ok(()),
     }
@@ -229,25 +347,56 @@ pub fn can_edit(model: &Model) -> Result<(), &'static str> {
 
 /// Asks for the name of a new bundle and opens its sheet. The cluster isn't told yet.
 fn name_new(model: &mut Model, like: Option<Item>) {
-    let note = if like.is_some() { "what it grants at first is as in the one under the cursor" } else { "then its sheet says what it grants; nothing is made before you confirm" };
-    let mut form = Form::new(format!("New {}", model.view.screen().noun.replace('-', " ")), note, &[("name", ""), ("description", "")], |model, form, _| {
-        let name: Name = form.text(0).parse().map_err(|bad| format!("{bad}"))?;
-        let mut sheets = [&access_groups::SHEET, &bundles::SET_SHEET, &bundles::CONTROL_SHEET, &bundles::ROLE_SHEET].into_iter();
-        let (Some(sheet), Some(org)) = (sheets.find(|sheet| sheet.view == model.view), model.org.clone()) else { return Ok(()) };
-        let Some(fresh) = (sheet.blank)(org, name.clone()).and_then(|blank| bundle_of(&item_of(blank)?)) else { return Ok(()) };
-        if let Some(staged) = model.stage.cells(&fresh.id).map(|cells| cells.bundle.clone()) {
-            open_bundle(model, staged);
-            model.notify(Tone::Warn, "one of this name is staged already: this is its sheet");
-            return Ok(());
-        }
-        // The new bundle has an id of its own, and the grants of the other one.
-        let item = form.about.clone().unwrap_or_else(|| fresh.item.clone());
-        let bundle = Bundle { is_new: true, item, ..fresh };
-        model.stage.edit(&bundle, |cells| (cells.name, cells.description) = (Some(name), Some(form.text(1).into()))).map_err(str::to_owned)?;
-        open_bundle(model, bundle);
-        model.notify(Tone::Plain, "staged: say what it grants, then p previews it as one change");
-        Ok(())
-    });
+    let note = if like.is_some() {
+        "what it grants at first is as in the one under the cursor"
+    } else {
+        "then its sheet says what it grants; nothing is made before you confirm"
+    };
+    let mut form = Form::new(
+        format!("New {}", model.view.screen().noun.replace('-', " ")),
+        note,
+        &[("name", ""), ("description", "")],
+        |model, form, _| {
+            let name: Name = form.text(0).parse().map_err(|bad| format!("{bad}"))?;
+            let mut sheets = [
+                &access_groups::SHEET,
+                &bundles::SET_SHEET,
+                &bundles::CONTROL_SHEET,
+                &bundles::ROLE_SHEET,
+            ]
+            .into_iter();
+            let (Some(sheet), Some(org)) =
+                (sheets.find(|sheet| sheet.view == model.view), model.org.clone())
+            else {
+                return Ok(());
+            };
+            let Some(fresh) =
+                (sheet.blank)(org, name.clone()).and_then(|blank| bundle_of(&item_of(blank)?))
+            else {
+                return Ok(());
+            };
+            if let Some(staged) = model.stage.cells(&fresh.id).map(|cells| cells.bundle.clone()) {
+                open_bundle(model, staged);
+                model.notify(Tone::Warn, "one of this name is staged already: this is its sheet");
+                return Ok(());
+            }
+            // The new bundle has an id of its own, and the grants of the other one.
+            let item = form.about.clone().unwrap_or_else(|| fresh.item.clone());
+            let bundle = Bundle { is_new: true, item, ..fresh };
+            model
+                .stage
+                .edit(&bundle, |cells| {
+                    (cells.name, cells.description) = (Some(name), Some(form.text(1).into()))
+                })
+                .map_err(str::to_owned)?;
+            open_bundle(model, bundle);
+            model.notify(
+                Tone::Plain,
+                "staged: say what it grants, then p previews it as one change",
+            );
+            Ok(())
+        },
+    );
     form.about = like;
     form.open(model);
 }
@@ -256,26 +405,55 @@ fn rename(model: &mut Model) {
     let Some(bundle) = bundle(model) else { return };
     // Start from the staged name and description, if there are any.
     let staged = model.stage.cells(&bundle.id);
-    let name = staged.and_then(|cells| cells.name.as_ref()).map_or_else(|| bundle.name.to_string(), ToString::to_string);
-    let description = staged.and_then(|cells| cells.description.as_ref()).map_or_else(|| value(&bundle.item, "description"), ToString::to_string);
-    let note = if bundle.is_new { "what it grants stays as it is" } else { "the id stays as it is" };
-    let mut form = Form::new("Name and description", note, &[("name", &name), ("description", &description)], |model, form, _| {
-        let Some(before) = &form.about else { return Ok(()) };
-        let bundle = self::bundle(model).filter(|bundle| id(&bundle.item) == id(before)).ok_or("it has left the list: nothing was staged")?;
-        let (name, description): (Name, &str) = (form.text(0).parse().map_err(|bad| format!("{bad}"))?, form.text(1));
-        // Others may have changed it since the form was opened: what was not typed here stays as they left it.
-        let name = (bundle.is_new || name.as_str() != name_of(before)).then_some(name);
-        let description = (description != value(before, "description")).then(|| description.into());
-        model.notify(Tone::Plain, if name.is_none() && description.is_none() { "nothing changed" } else { "staged; p previews" });
-        model.stage.edit(&bundle, |cells| (cells.name, cells.description) = (name, description)).map_err(str::to_owned)
-    });
+    let name = staged
+        .and_then(|cells| cells.name.as_ref())
+        .map_or_else(|| bundle.name.to_string(), ToString::to_string);
+    let description = staged
+        .and_then(|cells| cells.description.as_ref())
+        .map_or_else(|| value(&bundle.item, "description"), ToString::to_string);
+    let note =
+        if bundle.is_new { "what it grants stays as it is" } else { "the id stays as it is" };
+    let mut form = Form::new(
+        "Name and description",
+        note,
+        &[("name", &name), ("description", &description)],
+        |model, form, _| {
+            let Some(before) = &form.about else { return Ok(()) };
+            let bundle = self::bundle(model)
+                .filter(|bundle| id(&bundle.item) == id(before))
+                .ok_or("it has left the list: nothing was staged")?;
+            let (name, description): (Name, &str) =
+                (form.text(0).parse().map_err(|bad| format!("{bad}"))?, form.text(1));
+            // Others may have changed it since the form was opened: what was not typed here stays as they left it.
+            let name = (bundle.is_new || name.as_str() != name_of(before)).then_some(name);
+            let description =
+                (description != value(before, "description")).then(|| description.into());
+            model.notify(
+                Tone::Plain,
+                if name.is_none() && description.is_none() {
+                    "nothing changed"
+                } else {
+                    "staged; p previews"
+                },
+            );
+            model
+                .stage
+                .edit(&bundle, |cells| (cells.name, cells.description) = (name, description))
+                .map_err(str::to_owned)
+        },
+    );
     form.about = Some(bundle.item);
     form.open(model);
 }
 
 /// Makes the id of a bundle that is only staged. No id that the cluster makes of a name has a `_`.
 pub fn staged_id<T: std::str::FromStr>(name: &Name) -> Option<T> {
-    format!("new_{:x}", BuildHasherDefault::<DefaultHasher>::default().hash_one(fold(name.as_str()))).parse().ok()
+    format!(
+        "new_{:x}",
+        BuildHasherDefault::<DefaultHasher>::default().hash_one(fold(name.as_str()))
+    )
+    .parse()
+    .ok()
 }
 
 /// The sheet of the open bundle, or else that of access groups.
@@ -285,8 +463,16 @@ fn sheet(model: &Model) -> &'static Sheet {
 
 /// The bundle in a row of a list; none if no sheet can edit the row's object.
 pub fn bundle_of(item: &Item) -> Option<Bundle> {
-    let is_bundle = matches!(item, Item::Group { .. } | Item::Set { .. } | Item::Control { .. } | Item::Role { .. });
-    Some(Bundle { id: id(item).filter(|_| is_bundle)?, name: name_of(item).into(), item: item.clone(), is_new: false })
+    let is_bundle = matches!(
+        item,
+        Item::Group { .. } | Item::Set { .. } | Item::Control { .. } | Item::Role { .. }
+    );
+    Some(Bundle {
+        id: id(item).filter(|_| is_bundle)?,
+        name: name_of(item).into(),
+        item: item.clone(),
+        is_new: false,
+    })
 }
 
 pub fn item_of(object: Object) -> Option<Item> {
@@ -294,7 +480,9 @@ pub fn item_of(object: Object) -> Option<Item> {
         Object::Group(group) => Item::Group { group, explicit: 0, inherited: 0, default: false },
         Object::Set(set) => Item::Set { set, standard: false, users: 0 },
         Object::Control(control) => Item::Control { control, predefined: false, groups: 0 },
-        Object::Role(role) => Item::Role { role, predefined: false, internal: false, users: 0, applications: 0 },
+        Object::Role(role) => {
+            Item::Role { role, predefined: false, internal: false, users: 0, applications: 0 }
+        }
         _ => return None,
     })
 }
@@ -314,13 +502,18 @@ fn open_id(model: &mut Model, id: ObjectId) {
     if model.matrix.open.as_ref() != Some(&id) {
         [BUNDLE, BEFORE].into_iter().for_each(|key| model.requests.forget(key));
         // Another kind of bundle has other rows.
-        let alike = model.matrix.open.as_ref().is_some_and(|open| discriminant(open) == discriminant(&id));
+        let alike =
+            model.matrix.open.as_ref().is_some_and(|open| discriminant(open) == discriminant(&id));
         if !alike {
             model.lists.remove(&ROWS);
             model.requests.forget(ROWS);
             model.filters.remove(&View::Matrix);
         }
-        model.matrix = Matrix { open: Some(id), column: if alike { model.matrix.column } else { 0 }, ..Matrix::default() };
+        model.matrix = Matrix {
+            open: Some(id),
+            column: if alike { model.matrix.column } else { 0 },
+            ..Matrix::default()
+        };
     }
     go(model, View::Matrix);
 }
@@ -330,7 +523,9 @@ fn open_id(model: &mut Model, id: ObjectId) {
 pub fn open_in_force(model: &mut Model) {
     match model.item().cloned() {
         Some(Item::Store { group, .. }) => open_group(model, group.map(|(id, _)| id)),
-        Some(Item::Till { till, .. }) => open_id(model, ObjectId::Store(till.org.clone(), till.store.clone())),
+        Some(Item::Till { till, .. }) => {
+            open_id(model, ObjectId::Store(till.org.clone(), till.store.clone()))
+        }
         Some(item) if bundle_of(&item).is_some() => open_item(model, &item),
         _ => {
             go(model, View::Matrix);
@@ -356,7 +551,8 @@ fn pick(model: &mut Model, title: &'static str, picked: fn(&mut Model, &Item)) {
 /// The value of a cell and what it is narrowed to (AG-6), as staged or else as committed, and whether it is staged.
 pub fn shown(model: &Model, bundle: &Bundle, row: &str, column: u8) -> (u8, Option<Narrow>, bool) {
     let kept = || access_groups::narrowed(&bundle.item, row, column);
-    match model.stage.cells(&bundle.id).and_then(|cells| cells.cells.get(&(row.to_owned(), column))) {
+    match model.stage.cells(&bundle.id).and_then(|cells| cells.cells.get(&(row.to_owned(), column)))
+    {
         Some(CellEdit { to: 0, .. }) => (0, None, true),
         Some(CellEdit { to, narrow }) => (*to, narrow.clone().unwrap_or_else(kept), true),
         None => ((bundle.sheet().value)(&bundle.item, row, column), kept(), false),
@@ -371,9 +567,13 @@ fn selected(model: &Model) -> Result<BTreeSet<(String, u8)>, &'static str> {
         None => (row, column..=column),
         Some(Selection::Row) => (row, 0..=last(sheet(model).columns)),
         Some(Selection::Column) if list.is_whole() => (0..=usize::MAX, column..=column),
-        Some(Selection::Column) => return Err("the column is longer than what is held: narrow the filter"),
+        Some(Selection::Column) => {
+            return Err("the column is longer than what is held: narrow the filter");
+        }
         Some(Selection::Range(start, from)) => {
-            let rows = list.range_from(start).ok_or("the start of the range has left the list: v ends the range")?;
+            let rows = list
+                .range_from(start)
+                .ok_or("the start of the range has left the list: v ends the range")?;
             (rows, column.min(*from)..=column.max(*from))
         }
     };
@@ -395,11 +595,17 @@ fn set(model: &mut Model, to: Option<u8>) {
         Err(why) => return model.notify(Tone::Warn, why),
     };
     let done = model.stage.edit(&bundle, |staged| match to {
-        Some(to) => cells.iter().for_each(|key| staged.cells.entry(key.clone()).or_insert(CellEdit { to, narrow: None }).to = to),
+        Some(to) => cells.iter().for_each(|key| {
+            staged.cells.entry(key.clone()).or_insert(CellEdit { to, narrow: None }).to = to
+        }),
         None => staged.cells.retain(|key, _| !cells.contains(key)),
     });
     if to.is_some() && cells.len() > 1 || done.is_err() {
-        pipeline::staged(model, done, format!("{} set; p previews", counted(cells.len() as u64, "cell")));
+        pipeline::staged(
+            model,
+            done,
+            format!("{} set; p previews", counted(cells.len() as u64, "cell")),
+        );
     }
 }
 
@@ -407,14 +613,25 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     let Some(bundle) = &model.matrix.bundle else {
         let error = model.requests.error(BUNDLE).cloned();
-        let load = if model.matrix.open.is_none() { Load::Ready } else { error.map_or(Load::Loading, Load::Failed) };
-        return absent(canvas, area, &load, false, ("no group chosen", "g picks one; 2 lists them"));
+        let load = if model.matrix.open.is_none() {
+            Load::Ready
+        } else {
+            error.map_or(Load::Loading, Load::Failed)
+        };
+        return absent(
+            canvas,
+            area,
+            &load,
+            false,
+            ("no group chosen", "g picks one; 2 lists them"),
+        );
     };
     let sheet = bundle.sheet();
     let list = model.lists.get(&ROWS);
     let mut notes = access_groups::notes(model, bundle);
     notes.extend(model.matrix.beside.as_ref().map(|(other, before)| {
-        let other = before.map_or_else(|| other.name.to_string(), |revision| format!("before r{revision}"));
+        let other =
+            before.map_or_else(|| other.name.to_string(), |revision| format!("before r{revision}"));
         (format!("where they differ: this one | {other}"), theme.accent)
     }));
     // If the list has failed, it shows the error itself.
@@ -423,19 +640,25 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         notes.push((format!("▲ out of date: {error}"), theme.warn));
     }
     let height = u16::try_from(notes.len()).unwrap_or(0).min(3);
-    let [above, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(height)]).areas(area);
+    let [above, below] =
+        Layout::vertical([Constraint::Min(0), Constraint::Length(height)]).areas(area);
     // Make room for the widest value with its marks, and for two values if another bundle is shown beside this one.
     let widest = sheet.values.iter().map(|value| value.chars().count()).max().unwrap_or(0) + 5;
     let wide = if model.matrix.beside.is_some() { 2 * widest - 2 } else { widest };
     let wide = |title: &str| u16::try_from(wide.max(title.len() + 1)).unwrap_or(16);
     let cells = sheet.columns.iter().map(|title| text(title, wide(title), wide(title) + 5, 0));
-    let columns: Vec<Column> = std::iter::once(text(sheet.row, 16, 44, 0)).chain(cells).chain(sheet.beside.iter().map(|field| field.column)).collect();
+    let columns: Vec<Column> = std::iter::once(text(sheet.row, 16, 44, 0))
+        .chain(cells)
+        .chain(sheet.beside.iter().map(|field| field.column))
+        .collect();
     let staged = model.stage.cells(&bundle.id);
     let name = staged.and_then(|cells| cells.name.as_ref()).map_or(&*bundle.name, Name::as_str);
     let kind = if bundle.is_new { "new".to_owned() } else { value(&bundle.item, "kind") };
     let title = if kind.is_empty() { name.to_owned() } else { format!("{name} ({kind})") };
-    let empty = model.none(("no resources", "`bailiwick import endpoints FILE` brings a catalogue in"));
-    let selected = selected(model).ok().filter(|_| model.matrix.selection.is_some()).unwrap_or_default();
+    let empty =
+        model.none(("no resources", "`bailiwick import endpoints FILE` brings a catalogue in"));
+    let selected =
+        selected(model).ok().filter(|_| model.matrix.selection.is_some()).unwrap_or_default();
     Table::new(&title, &columns, true).list(canvas, above, model, ROWS, empty, |at, item| {
         let key = item.key();
         let at_column = |column: u8| {
@@ -443,7 +666,9 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let is_selected = selected.contains(&(key.clone(), column));
             cell(model, bundle, (item, &key, column), is_on, is_selected)
         };
-        let cells = std::iter::once(Cell::from(key.as_str())).chain((0..=last(sheet.columns)).map(at_column)).chain(records::cells(model, sheet.beside, item));
+        let cells = std::iter::once(Cell::from(key.as_str()))
+            .chain((0..=last(sheet.columns)).map(at_column))
+            .chain(records::cells(model, sheet.beside, item));
         let changed = staged.is_some_and(|staged| staged.cells.keys().any(|(row, _)| *row == key));
         Row { cells: cells.collect(), marked: false, changed }
     });
@@ -452,17 +677,50 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 
 /// The text of a cell: its value, with brackets under the cursor, `±` if it is staged, and `◑` if it reaches only some
 /// endpoints.
-fn cell(model: &Model, bundle: &Bundle, (item, key, column): (&Item, &str, u8), is_on: bool, is_selected: bool) -> Cell {
+fn cell(
+    model: &Model,
+    bundle: &Bundle,
+    (item, key, column): (&Item, &str, u8),
+    is_on: bool,
+    is_selected: bool,
+) -> Cell {
     let (theme, sheet) = (&model.theme, bundle.sheet());
     let (value, narrow, staged) = shown(model, bundle, key, column);
     let inert = !(sheet.offered)(item, column);
     let mark = if staged { "±" } else { "" };
     let part = |narrow: &Option<Narrow>| if narrow.is_some() { " ◑" } else { "" };
-    let other = model.matrix.beside.as_ref().map(|(other, _)| ((sheet.value)(&other.item, key, column), access_groups::narrowed(&other.item, key, column)));
+    let other = model.matrix.beside.as_ref().map(|(other, _)| {
+        ((sheet.value)(&other.item, key, column), access_groups::narrowed(&other.item, key, column))
+    });
     let other = other.filter(|(other, narrowed)| (*other, narrowed) != (value, &narrow));
-    let other = other.map(|(other, narrow)| format!(" | {}{}", if other == 0 { "none" } else { sheet.word(other) }, part(&narrow))).unwrap_or_default();
-    let body = format!("{mark}{}{}{}{other}", sheet.word(value), part(&narrow), if inert && value > 0 { " inert" } else { "" });
-    let (open, close) = if is_on { ('[', ']') } else if is_selected { ('(', ')') } else { (' ', ' ') };
-    let style = if staged { theme.changed } else if value == 0 || inert { theme.dim } else { theme.text };
-    Cell::new(format!("{open}{body}{close}"), if is_selected { style.patch(theme.marked) } else { style }).lit(is_on)
+    let other = other
+        .map(|(other, narrow)| {
+            format!(" | {}{}", if other == 0 { "none" } else { sheet.word(other) }, part(&narrow))
+        })
+        .unwrap_or_default();
+    let body = format!(
+        "{mark}{}{}{}{other}",
+        sheet.word(value),
+        part(&narrow),
+        if inert && value > 0 { " inert" } else { "" }
+    );
+    let (open, close) = if is_on {
+        ('[', ']')
+    } else if is_selected {
+        ('(', ')')
+    } else {
+        (' ', ' ')
+    };
+    let style = if staged {
+        theme.changed
+    } else if value == 0 || inert {
+        theme.dim
+    } else {
+        theme.text
+    };
+    Cell::new(
+        format!("{open}{body}{close}"),
+        if is_selected { style.patch(theme.marked) } else { style },
+    )
+    .lit(is_on)
 }

@@ -36,6 +36,9 @@ mod prelude {
 
     pub use crate::api::CallError;
     pub use crate::cli::answer::{Answer, CommandLine};
+    pub(in crate::console) use crate::console::command_line::{
+        self, asking, list_words, of_org, quoted,
+    };
     pub use crate::console::effect::{Read, Response};
     pub use crate::console::keys::Binding;
     pub use crate::console::model::{Model, Tone};
@@ -47,8 +50,9 @@ mod prelude {
     pub use crate::console::widgets::canvas::{Canvas, TextLine, folded, tone};
     pub use crate::console::widgets::dialog::{Form, Picker};
     pub use crate::console::widgets::figures::{ago, bytes, count, micros, span_of};
-    pub use crate::console::widgets::table::{Cell, Column, FieldOf, Row, Table, absent, figure, text};
-    pub(in crate::console) use crate::console::command_line::{self, asking, list_words, of_org, quoted};
+    pub use crate::console::widgets::table::{
+        Cell, Column, FieldOf, Row, Table, absent, figure, text,
+    };
 }
 
 use ratatui::Frame;
@@ -63,7 +67,13 @@ use super::widgets::{dialog, header};
 pub type Draw = fn(&Model, &mut Canvas<'_>, Rect);
 
 /// Draws two panes side by side, with these shares of the width. Where there is no room for both, only the one with the focus.
-pub fn panes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, shares: [u16; 2], [left, right]: [Draw; 2]) {
+pub fn panes(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    shares: [u16; 2],
+    [left, right]: [Draw; 2],
+) {
     if model.is_narrow() {
         let shown = if pane(model) > 0 { right } else { left };
         return shown(model, canvas, area);
@@ -78,14 +88,22 @@ pub fn view(model: &Model, frame: &mut Frame<'_>) {
     let area = frame.area();
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.theme);
     if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
-        let text = format!("too small: {} by {} here, {} by {} needed", area.width, area.height, SMALLEST.0, SMALLEST.1);
-        let told = if dialog::asks_to_quit(model) { "ctrl-c again quits, and what is staged is lost" } else { "nothing is lost" };
+        let text = format!(
+            "too small: {} by {} here, {} by {} needed",
+            area.width, area.height, SMALLEST.0, SMALLEST.1
+        );
+        let told = if dialog::asks_to_quit(model) {
+            "ctrl-c again quits, and what is staged is lost"
+        } else {
+            "nothing is lost"
+        };
         canvas.centered(area, &text, model.theme.warn, told);
         return;
     }
     let line = Constraint::Length(1);
     let touring = Constraint::Length(if model.tour.is_some() { tour::LINES } else { 0 });
-    let [top, crumbs, body, next, toast, bar] = Layout::vertical([line, line, Constraint::Min(1), touring, line, line]).areas(area);
+    let [top, crumbs, body, next, toast, bar] =
+        Layout::vertical([line, line, Constraint::Min(1), touring, line, line]).areas(area);
     tour::draw(model, &mut canvas, next);
     header::header(model, &mut canvas, top);
     header::crumbs(model, &mut canvas, crumbs);

@@ -8,7 +8,9 @@ use ratatui::style::Style;
 
 use super::prelude::*;
 use crate::console::model::Cursor;
-use crate::console::stage::pipeline::{PREVIEW, TOGETHER, TOGETHER_MAX, current, current_mut, gone, unsent};
+use crate::console::stage::pipeline::{
+    PREVIEW, TOGETHER, TOGETHER_MAX, current, current_mut, gone, unsent,
+};
 use crate::console::stage::{Phase, Previewed};
 use crate::console::theme::Theme;
 use crate::show::{changes_lines, three_way_diff, total};
@@ -29,7 +31,9 @@ pub static SCREEN: Screen = Screen {
     refresh_derived: |model| {
         // What is being asked may be about the edit under the cursor: that one stays there.
         let latest = model.stage.latest.take().filter(|_| model.overlay.is_none());
-        if let Some(at) = latest.and_then(|id| model.stage.edits.iter().position(|staged| staged.id == id)) {
+        if let Some(at) =
+            latest.and_then(|id| model.stage.edits.iter().position(|staged| staged.id == id))
+        {
             model.cursors.insert(View::Pending, Cursor { at, ..Cursor::default() });
         }
         let is_unknown = current(model).is_some_and(|staged| match &staged.phase {
@@ -46,7 +50,8 @@ pub static SCREEN: Screen = Screen {
     draw,
     command_line: |model| {
         let staged = current(model)?;
-        let mut words = of_org(staged.command.org(), &[if staged.propose { "propose" } else { "preview" }]);
+        let mut words =
+            of_org(staged.command.org(), &[if staged.propose { "propose" } else { "preview" }]);
         words.extend(staged.words()?);
         Some(words)
     },
@@ -93,7 +98,11 @@ const KEYS: &[Binding] = &[
 ];
 
 fn in_conflict(model: &Model) -> Result<(), &'static str> {
-    if matches!(current(model), Some(Staged { phase: Phase::Conflict { .. }, .. })) { Ok(()) } else { Err("only after a conflict") }
+    if matches!(current(model), Some(Staged { phase: Phase::Conflict { .. }, .. })) {
+        Ok(())
+    } else {
+        Err("only after a conflict")
+    }
 }
 
 fn not_sent(model: &Model) -> Result<(), &'static str> {
@@ -108,7 +117,11 @@ fn not_sent(model: &Model) -> Result<(), &'static str> {
 fn allocated_group(model: &Model) -> Option<String> {
     let Staged { command, phase: Phase::Refused(body), .. } = current(model)? else { return None };
     match command {
-        Command::DeactivateGroup { group, .. } if body.code == RejectionCode::GroupAllocated.as_str() => Some(group.to_string()),
+        Command::DeactivateGroup { group, .. }
+            if body.code == RejectionCode::GroupAllocated.as_str() =>
+        {
+            Some(group.to_string())
+        }
         _ => None,
     }
 }
@@ -118,19 +131,30 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     let edits = &model.stage.edits;
     let Some(staged) = current(model) else {
-        return canvas.centered(area, "nothing is staged", theme.dim, "edit a sheet, allocate (3), create a user (4, n); then come back");
+        return canvas.centered(
+            area,
+            "nothing is staged",
+            theme.dim,
+            "edit a sheet, allocate (3), create a user (4, n); then come back",
+        );
     };
     let height = u16::try_from(edits.len() + 1).unwrap_or(u16::MAX).min(area.height / 3).max(2);
-    let [top, below] = Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
+    let [top, below] =
+        Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
     let cursor = model.cursor(View::Pending);
     let note = format!("{} of {}", cursor.at + 1, edits.len());
     let table = Table { note, ..Table::new("Staged", COLUMNS, true) };
     table.rows(canvas, top, edits, Some(cursor), |_, staged| {
         let (word, style) = state(theme, &staged.phase);
-        let reason = staged.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+        let reason =
+            staged.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
         vec![Cell::new(word, style), Cell::from(format!("{}{reason}", staged.title()))].into()
     });
-    let note = if let Phase::Previewed(previewed) = &staged.phase { format!("as of revision {}", previewed.reply.revision) } else { String::new() };
+    let note = if let Phase::Previewed(previewed) = &staged.phase {
+        format!("as of revision {}", previewed.reply.revision)
+    } else {
+        String::new()
+    };
     let inner = canvas.titled(below, "What it would do", &note, false);
     let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
     canvas.paged(inner, &folded(text_of(model, staged), usize::from(inner.width)), cursor.scroll);
@@ -165,28 +189,50 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
             };
             out.push((objects, theme.dim));
         }
-        Phase::Conflict { message, sent, theirs } => out.extend(conflict_lines(model, message, sent, theirs.as_ref())),
+        Phase::Conflict { message, sent, theirs } => {
+            out.extend(conflict_lines(model, message, sent, theirs.as_ref()))
+        }
         Phase::Refused(body) => {
             out.push((format!("✗ refused: {body}"), theme.bad));
-            out.extend(allocated_group(model).map(|_| ("  enter lists them in Allocate".to_owned(), theme.accent)));
+            out.extend(
+                allocated_group(model)
+                    .map(|_| ("  enter lists them in Allocate".to_owned(), theme.accent)),
+            );
             let rebase = model.keymap.key(Some(View::Pending), "rebase");
-            out.extend((!gone(model).is_empty()).then(|| (format!("  {rebase} goes on without what is gone"), theme.accent)));
+            out.extend(
+                (!gone(model).is_empty())
+                    .then(|| (format!("  {rebase} goes on without what is gone"), theme.accent)),
+            );
         }
-        Phase::Failed(why) => out.extend([(format!("✗ {why}"), theme.bad), ("  the edit is still staged: R tries again".to_owned(), theme.text)]),
+        Phase::Failed(why) => out.extend([
+            (format!("✗ {why}"), theme.bad),
+            ("  the edit is still staged: R tries again".to_owned(), theme.text),
+        ]),
         Phase::Sent { sent, since_ms, unknown, asked, not_applied } => {
             let waited = span_of(model.now_ms.saturating_sub(*since_ms));
             let text = match unknown {
                 None => format!("◌ on its way, {waited}"),
-                Some(why) => format!("▲ outcome unknown, asking… {waited}, asked {}: {why}", counted(u64::from(*asked), "time")),
+                Some(why) => format!(
+                    "▲ outcome unknown, asking… {waited}, asked {}: {why}",
+                    counted(u64::from(*asked), "time")
+                ),
             };
             out.extend([(text, theme.warn), (format!("  request {}", sent.id), theme.dim)]);
-            out.extend(not_applied.then(|| ("  r sends it again under the same id: it applies once, whatever happened".to_owned(), theme.text)));
+            out.extend(not_applied.then(|| {
+                (
+                    "  r sends it again under the same id: it applies once, whatever happened"
+                        .to_owned(),
+                    theme.text,
+                )
+            }));
         }
     }
     out.extend([(String::new(), theme.text), ("the edit".to_owned(), theme.heading)]);
     // The preview describes a change better than the console can.
     let edit = match &staged.phase {
-        Phase::Previewed(sent) | Phase::Sent { sent, .. } | Phase::Conflict { sent, .. } if !sent.reply.changes.is_empty() => {
+        Phase::Previewed(sent) | Phase::Sent { sent, .. } | Phase::Conflict { sent, .. }
+            if !sent.reply.changes.is_empty() =>
+        {
             changes_lines(&sent.reply.changes, sent.reply.changes_total, LINES_MAX)
         }
         _ => vec![staged.text()],
@@ -197,11 +243,26 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
 }
 
 /// What the operator can do after a conflict, and what others have changed. What the edit changes stands below.
-fn conflict_lines(model: &Model, message: &str, sent: &Previewed, now: Option<&Result<Box<PreviewReply>, String>>) -> Vec<TextLine> {
+fn conflict_lines(
+    model: &Model,
+    message: &str,
+    sent: &Previewed,
+    now: Option<&Result<Box<PreviewReply>, String>>,
+) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut out = vec![(format!("✗ {message}"), theme.bad), ("  nothing was changed, and mine is still staged".to_owned(), theme.text)];
-    for (name, what) in [("rebase", "mine on top of theirs: previewed again"), ("discard", "drop mine"), ("keep", "keep it staged, and go back")] {
-        out.push((format!("  {}  {what}", model.keymap.key(Some(View::Pending), name)), theme.accent));
+    let mut out = vec![
+        (format!("✗ {message}"), theme.bad),
+        ("  nothing was changed, and mine is still staged".to_owned(), theme.text),
+    ];
+    for (name, what) in [
+        ("rebase", "mine on top of theirs: previewed again"),
+        ("discard", "drop mine"),
+        ("keep", "keep it staged, and go back"),
+    ] {
+        out.push((
+            format!("  {}  {what}", model.keymap.key(Some(View::Pending), name)),
+            theme.accent,
+        ));
     }
     out.push((String::new(), theme.text));
     match now {
@@ -217,20 +278,36 @@ fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLin
     if let Some((_, body)) = &now.rejected {
         return vec![(format!("▲ mine can't be put on top of theirs: {body}"), theme.warn)];
     }
-    let change = |reply: &PreviewReply, id: &ObjectId| reply.changes.iter().find(|change| change.id().as_ref() == Some(id)).cloned();
+    let change = |reply: &PreviewReply, id: &ObjectId| {
+        reply.changes.iter().find(|change| change.id().as_ref() == Some(id)).cloned()
+    };
     let mut out = Vec::new();
     // The lists of what was read are sorted.
     for (id, revision) in now.reads.iter().filter(|read| sent.reads.binary_search(read).is_err()) {
-        let (Some(mine), Some(theirs)) = (change(sent, id), change(now, id).map(|change| change.before)) else {
-            out.push((format!("{id}: changed in r{revision}; mine depends on it and leaves it alone"), theme.warn));
+        let (Some(mine), Some(theirs)) =
+            (change(sent, id), change(now, id).map(|change| change.before))
+        else {
+            out.push((
+                format!("{id}: changed in r{revision}; mine depends on it and leaves it alone"),
+                theme.warn,
+            ));
             continue;
         };
-        let by = theirs.as_ref().map(|object| format!(", by {} in r{revision}", object.meta().updated_by)).unwrap_or_default();
+        let by = theirs
+            .as_ref()
+            .map(|object| format!(", by {} in r{revision}", object.meta().updated_by))
+            .unwrap_or_default();
         out.push((format!("{id}{by}"), theme.heading));
-        out.extend(three_way_diff(&mine, theirs.as_ref()).into_iter().map(|(line, is_both)| (format!("  {line}"), if is_both { theme.warn } else { theme.text })));
+        out.extend(three_way_diff(&mine, theirs.as_ref()).into_iter().map(|(line, is_both)| {
+            (format!("  {line}"), if is_both { theme.warn } else { theme.text })
+        }));
     }
     if out.is_empty() {
-        out.push(("· none of the objects has changed, but what the change would do to access has".to_owned(), theme.text));
+        out.push((
+            "· none of the objects has changed, but what the change would do to access has"
+                .to_owned(),
+            theme.text,
+        ));
     }
     out
 }
@@ -242,7 +319,9 @@ fn impact_lines(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
         (false, true) => return vec![("✓ nobody's access changes".to_owned(), theme.good)],
     };
     let mut out = vec![(format!("{mark} {}", total(impact)), style)];
-    out.extend(impact.lines().into_iter().map(|line| (format!("  {line}"), if line.contains(" lose ") { theme.warn } else { theme.text })));
+    out.extend(impact.lines().into_iter().map(|line| {
+        (format!("  {line}"), if line.contains(" lose ") { theme.warn } else { theme.text })
+    }));
     for row in impact.rows.iter().filter(|row| !row.examples.is_empty()) {
         let some: Vec<&str> = row.examples.iter().map(|code| code.as_str()).collect();
         let rest = row.stores.saturating_sub(some.len() as u64);
@@ -256,15 +335,29 @@ fn impact_lines(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
 fn together(model: &Model) -> Vec<TextLine> {
     let (theme, requests, several) = (&model.theme, &model.requests, unsent(model).count());
     if several > TOGETHER_MAX {
-        return vec![(String::new(), theme.text), (format!("more than {TOGETHER_MAX} edits: each is previewed by itself"), theme.dim)];
+        return vec![
+            (String::new(), theme.text),
+            (format!("more than {TOGETHER_MAX} edits: each is previewed by itself"), theme.dim),
+        ];
     }
-    let is_known = several > 1 && requests.since(TOGETHER).is_none() && requests.error(TOGETHER).is_none();
-    let Some((_, Response::Preview(_, reply))) = requests.reply(TOGETHER).filter(|_| is_known) else { return Vec::new() };
-    let mut out = vec![(String::new(), theme.text), (format!("all {several} together"), theme.heading)];
+    let is_known =
+        several > 1 && requests.since(TOGETHER).is_none() && requests.error(TOGETHER).is_none();
+    let Some((_, Response::Preview(_, reply))) = requests.reply(TOGETHER).filter(|_| is_known)
+    else {
+        return Vec::new();
+    };
+    let mut out =
+        vec![(String::new(), theme.text), (format!("all {several} together"), theme.heading)];
     match &reply.rejected {
         Some((place, body)) => {
             let title = unsent(model).nth(*place).map(Staged::title).unwrap_or_default();
-            out.push((format!("▲ after those before it, this would be refused: {title}: {}", body.message), theme.warn));
+            out.push((
+                format!(
+                    "▲ after those before it, this would be refused: {title}: {}",
+                    body.message
+                ),
+                theme.warn,
+            ));
         }
         None => out.extend(impact_lines(theme, &reply.impact)),
     }

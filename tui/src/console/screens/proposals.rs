@@ -9,21 +9,63 @@ pub static SCREEN: Screen = Screen {
     noun: "proposal",
     keys: &[
         OPEN,
-        Binding::change_record("approve", "a", "approve", "do what another person proposed: it is previewed once more", |model, _| ask(model, &["approve", IT])),
-        Binding::change_record("decline", "d", "decline", "take it away, and say why", |model, _| {
-            fill(model, "Decline", "its maker reads the reason in the audit", &["decline", IT], &[("--reason", "")]);
-        }),
-        Binding::change_record("withdraw", "u", "withdraw", "take away what you proposed yourself", |model, _| ask(model, &["withdraw", IT])),
+        Binding::change_record(
+            "approve",
+            "a",
+            "approve",
+            "do what another person proposed: it is previewed once more",
+            |model, _| ask(model, &["approve", IT]),
+        ),
+        Binding::change_record(
+            "decline",
+            "d",
+            "decline",
+            "take it away, and say why",
+            |model, _| {
+                fill(
+                    model,
+                    "Decline",
+                    "its maker reads the reason in the audit",
+                    &["decline", IT],
+                    &[("--reason", "")],
+                );
+            },
+        ),
+        Binding::change_record(
+            "withdraw",
+            "u",
+            "withdraw",
+            "take away what you proposed yourself",
+            |model, _| ask(model, &["withdraw", IT]),
+        ),
     ],
     list: |text| only(List::Proposals, text),
-    empty: ("nothing waits for a second person", "what the org wants approved is proposed by the same keys that change it"),
-    fields: &[field("command", 14, 24, 0), named("by", "proposed_by", 10, 20, 1), WHEN, UNTIL, field("reason", 12, 60, 2)],
-    tabs: &[Tab::Asked("What it would do", |model, item| printed(model, &["proposal", "show", &item.key()])), ABOUT],
+    empty: (
+        "nothing waits for a second person",
+        "what the org wants approved is proposed by the same keys that change it",
+    ),
+    fields: &[
+        field("command", 14, 24, 0),
+        named("by", "proposed_by", 10, 20, 1),
+        WHEN,
+        UNTIL,
+        field("reason", 12, 60, 2),
+    ],
+    tabs: &[
+        Tab::Asked("What it would do", |model, item| {
+            printed(model, &["proposal", "show", &item.key()])
+        }),
+        ABOUT,
+    ],
     ..RECORDS
 };
 
-const WHEN: Field = own(text("when", 8, 12, 3), |model, item| at(item, |proposal| Cell::age(model, proposal.meta.created_at.0)));
-const UNTIL: Field = own(text("ends in", 7, 8, 4), |model, item| at(item, |proposal| Cell::time_left(model, proposal.until.0)));
+const WHEN: Field = own(text("when", 8, 12, 3), |model, item| {
+    at(item, |proposal| Cell::age(model, proposal.meta.created_at.0))
+});
+const UNTIL: Field = own(text("ends in", 7, 8, 4), |model, item| {
+    at(item, |proposal| Cell::time_left(model, proposal.until.0))
+});
 
 fn at(item: &Item, moment: impl FnOnce(&Proposal) -> Cell) -> Cell {
     if let Item::Proposal { proposal } = item { moment(proposal) } else { Cell::default() }

@@ -42,11 +42,30 @@ pub static SCREEN: Screen = Screen {
     keys: KEYS,
     age_query: Some(QueryKey::Status),
     queries: |model| {
-        let Some(org) = model.org_record.as_ref().map(|org| org.org.clone()) else { return Ok(Vec::new()) };
+        let Some(org) = model.org_record.as_ref().map(|org| org.org.clone()) else {
+            return Ok(Vec::new());
+        };
         let org = || Some(org.clone());
-        let list = |list, limit| Read::List(ListQuery { org: org(), list, text: String::new(), anchor: Default::default(), limit }, At::Local);
+        let list = |list, limit| {
+            Read::List(
+                ListQuery {
+                    org: org(),
+                    list,
+                    text: String::new(),
+                    anchor: Default::default(),
+                    limit,
+                },
+                At::Local,
+            )
+        };
         let suspended = |list| List::Only { list: Box::new(list), active: Some(false), kind: None };
-        let closed = List::Stores { zone: None, concept: None, group: None, active: Some(false), below: false };
+        let closed = List::Stores {
+            zone: None,
+            concept: None,
+            group: None,
+            active: Some(false),
+            below: false,
+        };
         let reads = [
             // Those that are suspended by themselves may stand behind many that a place above closes.
             (list(suspended(List::Zones), PAGE_ROWS_MAX), Fresh::Every(EVERY_MS)),
@@ -54,10 +73,22 @@ pub static SCREEN: Screen = Screen {
             (list(closed, PAGE_ROWS_MAX), Fresh::Every(EVERY_MS)),
             (list(List::Overrides, ROWS_MAX), Fresh::Every(EVERY_MS)),
             (list(List::Proposals, ROWS_MAX), Fresh::Every(EVERY_MS)),
-            (Read::Denies(DeniesRequest { org: org(), text: String::new(), max: 500, observed: Some(false) }), Fresh::Every(EVERY_MS)),
+            (
+                Read::Denies(DeniesRequest {
+                    org: org(),
+                    text: String::new(),
+                    max: 500,
+                    observed: Some(false),
+                }),
+                Fresh::Every(EVERY_MS),
+            ),
             (Read::Lint(org()), Fresh::Every(LINT_MS)),
         ];
-        Ok(reads.into_iter().zip(0..).map(|((read, fresh), at)| Query::read(QueryKey::Data(View::Pulse, at), read, fresh)).collect())
+        Ok(reads
+            .into_iter()
+            .zip(0..)
+            .map(|((read, fresh), at)| Query::read(QueryKey::Data(View::Pulse, at), read, fresh))
+            .collect())
     },
     focus: |model| Focus::Rows(entries(model).len()),
     copied: |model| changes(model).first().map(|change| change.revision.to_string()),
@@ -73,7 +104,11 @@ fn answer(model: &Model, at: u8) -> Option<&Response> {
 
 /// The latest changes that were watched, the newest first.
 pub fn changes(model: &Model) -> &[Event] {
-    if let Some((_, Response::Watch(reply))) = model.requests.reply(QueryKey::Watch) { &reply.events } else { &[] }
+    if let Some((_, Response::Watch(reply))) = model.requests.reply(QueryKey::Watch) {
+        &reply.events
+    } else {
+        &[]
+    }
 }
 
 /// Keeps the latest changes, and the revision from which to go on watching.
@@ -81,9 +116,13 @@ pub fn on_watch(model: &mut Model, read: &Read, mut reply: WatchReply) {
     reply.events.reverse();
     match (read, model.requests.replies.remove(&QueryKey::Watch)) {
         // This answer only says how far the cluster is. Go on a little before that.
-        (Read::Watch(WatchRequest { from: None, .. }), _) => reply.next = Revision(reply.next.0.saturating_sub(CHANGES_MAX as u64)),
+        (Read::Watch(WatchRequest { from: None, .. }), _) => {
+            reply.next = Revision(reply.next.0.saturating_sub(CHANGES_MAX as u64))
+        }
         // Where changes are missing, or a backup was restored, those before don't belong to the new ones.
-        (_, Some((_, Response::Watch(before)))) if reply.compacted.is_none() => reply.events.extend(before.events),
+        (_, Some((_, Response::Watch(before)))) if reply.compacted.is_none() => {
+            reply.events.extend(before.events)
+        }
         _ => {}
     }
     reply.events.truncate(CHANGES_MAX);
@@ -98,20 +137,33 @@ const KEYS: &[Binding] = &[
     })
     .when(|model| leads(model).map(|_| ()).ok_or("it leads nowhere")),
     NEW_ORG,
-    Binding::change("suspend-or-resume-org", "O", "", "suspend or resume the org: every call of it is denied", |model, _| {
-        if let Some(org) = model.org_record.clone() {
-            stage_opposite(model, ObjectId::Org(org.org.clone()), org.active);
-        }
-    })
+    Binding::change(
+        "suspend-or-resume-org",
+        "O",
+        "",
+        "suspend or resume the org: every call of it is denied",
+        |model, _| {
+            if let Some(org) = model.org_record.clone() {
+                stage_opposite(model, ObjectId::Org(org.org.clone()), org.active);
+            }
+        },
+    )
     .when(|model| model.org_record.as_ref().map(|_| ()).ok_or("the org isn't known yet")),
 ];
 
-pub const NEW_ORG: Binding = Binding::create("new-org", "N", "", "create an org, with its first owner", |model, _| {
-    let code = model.org.as_ref().map(ToString::to_string).unwrap_or_default();
-    let fields = [("code", &*code), ("--name", ""), ("--owner", "owner"), ("--owner-name", "")];
-    Form::words("New org", "it gets the built-in groups; the owner has full authority in it", &["org", "create"], &fields).open(model);
-})
-.when(is_operator);
+pub const NEW_ORG: Binding =
+    Binding::create("new-org", "N", "", "create an org, with its first owner", |model, _| {
+        let code = model.org.as_ref().map(ToString::to_string).unwrap_or_default();
+        let fields = [("code", &*code), ("--name", ""), ("--owner", "owner"), ("--owner-name", "")];
+        Form::words(
+            "New org",
+            "it gets the built-in groups; the owner has full authority in it",
+            &["org", "create"],
+            &fields,
+        )
+        .open(model);
+    })
+    .when(is_operator);
 
 /// Whether the caller is an operator of the platform.
 pub fn is_operator(model: &Model) -> Result<(), &'static str> {
@@ -130,21 +182,44 @@ fn leads(model: &Model) -> Option<(View, String)> {
 /// The rows that need attention, the worst first.
 fn entries(model: &Model) -> Vec<Entry> {
     let requests = &model.requests;
-    let silent = match (requests.error(QueryKey::WhoAmI).filter(|_| model.who.is_none()), requests.error(QueryKey::Status)) {
+    let silent = match (
+        requests.error(QueryKey::WhoAmI).filter(|_| model.who.is_none()),
+        requests.error(QueryKey::Status),
+    ) {
         (Some(error), _) => Some(format!("nobody answers: {error}")),
-        (None, error) => error.map(|error| format!("the nodes can't be asked how they are: {error}")),
+        (None, error) => {
+            error.map(|error| format!("the nodes can't be asked how they are: {error}"))
+        }
     };
     let mut found: Vec<Entry> = silent.into_iter().map(|text| (Tone::Bad, text, None)).collect();
     let faults = model.cluster.status.iter().flat_map(faults);
-    found.extend(faults.map(|(is_bad, fault)| (if is_bad { Tone::Bad } else { Tone::Warn }, fault, None)));
-    found.extend(requests.error(QueryKey::Watch).map(|error| (Tone::Warn, format!("changes aren't followed: {error}"), None)));
+    found.extend(
+        faults.map(|(is_bad, fault)| (if is_bad { Tone::Bad } else { Tone::Warn }, fault, None)),
+    );
+    found.extend(
+        requests
+            .error(QueryKey::Watch)
+            .map(|error| (Tone::Warn, format!("changes aren't followed: {error}"), None)),
+    );
     if let Some(org) = &model.org_record {
         let lacks_default = org.default_group.is_none() && model.org_counts.0 > 0;
-        found.extend((!org.active).then(|| (Tone::Bad, "the org is suspended: every call is denied".to_owned(), None)));
-        found.extend(lacks_default.then(|| (Tone::Warn, "no default group: stores without one are denied everything".to_owned(), None)));
+        found.extend(
+            (!org.active).then(|| {
+                (Tone::Bad, "the org is suspended: every call is denied".to_owned(), None)
+            }),
+        );
+        found.extend(lacks_default.then(|| {
+            (
+                Tone::Warn,
+                "no default group: stores without one are denied everything".to_owned(),
+                None,
+            )
+        }));
     }
     let list = |at: u8| match answer(model, at) {
-        Some(Response::List(reply)) => (reply.window.items.as_slice(), if reply.window.more_after { " or more" } else { "" }),
+        Some(Response::List(reply)) => {
+            (reply.window.items.as_slice(), if reply.window.more_after { " or more" } else { "" })
+        }
         _ => (&[][..], ""),
     };
     for place in (0..CLOSED).flat_map(|at| list(at).0) {
@@ -154,11 +229,15 @@ fn entries(model: &Model) -> Vec<Entry> {
             // The one above that closes it is there too.
             _ => continue,
         };
-        let text = format!("{noun} {} is suspended: {} closed", place.key(), counted(below, "store"));
+        let text =
+            format!("{noun} {} is suspended: {} closed", place.key(), counted(below, "store"));
         found.push((Tone::Warn, text, Some((View::Allocate, format!("{noun}:{}", place.key())))));
     }
     let (closed, more) = list(CLOSED);
-    let alone = closed.iter().filter(|store| matches!(store, Item::Store { store, .. } if !store.active)).count();
+    let alone = closed
+        .iter()
+        .filter(|store| matches!(store, Item::Store { store, .. } if !store.active))
+        .count();
     if alone > 0 {
         let text = format!("{}{more} suspended by themselves", counted(alone as u64, "store"));
         found.push((Tone::Warn, text, Some((View::Allocate, "status:suspended".to_owned()))));
@@ -171,7 +250,10 @@ fn entries(model: &Model) -> Vec<Entry> {
     }
     let (proposals, more) = list(PROPOSALS);
     if !proposals.is_empty() {
-        let text = format!("{}{more} waiting for a second person", counted(proposals.len() as u64, "change"));
+        let text = format!(
+            "{}{more} waiting for a second person",
+            counted(proposals.len() as u64, "change")
+        );
         found.push((Tone::Warn, text, Some((View::Proposals, String::new()))));
     }
     found.extend(next_steps(model).into_iter().map(|step| (Tone::Plain, step, None)));
@@ -179,19 +261,28 @@ fn entries(model: &Model) -> Vec<Entry> {
         let mut denied: BTreeMap<(&str, &str), u64> = BTreeMap::new();
         for row in reply.rows.iter().filter(|row| !row.observed) {
             // Calls of a till are counted for its store.
-            let place = row.subject.trim_start_matches("till:").split('/').next().unwrap_or_default();
+            let place =
+                row.subject.trim_start_matches("till:").split('/').next().unwrap_or_default();
             *denied.entry((place, &row.reason)).or_default() += row.count;
         }
         let mut denied: Vec<_> = denied.into_iter().collect();
         denied.sort_by_key(|(_, times)| Reverse(*times));
         for ((place, reason), times) in denied.into_iter().take(8) {
-            found.push((Tone::Plain, format!("{place}: {} denied, {reason}", counted(times, "call")), Some((View::Denies, place.to_owned()))));
+            found.push((
+                Tone::Plain,
+                format!("{place}: {} denied, {reason}", counted(times, "call")),
+                Some((View::Denies, place.to_owned())),
+            ));
         }
     }
     if let Some(Response::Lint(reply)) = answer(model, LINT)
         && !reply.counts.is_empty()
     {
-        found.push((Tone::Plain, format!("lint: {}", counted(reply.counts.values().sum(), "finding")), Some((View::Answers, "lint".to_owned()))));
+        found.push((
+            Tone::Plain,
+            format!("lint: {}", counted(reply.counts.values().sum(), "finding")),
+            Some((View::Answers, "lint".to_owned())),
+        ));
     }
     found.sort_by_key(|(tone, ..)| Reverse(*tone));
     found
@@ -203,8 +294,11 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     canvas.text((band.x + 1, band.y), band.width.saturating_sub(1), &line, style);
     let entries = entries(model);
     let wanted = u16::try_from(entries.len()).unwrap_or(u16::MAX).saturating_add(2).max(3);
-    let rows = Layout::vertical([Constraint::Length(wanted.min(rest.height * 2 / 3)), Constraint::Min(0)]);
-    let [above, below] = if model.is_narrow() { rows } else { Layout::horizontal([Constraint::Fill(1); 2]) }.areas(rest);
+    let rows =
+        Layout::vertical([Constraint::Length(wanted.min(rest.height * 2 / 3)), Constraint::Min(0)]);
+    let [above, below] =
+        if model.is_narrow() { rows } else { Layout::horizontal([Constraint::Fill(1); 2]) }
+            .areas(rest);
     let below = if model.is_narrow() { below } else { canvas.left_border(below) };
     let theme = &model.theme;
     let keys = || (0..=LINT).map(|at| QueryKey::Data(View::Pulse, at));
@@ -227,12 +321,22 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         canvas.text((inner.x + 3, inner.y), inner.width.saturating_sub(3), &text, style);
     } else {
         const COLUMNS: &[Column] = &[text("", 1, 1, 0), text("", 20, 200, 0)];
-        let note = if missing.is_empty() { entries.len().to_string() } else { format!("{}, {missing}", entries.len()) };
+        let note = if missing.is_empty() {
+            entries.len().to_string()
+        } else {
+            format!("{}, {missing}", entries.len())
+        };
         let table = Table { note, ..Table::new("Needs a look", COLUMNS, true) };
-        table.rows(canvas, above, &entries, Some(model.cursor(View::Pulse)), |_, (how, text, _)| {
-            let (glyph, style) = tone(theme, *how);
-            vec![Cell::new(glyph, style), Cell::new(text.as_str(), style)].into()
-        });
+        table.rows(
+            canvas,
+            above,
+            &entries,
+            Some(model.cursor(View::Pulse)),
+            |_, (how, text, _)| {
+                let (glyph, style) = tone(theme, *how);
+                vec![Cell::new(glyph, style), Cell::new(text.as_str(), style)].into()
+            },
+        );
     }
     draw_changes(model, canvas, below);
 }
@@ -242,23 +346,45 @@ fn cluster_line(model: &Model) -> TextLine {
     let theme = &model.theme;
     let status = match (model.requests.error(QueryKey::Status), &model.cluster.status) {
         (Some(error), _) => return (format!("✗ {error}"), theme.bad),
-        (None, None) => return ("◌ connecting; nothing typed here is lost meanwhile".to_owned(), theme.dim),
+        (None, None) => {
+            return ("◌ connecting; nothing typed here is lost meanwhile".to_owned(), theme.dim);
+        }
         (None, Some(status)) => status,
     };
     let well = status.nodes.iter().filter(|node| node.error.is_none()).count();
     let (is_lost, quorum) = quorum(status);
-    let (glyph, style) = tone(theme, if is_lost { Tone::Bad } else if well == status.nodes.len() { Tone::Good } else { Tone::Warn });
-    let mut parts = vec![format!("{glyph} {well} of {} answer", counted(status.nodes.len() as u64, "node"))];
+    let (glyph, style) = tone(
+        theme,
+        if is_lost {
+            Tone::Bad
+        } else if well == status.nodes.len() {
+            Tone::Good
+        } else {
+            Tone::Warn
+        },
+    );
+    let mut parts =
+        vec![format!("{glyph} {well} of {} answer", counted(status.nodes.len() as u64, "node"))];
     parts.extend(Some(quorum).filter(|quorum| !quorum.is_empty()));
     if let Some((checks, denies)) = model.cluster.samples.front() {
         let write_p99_us = status.nodes.iter().map(|node| node.write_p99_us).max().unwrap_or(0);
-        parts.extend([format!("{} checks/s", count(*checks)), format!("{} denied/s", count(*denies)), format!("write p99 {}", micros(write_p99_us))]);
+        parts.extend([
+            format!("{} checks/s", count(*checks)),
+            format!("{} denied/s", count(*denies)),
+            format!("write p99 {}", micros(write_p99_us)),
+        ]);
     }
     (parts.join(" · "), style)
 }
 
 fn draw_changes(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    const COLUMNS: &[Column] = &[figure("", 7, 0), text("", 9, 9, 3), text("", 14, 20, 0), text("", 10, 16, 1), text("", 10, 60, 2)];
+    const COLUMNS: &[Column] = &[
+        figure("", 7, 0),
+        text("", 9, 9, 3),
+        text("", 14, 20, 0),
+        text("", 10, 16, 1),
+        text("", 10, 60, 2),
+    ];
     let note = match (model.frozen, model.requests.error(QueryKey::Watch)) {
         (true, _) => "frozen",
         (false, Some(_)) => "not followed now",
@@ -269,7 +395,11 @@ fn draw_changes(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let inner = canvas.titled(area, table.title, &table.note, false);
         // The watch began with the latest changes of the cluster, and these may all be of other orgs.
         let is_watched = model.requests.reply(QueryKey::Watch).is_some();
-        let (text, hint) = model.none(if is_watched { ("no recent changes", "9 lists earlier ones") } else { ("no changes seen yet", "") });
+        let (text, hint) = model.none(if is_watched {
+            ("no recent changes", "9 lists earlier ones")
+        } else {
+            ("no changes seen yet", "")
+        });
         return canvas.centered(inner, text, model.theme.dim, hint);
     }
     table.rows(canvas, area, changes(model), None, |_, change| audit::row(model, change, None));

@@ -26,7 +26,13 @@ pub const fn field(name: &'static str, min: u16, max: u16, priority: u8) -> Fiel
 }
 
 /// A column whose title differs from the name of its field.
-pub const fn named(title: &'static str, name: &'static str, min: u16, max: u16, priority: u8) -> Field {
+pub const fn named(
+    title: &'static str,
+    name: &'static str,
+    min: u16,
+    max: u16,
+    priority: u8,
+) -> Field {
     Field { column: text(title, min, max, priority), name, cell: None }
 }
 
@@ -40,7 +46,12 @@ pub enum Tab {
     Text(&'static str, fn(&Model, &Item) -> Vec<TextLine>),
     /// A list of objects that belong to the record: its name, the list for the rows chosen so far (the record, then the one of
     /// each list tab before), its columns, and the message for an empty list.
-    Rows { name: &'static str, list: fn(&[&Item]) -> Option<List>, fields: &'static [Field], empty: (&'static str, &'static str) },
+    Rows {
+        name: &'static str,
+        list: fn(&[&Item]) -> Option<List>,
+        fields: &'static [Field],
+        empty: (&'static str, &'static str),
+    },
     /// An answer of the cluster about the record.
     Asked(&'static str, fn(&Model, &Item) -> Option<Read>),
 }
@@ -56,14 +67,21 @@ impl Tab {
 /// What is staged for a record, and all its fields as the command line shows them, except those in `but`.
 pub fn card(model: &Model, item: &Item, but: &[&str]) -> Vec<TextLine> {
     let (theme, object, record) = (&model.theme, id(item), show::item(item));
-    let staged = model.stage.edits.iter().filter(|staged| object.as_ref().is_some_and(|object| staged.is_about(object)));
+    let staged = model
+        .stage
+        .edits
+        .iter()
+        .filter(|staged| object.as_ref().is_some_and(|object| staged.is_about(object)));
     let staged = staged.map(|staged| (format!("± staged: {}", staged.title()), theme.changed));
-    let fields = record.as_object().into_iter().flatten().filter(|(name, _)| !but.contains(&name.as_str()));
+    let fields =
+        record.as_object().into_iter().flatten().filter(|(name, _)| !but.contains(&name.as_str()));
     let text = |name: &str, value: &serde_json::Value| match value.as_u64() {
         Some(moment) if name.ends_with("_at") => ago(model.wall_ms, moment),
         _ => show::word(value),
     };
-    let texts = fields.map(|(name, value)| (name.replace('_', " "), text(name, value))).filter(|(_, text)| !text.is_empty());
+    let texts = fields
+        .map(|(name, value)| (name.replace('_', " "), text(name, value)))
+        .filter(|(_, text)| !text.is_empty());
     staged.chain(texts.map(|(name, text)| (format!("{name:<15} {text}"), theme.text))).collect()
 }
 
@@ -73,14 +91,23 @@ pub const ABOUT: Tab = Tab::Text("About", |model, item| card(model, item, &[]));
 /// The changes of a record, the newest first.
 pub const HISTORY: Tab = Tab::Asked("History", |model, item| {
     let object = id(item)?;
-    Some(Read::Audit(AuditQuery { org: object.org().cloned(), object: Some(object), max: 50, at: model.at(), ..AuditQuery::default() }))
+    Some(Read::Audit(AuditQuery {
+        org: object.org().cloned(),
+        object: Some(object),
+        max: 50,
+        at: model.at(),
+        ..AuditQuery::default()
+    }))
 });
 
 /// What a user, an application, a till or a store may do.
-pub const MAY_DO: Tab = Tab::Asked("May do", |model, item| printed(model, &["what-can", "--subject", &subject(item)?]));
+pub const MAY_DO: Tab =
+    Tab::Asked("May do", |model, item| printed(model, &["what-can", "--subject", &subject(item)?]));
 
 /// Who has a bundle, or what a subject has, and when each grant was last used.
-pub const GRANTS: Tab = Tab::Asked("Last used", |model, item| printed(model, &["usage", "--of", &id(item)?.to_string()]));
+pub const GRANTS: Tab = Tab::Asked("Last used", |model, item| {
+    printed(model, &["usage", "--of", &id(item)?.to_string()])
+});
 
 /// Asks for the output of a command line, as wide as a tab.
 pub fn printed(model: &Model, words: &[&str]) -> Option<Read> {
@@ -115,11 +142,18 @@ pub const RECORDS: Screen = Screen {
     command_line: |model| {
         let noun = model.view.screen().noun;
         let list = model.lists.get(&QueryKey::Rows(model.view, pane(model)));
-        let shown = || Some(of_org(model.org.as_ref(), &[noun, "show", &record(model).filter(|_| pane(model) > 0)?.key()]));
-        list.and_then(|list| list_words(model, noun, &list.query.list, &list.query.text)).or_else(shown)
+        let shown = || {
+            Some(of_org(
+                model.org.as_ref(),
+                &[noun, "show", &record(model).filter(|_| pane(model) > 0)?.key()],
+            ))
+        };
+        list.and_then(|list| list_words(model, noun, &list.query.list, &list.query.text))
+            .or_else(shown)
     },
     draw: |model, canvas, area| {
-        let list: Draw = |model, canvas, area| draw_rows(model, canvas, area, 0, model.view.title());
+        let list: Draw =
+            |model, canvas, area| draw_rows(model, canvas, area, 0, model.view.title());
         panes(model, canvas, area, [3, 2], [list, draw_tab]);
     },
     ..BLANK
@@ -133,7 +167,11 @@ pub fn only(list: List, text: &str) -> Result<(List, String), String> {
     let (columns, text) = split(text, COLUMNS)?;
     let active = columns.get("status").map(|word| status(word, "inactive")).transpose()?;
     let kind = columns.get("kind").map(|word| (*word).into());
-    let list = if active.is_none() && kind.is_none() { list } else { List::Only { list: Box::new(list), active, kind } };
+    let list = if active.is_none() && kind.is_none() {
+        list
+    } else {
+        List::Only { list: Box::new(list), active, kind }
+    };
     Ok((list, text))
 }
 
@@ -144,13 +182,20 @@ pub fn id(item: &Item) -> Option<ObjectId> {
 
 /// A record as the subject of a question; none if it isn't a subject.
 pub fn subject(item: &Item) -> Option<String> {
-    matches!(item, Item::User { .. } | Item::Application { .. } | Item::Store { .. } | Item::Till { .. }).then(|| id(item)).flatten().map(|id| id.to_string())
+    matches!(
+        item,
+        Item::User { .. } | Item::Application { .. } | Item::Store { .. } | Item::Till { .. }
+    )
+    .then(|| id(item))
+    .flatten()
+    .map(|id| id.to_string())
 }
 
 /// Whether a staged edit is about a record.
 pub fn is_staged(model: &Model, item: &Item) -> bool {
     // Another default is about two groups, though its edit is one of the org.
-    id(item).is_some_and(|id| model.stage.touches(&id)) || default_word(model, item).text.starts_with('±')
+    id(item).is_some_and(|id| model.stage.touches(&id))
+        || default_word(model, item).text.starts_with('±')
 }
 
 /// Whether the cursor is on something.
@@ -163,30 +208,62 @@ pub fn has_record(model: &Model) -> Result<(), &'static str> {
     record(model).map(|_| ()).ok_or("nothing here")
 }
 
-pub const OPEN: Binding = Binding::new("open", "enter", "about", "what is known of it; tab goes on to what it may do, its use, its history", |model, _| {
-    *pane_mut(model) = 1;
-})
+pub const OPEN: Binding = Binding::new(
+    "open",
+    "enter",
+    "about",
+    "what is known of it; tab goes on to what it may do, its use, its history",
+    |model, _| {
+        *pane_mut(model) = 1;
+    },
+)
 .when(has_item);
 
 pub const NEW: Binding = Binding::create("new", "n", "new", "create a new one", |model, _| {
     let Screen { noun, new: (note, lines), .. } = *model.view.screen();
-    Form::words(format!("New {}", noun.replace('-', " ")), note, &[noun, "create"], lines).open(model);
+    Form::words(format!("New {}", noun.replace('-', " ")), note, &[noun, "create"], lines)
+        .open(model);
 });
 
-pub const EDIT: Binding = Binding::change_record("edit", "e", "edit", "edit its name, and what else can be changed of it", |model, _| {
-    let Screen { noun, edit: (note, lines), .. } = *model.view.screen();
-    edit(model, note, &[noun, "edit", IT], lines);
-});
+pub const EDIT: Binding = Binding::change_record(
+    "edit",
+    "e",
+    "edit",
+    "edit its name, and what else can be changed of it",
+    |model, _| {
+        let Screen { noun, edit: (note, lines), .. } = *model.view.screen();
+        edit(model, note, &[noun, "edit", IT], lines);
+    },
+);
 
-pub const REMOVE: Binding = Binding::change("remove", "d delete", "remove", "remove it, with all that hangs on it: the preview says who loses what", |model, _| {
-    let target = match model.item() {
-        Some(Item::Scope { scope, tier: Tier::Tenant, .. }) => model.org.clone().map(|org| ObjectId::Scope(org, scope.clone())),
-        other => other.and_then(id),
-    };
-    let Some(target) = target else { return model.notify(Tone::Warn, "it is of the catalogue, or came with an entity: it isn't removed by itself") };
-    let command = Command::Remove { target: target.clone(), force: true };
-    pipeline::stage(model, [Staged { target: Some(target.clone()), ..Staged::new(format!("remove {target}"), command) }]);
-})
+pub const REMOVE: Binding = Binding::change(
+    "remove",
+    "d delete",
+    "remove",
+    "remove it, with all that hangs on it: the preview says who loses what",
+    |model, _| {
+        let target = match model.item() {
+            Some(Item::Scope { scope, tier: Tier::Tenant, .. }) => {
+                model.org.clone().map(|org| ObjectId::Scope(org, scope.clone()))
+            }
+            other => other.and_then(id),
+        };
+        let Some(target) = target else {
+            return model.notify(
+                Tone::Warn,
+                "it is of the catalogue, or came with an entity: it isn't removed by itself",
+            );
+        };
+        let command = Command::Remove { target: target.clone(), force: true };
+        pipeline::stage(
+            model,
+            [Staged {
+                target: Some(target.clone()),
+                ..Staged::new(format!("remove {target}"), command)
+            }],
+        );
+    },
+)
 .when(has_item);
 
 /// Stands for the record's key among the words of `ask`, `fill` and `edit`.
@@ -200,15 +277,40 @@ fn with_key<'a>(words: &[&'a str], key: &'a str) -> Vec<&'a str> {
 pub fn ask(model: &mut Model, words: &[&str]) {
     let Some(item) = record(model) else { return };
     let (key, about) = (item.key(), id(item));
-    command_line::ask(model, with_key(words, &key).into_iter().map(str::to_owned).collect(), about, None);
+    command_line::ask(
+        model,
+        with_key(words, &key).into_iter().map(str::to_owned).collect(),
+        about,
+        None,
+    );
 }
 
-fn form_about(item: &Item, title: &str, note: &'static str, words: &[&str], lines: &[(&'static str, &str)]) -> Form {
-    Form { about: Some(item.clone()), ..Form::words(format!("{title}: {}", name_of(item)), note, &with_key(words, &item.key()), lines) }
+fn form_about(
+    item: &Item,
+    title: &str,
+    note: &'static str,
+    words: &[&str],
+    lines: &[(&'static str, &str)],
+) -> Form {
+    Form {
+        about: Some(item.clone()),
+        ..Form::words(
+            format!("{title}: {}", name_of(item)),
+            note,
+            &with_key(words, &item.key()),
+            lines,
+        )
+    }
 }
 
 /// Opens a form for a subcommand about the record under the cursor: pairs of a label and the text that it starts with.
-pub fn fill(model: &mut Model, title: &str, note: &'static str, words: &[&str], lines: &[(&'static str, &str)]) {
+pub fn fill(
+    model: &mut Model,
+    title: &str,
+    note: &'static str,
+    words: &[&str],
+    lines: &[(&'static str, &str)],
+) {
     let Some(item) = record(model) else { return };
     form_about(item, title, note, words, lines).open(model);
 }
@@ -217,8 +319,10 @@ pub fn fill(model: &mut Model, title: &str, note: &'static str, words: &[&str], 
 /// changes. Fields that aren't changed are left out of the command line.
 pub fn edit(model: &mut Model, note: &'static str, words: &[&str], lines: &[(&'static str, &str)]) {
     let Some(item) = record(model) else { return };
-    let texts: Vec<(&str, String)> = lines.iter().map(|(flag, name)| (*flag, typed(item, name))).collect();
-    let lines: Vec<(&str, &str)> = texts.iter().map(|(flag, text)| (*flag, text.as_str())).collect();
+    let texts: Vec<(&str, String)> =
+        lines.iter().map(|(flag, name)| (*flag, typed(item, name))).collect();
+    let lines: Vec<(&str, &str)> =
+        texts.iter().map(|(flag, text)| (*flag, text.as_str())).collect();
     Form { only_changed: true, ..form_about(item, "Edit", note, words, &lines) }.open(model);
 }
 
@@ -230,7 +334,11 @@ pub fn value(item: &Item, name: &str) -> String {
 /// A field of a record as a flag takes it: several values are separated by a sign alone, without blanks.
 pub fn typed(item: &Item, name: &str) -> String {
     match show::item(item).get(name) {
-        Some(serde_json::Value::Array(values)) => values.iter().map(show::word).collect::<Vec<_>>().join(if name == "external_ids" { ";" } else { "," }),
+        Some(serde_json::Value::Array(values)) => values
+            .iter()
+            .map(show::word)
+            .collect::<Vec<_>>()
+            .join(if name == "external_ids" { ";" } else { "," }),
         one => one.map(show::word).unwrap_or_default(),
     }
 }
@@ -304,15 +412,31 @@ pub fn answered(model: &Model, key: QueryKey, read: &Read) -> Vec<TextLine> {
     let theme = &model.theme;
     let change = |entry: &AuditEntry| {
         let undone = entry.undone_by.map(|by| format!(", undone in r{by}")).unwrap_or_default();
-        (format!("r{}  {:<12} {} by {}{undone}", entry.revision, ago(model.wall_ms, entry.at.0), entry.command, entry.actor_label), theme.text)
+        (
+            format!(
+                "r{}  {:<12} {} by {}{undone}",
+                entry.revision,
+                ago(model.wall_ms, entry.at.0),
+                entry.command,
+                entry.actor_label
+            ),
+            theme.text,
+        )
     };
     let error = model.requests.error(key);
-    let mut lines: Vec<TextLine> = match model.requests.reply(key).filter(|(asked, _)| asked == read) {
-        Some((_, Response::Audit(reply))) => reply.entries.iter().map(change).collect(),
-        Some((_, Response::Answer(Answer::Lines(lines, _)))) => lines.iter().map(|line| (line.clone(), theme.text)).collect(),
-        Some(_) => Vec::new(),
-        None => return vec![error.map_or(("loading".to_owned(), theme.dim), |error| (format!("✗ {error}"), theme.bad))],
-    };
+    let mut lines: Vec<TextLine> =
+        match model.requests.reply(key).filter(|(asked, _)| asked == read) {
+            Some((_, Response::Audit(reply))) => reply.entries.iter().map(change).collect(),
+            Some((_, Response::Answer(Answer::Lines(lines, _)))) => {
+                lines.iter().map(|line| (line.clone(), theme.text)).collect()
+            }
+            Some(_) => Vec::new(),
+            None => {
+                return vec![error.map_or(("loading".to_owned(), theme.dim), |error| {
+                    (format!("✗ {error}"), theme.bad)
+                })];
+            }
+        };
     lines.extend(error.map(|error| (format!("▲ out of date: {error}"), theme.warn)));
     lines
 }
@@ -329,9 +453,18 @@ pub fn listed_in(view: View, pane: u8) -> (&'static [Field], (&'static str, &'st
 pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, title: &str) {
     let (fields, empty) = listed_in(model.view, at);
     let columns: Vec<Column> = fields.iter().map(|field| field.column).collect();
-    Table::new(title, &columns, at == pane(model)).list(canvas, area, model, QueryKey::Rows(model.view, at), model.none(empty), |_, item| {
-        Row { cells: cells(model, fields, item), marked: at == 0 && model.marks(model.view).contains_key(&item.key()), changed: is_staged(model, item) }
-    });
+    Table::new(title, &columns, at == pane(model)).list(
+        canvas,
+        area,
+        model,
+        QueryKey::Rows(model.view, at),
+        model.none(empty),
+        |_, item| Row {
+            cells: cells(model, fields, item),
+            marked: at == 0 && model.marks(model.view).contains_key(&item.key()),
+            changed: is_staged(model, item),
+        },
+    );
 }
 
 pub fn cells(model: &Model, fields: &[Field], item: &Item) -> Vec<Cell> {
@@ -353,17 +486,26 @@ fn draw_tab(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let [tabs, below] = Layout::vertical([Constraint::Length(1), Constraint::Min(0)]).areas(inner);
     let names = model.view.screen().tabs.iter().zip(1..).map(|(tab, at)| {
         // The brackets mark the tab on terminals without styles.
-        let (text, style) = if at == pane { (format!("[{}]", tab.name()), theme.accent) } else { (format!(" {} ", tab.name()), theme.dim) };
+        let (text, style) = if at == pane {
+            (format!("[{}]", tab.name()), theme.accent)
+        } else {
+            (format!(" {} ", tab.name()), theme.dim)
+        };
         Span::styled(text, style)
     });
     canvas.spans(tabs, names.collect());
     let lines = match tab {
-        Tab::Text(_, text) => folded(text(model, record), usize::from(below.width.saturating_sub(1))),
-        Tab::Asked(_, read) => read(model, record).map(|read| answered(model, QueryKey::Data(model.view, pane), &read)).unwrap_or_default(),
+        Tab::Text(_, text) => {
+            folded(text(model, record), usize::from(below.width.saturating_sub(1)))
+        }
+        Tab::Asked(_, read) => read(model, record)
+            .map(|read| answered(model, QueryKey::Data(model.view, pane), &read))
+            .unwrap_or_default(),
         Tab::Rows { name, .. } => {
             // A list may depend on the row chosen in the tab before.
             let chosen = model.row(QueryKey::Rows(model.view, pane - 1)).filter(|_| pane > 1);
-            let title = chosen.map_or_else(|| (*name).to_owned(), |row| format!("{name} of {}", row.key()));
+            let title =
+                chosen.map_or_else(|| (*name).to_owned(), |row| format!("{name} of {}", row.key()));
             return draw_rows(model, canvas, below, pane, &title);
         }
     };

@@ -49,7 +49,8 @@ pub struct Tree {
 
 /// The list of a branch's children. It has no sub-zones, since all zones are loaded anyway.
 fn list(model: &Model, branch: &ObjectId) -> List {
-    let stores = |zone, group| List::Stores { zone, concept: None, group, active: None, below: false };
+    let stores =
+        |zone, group| List::Stores { zone, concept: None, group, active: None, below: false };
     match branch {
         ObjectId::Zone(_, zone) => stores(Some(zone.clone()), None),
         ObjectId::Group(_, group) => stores(None, Some(GroupFilter::Effective(group.clone()))),
@@ -61,7 +62,9 @@ fn list(model: &Model, branch: &ObjectId) -> List {
 
 /// The key of that list.
 fn key(model: &Model, branch: &ObjectId) -> QueryKey {
-    QueryKey::Branch(BuildHasherDefault::<DefaultHasher>::default().hash_one((model.tree.by_group, branch)))
+    QueryKey::Branch(
+        BuildHasherDefault::<DefaultHasher>::default().hash_one((model.tree.by_group, branch)),
+    )
 }
 
 pub static SCREEN: Screen = Screen {
@@ -69,14 +72,21 @@ pub static SCREEN: Screen = Screen {
     keys: KEYS,
     age_query: Some(QueryKey::Zones),
     awaits: |model| {
-        let opened = |row: &TreeRow| row.opens.clone().filter(|branch| model.tree.open.contains(branch));
+        let opened =
+            |row: &TreeRow| row.opens.clone().filter(|branch| model.tree.open.contains(branch));
         let branch = current(model).and_then(|row| row.rest().cloned().or_else(|| opened(row)));
         let keys = [Some(QueryKey::Zones), branch.map(|branch| key(model, &branch))];
         keys.into_iter().flatten().find(|key| model.requests.answered(*key).is_none())
     },
     queries: |model| {
-        let children = |branch: &ObjectId| Query::rows(model, key(model, branch), list(model, branch), "").with(|list| list.limit = PAGE_ROWS);
-        Ok(places::queries(model).into_iter().chain(shown(model).into_iter().map(children)).collect())
+        let children = |branch: &ObjectId| {
+            Query::rows(model, key(model, branch), list(model, branch), "")
+                .with(|list| list.limit = PAGE_ROWS)
+        };
+        Ok(places::queries(model)
+            .into_iter()
+            .chain(shown(model).into_iter().map(children))
+            .collect())
     },
     refresh_derived: |model| {
         if std::mem::take(&mut model.tree.outdated) || model.tree.rows.is_empty() {
@@ -91,29 +101,60 @@ pub static SCREEN: Screen = Screen {
         }
         // Whatever opens at the cursor or below it is shown from its start.
         let rows = model.tree.rows.iter().skip(model.cursor(View::Tree).at).take(model.list_rows());
-        let below = rows.filter_map(|row| row.opens.as_ref()).filter(|branch| model.tree.open.contains(*branch)).map(|branch| key(model, branch));
+        let below = rows
+            .filter_map(|row| row.opens.as_ref())
+            .filter(|branch| model.tree.open.contains(*branch))
+            .map(|branch| key(model, branch));
         // An edge that is being read, or couldn't be, isn't asked for again at each message.
-        let is_idle = |key: &QueryKey| model.requests.since(*key).is_none() && model.requests.error(*key).is_none();
+        let is_idle = |key: &QueryKey| {
+            model.requests.since(*key).is_none() && model.requests.error(*key).is_none()
+        };
         let below: Vec<QueryKey> = below.filter(is_idle).collect();
-        model.lists.iter_mut().filter(|(key, _)| below.contains(key)).for_each(|(_, list)| list.go_to_edge(true));
+        model
+            .lists
+            .iter_mut()
+            .filter(|(key, _)| below.contains(key))
+            .for_each(|(_, list)| list.go_to_edge(true));
     },
     focus: |model| Focus::Rows(model.tree.rows.len()),
     item: |model| current(model)?.item.as_ref().filter(|item| !matches!(item, Item::Org { .. })),
     sideways,
     draw: |model, canvas, area| {
-        const COLUMNS: &[Column] = &[text("place", 24, 60, 0), text("name", 14, 40, 3), text("holds", 20, 34, 2), text("status", 10, 12, 1)];
-        let (title, other) = if model.tree.by_group { ("By access group", "m: by zone") } else { ("By zone", "m: by group") };
+        const COLUMNS: &[Column] = &[
+            text("place", 24, 60, 0),
+            text("name", 14, 40, 3),
+            text("holds", 20, 34, 2),
+            text("status", 10, 12, 1),
+        ];
+        let (title, other) = if model.tree.by_group {
+            ("By access group", "m: by zone")
+        } else {
+            ("By zone", "m: by group")
+        };
         let branches = shown(model).into_iter().map(|branch| key(model, branch));
-        let error = std::iter::once(QueryKey::Zones).chain(branches).find_map(|key| model.requests.error(key));
-        let table = Table { note: if error.is_none() { other.to_owned() } else { String::new() }, ..Table::new(title, COLUMNS, true) };
-        table.rows(canvas, area, &model.tree.rows, Some(model.cursor(View::Tree)), |_, row| line(model, row));
+        let error = std::iter::once(QueryKey::Zones)
+            .chain(branches)
+            .find_map(|key| model.requests.error(key));
+        let table = Table {
+            note: if error.is_none() { other.to_owned() } else { String::new() },
+            ..Table::new(title, COLUMNS, true)
+        };
+        table.rows(canvas, area, &model.tree.rows, Some(model.cursor(View::Tree)), |_, row| {
+            line(model, row)
+        });
         if let Some(error) = error {
             // It stands beside the title, where it hides no row.
-            canvas.text((area.x + 20, area.y), area.width.saturating_sub(21), &format!(" ▲ out of date: {error} "), model.theme.warn);
+            canvas.text(
+                (area.x + 20, area.y),
+                area.width.saturating_sub(21),
+                &format!(" ▲ out of date: {error} "),
+                model.theme.warn,
+            );
         }
     },
     command_line: |model| {
-        let children = current(model).and_then(|row| row.opens.as_ref()).map(|branch| list(model, branch));
+        let children =
+            current(model).and_then(|row| row.opens.as_ref()).map(|branch| list(model, branch));
         list_words(model, "zone", &children.unwrap_or(List::Zones), "")
     },
     ..BLANK
@@ -121,26 +162,44 @@ pub static SCREEN: Screen = Screen {
 
 const KEYS: &[Binding] = &[
     SUSPEND,
-    Binding::new("open", "enter", "open", "open or close a zone, a group or a store", |model, _| {
-        let rest = current(model).and_then(TreeRow::rest).map(|branch| key(model, branch));
-        if let Some(list) = rest.and_then(|key| model.lists.get_mut(&key)) {
-            // At its end, a list loads more.
-            list.step(isize::MAX);
-        } else if let Some(branch) = current(model).and_then(|row| row.opens.clone()) {
-            toggle(model, branch);
-        }
-    })
+    Binding::new(
+        "open",
+        "enter",
+        "open",
+        "open or close a zone, a group or a store",
+        |model, _| {
+            let rest = current(model).and_then(TreeRow::rest).map(|branch| key(model, branch));
+            if let Some(list) = rest.and_then(|key| model.lists.get_mut(&key)) {
+                // At its end, a list loads more.
+                list.step(isize::MAX);
+            } else if let Some(branch) = current(model).and_then(|row| row.opens.clone()) {
+                toggle(model, branch);
+            }
+        },
+    )
     .when(|model| current(model).map(|_| ()).ok_or("nothing here")),
-    Binding::new("tree-mode", "m", "by group/zone", "zones, stores, tills; or groups, stores, tills", |model, _| {
-        model.tree.by_group = !model.tree.by_group;
-        model.tree.rows.clear();
-        model.cursors.remove(&View::Tree);
-    }),
-    Binding::new("show-stores", "a", "allocate", "Allocate, filtered by the zone, group or store under the cursor", |model, _| {
-        if let Some(filter) = filter_of(model) {
-            show_filtered(model, View::Allocate, &filter);
-        }
-    })
+    Binding::new(
+        "tree-mode",
+        "m",
+        "by group/zone",
+        "zones, stores, tills; or groups, stores, tills",
+        |model, _| {
+            model.tree.by_group = !model.tree.by_group;
+            model.tree.rows.clear();
+            model.cursors.remove(&View::Tree);
+        },
+    ),
+    Binding::new(
+        "show-stores",
+        "a",
+        "allocate",
+        "Allocate, filtered by the zone, group or store under the cursor",
+        |model, _| {
+            if let Some(filter) = filter_of(model) {
+                show_filtered(model, View::Allocate, &filter);
+            }
+        },
+    )
     .when(|model| filter_of(model).map(|_| ()).ok_or("choose a zone, a group or a store")),
 ];
 
@@ -159,7 +218,12 @@ fn add_zones(model: &Model, parent: Option<&str>, depth: u16, rows: &mut Vec<Tre
     }
     for item in places::zones_below(model, parent) {
         let (Item::Zone { zone, stores, .. }, Some(branch)) = (item, id(item)) else { continue };
-        rows.push(TreeRow { depth, item: Some(item.clone()), opens: Some(branch.clone()), of: None });
+        rows.push(TreeRow {
+            depth,
+            item: Some(item.clone()),
+            opens: Some(branch.clone()),
+            of: None,
+        });
         if model.tree.open.contains(&branch) {
             let before = rows.len();
             add_zones(model, Some(zone.code.as_str()), depth + 1, rows);
@@ -175,9 +239,18 @@ fn add_zones(model: &Model, parent: Option<&str>, depth: u16, rows: &mut Vec<Tre
 fn add_children(model: &Model, branch: &ObjectId, depth: u16, rows: &mut Vec<TreeRow>) {
     let (before, key) = (rows.len(), key(model, branch));
     let is_in_zone = |item: &Item| matches!(item, Item::Store { store, .. } if store.zone.as_ref().is_some_and(|zone| places::place(model, QueryKey::Zones, zone.as_str()).is_some()));
-    for item in model.rows(key).iter().filter(|item| !matches!(branch, ObjectId::Org(_)) || !is_in_zone(item)) {
+    for item in model
+        .rows(key)
+        .iter()
+        .filter(|item| !matches!(branch, ObjectId::Org(_)) || !is_in_zone(item))
+    {
         let opens = id(item).filter(|id| !matches!(id, ObjectId::Till(..)));
-        rows.push(TreeRow { depth, item: Some(item.clone()), opens: opens.clone(), of: Some(branch.clone()) });
+        rows.push(TreeRow {
+            depth,
+            item: Some(item.clone()),
+            opens: opens.clone(),
+            of: Some(branch.clone()),
+        });
         if let Some(below) = opens.filter(|below| model.tree.open.contains(below)) {
             add_children(model, &below, depth + 1, rows);
         }
@@ -200,7 +273,8 @@ fn shown(model: &Model) -> BTreeSet<&ObjectId> {
 /// The number of stores that are in none of the zones.
 fn unzoned(model: &Model) -> u64 {
     let zones = places::loaded(model, QueryKey::Zones).unwrap_or_default();
-    let in_zones: u64 = zones.iter().map(|row| if let Item::Zone { stores, .. } = row { *stores } else { 0 }).sum();
+    let in_zones: u64 =
+        zones.iter().map(|row| if let Item::Zone { stores, .. } = row { *stores } else { 0 }).sum();
     model.org_counts.0.saturating_sub(in_zones)
 }
 
@@ -208,7 +282,8 @@ fn unzoned(model: &Model) -> u64 {
 fn rebuild(model: &mut Model) {
     let (Some(org), (stores, tills)) = (model.org_record.clone(), model.org_counts) else { return };
     let branch = ObjectId::Org(org.org.clone());
-    let mut rows = vec![TreeRow { item: Some(Item::Org { org, stores, tills }), ..TreeRow::default() }];
+    let mut rows =
+        vec![TreeRow { item: Some(Item::Org { org, stores, tills }), ..TreeRow::default() }];
     if model.tree.by_group {
         add_children(model, &branch, 1, &mut rows);
     } else {
@@ -221,7 +296,8 @@ fn rebuild(model: &mut Model) {
         }
     }
     let what = |row: &TreeRow| (row.item.as_ref().map(id), row.rest().cloned());
-    let same = current(model).map(what).and_then(|here| rows.iter().position(|row| what(row) == here));
+    let same =
+        current(model).map(what).and_then(|here| rows.iter().position(|row| what(row) == here));
     model.tree.rows = rows;
     if let Some(at) = same {
         let cursor = model.cursors.entry(View::Tree).or_default();
@@ -270,17 +346,27 @@ fn line(model: &Model, row: &TreeRow) -> Row {
         (None, None) => ("no zone".to_owned(), theme.text),
         (None, Some(branch)) => match model.load(key(model, branch)) {
             Load::Failed(error) => (format!("✗ {error}"), theme.bad),
-            Load::Ready if model.lists.get(&key(model, branch)).is_some_and(|list| list.more_after) => ("more: enter looks further".to_owned(), theme.dim),
+            Load::Ready
+                if model.lists.get(&key(model, branch)).is_some_and(|list| list.more_after) =>
+            {
+                ("more: enter looks further".to_owned(), theme.dim)
+            }
             Load::Ready => ("nothing in it".to_owned(), theme.dim),
             _ => ("loading".to_owned(), theme.dim),
         },
     };
-    let mut cells = vec![Cell::new(format!("{}{sign}{place}", "  ".repeat(usize::from(row.depth))), style)];
+    let mut cells =
+        vec![Cell::new(format!("{}{sign}{place}", "  ".repeat(usize::from(row.depth))), style)];
     if let Some(item) = &row.item {
         let default = Some(default_word(model, item)).filter(|word| !word.text.is_empty());
-        cells.extend([Cell::from(value(item, "name")), holds(model, item), default.unwrap_or_else(|| status(model, item))]);
+        cells.extend([
+            Cell::from(value(item, "name")),
+            holds(model, item),
+            default.unwrap_or_else(|| status(model, item)),
+        ]);
     } else if row.opens.is_some() {
-        let name = if model.sees_all() { "directly under the org" } else { "in no zone that you see" };
+        let name =
+            if model.sees_all() { "directly under the org" } else { "in no zone that you see" };
         cells.extend([Cell::from(name), Cell::new(counted(unzoned(model), "store"), theme.dim)]);
     }
     cells.into()
@@ -288,18 +374,34 @@ fn line(model: &Model, row: &TreeRow) -> Row {
 
 fn holds(model: &Model, item: &Item) -> Cell {
     let holds = match item {
-        Item::Org { stores, tills, .. } => format!("{}, {}", counted(*stores, "store"), counted(*tills, "till")),
+        Item::Org { stores, tills, .. } => {
+            format!("{}, {}", counted(*stores, "store"), counted(*tills, "till"))
+        }
         Item::Zone { stores, below, .. } => {
             let below = below.saturating_sub(*stores);
-            let below = if below > 0 { format!(" and {} below", count(below)) } else { String::new() };
+            let below =
+                if below > 0 { format!(" and {} below", count(below)) } else { String::new() };
             format!("{}{below}", counted(*stores, "store"))
         }
-        Item::Group { explicit, inherited, .. } => format!("{} explicit, {} inherited", count(*explicit), count(*inherited)),
+        Item::Group { explicit, inherited, .. } => {
+            format!("{} explicit, {} inherited", count(*explicit), count(*inherited))
+        }
         Item::Store { group, via, tills, .. } => {
             let from = if *via == Some(Via::Default) { " (inherited)" } else { "" };
-            format!("{}, {}{from}", counted(*tills, "till"), group.as_ref().map_or("no group", |(_, name)| name))
+            format!(
+                "{}, {}{from}",
+                counted(*tills, "till"),
+                group.as_ref().map_or("no group", |(_, name)| name)
+            )
         }
         _ => String::new(),
     };
-    Cell::new(holds, if matches!(item, Item::Store { group: None, .. }) { model.theme.warn } else { model.theme.dim })
+    Cell::new(
+        holds,
+        if matches!(item, Item::Store { group: None, .. }) {
+            model.theme.warn
+        } else {
+            model.theme.dim
+        },
+    )
 }

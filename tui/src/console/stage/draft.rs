@@ -62,27 +62,44 @@ pub struct Staged {
 impl Staged {
     pub fn new(title: impl Into<String>, command: Command) -> Self {
         let (id, title, phase) = (StagedId(0), title.into(), Phase::Staged);
-        Self { id, target: None, title, command, group: None, words: None, cells: None, phase, propose: false, reason: None, secret: None }
+        Self {
+            id,
+            target: None,
+            title,
+            command,
+            group: None,
+            words: None,
+            cells: None,
+            phase,
+            propose: false,
+            reason: None,
+            secret: None,
+        }
     }
 
     /// The encoded command that makes the change, or proposes it.
     pub fn encoded(&self) -> Option<ByteBuf> {
         let command = self.command.clone();
         let command = match command.org().cloned() {
-            Some(org) if self.propose => Command::Propose { org, command: Box::new(command), lasts_ms: None },
+            Some(org) if self.propose => {
+                Command::Propose { org, command: Box::new(command), lasts_ms: None }
+            }
             Some(_) | None => command,
         };
         encode_command(&command).ok()
     }
 
     pub fn is_about(&self, id: &ObjectId) -> bool {
-        self.target.as_ref() == Some(id) || self.stores().any(|store| matches!(id, ObjectId::Store(_, code) if code == store))
+        self.target.as_ref() == Some(id)
+            || self.stores().any(|store| matches!(id, ObjectId::Store(_, code) if code == store))
     }
 
     /// The stores that the command names, if it is one that takes many.
     pub fn stores(&self) -> impl Iterator<Item = &StoreCode> {
         let (stores, rows) = match &self.command {
-            Command::Allocate { stores, .. } | Command::SetStoresActive { stores, .. } => (stores.as_slice(), &[][..]),
+            Command::Allocate { stores, .. } | Command::SetStoresActive { stores, .. } => {
+                (stores.as_slice(), &[][..])
+            }
             Command::PutStores { rows, .. } => (&[][..], rows.as_slice()),
             _ => (&[][..], &[][..]),
         };
@@ -91,7 +108,9 @@ impl Staged {
 
     pub fn retain_stores(&mut self, mut stays: impl FnMut(&StoreCode) -> bool) {
         match &mut self.command {
-            Command::Allocate { stores, .. } | Command::SetStoresActive { stores, .. } => stores.retain(stays),
+            Command::Allocate { stores, .. } | Command::SetStoresActive { stores, .. } => {
+                stores.retain(stays)
+            }
             Command::PutStores { rows, .. } => rows.retain(|row| stays(&row.code)),
             _ => {}
         }
@@ -99,7 +118,11 @@ impl Staged {
 
     pub fn title(&self) -> String {
         let stores = self.stores().count() as u64;
-        let title = if stores == 0 { self.title.clone() } else { self.title.replacen("{}", &counted(stores, "store"), 1) };
+        let title = if stores == 0 {
+            self.title.clone()
+        } else {
+            self.title.replacen("{}", &counted(stores, "store"), 1)
+        };
         format!("{}{title}", if self.propose { "propose: " } else { "" })
     }
 
@@ -122,12 +145,17 @@ impl Staged {
     /// that affect everything below a place, create an operator or revoke a credential.
     pub fn risk(&self, reply: &PreviewReply) -> Risk {
         // What touches the org itself (its default, its suspension) reaches everything that inherits.
-        let org = |change: &Change| if let Some(ObjectId::Org(org)) = change.id() { Some(org.to_string()) } else { None };
+        let org = |change: &Change| {
+            if let Some(ObjectId::Org(org)) = change.id() { Some(org.to_string()) } else { None }
+        };
         let typed = match &self.command {
             Command::Suspend { target: ObjectId::Zone(_, zone) } => Some(zone.to_string()),
             Command::Suspend { target: ObjectId::Concept(_, concept) } => Some(concept.to_string()),
-            Command::Suspend { target: ObjectId::Org(org) } | Command::SetDefault { org, .. } => Some(org.to_string()),
-            Command::CreateCredential { id, kind: CredentialKind::Operator, .. } | Command::RevokeCredential { id } => Some(id.to_string()),
+            Command::Suspend { target: ObjectId::Org(org) } | Command::SetDefault { org, .. } => {
+                Some(org.to_string())
+            }
+            Command::CreateCredential { id, kind: CredentialKind::Operator, .. }
+            | Command::RevokeCredential { id } => Some(id.to_string()),
             Command::Revert { changes, .. } => changes.iter().find_map(org),
             // An approval is as grave as what it lets happen.
             Command::Approve { .. } => reply.changes.iter().find_map(org),
@@ -145,8 +173,12 @@ impl Staged {
     pub fn rebase(&mut self, reply: &PreviewReply) -> bool {
         let Some(cells) = &self.cells else { return false };
         let change = reply.changes.iter().find(|change| change.id() == self.target);
-        let read = change.and_then(|change| change.before.clone()).filter(|read| Some(read.meta().revision) > cells.revision());
-        let rebased = read.and_then(|read| Cells { bundle: bundle_of(&item_of(read)?)?, ..cells.clone() }.ready());
+        let read = change
+            .and_then(|change| change.before.clone())
+            .filter(|read| Some(read.meta().revision) > cells.revision());
+        let rebased = read.and_then(|read| {
+            Cells { bundle: bundle_of(&item_of(read)?)?, ..cells.clone() }.ready()
+        });
         let Some(rebased) = rebased else { return false };
         *self = Self { id: self.id, propose: self.propose, reason: self.reason.take(), ..rebased };
         true
@@ -154,9 +186,14 @@ impl Staged {
 
     /// Whether it changes nothing any more. A command line stays as it was entered.
     pub fn is_empty(&self) -> bool {
-        let takes_many = matches!(self.command, Command::Allocate { .. } | Command::SetStoresActive { .. } | Command::PutStores { .. });
+        let takes_many = matches!(
+            self.command,
+            Command::Allocate { .. } | Command::SetStoresActive { .. } | Command::PutStores { .. }
+        );
         match &self.cells {
-            Some(Cells { bundle, name, description, cells }) => !bundle.is_new && name.is_none() && description.is_none() && cells.is_empty(),
+            Some(Cells { bundle, name, description, cells }) => {
+                !bundle.is_new && name.is_none() && description.is_none() && cells.is_empty()
+            }
             None => takes_many && self.words.is_none() && self.stores().next().is_none(),
         }
     }
@@ -209,14 +246,19 @@ impl Cells {
             cell.narrow = cell.narrow.take().filter(|narrow| *narrow != was);
             cell.narrow.is_some() || cell.to != (sheet.value)(item, row, *column)
         });
-        let ready = Staged::new(self.title(), (sheet.command)(&self, id.org()?.clone(), self.name.clone(), self.description.clone())?);
+        let ready = Staged::new(
+            self.title(),
+            (sheet.command)(&self, id.org()?.clone(), self.name.clone(), self.description.clone())?,
+        );
         Some(Staged { target: Some(id.clone()), cells: Some(self), ..ready })
     }
 
     fn title(&self) -> String {
         let Self { bundle, name, description, cells } = self;
         let what = match name {
-            Some(name) if bundle.is_new => format!("create {} {name}", bundle.id.kind().replace('-', " ")),
+            Some(name) if bundle.is_new => {
+                format!("create {} {name}", bundle.id.kind().replace('-', " "))
+            }
             _ => format!("edit {}", bundle.name),
         };
         let parts = [
@@ -242,12 +284,23 @@ impl Cells {
     /// How this edit changes the ticks, and the rows that its command names. `held` has those with a tick now. If ticks are only
     /// set, or only taken away, the others aren't named: they stay as others leave them until the command is applied.
     pub fn ticks<T: FromStr + Clone + PartialEq>(&self, held: &[T]) -> (Verb, Vec<T>) {
-        let rows = |to: u8| -> Vec<T> { self.cells.iter().filter(|(_, cell)| cell.to == to).filter_map(|((row, _), _)| row.parse().ok()).collect() };
+        let rows = |to: u8| -> Vec<T> {
+            self.cells
+                .iter()
+                .filter(|(_, cell)| cell.to == to)
+                .filter_map(|((row, _), _)| row.parse().ok())
+                .collect()
+        };
         let (on, off) = (rows(1), rows(0));
         match self.bundle.is_new {
             false if off.is_empty() => (Verb::Add, on),
             false if on.is_empty() => (Verb::Remove, off),
-            _ => (Verb::Set, on.into_iter().chain(held.iter().filter(|row| !off.contains(row)).cloned()).collect()),
+            _ => (
+                Verb::Set,
+                on.into_iter()
+                    .chain(held.iter().filter(|row| !off.contains(row)).cloned())
+                    .collect(),
+            ),
         }
     }
 }

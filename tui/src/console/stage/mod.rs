@@ -128,8 +128,12 @@ impl Stage {
         }
         // Commands from command lines don't replace each other: two assignments to a user are two changes.
         let is_replaceable = |staged: &Staged| staged.target.is_some() && staged.words.is_none();
-        let is_alike = |staged: &Staged| staged.target == new.target && discriminant(&staged.command) == discriminant(&new.command);
-        let gives_way = |staged: &Staged| is_replaceable(&new) && is_replaceable(staged) && is_alike(staged);
+        let is_alike = |staged: &Staged| {
+            staged.target == new.target
+                && discriminant(&staged.command) == discriminant(&new.command)
+        };
+        let gives_way =
+            |staged: &Staged| is_replaceable(&new) && is_replaceable(staged) && is_alike(staged);
         if self.edits.iter().any(|staged| gives_way(staged) && staged.phase.is_under_way()) {
             return Err(UNDER_WAY);
         }
@@ -139,7 +143,10 @@ impl Stage {
 
     /// Stages a command, or removes it if it is staged already. Returns whether it is staged now.
     pub fn toggle(&mut self, new: Staged) -> Result<bool, &'static str> {
-        let same = self.edits.iter().find(|staged| !staged.phase.is_under_way() && staged.command == new.command);
+        let same = self
+            .edits
+            .iter()
+            .find(|staged| !staged.phase.is_under_way() && staged.command == new.command);
         let Some(id) = same.map(|staged| staged.id) else { return self.put(new).map(|_| true) };
         self.remove(id);
         Ok(false)
@@ -153,24 +160,36 @@ impl Stage {
     fn naming(&self, store: &StoreCode) -> impl Iterator<Item = (&Staged, usize)> {
         let all = self.stores.get_or_init(|| {
             let edits = self.edits.iter().enumerate();
-            let mut all: Vec<_> = edits.flat_map(|(at, staged)| staged.stores().enumerate().map(move |(place, code)| (code.clone(), at, place))).collect();
+            let mut all: Vec<_> = edits
+                .flat_map(|(at, staged)| {
+                    staged.stores().enumerate().map(move |(place, code)| (code.clone(), at, place))
+                })
+                .collect();
             all.sort();
             all
         });
-        let found = all.iter().skip(all.partition_point(|(code, ..)| code < store)).take_while(move |(code, ..)| code == store);
+        let found = all
+            .iter()
+            .skip(all.partition_point(|(code, ..)| code < store))
+            .take_while(move |(code, ..)| code == store);
         found.filter_map(move |(_, at, place)| Some((self.edits.get(*at)?, *place)))
     }
 
     /// Whether anything is staged that is about an object.
     pub fn touches(&self, id: &ObjectId) -> bool {
-        let is_named = matches!(id, ObjectId::Store(_, store) if self.naming(store).next().is_some());
+        let is_named =
+            matches!(id, ObjectId::Store(_, store) if self.naming(store).next().is_some());
         // A command from a command line has no target.
-        is_named || self.edits.iter().any(|staged| staged.target.as_ref() == Some(id)) || self.active(id).is_some()
+        is_named
+            || self.edits.iter().any(|staged| staged.target.as_ref() == Some(id))
+            || self.active(id).is_some()
     }
 
     /// The zone that a store is to be moved to. The inner none means that it will be in no zone.
     pub fn zone(&self, store: &StoreCode) -> Option<Option<&ZoneCode>> {
-        let rows = self.naming(store).filter_map(|(staged, at)| if let Command::PutStores { rows, .. } = &staged.command { rows.get(at) } else { None });
+        let rows = self.naming(store).filter_map(|(staged, at)| {
+            if let Command::PutStores { rows, .. } = &staged.command { rows.get(at) } else { None }
+        });
         rows.filter(|row| !row.zone.is_keep()).last().map(|row| row.zone.value())
     }
 
@@ -186,24 +205,53 @@ impl Stage {
             _ => None,
         });
         let ObjectId::Store(_, store) = id else { return alone };
-        alone.or_else(|| self.naming(store).find_map(|(staged, _)| if let Command::SetStoresActive { active, .. } = &staged.command { Some(*active) } else { None }))
+        alone.or_else(|| {
+            self.naming(store).find_map(|(staged, _)| {
+                if let Command::SetStoresActive { active, .. } = &staged.command {
+                    Some(*active)
+                } else {
+                    None
+                }
+            })
+        })
     }
 
     pub fn cells(&self, id: &ObjectId) -> Option<&Cells> {
-        self.edits.iter().filter_map(|staged| staged.cells.as_ref()).find(|cells| cells.bundle.id == *id)
+        self.edits
+            .iter()
+            .filter_map(|staged| staged.cells.as_ref())
+            .find(|cells| cells.bundle.id == *id)
     }
 
     /// Changes the staged edit of a bundle, as it was read last. An edit that no longer changes anything is removed.
-    pub fn edit(&mut self, bundle: &Bundle, change: impl FnOnce(&mut Cells)) -> Result<(), &'static str> {
-        let fresh = Cells { bundle: bundle.clone(), name: None, description: None, cells: BTreeMap::new() };
-        let mut cells = self.cells(&bundle.id).cloned().map_or(fresh, |staged| Cells { bundle: bundle.clone(), ..staged });
+    pub fn edit(
+        &mut self,
+        bundle: &Bundle,
+        change: impl FnOnce(&mut Cells),
+    ) -> Result<(), &'static str> {
+        let fresh =
+            Cells { bundle: bundle.clone(), name: None, description: None, cells: BTreeMap::new() };
+        let mut cells = self
+            .cells(&bundle.id)
+            .cloned()
+            .map_or(fresh, |staged| Cells { bundle: bundle.clone(), ..staged });
         change(&mut cells);
-        let ready = cells.ready().ok_or("its id is made from its name: that needs a letter from a to z")?;
-        match self.edits.iter_mut().find(|staged| staged.cells.is_some() && staged.target == ready.target) {
+        let ready =
+            cells.ready().ok_or("its id is made from its name: that needs a letter from a to z")?;
+        match self
+            .edits
+            .iter_mut()
+            .find(|staged| staged.cells.is_some() && staged.target == ready.target)
+        {
             Some(staged) if staged.phase.is_under_way() => return Err(UNDER_WAY),
             Some(staged) => {
                 self.latest = Some(staged.id);
-                *staged = Staged { id: staged.id, propose: staged.propose, reason: staged.reason.take(), ..ready };
+                *staged = Staged {
+                    id: staged.id,
+                    propose: staged.propose,
+                    reason: staged.reason.take(),
+                    ..ready
+                };
             }
             None => _ = self.push(ready),
         }
@@ -212,17 +260,39 @@ impl Stage {
     }
 
     /// Allocates a group to stores; none makes them inherit. The stores are removed from other staged allocations.
-    pub fn allocate(&mut self, org: &OrgCode, group: Option<&GroupLabel>, observe: bool, stores: Vec<StoreCode>) -> Result<(), &'static str> {
+    pub fn allocate(
+        &mut self,
+        org: &OrgCode,
+        group: Option<&GroupLabel>,
+        observe: bool,
+        stores: Vec<StoreCode>,
+    ) -> Result<(), &'static str> {
         let wanted: BTreeSet<StoreCode> = stores.into_iter().collect();
-        let takes_some = |staged: &Staged| matches!(staged.command, Command::Allocate { .. }) && staged.stores().any(|store| wanted.contains(store));
+        let takes_some = |staged: &Staged| {
+            matches!(staged.command, Command::Allocate { .. })
+                && staged.stores().any(|store| wanted.contains(store))
+        };
         if self.edits.iter().any(|staged| staged.phase.is_under_way() && takes_some(staged)) {
             return Err(UNDER_WAY);
         }
         let to = group.map(|(id, _)| GroupRef::from(id.clone()));
         let mut left = wanted.iter().cloned().peekable();
         // A command line stays as it was entered.
-        for staged in self.edits.iter_mut().filter(|staged| staged.words.is_none() && !staged.phase.is_under_way()) {
-            let Staged { id, title, command: Command::Allocate { stores, group, observe: observes, .. }, phase, .. } = staged else { continue };
+        for staged in self
+            .edits
+            .iter_mut()
+            .filter(|staged| staged.words.is_none() && !staged.phase.is_under_way())
+        {
+            let Staged {
+                id,
+                title,
+                command: Command::Allocate { stores, group, observe: observes, .. },
+                phase,
+                ..
+            } = staged
+            else {
+                continue;
+            };
             let before = stores.clone();
             stores.retain(|store| !wanted.contains(store));
             // An edit of the same group is filled first, so that ten marks make one change. The title of a remedy names its store.
@@ -235,13 +305,24 @@ impl Stage {
             }
         }
         let title = match group {
-            Some((_, name)) => format!("allocate {name} to {{}}{}", if observe { ", observing" } else { "" }),
+            Some((_, name)) => {
+                format!("allocate {name} to {{}}{}", if observe { ", observing" } else { "" })
+            }
             None => "clear the group of {}: inherit the default".to_owned(),
         };
         while left.peek().is_some() {
             let stores = left.by_ref().take(ALLOCATE_STORES_MAX).collect();
-            let command = Command::Allocate { org: org.clone(), stores, tills: Vec::new(), group: to.clone(), observe };
-            self.push(Staged { group: group.map(|(_, name)| name.clone()), ..Staged::new(title.clone(), command) });
+            let command = Command::Allocate {
+                org: org.clone(),
+                stores,
+                tills: Vec::new(),
+                group: to.clone(),
+                observe,
+            };
+            self.push(Staged {
+                group: group.map(|(_, name)| name.clone()),
+                ..Staged::new(title.clone(), command)
+            });
         }
         self.drop_empty();
         Ok(())
@@ -250,7 +331,10 @@ impl Stage {
     /// The group that is staged for a store, by id and name, and whether it only observes. The inner none makes the store inherit.
     pub fn allocation(&self, store: &StoreCode) -> Option<(Option<(&str, &str)>, bool)> {
         let allocations = self.naming(store).filter_map(|(staged, _)| match &staged.command {
-            Command::Allocate { group, observe, .. } => Some((group.as_ref().map(|id| (&*id.0, staged.group.as_deref().unwrap_or(&id.0))), *observe)),
+            Command::Allocate { group, observe, .. } => Some((
+                group.as_ref().map(|id| (&*id.0, staged.group.as_deref().unwrap_or(&id.0))),
+                *observe,
+            )),
             _ => None,
         });
         allocations.last()
@@ -271,12 +355,16 @@ mod tests {
     #[test]
     fn what_is_staged_for_a_store_follows_each_change() {
         let org: OrgCode = "acme".parse().expect("a code");
-        let [one, other] = ["north-2", "north-1"].map(|code| code.parse::<StoreCode>().expect("a code"));
+        let [one, other] =
+            ["north-2", "north-1"].map(|code| code.parse::<StoreCode>().expect("a code"));
         let ids = [&one, &other].map(|store| ObjectId::Store(org.clone(), store.clone()));
         let active = |stage: &Stage| ids.each_ref().map(|id| stage.active(id));
         let suspend = |stores: &[&StoreCode]| {
             let stores = stores.iter().map(|store| (*store).clone()).collect();
-            Staged::new("suspend {}", Command::SetStoresActive { org: org.clone(), stores, active: false })
+            Staged::new(
+                "suspend {}",
+                Command::SetStoresActive { org: org.clone(), stores, active: false },
+            )
         };
         let mut stage = Stage::default();
         let both = stage.put(suspend(&[&one, &other])).expect("staged");
@@ -293,9 +381,16 @@ mod tests {
     #[test]
     fn a_remedy_keeps_to_the_store_that_its_title_names() {
         let org: OrgCode = "acme".parse().expect("a code");
-        let [one, other] = ["north-1", "north-2"].map(|code| code.parse::<StoreCode>().expect("a code"));
+        let [one, other] =
+            ["north-1", "north-2"].map(|code| code.parse::<StoreCode>().expect("a code"));
         let pos: GroupLabel = ("POS".parse().expect("an id"), "POS".into());
-        let command = Command::Allocate { org: org.clone(), stores: vec![one], tills: Vec::new(), group: Some(pos.0.clone().into()), observe: false };
+        let command = Command::Allocate {
+            org: org.clone(),
+            stores: vec![one],
+            tills: Vec::new(),
+            group: Some(pos.0.clone().into()),
+            observe: false,
+        };
         let mut stage = Stage::default();
         stage.put(Staged::new("allocate group `POS` to store `north-1`", command)).expect("staged");
         stage.allocate(&org, Some(&pos), false, vec![other]).expect("staged");
@@ -305,14 +400,29 @@ mod tests {
 
     #[test]
     fn whoever_loses_something_is_worth_a_capital_y() {
-        let target = ObjectId::Zone("acme".parse().expect("a code"), "north".parse().expect("a code"));
+        let target =
+            ObjectId::Zone("acme".parse().expect("a code"), "north".parse().expect("a code"));
         let ready = Staged::new("resume", Command::Resume { target });
         let asks = |impact: Impact| ready.risk(&PreviewReply { impact, ..PreviewReply::default() });
-        let people = |lost| PeopleRow { subjects: 1, examples: vec!["user:mia".into()], gained: 1, lost, gained_examples: vec![], lost_examples: vec![], later: false, org: None };
+        let people = |lost| PeopleRow {
+            subjects: 1,
+            examples: vec!["user:mia".into()],
+            gained: 1,
+            lost,
+            gained_examples: vec![],
+            lost_examples: vec![],
+            later: false,
+            org: None,
+        };
         assert_eq!(asks(Impact::default()), Risk::Plain);
         assert_eq!(asks(Impact { people: vec![people(0)], ..Impact::default() }), Risk::Plain);
         assert_eq!(asks(Impact { people: vec![people(2)], ..Impact::default() }), Risk::Loss);
-        let closes = PlacesRow { opens: false, places: 1, examples: vec!["store:north-1".into()], org: None };
+        let closes = PlacesRow {
+            opens: false,
+            places: 1,
+            examples: vec!["store:north-1".into()],
+            org: None,
+        };
         assert_eq!(asks(Impact { places: vec![closes], ..Impact::default() }), Risk::Loss);
         assert_eq!(asks(Impact { lost: 1, ..Impact::default() }), Risk::Loss);
     }

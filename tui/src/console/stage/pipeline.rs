@@ -7,16 +7,18 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{RequestId, StoreCode};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
-use bailiwick_rpc::api::{OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest};
+use bailiwick_rpc::api::{
+    OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest,
+};
 
 use super::{Phase, Previewed, Stage, Staged, StagedId};
 use crate::api::{CallError, Written};
+use crate::console::command_line::quoted;
 use crate::console::effect::{Effect, Effects, Read, Response};
 use crate::console::model::{Model, Tone};
 use crate::console::query::{Fresh, Query, QueryKey};
 use crate::console::screen::{View, go};
 use crate::console::widgets::dialog::{Act, Confirm, Overlay};
-use crate::console::command_line::quoted;
 use crate::show::total;
 
 /// Milliseconds before an unknown outcome is asked for the first time, and the longest pause between later questions.
@@ -47,7 +49,10 @@ pub fn keeping_cursor(model: &mut Model, change: impl FnOnce(&mut Stage)) {
 }
 
 /// Stages the steps of a change, and shows the first unless something is being typed. Returns those that could be staged.
-pub fn stage(model: &mut Model, steps: impl IntoIterator<Item = Staged, IntoIter: ExactSizeIterator>) -> Vec<StagedId> {
+pub fn stage(
+    model: &mut Model,
+    steps: impl IntoIterator<Item = Staged, IntoIter: ExactSizeIterator>,
+) -> Vec<StagedId> {
     let steps = steps.into_iter();
     let count = steps.len();
     let busy = model.overlay.is_some() || model.is_filtering;
@@ -88,20 +93,28 @@ pub fn unsent(model: &Model) -> impl Iterator<Item = &Staged> {
 pub fn queries(model: &Model) -> Vec<Query> {
     let is_confirming = matches!(model.overlay, Some(Overlay::Confirm(_)));
     let is_several = (2..=TOGETHER_MAX).contains(&unsent(model).count());
-    let one = current(model).filter(|staged| !is_confirming && !staged.phase.is_under_way() && !matches!(staged.phase, Phase::Failed(_)));
+    let one = current(model).filter(|staged| {
+        !is_confirming && !staged.phase.is_under_way() && !matches!(staged.phase, Phase::Failed(_))
+    });
     let all = unsent(model).filter(|_| is_several);
     let query = |(key, edits): (QueryKey, Vec<&Staged>)| {
         let commands = edits.iter().filter_map(|staged| staged.encoded()).collect();
-        let request = PreviewRequest { commands, without_impact: false, at_least: model.receipt.clone() };
+        let request =
+            PreviewRequest { commands, without_impact: false, at_least: model.receipt.clone() };
         (!edits.is_empty()).then(|| Query::read(key, Read::Preview(request), Fresh::OnChange))
     };
-    [(PREVIEW, Vec::from_iter(one)), (TOGETHER, all.collect())].into_iter().filter_map(query).collect()
+    [(PREVIEW, Vec::from_iter(one)), (TOGETHER, all.collect())]
+        .into_iter()
+        .filter_map(query)
+        .collect()
 }
 
 /// Has the edit under the cursor previewed anew. It becomes a proposal again if the org still wants that.
 pub fn preview_again(model: &mut Model) {
     let is_shown = model.view == View::Pending;
-    if let Some(staged) = current_mut(model).filter(|staged| is_shown && !staged.phase.is_under_way()) {
+    if let Some(staged) =
+        current_mut(model).filter(|staged| is_shown && !staged.phase.is_under_way())
+    {
         (staged.phase, staged.propose) = (Phase::Staged, false);
     }
 }
@@ -109,12 +122,18 @@ pub fn preview_again(model: &mut Model) {
 /// The stores for which the edit under the cursor was refused, because they are gone. A refusal names at most 20.
 pub fn gone(model: &Model) -> Vec<StoreCode> {
     // A command line stays as it was entered.
-    let Some(staged @ Staged { words: None, phase: Phase::Refused(refusal), .. }) = current(model) else { return Vec::new() };
+    let Some(staged @ Staged { words: None, phase: Phase::Refused(refusal), .. }) = current(model)
+    else {
+        return Vec::new();
+    };
     if refusal.code != RejectionCode::StoreUnknown.as_str() {
         return Vec::new();
     }
     let told = refusal.to_string();
-    let is_gone = |code: &&StoreCode| told.contains(&format!("`{code}`")) || refusal.examples.iter().any(|text| text == code.as_str());
+    let is_gone = |code: &&StoreCode| {
+        told.contains(&format!("`{code}`"))
+            || refusal.examples.iter().any(|text| text == code.as_str())
+    };
     staged.stores().filter(is_gone).cloned().collect()
 }
 
@@ -133,16 +152,27 @@ pub fn rebase(model: &mut Model) {
 }
 
 /// Handles the answer to a preview. It is ignored if the edit has changed since.
-pub fn on_preview(model: &mut Model, request: &PreviewRequest, result: Result<Response, CallError>) {
+pub fn on_preview(
+    model: &mut Model,
+    request: &PreviewRequest,
+    result: Result<Response, CallError>,
+) {
     let Some(command) = request.commands.first() else { return };
     let is_busy = model.overlay.is_some();
-    let confirming = if let Some(Overlay::Confirm(confirm)) = &model.overlay { confirm.staged() } else { None };
-    let is_it = |staged: &&mut Staged| !staged.phase.is_under_way() && confirming != Some(staged.id) && staged.encoded().as_ref() == Some(command);
+    let confirming =
+        if let Some(Overlay::Confirm(confirm)) = &model.overlay { confirm.staged() } else { None };
+    let is_it = |staged: &&mut Staged| {
+        !staged.phase.is_under_way()
+            && confirming != Some(staged.id)
+            && staged.encoded().as_ref() == Some(command)
+    };
     let Some(staged) = model.stage.edits.iter_mut().find(is_it) else { return };
     let result = result.map_err(|error| format!("no preview: {error}"));
     let (id, reply) = match (result, &mut staged.phase) {
         // It waits for the operator.
-        (Ok(Response::Preview(_, reply)), Phase::Conflict { theirs, .. }) => return *theirs = Some(Ok(Box::new(reply))),
+        (Ok(Response::Preview(_, reply)), Phase::Conflict { theirs, .. }) => {
+            return *theirs = Some(Ok(Box::new(reply)));
+        }
         (Err(why), Phase::Conflict { theirs, .. }) => return *theirs = Some(Err(why)),
         (Err(why), phase) => return *phase = Phase::Failed(why),
         (Ok(Response::Preview(id, reply)), _) => (id, reply),
@@ -157,7 +187,9 @@ pub fn on_preview(model: &mut Model, request: &PreviewRequest, result: Result<Re
     let is_behind = staged.rebase(&reply);
     staged.phase = match &reply.rejected {
         // The edit becomes a proposal, which is previewed next; the same key then sends it.
-        Some((_, body)) if body.code == RejectionCode::ApprovalRequired.as_str() && !staged.propose => {
+        Some((_, body))
+            if body.code == RejectionCode::ApprovalRequired.as_str() && !staged.propose =>
+        {
             staged.propose = true;
             Phase::Staged
         }
@@ -178,8 +210,14 @@ pub fn confirm(model: &mut Model) {
     let id = staged.id;
     match &staged.phase {
         Phase::Previewed(previewed) => {
-            let (mut text, risk) = (vec![staged.title(), total(&previewed.reply.impact)], staged.risk(&previewed.reply));
-            text.extend(matches!(staged.command, Command::Remove { .. }).then(|| "its id is never given again".to_owned()));
+            let (mut text, risk) = (
+                vec![staged.title(), total(&previewed.reply.impact)],
+                staged.risk(&previewed.reply),
+            );
+            text.extend(
+                matches!(staged.command, Command::Remove { .. })
+                    .then(|| "its id is never given again".to_owned()),
+            );
             Confirm::open(model, text, risk, Act::Send(id));
         }
         Phase::Staged => model.confirming = Some(id),
@@ -191,22 +229,34 @@ pub fn confirm(model: &mut Model) {
 pub fn send(model: &mut Model, id: StagedId, fx: &mut Effects) {
     let Some(staged) = model.stage.get_mut(id) else { return };
     let Phase::Previewed(previewed) = &staged.phase else {
-        return model.notify(Tone::Warn, "nothing was sent: it has changed meanwhile, and is previewed again");
+        return model.notify(
+            Tone::Warn,
+            "nothing was sent: it has changed meanwhile, and is previewed again",
+        );
     };
     fx.push(write(previewed, staged.reason.clone()));
-    staged.phase = Phase::Sent { sent: previewed.clone(), since_ms: model.now_ms, unknown: None, asked: 0, not_applied: false };
+    staged.phase = Phase::Sent {
+        sent: previewed.clone(),
+        since_ms: model.now_ms,
+        unknown: None,
+        asked: 0,
+        not_applied: false,
+    };
 }
 
 /// Sends a write with an unknown outcome again, under its own id, so that it applies only once.
 pub fn resend(model: &mut Model, fx: &mut Effects) {
-    if let Some(Staged { phase: Phase::Sent { sent, unknown, not_applied, .. }, reason, .. }) = current_mut(model) {
+    if let Some(Staged { phase: Phase::Sent { sent, unknown, not_applied, .. }, reason, .. }) =
+        current_mut(model)
+    {
         (*unknown, *not_applied) = (Some("sent again under the same id".to_owned()), false);
         fx.push(write(sent, reason.clone()));
     }
 }
 
 fn write(sent: &Previewed, reason: Option<String>) -> Effect {
-    let Previewed { id: request_id, command, reply: PreviewReply { reads, digest, .. } } = sent.clone();
+    let Previewed { id: request_id, command, reply: PreviewReply { reads, digest, .. } } =
+        sent.clone();
     let expect = Some(digest).filter(|digest| !digest.is_empty());
     Effect::Write(SubmitRequest { request_id, command, reads, expect, reason, job: None })
 }
@@ -214,11 +264,17 @@ fn write(sent: &Previewed, reason: Option<String>) -> Effect {
 /// Removes an edit that is done or discarded.
 fn remove(model: &mut Model, id: StagedId) {
     let cells = model.stage.get_mut(id).and_then(|staged| staged.cells.as_ref());
-    if let Some(cells) = cells.filter(|cells| cells.bundle.is_new && model.matrix.open.as_ref() == Some(&cells.bundle.id)) {
+    if let Some(cells) = cells
+        .filter(|cells| cells.bundle.is_new && model.matrix.open.as_ref() == Some(&cells.bundle.id))
+    {
         // The new bundle is discarded or has another id now, so its sheet is closed and Esc leads to the list.
         let list = cells.bundle.sheet().view;
         model.matrix = Default::default();
-        model.history.iter_mut().filter(|view| **view == View::Matrix).for_each(|view| *view = list);
+        model
+            .history
+            .iter_mut()
+            .filter(|view| **view == View::Matrix)
+            .for_each(|view| *view = list);
     }
     keeping_cursor(model, |stage| stage.remove(id));
 }
@@ -238,7 +294,10 @@ pub fn on_written(model: &mut Model, request: RequestId, written: Written, fx: &
     match written {
         Written::Committed { receipt, revision, changed, warnings } => {
             // No undo is promised if the preview left some changes out. It can be tried.
-            let (can_undo, is_whole) = (is_undoable(&staged.command, &sent.reply.changes), sent.reply.changes_total <= sent.reply.changes.len() as u64);
+            let (can_undo, is_whole) = (
+                is_undoable(&staged.command, &sent.reply.changes),
+                sent.reply.changes_total <= sent.reply.changes.len() as u64,
+            );
             let (id, title, proposed) = (staged.id, staged.title(), staged.propose);
             model.secrets.extend(staged.secret.take());
             remove(model, id);
@@ -253,15 +312,22 @@ pub fn on_written(model: &mut Model, request: RequestId, written: Written, fx: &
             model.receipt = Some(receipt);
             let text = match (changed, proposed) {
                 (false, _) => format!("nothing to change: {title}"),
-                (true, true) => format!("waits for another person: `bailiwick approve {}`", quoted([request.to_string()].iter().chain(&model.flags))),
-                (true, false) if can_undo && is_whole => format!("revision {revision}: {title}; {} undoes it", if is_last { "z" } else { "9" }),
+                (true, true) => format!(
+                    "waits for another person: `bailiwick approve {}`",
+                    quoted([request.to_string()].iter().chain(&model.flags))
+                ),
+                (true, false) if can_undo && is_whole => format!(
+                    "revision {revision}: {title}; {} undoes it",
+                    if is_last { "z" } else { "9" }
+                ),
                 (true, false) => format!("revision {revision}: {title}"),
             };
             let tone = if warnings.is_empty() { Tone::Good } else { Tone::Warn };
             model.notify(tone, [vec![text], warnings].concat().join("; "));
         }
         Written::Rejected(body) if body.code == RejectionCode::Conflict.as_str() => {
-            staged.phase = Phase::Conflict { message: body.to_string(), sent: sent.clone(), theirs: None };
+            staged.phase =
+                Phase::Conflict { message: body.to_string(), sent: sent.clone(), theirs: None };
             model.notify(Tone::Bad, "conflict: nothing was changed; it stays staged");
         }
         Written::Rejected(body) => {
@@ -288,17 +354,27 @@ pub fn on_written(model: &mut Model, request: RequestId, written: Written, fx: &
 }
 
 /// Handles the answer to a question for an unknown outcome. Asks again until the outcome is known.
-pub fn on_outcome(model: &mut Model, request: RequestId, result: Result<OutcomeReply, CallError>, fx: &mut Effects) {
+pub fn on_outcome(
+    model: &mut Model,
+    request: RequestId,
+    result: Result<OutcomeReply, CallError>,
+    fx: &mut Effects,
+) {
     let Some(staged) = model.stage.sent_mut(request) else { return };
     let Phase::Sent { unknown, asked, not_applied, .. } = &mut staged.phase else { return };
     *asked += 1;
     let delay_ms = ASK_MS.0.saturating_mul(u64::from(*asked)).min(ASK_MS.1);
     *unknown = Some(match result {
-        Ok(OutcomeReply::Known(known @ (SubmitReply::Committed { .. } | SubmitReply::Rejected(_)))) => return on_written(model, request, known.into(), fx),
+        Ok(OutcomeReply::Known(
+            known @ (SubmitReply::Committed { .. } | SubmitReply::Rejected(_)),
+        )) => return on_written(model, request, known.into(), fx),
         Ok(OutcomeReply::Expired) => {
             let code = RejectionCode::RequestExpired.as_str().to_owned();
-            let message = format!("the outcome of {request} is no longer kept: look at what the objects are now");
-            return staged.phase = Phase::Refused(RejectionBody { code, message, ..RejectionBody::default() });
+            let message = format!(
+                "the outcome of {request} is no longer kept: look at what the objects are now"
+            );
+            return staged.phase =
+                Phase::Refused(RejectionBody { code, message, ..RejectionBody::default() });
         }
         Ok(OutcomeReply::Known(SubmitReply::Unknown { message })) => message,
         Ok(OutcomeReply::NotApplied) => {

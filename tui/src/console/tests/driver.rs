@@ -59,7 +59,8 @@ pub fn now<T>(call: impl Future<Output = T>) -> Option<T> {
 impl Driver {
     pub fn new(world: Fake, read_only: bool) -> Self {
         let org = ORG.parse().ok();
-        let model = Model::new(org, "dev", read_only, Theme::new(ThemeName::Default), Keymap::default());
+        let model =
+            Model::new(org, "dev", read_only, Theme::new(ThemeName::Default), Keymap::default());
         let mut driver = Self {
             model,
             world,
@@ -84,7 +85,13 @@ impl Driver {
     /// A console at rest.
     pub fn over(world: Fake) -> Self {
         let mut driver = Self::new(world, false);
-        let health = Health { node: Some(1), address: "127.0.0.1:7001".into(), connected: true, leader: Some(2), ..Health::default() };
+        let health = Health {
+            node: Some(1),
+            address: "127.0.0.1:7001".into(),
+            connected: true,
+            leader: Some(2),
+            ..Health::default()
+        };
         driver.send(Msg::Health(health));
         driver.settle();
         driver
@@ -111,7 +118,10 @@ impl Driver {
     /// Types a text.
     pub fn type_text(&mut self, text: &str) -> &mut Self {
         for character in text.chars() {
-            self.send(Msg::Input(Event::Key(KeyEvent::new(KeyCode::Char(character), KeyModifiers::NONE))));
+            self.send(Msg::Input(Event::Key(KeyEvent::new(
+                KeyCode::Char(character),
+                KeyModifiers::NONE,
+            ))));
             self.settle();
         }
         self
@@ -148,8 +158,12 @@ impl Driver {
     /// The cluster's answer to a read; none if it waits for something to happen.
     pub fn answer(&self, read: &Read) -> Option<Result<Response, CallError>> {
         match read {
-            Read::Answer(asking) => now(answer(&self.world, asking)).map(|answer| answer.map(Response::Answer)),
-            Read::WhoAmI => now(self.world.whoami()).map(|who| who.map(|who| Response::WhoAmI(WhoAmI { now: self.cluster_clock, ..who }))),
+            Read::Answer(asking) => {
+                now(answer(&self.world, asking)).map(|answer| answer.map(Response::Answer))
+            }
+            Read::WhoAmI => now(self.world.whoami()).map(|who| {
+                who.map(|who| Response::WhoAmI(WhoAmI { now: self.cluster_clock, ..who }))
+            }),
             read => now(request(&self.world, read.clone())),
         }
     }
@@ -188,7 +202,9 @@ impl Driver {
             }
             Effect::Run(asking) => {
                 let told = std::cell::RefCell::new(Vec::new());
-                let ended = now(run_tried(&self.world, &asking, |line| told.borrow_mut().push(line))).expect("it answers at once");
+                let ended =
+                    now(run_tried(&self.world, &asking, |line| told.borrow_mut().push(line)))
+                        .expect("it answers at once");
                 told.into_inner().into_iter().for_each(|line| self.send(Msg::Progress(line)));
                 self.send(Msg::Ended(ended.map_err(|trouble| trouble.to_string())));
                 self.wake();
@@ -210,7 +226,9 @@ impl Driver {
 
     /// Cuts the connection to the cluster.
     pub fn cut(&mut self) {
-        self.world.down.set(Some(CallError::NoNode("no node answered in time: 127.0.0.1:7001 connection refused".to_owned())));
+        self.world.down.set(Some(CallError::NoNode(
+            "no node answered in time: 127.0.0.1:7001 connection refused".to_owned(),
+        )));
         self.send(Msg::Health(Health { failing_over: true, ..self.model.health.clone() }));
         self.send(Msg::Health(Health::default()));
         self.wake();
@@ -218,7 +236,8 @@ impl Driver {
 
     /// Takes the reads of a query out of what waits. They are answered late, once a test has put them back.
     pub fn hold(&mut self, key: QueryKey) -> VecDeque<Effect> {
-        let is_its = |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == key);
+        let is_its =
+            |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == key);
         let (held, rest) = std::mem::take(&mut self.waiting).into_iter().partition(is_its);
         self.waiting = rest;
         held
@@ -226,7 +245,8 @@ impl Driver {
 
     /// Forgets reads of a query: they never come back.
     pub fn drop_reads(&mut self, key: QueryKey) {
-        self.waiting.retain(|effect| !matches!(effect, Effect::Read { ticket, .. } if ticket.key == key));
+        self.waiting
+            .retain(|effect| !matches!(effect, Effect::Read { ticket, .. } if ticket.key == key));
     }
 
     /// The group whose matrix is open.
@@ -240,7 +260,8 @@ impl Driver {
     /// What the screen shows.
     pub fn screen(&self) -> String {
         let (columns, rows) = self.model.size;
-        let mut terminal = Terminal::new(TestBackend::new(columns, rows)).expect("a screen in memory");
+        let mut terminal =
+            Terminal::new(TestBackend::new(columns, rows)).expect("a screen in memory");
         let frame = terminal.draw(|frame| view(&self.model, frame)).expect("it draws");
         text_of(frame.buffer)
     }
@@ -248,7 +269,9 @@ impl Driver {
 
 /// The event of a key of the table.
 pub fn event_of(key: &str) -> Event {
-    let (control, key) = key.strip_prefix("ctrl-").map_or((KeyModifiers::NONE, key), |key| (KeyModifiers::CONTROL, key));
+    let (control, key) = key
+        .strip_prefix("ctrl-")
+        .map_or((KeyModifiers::NONE, key), |key| (KeyModifiers::CONTROL, key));
     let code = match key {
         "enter" => KeyCode::Enter,
         "esc" => KeyCode::Esc,

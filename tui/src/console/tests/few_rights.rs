@@ -12,20 +12,33 @@ use crate::console::effect::{Effect, Read};
 /// The console of somebody who administers a place. In zone `north` lies zone `dales`, with the store `north-4`.
 fn admin_of(place: &str) -> Driver {
     let (world, org) = (retailer(), || id::<OrgCode>(ORG));
-    let zone = ZoneRow { code: id("dales"), name: Some(id("The Dales")), parent: Field::To(id("north")) };
+    let zone =
+        ZoneRow { code: id("dales"), name: Some(id("The Dales")), parent: Field::To(id("north")) };
     let store = StoreRow { zone: Field::To(id("dales")), ..StoreRow::new(id("north-4")) };
-    let user = UserRow { name: Some(id("Nell Dale")), user_type: Some(UserType::Admin), places: Field::To(vec![id(place)]), ..UserRow::new(id("nell")) };
+    let user = UserRow {
+        name: Some(id("Nell Dale")),
+        user_type: Some(UserType::Admin),
+        places: Field::To(vec![id(place)]),
+        ..UserRow::new(id("nell"))
+    };
     let kind = CredentialKind::User { org: org(), user: id("nell") };
     world.given(Command::PutZones { org: org(), mode: PutMode::Create, rows: vec![zone] });
     world.given(Command::PutStores { org: org(), mode: PutMode::Edit, rows: vec![store] });
     world.given(Command::PutUsers { org: org(), mode: PutMode::Create, rows: vec![user] });
-    world.given(Command::CreateCredential { id: id("nell-1"), label: id("nell"), kind, secret: Secret::TokenHash([3; 32]) });
+    world.given(Command::CreateCredential {
+        id: id("nell-1"),
+        label: id("nell"),
+        kind,
+        secret: Secret::TokenHash([3; 32]),
+    });
     Driver::over(world.acting_as(id("nell-1")))
 }
 
 #[test]
 fn a_place_is_in_the_tree_though_the_one_above_it_is_not_shown() {
-    for (place, named) in [("zone:dales", "The Dales"), ("store:north-4", "in no zone that you see")] {
+    for (place, named) in
+        [("zone:dales", "The Dales"), ("store:north-4", "in no zone that you see")]
+    {
         let mut driver = admin_of(place);
         driver.press("2 2 down enter").seconds(1);
         let screen = driver.screen();
@@ -38,7 +51,12 @@ fn what_only_owners_are_told_is_no_fault_and_is_seldom_asked_for() {
     let mut driver = admin_of("zone:dales");
     driver.seconds(1);
     assert!(driver.screen().contains("of what you may see"), "{}", driver.screen());
-    let asks = |driver: &Driver| driver.waiting.iter().any(|effect| matches!(effect, Effect::Read { read: Read::Denies(_), .. }));
+    let asks = |driver: &Driver| {
+        driver
+            .waiting
+            .iter()
+            .any(|effect| matches!(effect, Effect::Read { read: Read::Denies(_), .. }))
+    };
     driver.wait(5_000);
     assert!(!asks(&driver));
     driver.wait(5_000);
@@ -49,7 +67,11 @@ fn what_only_owners_are_told_is_no_fault_and_is_seldom_asked_for() {
 fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
     let mut driver = admin_of("zone:dales");
     driver.seconds(3);
-    assert!(driver.screen().contains("tolerates 1 failure") && !driver.screen().contains("checks/s"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("tolerates 1 failure") && !driver.screen().contains("checks/s"),
+        "{}",
+        driver.screen()
+    );
     driver.press("8");
     assert!(driver.screen().contains("only operators are told"), "{}", driver.screen());
 }
@@ -57,7 +79,15 @@ fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
 #[test]
 fn explain_does_not_say_nobody_where_it_is_not_told_who() {
     let mut driver = admin_of("zone:dales");
-    driver.press("6").type_text("store:north-4").press("enter").type_text("GET").press("enter").type_text("/v2/customers/1").press("enter").seconds(1);
+    driver
+        .press("6")
+        .type_text("store:north-4")
+        .press("enter")
+        .type_text("GET")
+        .press("enter")
+        .type_text("/v2/customers/1")
+        .press("enter")
+        .seconds(1);
     let screen = driver.screen();
     assert!(screen.contains("PERMIT") && !screen.contains("nobody"), "{screen}");
 }
@@ -74,5 +104,9 @@ fn another_org_than_ones_own_is_named() {
     let mut driver = admin_of("zone:dales");
     driver.model.enter(id("quay"));
     driver.seconds(1).press("3").seconds(1);
-    assert!(driver.screen().contains("`quay` isn't your organisation: yours is `harbour`"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("`quay` isn't your organisation: yours is `harbour`"),
+        "{}",
+        driver.screen()
+    );
 }

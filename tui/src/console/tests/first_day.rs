@@ -57,13 +57,41 @@ fn risk(driver: &Driver) -> Option<Risk> {
 fn what_people_lose_is_counted_and_wants_a_capital_y() {
     let mut driver = Driver::settled();
     driver.world.given(user("mia", UserType::Standard));
-    driver.world.given(Command::CreateUserGroup { org: org(), name: "Crew".parse().expect("a name"), description: "".into(), audience: Default::default() });
-    let members = |verb| Command::AssignMembers { org: org(), group: "crew".into(), verb, users: vec!["mia".parse().expect("an id")], bounds: Default::default(), applications: Vec::new() };
-    driver.world.given(Command::CreateControl { org: org(), name: "Orders".parse().expect("a name"), description: "".into(), audience: None, scopes: vec!["order.order_read".parse().expect("a scope")] });
-    driver.world.given(Command::AssignControls { org: org(), group: "crew".into(), verb: Verb::Add, controls: vec![Assign::new("orders")], users: Vec::new() });
+    driver.world.given(Command::CreateUserGroup {
+        org: org(),
+        name: "Crew".parse().expect("a name"),
+        description: "".into(),
+        audience: Default::default(),
+    });
+    let members = |verb| Command::AssignMembers {
+        org: org(),
+        group: "crew".into(),
+        verb,
+        users: vec!["mia".parse().expect("an id")],
+        bounds: Default::default(),
+        applications: Vec::new(),
+    };
+    driver.world.given(Command::CreateControl {
+        org: org(),
+        name: "Orders".parse().expect("a name"),
+        description: "".into(),
+        audience: None,
+        scopes: vec!["order.order_read".parse().expect("a scope")],
+    });
+    driver.world.given(Command::AssignControls {
+        org: org(),
+        group: "crew".into(),
+        verb: Verb::Add,
+        controls: vec![Assign::new("orders")],
+        users: Vec::new(),
+    });
     driver.world.given(members(Verb::Add));
     driver.press("9 z enter");
-    assert!(driver.screen().contains("1 user or application: 0 rights gained, "), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("1 user or application: 0 rights gained, "),
+        "{}",
+        driver.screen()
+    );
     assert_eq!(risk(&driver), Some(Risk::Loss), "{}", driver.screen());
 }
 
@@ -88,7 +116,11 @@ fn one_esc_does_not_lose_a_new_token() {
     }
     let mut driver = with_token();
     driver.press("ctrl-c");
-    assert!(!driver.model.quit && driver.screen().contains("have you kept it?"), "{}", driver.screen());
+    assert!(
+        !driver.model.quit && driver.screen().contains("have you kept it?"),
+        "{}",
+        driver.screen()
+    );
     driver.press("ctrl-c");
     assert!(driver.model.quit);
 }
@@ -96,26 +128,45 @@ fn one_esc_does_not_lose_a_new_token() {
 #[test]
 fn no_undo_is_promised_for_a_new_credential() {
     let driver = with_token();
-    assert!(driver.model.last_commit.is_none() && !driver.screen().contains("undoes it"), "{}", driver.screen());
+    assert!(
+        driver.model.last_commit.is_none() && !driver.screen().contains("undoes it"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn no_undo_is_promised_for_the_undo_of_a_new_user() {
     let mut driver = Driver::settled();
-    let Command::PutUsers { org, mut rows, .. } = user("mia", UserType::Standard) else { panic!("a list of users") };
-    rows.push(UserRow { name: "Ines".parse().ok(), ..UserRow::new("ines".parse().expect("an id")) });
+    let Command::PutUsers { org, mut rows, .. } = user("mia", UserType::Standard) else {
+        panic!("a list of users")
+    };
+    rows.push(UserRow {
+        name: "Ines".parse().ok(),
+        ..UserRow::new("ines".parse().expect("an id"))
+    });
     driver.world.given(Command::PutUsers { org, mode: PutMode::Import, rows });
     driver.press("9 z");
     apply(&mut driver);
     assert!(driver.sent.len() == 1 && driver.model.stage.edits.is_empty(), "{}", driver.screen());
-    assert!(driver.model.last_commit.is_none() && !driver.screen().contains("undoes it"), "{}", driver.screen());
+    assert!(
+        driver.model.last_commit.is_none() && !driver.screen().contains("undoes it"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
     let mut driver = Driver::settled();
     let stores = driver.world.org(ORG).stores.keys().cloned().collect();
-    driver.world.given(Command::Allocate { org: org(), stores, tills: Vec::new(), group: Some("Pop-up".into()), observe: false });
+    driver.world.given(Command::Allocate {
+        org: org(),
+        stores,
+        tills: Vec::new(),
+        group: Some("Pop-up".into()),
+        observe: false,
+    });
     driver.press("9 z");
     apply(&mut driver);
     assert!(driver.sent.len() == 1 && driver.model.stage.edits.is_empty(), "{}", driver.screen());
@@ -127,7 +178,10 @@ fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
 #[test]
 fn quitting_over_a_token_while_more_is_staged_shows_it_again() {
     let mut driver = Driver::settled();
-    driver.press("3 A 4 4 4 4 n").type_text("edge-1").press("enter enter enter tab enter esc ctrl-c");
+    driver
+        .press("3 A 4 4 4 4 n")
+        .type_text("edge-1")
+        .press("enter enter enter tab enter esc ctrl-c");
     assert!(driver.screen().contains("Quit?"), "{}", driver.screen());
     driver.press("enter");
     assert!(!driver.model.quit && driver.screen().contains("bw_"), "{}", driver.screen());
@@ -144,7 +198,11 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
     let mut driver = Driver::settled();
     driver.write_fate = Some(Written::Unknown("the connection broke".into()));
     driver.press("4 4 4 4 n").type_text("edge-1").press("enter enter enter tab enter");
-    assert!(told(&driver).contains("outcome unknown") && told(&driver).contains("edge-1: bw_"), "{}", told(&driver));
+    assert!(
+        told(&driver).contains("outcome unknown") && told(&driver).contains("edge-1: bw_"),
+        "{}",
+        told(&driver)
+    );
 }
 
 #[test]
@@ -157,7 +215,14 @@ fn a_credential_for_everything_wants_its_id_typed() {
 #[test]
 fn a_staged_name_stays_when_the_description_is_edited() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pop").press("enter e").type_text("Stalls").press("enter enter e tab").type_text("In summer.").press("enter");
+    driver
+        .press("2 /")
+        .type_text("pop")
+        .press("enter e")
+        .type_text("Stalls")
+        .press("enter enter e tab")
+        .type_text("In summer.")
+        .press("enter");
     driver.press("p enter tab enter");
     let org = driver.world.org(ORG);
     let group = org.groups.get("pop-up").expect("the group");
@@ -167,7 +232,12 @@ fn a_staged_name_stays_when_the_description_is_edited() {
 #[test]
 fn a_form_submitted_as_it_is_keeps_what_is_staged() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pop").press("enter e").type_text("Stalls").press("enter enter e enter enter");
+    driver
+        .press("2 /")
+        .type_text("pop")
+        .press("enter e")
+        .type_text("Stalls")
+        .press("enter enter e enter enter");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
 }
 
@@ -178,14 +248,31 @@ fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
         Some(Overlay::Form(form)) => [0, 1].map(|at| form.text(at).to_owned()),
         _ => panic!("a form: {}", driver.screen()),
     };
-    driver.press("4 n").type_text("ines").press("enter").type_text("Ines Vale").press("enter enter enter enter p");
-    assert!(matches!(driver.model.stage.edits.first().map(|staged| &staged.phase), Some(Phase::Refused(_))), "{}", driver.screen());
+    driver
+        .press("4 n")
+        .type_text("ines")
+        .press("enter")
+        .type_text("Ines Vale")
+        .press("enter enter enter enter p");
+    assert!(
+        matches!(
+            driver.model.stage.edits.first().map(|staged| &staged.phase),
+            Some(Phase::Refused(_))
+        ),
+        "{}",
+        driver.screen()
+    );
     driver.press("d 4 n");
     assert_eq!(texts(&driver), ["ines", "Ines Vale"]);
     driver.type_text("vale").press("enter enter enter enter enter p enter tab enter 4 n");
     assert_eq!(texts(&driver), ["", ""], "it is in force: {}", driver.screen());
     // A form about another user is another form.
-    driver.press("esc home e end").type_text(" Marlow").press("tab tab tab").type_text("zone:nowhere").press("enter p 4 down e");
+    driver
+        .press("esc home e end")
+        .type_text(" Marlow")
+        .press("tab tab tab")
+        .type_text("zone:nowhere")
+        .press("enter p 4 down e");
     assert!(!texts(&driver)[0].ends_with("Marlow Marlow"), "{}", driver.screen());
     driver.press("esc up e");
     assert!(texts(&driver)[0].ends_with("Marlow Marlow"), "{}", driver.screen());
@@ -206,8 +293,17 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
     apply(&mut driver);
     driver.press("4 n");
     assert_eq!(first(&driver), "", "it is in force");
-    driver.press("esc 8 n").type_text("4").press("enter").type_text("10.0.0.4:7100").press("enter").type_text("10.0.0.4:7000");
-    driver.world.down.set(Some(CallError::new("quorum_at_risk", "too few voters were heard lately")));
+    driver
+        .press("esc 8 n")
+        .type_text("4")
+        .press("enter")
+        .type_text("10.0.0.4:7100")
+        .press("enter")
+        .type_text("10.0.0.4:7000");
+    driver
+        .world
+        .down
+        .set(Some(CallError::new("quorum_at_risk", "too few voters were heard lately")));
     driver.press("enter");
     driver.world.down.set(None);
     driver.press("n");
@@ -218,7 +314,14 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
 fn a_corrected_edit_takes_the_place_of_the_refused_one() {
     let mut driver = Driver::settled();
     driver.press("4 n").type_text("ines").press("enter enter enter enter enter p");
-    assert!(matches!(driver.model.stage.edits.first().map(|staged| &staged.phase), Some(Phase::Refused(_))), "{}", driver.screen());
+    assert!(
+        matches!(
+            driver.model.stage.edits.first().map(|staged| &staged.phase),
+            Some(Phase::Refused(_))
+        ),
+        "{}",
+        driver.screen()
+    );
     driver.press("4 n").type_text("vale").press("enter enter enter enter enter p");
     let phases: Vec<&Phase> = driver.model.stage.edits.iter().map(|staged| &staged.phase).collect();
     assert!(matches!(phases.as_slice(), [Phase::Previewed(_)]), "{}", driver.screen());
@@ -236,16 +339,28 @@ fn where_the_org_wants_approval_the_same_key_proposes() {
             secret: Secret::TokenHash([id.len() as u8 + id.as_bytes()[0]; 32]),
         });
     }
-    driver.world.given(Command::EditSettings { org: org(), contact: Field::Keep, least_privilege_registration: None, approval_required: Some(true) });
+    driver.world.given(Command::EditSettings {
+        org: org(),
+        contact: Field::Keep,
+        least_privilege_registration: None,
+        approval_required: Some(true),
+    });
     driver.model.flags = vec!["--dev".to_owned()];
     driver.press("2 end enter down b p");
     let screen = driver.screen();
     assert!(screen.contains("propose: edit Self-checkout"), "{screen}");
     driver.press("enter tab enter");
     let sent = driver.sent.first().map(|sent| decode_command(&sent.command));
-    assert!(matches!(&sent, Some(Ok(Command::Propose { command, .. })) if matches!(**command, Command::EditGroup { .. })), "{sent:?}");
+    assert!(
+        matches!(&sent, Some(Ok(Command::Propose { command, .. })) if matches!(**command, Command::EditGroup { .. })),
+        "{sent:?}"
+    );
     let screen = driver.screen();
-    assert!(screen.contains("waits for another person: `bailiwick approve ") && screen.contains(" --dev`"), "{screen}");
+    assert!(
+        screen.contains("waits for another person: `bailiwick approve ")
+            && screen.contains(" --dev`"),
+        "{screen}"
+    );
 }
 
 #[test]
@@ -304,7 +419,8 @@ fn a_zone_and_a_store_in_it_are_suspended_each_by_itself() {
     let mut driver = Driver::settled();
     driver.press("2 2 down A right down A");
     assert_eq!(driver.model.stage.edits.len(), 2, "{}", driver.screen());
-    let titles: Vec<String> = driver.model.stage.edits.iter().map(|staged| staged.title()).collect();
+    let titles: Vec<String> =
+        driver.model.stage.edits.iter().map(|staged| staged.title()).collect();
     assert!(titles.iter().all(|title| title.starts_with("suspend ")), "{titles:?}");
     driver.press("A");
     assert_eq!(driver.model.stage.edits.len(), 1);
@@ -340,7 +456,12 @@ fn an_arrow_with_alt_that_comes_as_three_keys_stages_nothing() {
     driver.press("3 esc").wait(2).press("[").wait(2).press("A");
     assert!(driver.model.stage.edits.is_empty(), "each in a turn of its own: {}", driver.screen());
     driver.press("3 esc").seconds(1).press("[ A");
-    assert_eq!(driver.model.stage.edits.len(), 1, "one after the other, each is a key: {}", driver.screen());
+    assert_eq!(
+        driver.model.stage.edits.len(),
+        1,
+        "one after the other, each is a key: {}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -351,11 +472,21 @@ fn a_key_right_after_esc_that_comes_as_several_stages_nothing() {
         driver.press(keys);
         assert!(driver.model.stage.edits.is_empty(), "{keys}: {}", driver.screen());
         driver.press("1 3 A");
-        assert_eq!(driver.model.stage.edits.len(), 1, "{keys}: the next keys count: {}", driver.screen());
+        assert_eq!(
+            driver.model.stage.edits.len(),
+            1,
+            "{keys}: the next keys count: {}",
+            driver.screen()
+        );
     }
     let mut driver = Driver::settled();
     driver.press("1 esc").seconds(1).press("O");
-    assert_eq!(driver.model.stage.edits.len(), 1, "one after the other, each is a key: {}", driver.screen());
+    assert_eq!(
+        driver.model.stage.edits.len(),
+        1,
+        "one after the other, each is a key: {}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -372,10 +503,17 @@ fn a_picker_scrolls_only_at_its_edges() {
     let mut driver = Driver::settled();
     for n in 0..30 {
         let name = format!("Group {n:02}").parse().expect("a name");
-        driver.world.given(Command::CreateGroup { org: org(), name, description: "".into(), grants: Vec::new() });
+        driver.world.given(Command::CreateGroup {
+            org: org(),
+            name,
+            description: "".into(),
+            grants: Vec::new(),
+        });
     }
     driver.press("3 a pgdn pgdn");
-    let first_row = |driver: &Driver| driver.screen().lines().find(|line| line.contains("Group ")).map(str::to_owned);
+    let first_row = |driver: &Driver| {
+        driver.screen().lines().find(|line| line.contains("Group ")).map(str::to_owned)
+    };
     let before = first_row(&driver);
     driver.press("up up up");
     assert_eq!(first_row(&driver), before, "{}", driver.screen());
@@ -390,11 +528,20 @@ fn an_entry_shows_what_came_with_its_page_until_the_rest_comes() {
     assert!(next.changes_total > 3);
     let told = format!("revision  {}", next.revision);
     driver.press("down");
-    let is_told = |driver: &Driver, parts: &[&str]| parts.iter().all(|part| driver.screen().contains(*part));
-    assert!(is_told(&driver, &[&told, "~ store:north-4", "the others can't be read"]), "{}", driver.screen());
+    let is_told =
+        |driver: &Driver, parts: &[&str]| parts.iter().all(|part| driver.screen().contains(*part));
+    assert!(
+        is_told(&driver, &[&told, "~ store:north-4", "the others can't be read"]),
+        "{}",
+        driver.screen()
+    );
     driver.world.down.set(None);
     driver.seconds(3);
-    assert!(is_told(&driver, &[&told, "~ store:north-4", "~ store:north-64"]), "{}", driver.screen());
+    assert!(
+        is_told(&driver, &[&told, "~ store:north-4", "~ store:north-64"]),
+        "{}",
+        driver.screen()
+    );
     assert!(!is_told(&driver, &["the others can't be read"]), "{}", driver.screen());
 }
 
@@ -404,8 +551,15 @@ fn the_audit_is_refreshed_where_there_is_no_org() {
     driver.model.org = None;
     driver.settle();
     driver.press("9").seconds(1);
-    driver.world.given(Command::CreateOrg { org: "acme".parse().expect("a code"), name: "Acme".parse().expect("a name"), owner: "ines".parse().expect("an id"), owner_name: "Ines".parse().expect("a name") });
-    let created = |driver: &Driver| audit::rows(&driver.model).iter().any(|entry| entry.command == "org create");
+    driver.world.given(Command::CreateOrg {
+        org: "acme".parse().expect("a code"),
+        name: "Acme".parse().expect("a name"),
+        owner: "ines".parse().expect("an id"),
+        owner_name: "Ines".parse().expect("a name"),
+    });
+    let created = |driver: &Driver| {
+        audit::rows(&driver.model).iter().any(|entry| entry.command == "org create")
+    };
     assert!(!created(&driver));
     driver.model.org = None;
     driver.press("R");
@@ -415,21 +569,36 @@ fn the_audit_is_refreshed_where_there_is_no_org() {
 #[test]
 fn a_faulty_filter_shows_nothing_and_marks_nothing() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("north-4").press("enter /").type_text("zone:north").press("enter");
-    assert_eq!(driver.model.filter_text(View::Allocate), "zone:north", "what is typed takes the place of the old filter");
+    driver
+        .press("3 /")
+        .type_text("north-4")
+        .press("enter /")
+        .type_text("zone:north")
+        .press("enter");
+    assert_eq!(
+        driver.model.filter_text(View::Allocate),
+        "zone:north",
+        "what is typed takes the place of the old filter"
+    );
     driver.press("/ end").type_text("zone:east").press("enter");
     assert_eq!(driver.model.filter_text(View::Allocate), "zone:northzone:east");
     driver.press("/").type_text("colour:").press("enter");
     assert!(driver.model.rows(STORES).is_empty(), "{}", driver.screen());
     driver.press("*").seconds(12);
-    assert!(driver.model.marks(View::Allocate).is_empty() && driver.model.rows(STORES).is_empty(), "{}", driver.screen());
+    assert!(
+        driver.model.marks(View::Allocate).is_empty() && driver.model.rows(STORES).is_empty(),
+        "{}",
+        driver.screen()
+    );
     assert!(driver.screen().contains("`colour:` is no column here"), "{}", driver.screen());
     driver.press("esc");
     assert!(!driver.model.rows(STORES).is_empty(), "{}", driver.screen());
     for view in ["7", "9", "2"] {
         driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
         driver.press(view).press("/").type_text("status:nonsense colour:red").press("enter");
-        let shown = denies::rows(&driver.model).len() + audit::rows(&driver.model).len() + driver.model.rows(GROUPS).len();
+        let shown = denies::rows(&driver.model).len()
+            + audit::rows(&driver.model).len()
+            + driver.model.rows(GROUPS).len();
         assert_eq!(shown, 0, "{view}: {}", driver.screen());
         driver.press("esc 1");
         driver.model.requests.forget_all();
@@ -445,7 +614,12 @@ fn a_column_without_its_value_marks_nothing() {
         driver.press("3 /").type_text("zone:");
         assert!(!driver.model.rows(STORES).is_empty(), "its value is still to be typed");
         driver.type_text(rest).press("enter *");
-        assert!(driver.model.marks(View::Allocate).is_empty() && driver.screen().contains("`zone:` has no value"), "{}", driver.screen());
+        assert!(
+            driver.model.marks(View::Allocate).is_empty()
+                && driver.screen().contains("`zone:` has no value"),
+            "{}",
+            driver.screen()
+        );
     }
 }
 
@@ -501,7 +675,11 @@ fn the_cursor_is_on_the_row_that_was_looked_for_and_stays_there() {
 fn a_wrong_word_keeps_the_question() {
     let mut driver = Driver::settled();
     driver.press("2 end = p enter").type_text("no").press("enter");
-    assert!(driver.screen().contains("nothing was sent") && risk(&driver).is_some(), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("nothing was sent") && risk(&driver).is_some(),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -509,23 +687,72 @@ fn a_view_opened_again_asks_at_once() {
     let mut driver = Driver::settled();
     driver.press("3 1").seconds(60);
     let effects = update(&mut driver.model, Msg::Input(event_of("3")));
-    let asks = |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == STORES);
+    let asks =
+        |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == STORES);
     assert!(effects.iter().any(asks));
 }
 
 #[test]
 fn the_same_on_the_command_line_is_a_command_line() {
     let ways = [
-        "1", "2", "2 tab", "2 tab tab", "2 tab tab tab", "3", "2 end enter", "2 end enter enter", "2 2", "2 2 down", "2 2 down right down down", "6", "7", "8",
-        "9", "0", "0 0", "2 2 2", "3 3", "3 3 3", "3 3 3 3", "4", "4 tab", "4 4", "4 4 4", "4 4 4 4", "5", "5 enter", "5 5", "5 5 enter", "5 5 5", "5 5 5 5", "3 A p", "3 a enter p", "2 end = p", "2 end enter down b p", "2 C p", "2 end A p", "9 z p",
+        "1",
+        "2",
+        "2 tab",
+        "2 tab tab",
+        "2 tab tab tab",
+        "3",
+        "2 end enter",
+        "2 end enter enter",
+        "2 2",
+        "2 2 down",
+        "2 2 down right down down",
+        "6",
+        "7",
+        "8",
+        "9",
+        "0",
+        "0 0",
+        "2 2 2",
+        "3 3",
+        "3 3 3",
+        "3 3 3 3",
+        "4",
+        "4 tab",
+        "4 4",
+        "4 4 4",
+        "4 4 4 4",
+        "5",
+        "5 enter",
+        "5 5",
+        "5 5 enter",
+        "5 5 5",
+        "5 5 5 5",
+        "3 A p",
+        "3 a enter p",
+        "2 end = p",
+        "2 end enter down b p",
+        "2 C p",
+        "2 end A p",
+        "9 z p",
     ];
     let filters = [
-        ("2", "status:inactive till"), ("3", "zone:north group:=pos status:act market street"), ("3", "group:inherited -odd"), ("3", "concept:outlet group:pos"),
-        ("9", "actor:ops object:store:north-4 since:2h"), ("7", "till:north-4 redeem"), ("4 4 4 4", "edge"), ("4", "kind:admin mia"), ("2 end enter enter", "coupons"),
+        ("2", "status:inactive till"),
+        ("3", "zone:north group:=pos status:act market street"),
+        ("3", "group:inherited -odd"),
+        ("3", "concept:outlet group:pos"),
+        ("9", "actor:ops object:store:north-4 since:2h"),
+        ("7", "till:north-4 redeem"),
+        ("4 4 4 4", "edge"),
+        ("4", "kind:admin mia"),
+        ("2 end enter enter", "coupons"),
     ];
     let check = |driver: &Driver, way: &str| {
         if let Some(line) = words(&driver.model) {
-            assert!(Cli::try_parse_from(&line).is_ok(), "{way}: {line:?}: {}", Cli::try_parse_from(&line).err().map(|e| e.to_string()).unwrap_or_default());
+            assert!(
+                Cli::try_parse_from(&line).is_ok(),
+                "{way}: {line:?}: {}",
+                Cli::try_parse_from(&line).err().map(|e| e.to_string()).unwrap_or_default()
+            );
         }
     };
     for way in ways {
@@ -540,7 +767,10 @@ fn the_same_on_the_command_line_is_a_command_line() {
         check(&driver, filter);
     }
     let target = ObjectId::Org(org());
-    assert_eq!(crate::cli::to_words(&Command::Suspend { target }), Some(["suspend", "org", ORG].map(str::to_owned).to_vec()));
+    assert_eq!(
+        crate::cli::to_words(&Command::Suspend { target }),
+        Some(["suspend", "org", ORG].map(str::to_owned).to_vec())
+    );
 }
 
 #[test]
@@ -549,11 +779,18 @@ fn a_copied_command_line_leads_to_the_same_cluster_and_works_here_too() {
     driver.model.flags = ["--profile", "shop-test"].map(str::to_owned).to_vec();
     driver.press("2 ? y esc");
     let line = driver.copied.pop().expect("a command line");
-    assert!(line.starts_with(&format!("bailiwick --profile shop-test --org {ORG} access-group list")), "{line}");
+    assert!(
+        line.starts_with(&format!("bailiwick --profile shop-test --org {ORG} access-group list")),
+        "{line}"
+    );
     let told = driver.model.toast.as_ref().map(|toast| toast.text.clone());
     assert_eq!(told, Some(format!("sent to the terminal's clipboard: {line}")));
     driver.press("!").type_text(&line).press("enter");
-    assert!(driver.model.answers.words.iter().any(|word| word == "access-group"), "{}", driver.screen());
+    assert!(
+        driver.model.answers.words.iter().any(|word| word == "access-group"),
+        "{}",
+        driver.screen()
+    );
     driver.model.enter("quay".parse().expect("a code"));
     assert_eq!(driver.model.flags.len(), 2);
 }
@@ -562,9 +799,19 @@ fn a_copied_command_line_leads_to_the_same_cluster_and_works_here_too() {
 fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
     let world = retailer();
     world.given(user("tess", UserType::Standard));
-    world.given(Command::EditSettings { org: org(), contact: Field::To("Ines, 0191 555 0100".into()), least_privilege_registration: None, approval_required: None });
+    world.given(Command::EditSettings {
+        org: org(),
+        contact: Field::To("Ines, 0191 555 0100".into()),
+        least_privilege_registration: None,
+        approval_required: None,
+    });
     let kind = CredentialKind::User { org: org(), user: "tess".parse().expect("an id") };
-    world.given(Command::CreateCredential { id: "tess-1".parse().expect("an id"), label: "tess".parse().expect("a name"), kind, secret: Secret::TokenHash([2; 32]) });
+    world.given(Command::CreateCredential {
+        id: "tess-1".parse().expect("an id"),
+        label: "tess".parse().expect("a name"),
+        kind,
+        secret: Secret::TokenHash([2; 32]),
+    });
     let mut driver = Driver::new(world.acting_as("tess-1".parse().expect("an id")), false);
     driver.model.org = None;
     driver.settle();
@@ -576,7 +823,10 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
         driver.press(view);
         let screen = driver.screen();
         assert!(!screen.contains("n creates one") && !screen.contains("create an org"), "{screen}");
-        assert!(screen.contains("tess may see nothing here") && screen.contains("whom to ask"), "{screen}");
+        assert!(
+            screen.contains("tess may see nothing here") && screen.contains("whom to ask"),
+            "{screen}"
+        );
     }
     driver.press("6 6");
     assert!(driver.screen().contains("Ines, 0191 555 0100"), "{}", driver.screen());

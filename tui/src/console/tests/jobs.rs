@@ -46,9 +46,14 @@ fn has_store(driver: &Driver, code: &str) -> bool {
 #[test]
 fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
     let mut driver = Driver::settled();
-    let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\npier-2,Pier Two,north\n");
+    let _file =
+        try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\npier-2,Pier Two,north\n");
     let screen = driver.screen();
-    assert!(screen.contains("nothing has changed yet: enter imports it") && !has_store(&driver, "pier-1"), "{screen}");
+    assert!(
+        screen.contains("nothing has changed yet: enter imports it")
+            && !has_store(&driver, "pier-1"),
+        "{screen}"
+    );
     driver.press("enter enter");
     assert!(!has_store(&driver, "pier-1"), "the answer that has the focus is no");
     driver.press("enter tab enter");
@@ -64,9 +69,19 @@ fn an_import_that_was_typed_is_confirmed_for_the_org_it_names_and_after_a_dry_ru
     for (flag, org) in [("--org rival", "rival"), ("--dry-run", ORG)] {
         let mut driver = Driver::settled();
         let [name, owner_name] = ["Rival", "Mia"].map(|name| name.parse().expect("a name"));
-        driver.world.given(Command::CreateOrg { org: "rival".parse().expect("a code"), name, owner: "mia".parse().expect("an id"), owner_name });
-        driver.press("!").type_text(&format!("import stores {} {flag}", file.display())).press("enter enter tab enter");
-        let holders = [ORG, "rival"].into_iter().filter(|org| driver.world.org(org).stores.contains_key("pier-1"));
+        driver.world.given(Command::CreateOrg {
+            org: "rival".parse().expect("a code"),
+            name,
+            owner: "mia".parse().expect("an id"),
+            owner_name,
+        });
+        driver
+            .press("!")
+            .type_text(&format!("import stores {} {flag}", file.display()))
+            .press("enter enter tab enter");
+        let holders = [ORG, "rival"]
+            .into_iter()
+            .filter(|org| driver.world.org(org).stores.contains_key("pier-1"));
         assert_eq!(holders.collect::<Vec<_>>(), [org], "{flag}: {}", driver.screen());
     }
 }
@@ -85,7 +100,8 @@ fn a_faulty_file_is_told_by_line_and_never_sent() {
 fn a_faulty_file_is_tried_again_without_typing_its_name_again() {
     let mut driver = Driver::settled();
     let folder = try_file(&mut driver, "code,name,zone\npier-1,Pier One,nowhere\n");
-    std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-1,Pier One,north\n").expect("written");
+    std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-1,Pier One,north\n")
+        .expect("written");
     driver.press("i enter enter enter enter enter tab enter");
     assert!(has_store(&driver, "pier-1"), "{}", driver.screen());
     driver.press("i");
@@ -114,7 +130,12 @@ fn the_file_before_cannot_be_imported_while_another_is_tried() {
     let mut driver = Driver::settled();
     let _one = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     let (_other, trial) = begin_trial(&mut driver, "code,name,zone\npier-2,Pier Two,north\n");
-    assert!(driver.screen().contains("finding out what it would do") && !driver.screen().contains("enter imports it"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("finding out what it would do")
+            && !driver.screen().contains("enter imports it"),
+        "{}",
+        driver.screen()
+    );
     driver.press("enter tab enter");
     assert!(driver.model.overlay.is_none() && !has_store(&driver, "pier-1"), "{}", driver.screen());
     driver.waiting.extend(trial);
@@ -133,10 +154,17 @@ fn a_long_trial_goes_on_beside_other_work() {
     driver.size(119, 30);
     driver.wait(1_500).press("esc 4 n");
     assert!(matches!(driver.model.overlay, Some(Overlay::Form(_))), "{}", driver.screen());
-    assert!(driver.model.asked.contains_key(&answers::TRIAL), "neither the undo nor the size nor esc has ended it or begun it anew");
+    assert!(
+        driver.model.asked.contains_key(&answers::TRIAL),
+        "neither the undo nor the size nor esc has ended it or begun it anew"
+    );
     driver.waiting.extend(trial);
     driver.settle();
-    assert!(driver.model.view == View::Users && driver.screen().contains("tried: 0 0"), "{}", driver.screen());
+    assert!(
+        driver.model.view == View::Users && driver.screen().contains("tried: 0 0"),
+        "{}",
+        driver.screen()
+    );
     driver.press("esc 0 0");
     assert!(driver.screen().contains("enter imports it"), "{}", driver.screen());
 }
@@ -145,7 +173,8 @@ fn a_long_trial_goes_on_beside_other_work() {
 fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
     let mut driver = Driver::settled();
     let folder = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
-    std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-9,Pier Nine,north\n").expect("written");
+    std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-9,Pier Nine,north\n")
+        .expect("written");
     driver.press("enter tab enter");
     assert!(!has_store(&driver, "pier-1") && !has_store(&driver, "pier-9"));
     assert!(driver.screen().contains("has changed since it was tried"), "{}", driver.screen());
@@ -159,7 +188,12 @@ fn an_export_replaces_no_file() {
     std::fs::write(&file, "mine").expect("written");
     let path = file.to_str().expect("a path");
     driver.press("0 0 X enter").type_text(path).press("enter");
-    assert!(matches!(driver.model.overlay, Some(Overlay::Form(_))) && driver.screen().contains("already"), "{}", driver.screen());
+    assert!(
+        matches!(driver.model.overlay, Some(Overlay::Form(_)))
+            && driver.screen().contains("already"),
+        "{}",
+        driver.screen()
+    );
     assert_eq!(std::fs::read_to_string(&file).expect("a file"), "mine");
     driver.type_text("-2").press("enter");
     assert!(folder.path().join("stores.csv-2").is_file(), "{}", driver.screen());
@@ -171,8 +205,15 @@ fn an_import_that_takes_access_wants_a_capital_y() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("one.csv");
     std::fs::write(&file, "store,access_group\neast-1,Pop-up\n").expect("written");
-    driver.press("0 0 i").type_text("allocations").press("enter").type_text(file.to_str().expect("a path")).press("enter enter enter enter");
-    let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
+    driver
+        .press("0 0 i")
+        .type_text("allocations")
+        .press("enter")
+        .type_text(file.to_str().expect("a path"))
+        .press("enter enter enter enter");
+    let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else {
+        panic!("{}", driver.screen())
+    };
     assert_eq!(confirm.risk, Risk::Loss, "{}", driver.screen());
 }
 
@@ -182,7 +223,11 @@ fn the_change_before_an_import_is_not_undone_in_its_place() {
     driver.press("2 end enter down b p enter tab enter");
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("enter tab enter z");
-    assert!(has_store(&driver, "pier-1") && driver.model.stage.edits.is_empty(), "{}", driver.screen());
+    assert!(
+        has_store(&driver, "pier-1") && driver.model.stage.edits.is_empty(),
+        "{}",
+        driver.screen()
+    );
     assert!(driver.screen().contains("9 undoes any change"), "{}", driver.screen());
 }
 
@@ -192,5 +237,9 @@ fn quitting_asks_while_an_import_is_under_way() {
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("enter tab");
     ["enter", "q"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
-    assert!(!driver.model.quit && driver.screen().contains("An import is on the way"), "{}", driver.screen());
+    assert!(
+        !driver.model.quit && driver.screen().contains("An import is on the way"),
+        "{}",
+        driver.screen()
+    );
 }

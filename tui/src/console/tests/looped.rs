@@ -54,7 +54,10 @@ struct Ran {
 }
 
 /// Runs a console while a script sends keys; it ends when the script does.
-async fn console<F>(api: Arc<Fake>, script: impl FnOnce(UnboundedSender<Input>, UnboundedSender<SignalKind>) -> F) -> Ran
+async fn console<F>(
+    api: Arc<Fake>,
+    script: impl FnOnce(UnboundedSender<Input>, UnboundedSender<SignalKind>) -> F,
+) -> Ran
 where
     F: Future<Output = ()>,
 {
@@ -89,7 +92,11 @@ async fn the_first_frame_is_painted_before_anybody_answers() {
         drop(keys);
     })
     .await;
-    assert!(ran.screen.contains("connecting") && ran.screen.contains("no changes seen yet"), "{}", ran.screen);
+    assert!(
+        ran.screen.contains("connecting") && ran.screen.contains("no changes seen yet"),
+        "{}",
+        ran.screen
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -103,7 +110,11 @@ async fn a_change_goes_through_the_loop() {
     assert_eq!(world.arrived.borrow().len(), 1);
     assert!(ran.model.quit && ran.model.stage.edits.is_empty());
     assert_eq!(ran.host.copied, ["self-checkout"]);
-    assert!(ran.host.dumped.first().is_some_and(|screen| screen.contains("nothing is staged")), "{:?}", ran.host.dumped);
+    assert!(
+        ran.host.dumped.first().is_some_and(|screen| screen.contains("nothing is staged")),
+        "{:?}",
+        ran.host.dumped
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -111,7 +122,8 @@ async fn an_import_goes_through_the_loop() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("stores.csv");
     std::fs::write(&file, "code,name,zone\npier-1,Pier One,north\n").expect("written");
-    let path: String = file.to_str().expect("a path").chars().flat_map(|letter| [letter, ' ']).collect();
+    let path: String =
+        file.to_str().expect("a path").chars().flat_map(|letter| [letter, ' ']).collect();
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
         press(&keys, &format!("0 0 i enter {path} enter enter enter enter tab enter")).await;

@@ -33,33 +33,60 @@ fn open(driver: &mut Driver, view: View) {
 fn a_group_like_another_is_made_as_its_sheet_shows() {
     let mut driver = Driver::settled();
     narrowed(&mut driver);
-    driver.press("2 N").type_text("Night").press("enter enter /").type_text("coupon").press("enter left r p enter tab enter");
-    assert!(cell(&driver, "night", "Coupon").expect("a cell").narrow.is_some(), "it reaches what the sheet said");
+    driver
+        .press("2 N")
+        .type_text("Night")
+        .press("enter enter /")
+        .type_text("coupon")
+        .press("enter left r p enter tab enter");
+    assert!(
+        cell(&driver, "night", "Coupon").expect("a cell").narrow.is_some(),
+        "it reaches what the sheet said"
+    );
     // No group but a built-in one grants what is still to come.
     driver.press("2 esc home N");
-    assert!(driver.model.overlay.is_none() && driver.screen().contains("grants everything"), "{}", driver.screen());
+    assert!(
+        driver.model.overlay.is_none() && driver.screen().contains("grants everything"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_new_group_that_is_named_again_shows_what_it_grants() {
     let mut driver = Driver::settled();
-    driver.press("2 end N").type_text("Night").press("enter enter esc n").type_text("night").press("enter enter");
+    driver
+        .press("2 end N")
+        .type_text("Night")
+        .press("enter enter esc n")
+        .type_text("night")
+        .press("enter enter");
     let staged = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
-    assert!(staged.is_some_and(|cells| Some(&cells.bundle) == driver.model.matrix.bundle.as_ref()), "{}", driver.screen());
+    assert!(
+        staged.is_some_and(|cells| Some(&cells.bundle) == driver.model.matrix.bundle.as_ref()),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn the_sheet_of_a_discarded_group_is_closed() {
     let mut driver = Driver::settled();
     driver.press("2 n").type_text("Ghost").press("enter enter b p d esc");
-    assert_eq!((driver.model.view, &driver.model.matrix.open), (View::Groups, &None), "{}", driver.screen());
+    assert_eq!(
+        (driver.model.view, &driver.model.matrix.open),
+        (View::Groups, &None),
+        "{}",
+        driver.screen()
+    );
 }
 
 /// Begins to describe Pop-up, while somebody else changes it.
 fn described_while(change: Command) -> Driver {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("status:active").press("enter home");
-    let at = driver.model.rows(GROUPS).iter().position(|row| row.key() == "pop-up").expect("the group");
+    let at =
+        driver.model.rows(GROUPS).iter().position(|row| row.key() == "pop-up").expect("the group");
     for _ in 0..at {
         driver.press("down");
     }
@@ -72,15 +99,29 @@ fn described_while(change: Command) -> Driver {
 
 #[test]
 fn a_form_describes_no_group_but_the_one_that_it_was_opened_for() {
-    let driver = described_while(Command::DeactivateGroup { org: ORG.parse().expect("a code"), group: "pop-up".into() });
-    assert!(driver.model.stage.edits.is_empty() && driver.screen().contains("has left the list"), "{}", driver.screen());
+    let driver = described_while(Command::DeactivateGroup {
+        org: ORG.parse().expect("a code"),
+        group: "pop-up".into(),
+    });
+    assert!(
+        driver.model.stage.edits.is_empty() && driver.screen().contains("has left the list"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_new_description_leaves_the_name_that_others_have_given() {
     let name = Some("Weekend stalls".parse().expect("a name"));
     let (org, group) = (ORG.parse().expect("a code"), "pop-up".into());
-    let mut driver = described_while(Command::EditGroup { org, group, name, description: None, cells: Vec::new(), widen: Vec::new() });
+    let mut driver = described_while(Command::EditGroup {
+        org,
+        group,
+        name,
+        description: None,
+        cells: Vec::new(),
+        widen: Vec::new(),
+    });
     driver.press("p");
     apply(&mut driver);
     let org = driver.world.org(ORG);
@@ -95,7 +136,10 @@ fn a_role_like_another_is_made() {
     driver.press("/").type_text("sites").press("enter N").type_text("Night").press("enter enter p");
     apply(&mut driver);
     let org = driver.world.org(ORG);
-    assert_eq!(org.roles.get("night").expect("the role").rights, org.roles.get("sites").expect("the other").rights);
+    assert_eq!(
+        org.roles.get("night").expect("the role").rights,
+        org.roles.get("sites").expect("the other").rights
+    );
 }
 
 fn widen(control: &str, scope: &str) -> Command {
@@ -112,10 +156,17 @@ fn widen(control: &str, scope: &str) -> Command {
 
 #[test]
 fn a_tick_leaves_alone_what_others_have_ticked_since() {
-    let scopes = |driver: &Driver| -> Vec<ScopeId> { driver.world.org(ORG).controls.get("orders").expect("the control").scopes.to_vec() };
+    let scopes = |driver: &Driver| -> Vec<ScopeId> {
+        driver.world.org(ORG).controls.get("orders").expect("the control").scopes.to_vec()
+    };
     let mut driver = Driver::over(staffed());
     open(&mut driver, View::Controls);
-    driver.press("/").type_text("orders").press("enter enter /").type_text("notes.mine").press("enter space 1");
+    driver
+        .press("/")
+        .type_text("orders")
+        .press("enter enter /")
+        .type_text("notes.mine")
+        .press("enter space 1");
     driver.world.given(widen("orders", "loyalty.loyalty_read"));
     driver.wake();
     driver.press("p");
@@ -150,11 +201,21 @@ fn a_group_is_given_to_the_store_that_it_was_picked_for() {
     // Somebody else gives it another group, so that it leaves the list.
     let store: StoreCode = store.parse().expect("a code");
     let org = ORG.parse().expect("a code");
-    driver.world.given(Command::Allocate { org, stores: vec![store], tills: Vec::new(), group: Some("Instore".into()), observe: false });
+    driver.world.given(Command::Allocate {
+        org,
+        stores: vec![store],
+        tills: Vec::new(),
+        group: Some("Instore".into()),
+        observe: false,
+    });
     driver.wake();
     driver.seconds(2);
     driver.press("enter");
-    assert!(driver.model.stage.edits.is_empty() && driver.screen().contains("has left the list"), "{}", driver.screen());
+    assert!(
+        driver.model.stage.edits.is_empty() && driver.screen().contains("has left the list"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -166,10 +227,19 @@ fn a_late_answer_takes_nobody_from_what_they_type() {
     driver.press("3 /").type_text("zone:east");
     driver.waiting.extend(late);
     driver.settle();
-    assert!(driver.model.view == View::Allocate && driver.model.is_filtering, "{}", driver.screen());
+    assert!(
+        driver.model.view == View::Allocate && driver.model.is_filtering,
+        "{}",
+        driver.screen()
+    );
     assert!(driver.screen().contains("answered: `:answers` shows it"), "{}", driver.screen());
     driver.press("enter :").type_text("answers").press("enter");
-    assert!(driver.screen().contains("what-can --subject user:") && !driver.model.answers.lines.is_empty(), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("what-can --subject user:")
+            && !driver.model.answers.lines.is_empty(),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -183,7 +253,11 @@ fn a_second_question_takes_the_place_of_the_first() {
     driver.press("W");
     driver.waiting.extend(first);
     driver.settle();
-    assert!(driver.screen().contains(&format!("what-can --subject user:{second}")), "{}", driver.screen());
+    assert!(
+        driver.screen().contains(&format!("what-can --subject user:{second}")),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -219,7 +293,10 @@ fn the_cursor_stays_on_its_edit_when_another_is_made() {
     let second = driver.model.stage.edits.first().expect("two are left").title();
     driver.press("d");
     let left: Vec<String> = driver.model.stage.edits.iter().map(|staged| staged.title()).collect();
-    assert!(left.len() == 1 && left.first() != Some(&second), "{second} was under the cursor; left: {left:?}");
+    assert!(
+        left.len() == 1 && left.first() != Some(&second),
+        "{second} was under the cursor; left: {left:?}"
+    );
 }
 
 #[test]
@@ -231,7 +308,11 @@ fn the_cursor_stays_on_its_store_when_another_comes_before_it() {
     let mut row = StoreRow::new(format!("{zone}-0").parse::<StoreCode>().expect("a code"));
     row.name = Some("Harbour Street".parse().expect("a name"));
     row.zone = Field::To(zone.parse().expect("a zone"));
-    driver.world.given(Command::PutStores { org: ORG.parse().expect("a code"), mode: PutMode::Create, rows: vec![row] });
+    driver.world.given(Command::PutStores {
+        org: ORG.parse().expect("a code"),
+        mode: PutMode::Create,
+        rows: vec![row],
+    });
     driver.wake();
     driver.seconds(6);
     assert!(driver.screen().contains(&format!("{zone}-0 ")), "{}", driver.screen());
@@ -253,7 +334,12 @@ fn the_cursor_goes_to_the_next_row_when_its_own_leaves_the_list() {
     let rows: Vec<String> = driver.model.rows(STORES).iter().map(|row| row.key()).collect();
     assert_eq!(Some(&suspended(&mut driver)), rows.get(3), "{}", driver.screen());
     driver.press("end");
-    assert_eq!(Some(&suspended(&mut driver)), rows.get(rows.len() - 2), "the last one hands it back: {}", driver.screen());
+    assert_eq!(
+        Some(&suspended(&mut driver)),
+        rows.get(rows.len() - 2),
+        "the last one hands it back: {}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -279,7 +365,11 @@ fn changes_of_one_org_are_not_shown_under_the_name_of_another() {
 fn busy(driver: &Driver, times: usize) {
     for n in 0..times {
         let target = ObjectId::Store(id(ORG), id("north-4"));
-        driver.world.given(if n % 2 == 0 { Command::Suspend { target } } else { Command::Resume { target } });
+        driver.world.given(if n % 2 == 0 {
+            Command::Suspend { target }
+        } else {
+            Command::Resume { target }
+        });
     }
 }
 
@@ -305,7 +395,11 @@ fn pulse_keeps_the_changes_that_it_has_watched_and_reads_no_audit() {
     driver.cut();
     driver.settle();
     let latest = pulse::changes(&driver.model).first().map(|change| change.revision);
-    assert!(latest == Some(driver.world.revision()) && driver.screen().contains("not followed now"), "{}", driver.screen());
+    assert!(
+        latest == Some(driver.world.revision()) && driver.screen().contains("not followed now"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -315,9 +409,18 @@ fn what_was_missed_in_a_long_freeze_is_not_read_page_by_page() {
     busy(&driver, 450);
     driver.wait(100_000);
     quickly(&mut driver, "F");
-    let receipts = reads(&mut driver).into_iter().filter_map(|read| if let Read::Watch(request) = read { Some(request.receipt.is_some()) } else { None });
-    assert_eq!(Vec::from_iter(receipts), [false, true, true], "for the present revision, for the latest changes, and for the next one");
-    assert_eq!(pulse::changes(&driver.model).first().map(|change| change.revision), Some(driver.world.revision()));
+    let receipts = reads(&mut driver).into_iter().filter_map(|read| {
+        if let Read::Watch(request) = read { Some(request.receipt.is_some()) } else { None }
+    });
+    assert_eq!(
+        Vec::from_iter(receipts),
+        [false, true, true],
+        "for the present revision, for the latest changes, and for the next one"
+    );
+    assert_eq!(
+        pulse::changes(&driver.model).first().map(|change| change.revision),
+        Some(driver.world.revision())
+    );
 }
 
 #[test]
@@ -358,14 +461,23 @@ fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {
             Effect::Read { ticket, read, .. } if ticket.key == managers => {
-                assert!(matches!(&read, Read::Answer(line) if line.words.contains(&"--limit=100".to_owned())), "not everybody is read: {read:?}");
-                driver.send(Msg::Reply { ticket, result: Err(CallError::NoNode("no node answered".to_owned())) });
+                assert!(
+                    matches!(&read, Read::Answer(line) if line.words.contains(&"--limit=100".to_owned())),
+                    "not everybody is read: {read:?}"
+                );
+                driver.send(Msg::Reply {
+                    ticket,
+                    result: Err(CallError::NoNode("no node answered".to_owned())),
+                });
             }
             other => driver.carry_out(other),
         }
     }
     let screen = driver.screen();
-    assert!(screen.contains("user:ines") && screen.contains("▲ out of date: no node answered"), "{screen}");
+    assert!(
+        screen.contains("user:ines") && screen.contains("▲ out of date: no node answered"),
+        "{screen}"
+    );
     quickly(&mut driver, "down");
     assert!(!driver.screen().contains("no node answered"), "{}", driver.screen());
 }
@@ -379,14 +491,25 @@ fn another_sheet_is_not_out_of_date_because_of_the_one_before() {
     assert!(driver.screen().contains("▲ out of date"), "{}", driver.screen());
     driver.world.down.set(None);
     driver.press("g").type_text("pop").press("enter");
-    assert!(driver.sheet().as_deref() == Some("pop-up") && !driver.screen().contains("▲ out of date"), "{}", driver.screen());
+    assert!(
+        driver.sheet().as_deref() == Some("pop-up") && !driver.screen().contains("▲ out of date"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn the_audit_goes_back_as_far_as_its_filter_says() {
     let mut driver = Driver::settled();
     // All but two entries are some days old.
-    driver.world.rows.borrow_mut().iter_mut().rev().skip(2).for_each(|row| row.at = Tick(row.at.0 - 3 * 86_400_000));
+    driver
+        .world
+        .rows
+        .borrow_mut()
+        .iter_mut()
+        .rev()
+        .skip(2)
+        .for_each(|row| row.at = Tick(row.at.0 - 3 * 86_400_000));
     driver.press("9 /").type_text("since:2h").press("enter");
     assert_eq!(audit::rows(&driver.model).len(), 2);
     driver.press("esc /").type_text("since:9d").press("enter");
@@ -399,23 +522,42 @@ fn the_audit_shows_and_undoes_nothing_outside_its_filter() {
     driver.press("9 /");
     let typed: String = "object:store:north-8".chars().flat_map(|letter| [letter, ' ']).collect();
     quickly(&mut driver, &typed);
-    assert!(!audit::rows(&driver.model).is_empty(), "the list doesn't flicker at each letter: {}", driver.screen());
+    assert!(
+        !audit::rows(&driver.model).is_empty(),
+        "the list doesn't flicker at each letter: {}",
+        driver.screen()
+    );
     quickly(&mut driver, "enter z");
-    assert!(driver.model.asked.is_empty() && audit::rows(&driver.model).is_empty(), "{}", driver.screen());
+    assert!(
+        driver.model.asked.is_empty() && audit::rows(&driver.model).is_empty(),
+        "{}",
+        driver.screen()
+    );
     driver.settle();
     let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
     driver.press("9");
-    let newest = audit::rows(&driver.model).first().map(|entry| format!("undo r{}:", entry.revision));
-    assert!(newest.is_some_and(|newest| title.starts_with(&newest)), "{title}: {}", driver.screen());
+    let newest =
+        audit::rows(&driver.model).first().map(|entry| format!("undo r{}:", entry.revision));
+    assert!(
+        newest.is_some_and(|newest| title.starts_with(&newest)),
+        "{title}: {}",
+        driver.screen()
+    );
     driver.world.down.set(Some(CallError::new("invalid", "there is no such user")));
     driver.press("/").type_text("by:nils").press("enter");
-    assert!(audit::rows(&driver.model).is_empty() && driver.screen().contains("there is no such user"), "{}", driver.screen());
+    assert!(
+        audit::rows(&driver.model).is_empty() && driver.screen().contains("there is no such user"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_key_behind_the_filter_of_the_audit_waits_for_its_entries() {
     let mut driver = Driver::settled();
-    let suspend = |store| driver.world.given(Command::Suspend { target: ObjectId::Store(id(ORG), id(store)) });
+    let suspend = |store| {
+        driver.world.given(Command::Suspend { target: ObjectId::Store(id(ORG), id(store)) })
+    };
     suspend("north-8");
     let wanted = driver.world.revision();
     suspend("north-4");
@@ -433,7 +575,12 @@ fn keys_typed_ahead_of_an_audit_that_does_not_come_reach_nothing_else() {
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".to_owned())));
     quickly(&mut driver, "9 z p enter");
     driver.settle();
-    assert!(driver.model.view == View::Audit && driver.screen().contains("what was typed ahead was dropped"), "{}", driver.screen());
+    assert!(
+        driver.model.view == View::Audit
+            && driver.screen().contains("what was typed ahead was dropped"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -442,7 +589,9 @@ fn keys_behind_an_undo_wait_for_what_it_stages() {
     driver.press("3 A 9");
     quickly(&mut driver, "z p enter");
     driver.settle();
-    let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else { panic!("a confirmation:\n{}", driver.screen()) };
+    let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else {
+        panic!("a confirmation:\n{}", driver.screen())
+    };
     assert_eq!(confirm.staged(), driver.model.stage.edits.get(1).map(|staged| staged.id));
 }
 
@@ -461,10 +610,20 @@ fn keys_behind_the_filter_of_denies_wait_for_its_rows_and_for_the_explanation() 
 #[test]
 fn a_key_behind_the_opening_of_a_sheet_waits_for_its_bundle() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pop").press("enter enter 3 3 /").type_text("group:=self-checkout").press("enter");
+    driver
+        .press("2 /")
+        .type_text("pop")
+        .press("enter enter 3 3 /")
+        .type_text("group:=self-checkout")
+        .press("enter");
     quickly(&mut driver, "enter r");
     driver.settle();
-    assert_eq!((driver.sheet().as_deref(), driver.model.stage.edits.len()), (Some("self-checkout"), 1), "{}", driver.screen());
+    assert_eq!(
+        (driver.sheet().as_deref(), driver.model.stage.edits.len()),
+        (Some("self-checkout"), 1),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -473,13 +632,19 @@ fn keys_behind_the_opening_of_a_zone_wait_for_its_stores() {
     driver.press("2 2 down");
     quickly(&mut driver, "right down down");
     driver.settle();
-    assert_eq!(driver.model.item().map(|store| store.key()).as_deref(), Some("east-5"), "{}", driver.screen());
+    assert_eq!(
+        driver.model.item().map(|store| store.key()).as_deref(),
+        Some("east-5"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn keys_in_the_tree_wait_only_for_what_is_under_the_cursor_and_not_for_ever() {
     let mut driver = Driver::settled();
-    let state = |driver: &Driver| (driver.model.cursor(View::Tree).at, driver.model.typeahead.len());
+    let state =
+        |driver: &Driver| (driver.model.cursor(View::Tree).at, driver.model.typeahead.len());
     driver.press("2 2 down");
     quickly(&mut driver, "right");
     driver.model.cursors.remove(&View::Tree);
@@ -507,7 +672,9 @@ fn only_the_branches_on_the_screen_are_read_again() {
 fn staged_edits_wait_for_one_that_is_to_come_and_for_no_export() {
     let mut driver = Driver::settled();
     let folder = tempfile::tempdir().expect("a folder");
-    driver.press("3 A p !").type_text(&format!("export stores {}", folder.path().join("all.csv").display()));
+    driver
+        .press("3 A p !")
+        .type_text(&format!("export stores {}", folder.path().join("all.csv").display()));
     quickly(&mut driver, "enter d");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
     driver.settle();
@@ -530,7 +697,11 @@ fn find_nothing(driver: &mut Driver) -> u64 {
             Effect::Read { ticket, read: Read::Audit(query), .. } if query.text == "nowhere" => {
                 asked += 1;
                 let next = query.cursor.map_or(5_000, |cursor| cursor.0 - 1);
-                let reply = AuditReply { next: Some(Revision(next)), revision: Revision(9_000), ..AuditReply::default() };
+                let reply = AuditReply {
+                    next: Some(Revision(next)),
+                    revision: Revision(9_000),
+                    ..AuditReply::default()
+                };
                 driver.send(Msg::Reply { ticket, result: Ok(Response::Audit(reply)) });
             }
             other => driver.carry_out(other),
@@ -555,7 +726,14 @@ fn what_the_audit_does_not_find_for_long_is_looked_for_only_by_enter() {
 fn the_audit_ends_where_its_filter_says() {
     let mut driver = Driver::settled();
     // All but two entries are some days old.
-    driver.world.rows.borrow_mut().iter_mut().rev().skip(2).for_each(|row| row.at = Tick(row.at.0 - 3 * 86_400_000));
+    driver
+        .world
+        .rows
+        .borrow_mut()
+        .iter_mut()
+        .rev()
+        .skip(2)
+        .for_each(|row| row.at = Tick(row.at.0 - 3 * 86_400_000));
     driver.press("9");
     let all = audit::rows(&driver.model).len();
     driver.press("/").type_text("until:2d").press("enter");
@@ -579,7 +757,11 @@ fn a_till_says_that_its_store_is_closed() {
     let mut driver = Driver::settled();
     driver.world.given(Command::Suspend { target: ObjectId::Zone(id(ORG), id("north")) });
     driver.press("3 3 3 /").type_text("status:inactive north-4/t1").press("enter");
-    assert!(driver.screen().lines().any(|line| line.contains("north-4/t1 ") && line.contains("closed")), "{}", driver.screen());
+    assert!(
+        driver.screen().lines().any(|line| line.contains("north-4/t1 ") && line.contains("closed")),
+        "{}",
+        driver.screen()
+    );
     driver.press("A");
     assert!(driver.screen().contains("→ suspend"), "it is active by itself: {}", driver.screen());
 }
@@ -587,33 +769,55 @@ fn a_till_says_that_its_store_is_closed() {
 #[test]
 fn pulse_names_the_zone_that_is_suspended_and_none_below() {
     let mut driver = Driver::settled();
-    let isles = ZoneRow { code: id("isles"), name: Some(id("Isles")), parent: Field::To(id("north")) };
-    driver.world.given(Command::PutZones { org: id(ORG), mode: PutMode::Create, rows: vec![isles] });
+    let isles =
+        ZoneRow { code: id("isles"), name: Some(id("Isles")), parent: Field::To(id("north")) };
+    driver.world.given(Command::PutZones {
+        org: id(ORG),
+        mode: PutMode::Create,
+        rows: vec![isles],
+    });
     driver.world.given(Command::Suspend { target: ObjectId::Zone(id(ORG), id("north")) });
     open(&mut driver, View::Pulse);
     driver.seconds(11);
-    assert!(driver.screen().contains("zone north is suspended") && !driver.screen().contains("zone isles"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("zone north is suspended")
+            && !driver.screen().contains("zone isles"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_range_whose_start_has_left_the_list_sets_nothing() {
     let mut driver = Driver::settled();
     driver.press("2 end enter home v /").type_text("points").press("enter r");
-    assert!(driver.model.stage.edits.is_empty() && driver.screen().contains("the start of the range has left"), "{}", driver.screen());
+    assert!(
+        driver.model.stage.edits.is_empty()
+            && driver.screen().contains("the start of the range has left"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn the_entry_that_is_read_stays_however_many_come() {
     let mut driver = Driver::settled();
     driver.press("9 down down");
-    let read = |driver: &Driver| audit::rows(&driver.model).get(driver.model.cursor(View::Audit).at).map(|entry| entry.revision);
+    let read = |driver: &Driver| {
+        audit::rows(&driver.model)
+            .get(driver.model.cursor(View::Audit).at)
+            .map(|entry| entry.revision)
+    };
     let before = read(&driver);
     busy(&driver, 150);
     driver.wake();
     driver.seconds(6);
     assert!(before.is_some() && read(&driver) == before, "{}", driver.screen());
     driver.press("home").seconds(6);
-    assert_eq!(audit::rows(&driver.model).first().map(|entry| entry.revision), driver.world.rows.borrow().last().map(|row| row.revision));
+    assert_eq!(
+        audit::rows(&driver.model).first().map(|entry| entry.revision),
+        driver.world.rows.borrow().last().map(|row| row.revision)
+    );
 }
 
 #[test]
@@ -623,7 +827,12 @@ fn older_entries_are_read_without_the_newest_again() {
     driver.press("9");
     quickly(&mut driver, "end");
     let reads = reads(&mut driver);
-    let pages: Vec<bool> = reads.iter().filter_map(|read| if let Read::Audit(query) = read { Some(query.cursor.is_some()) } else { None }).collect();
+    let pages: Vec<bool> = reads
+        .iter()
+        .filter_map(
+            |read| if let Read::Audit(query) = read { Some(query.cursor.is_some()) } else { None },
+        )
+        .collect();
     assert_eq!((pages, audit::rows(&driver.model).len()), (vec![true], 162), "{}", driver.screen());
 }
 
@@ -631,7 +840,10 @@ fn older_entries_are_read_without_the_newest_again() {
 fn what_an_entry_has_changed_is_read_once_and_cut() {
     let mut driver = Driver::settled();
     driver.press("9");
-    let tills = audit::rows(&driver.model).iter().position(|entry| entry.command == "till create").expect("636 tills");
+    let tills = audit::rows(&driver.model)
+        .iter()
+        .position(|entry| entry.command == "till create")
+        .expect("636 tills");
     (0..tills).for_each(|_| quickly(&mut driver, "down"));
     let is_entry = |read: &Read| matches!(read, Read::AuditEntry(_));
     assert!(reads(&mut driver).iter().any(is_entry));
@@ -644,7 +856,9 @@ fn what_an_entry_has_changed_is_read_once_and_cut() {
 #[test]
 fn of_a_change_in_steps_the_first_is_under_the_cursor() {
     let mut driver = Driver::settled();
-    let suspend = |store: &str| Staged::new(store, Command::Suspend { target: ObjectId::Store(id(ORG), id(store)) });
+    let suspend = |store: &str| {
+        Staged::new(store, Command::Suspend { target: ObjectId::Store(id(ORG), id(store)) })
+    };
     pipeline::stage(&mut driver.model, ["north-4", "north-8"].map(suspend));
     driver.seconds(1);
     assert_eq!((driver.model.stage.edits.len(), driver.model.cursor(View::Pending).at), (2, 0));
@@ -654,8 +868,18 @@ fn of_a_change_in_steps_the_first_is_under_the_cursor() {
 fn more_edits_than_a_node_previews_at_once_are_previewed_one_by_one() {
     let mut driver = Driver::settled();
     for n in 1..=65 {
-        let target = ObjectId::Store(id(ORG), id(&format!("{}-{n}", ["north", "east", "south", "west"][n % 4])));
-        driver.model.stage.put(Staged { target: Some(target.clone()), ..Staged::new(format!("suspend {n}"), Command::Suspend { target }) }).expect("staged");
+        let target = ObjectId::Store(
+            id(ORG),
+            id(&format!("{}-{n}", ["north", "east", "south", "west"][n % 4])),
+        );
+        driver
+            .model
+            .stage
+            .put(Staged {
+                target: Some(target.clone()),
+                ..Staged::new(format!("suspend {n}"), Command::Suspend { target })
+            })
+            .expect("staged");
     }
     driver.size(120, 200);
     driver.press("p");
@@ -666,7 +890,9 @@ fn more_edits_than_a_node_previews_at_once_are_previewed_one_by_one() {
 fn a_list_that_takes_long_is_asked_for_less_often() {
     let mut driver = Driver::settled();
     driver.press("4");
-    let asks = |driver: &Driver| driver.waiting.iter().any(|effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == QueryKey::Rows(View::Users, 0)));
+    let asks = |driver: &Driver| {
+        driver.waiting.iter().any(|effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == QueryKey::Rows(View::Users, 0)))
+    };
     driver.wait(6_000);
     assert!(asks(&driver));
     driver.wait(2_000).settle();

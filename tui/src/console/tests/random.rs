@@ -82,8 +82,10 @@ fn send(driver: &mut Driver, msg: Msg) {
         _ => None,
     };
     let shown = confirming.and_then(|id| previewed(&driver.model, id));
-    let (by_key, waiting) = (matches!(msg, Msg::Input(Event::Key(_))), driver.model.typeahead.clone());
-    let under_way: Vec<_> = driver.model.stage.edits.iter().filter_map(|staged| staged.phase.request()).collect();
+    let (by_key, waiting) =
+        (matches!(msg, Msg::Input(Event::Key(_))), driver.model.typeahead.clone());
+    let under_way: Vec<_> =
+        driver.model.stage.edits.iter().filter_map(|staged| staged.phase.request()).collect();
     let effects = update(&mut driver.model, msg);
     for effect in &effects {
         if let Effect::Write(request) = effect {
@@ -96,8 +98,16 @@ fn send(driver: &mut Driver, msg: Msg) {
             } else {
                 assert!(by_key, "only a key sends");
                 let shown = shown.as_ref().expect("only a confirmation sends");
-                assert_eq!((request.request_id, &request.command, &request.reads), (shown.id, &shown.command, &shown.reply.reads), "what is confirmed was previewed");
-                assert_eq!(request.expect.as_ref(), Some(&shown.reply.digest), "with the impact that was shown");
+                assert_eq!(
+                    (request.request_id, &request.command, &request.reads),
+                    (shown.id, &shown.command, &shown.reply.reads),
+                    "what is confirmed was previewed"
+                );
+                assert_eq!(
+                    request.expect.as_ref(),
+                    Some(&shown.reply.digest),
+                    "with the impact that was shown"
+                );
             }
         }
     }
@@ -107,7 +117,11 @@ fn send(driver: &mut Driver, msg: Msg) {
         assert!(list.cursor < list.rows.len().max(1), "{key:?}: the cursor is on a row");
     }
     if let Focus::Rows(len) | Focus::RowsOverText(len) = (model.view.screen().focus)(model) {
-        assert!(model.cursor(model.view).at < len.max(1), "{:?}: the cursor is on a row", model.view);
+        assert!(
+            model.cursor(model.view).at < len.max(1),
+            "{:?}: the cursor is on a row",
+            model.view
+        );
     }
 }
 
@@ -120,7 +134,8 @@ fn names_a_file(word: &str) -> bool {
 fn carry(driver: &mut Driver, effect: Effect) {
     match effect {
         // These write a file, and random keys would name it.
-        Effect::Read { read: Read::Answer(asking), .. } if asking.words.iter().any(|word| names_a_file(word)) => {}
+        Effect::Read { read: Read::Answer(asking), .. }
+            if asking.words.iter().any(|word| names_a_file(word)) => {}
         Effect::Read { ticket, read, .. } => {
             if let Some(result) = driver.answer(&read) {
                 send(driver, Msg::Reply { ticket, result });
@@ -129,7 +144,8 @@ fn carry(driver: &mut Driver, effect: Effect) {
         Effect::Write(request) => {
             let id = request.request_id;
             let fate = driver.write_fate.take();
-            let written = fate.unwrap_or_else(|| now(driver.world.submit(request)).expect("it answers at once"));
+            let written = fate
+                .unwrap_or_else(|| now(driver.world.submit(request)).expect("it answers at once"));
             send(driver, Msg::Written { id, written });
         }
         Effect::AskOutcome { id, .. } => {
@@ -167,9 +183,14 @@ fn run(steps: Vec<Step>, read_only: bool) {
     let mut terminal = Terminal::new(TestBackend::new(100, 30)).expect("a screen in memory");
     for step in steps {
         match step {
-            Step::Key(at) => send(&mut driver, Msg::Input(event_of(keys.get(at).map_or("esc", String::as_str)))),
+            Step::Key(at) => {
+                send(&mut driver, Msg::Input(event_of(keys.get(at).map_or("esc", String::as_str))))
+            }
             Step::Character(c) => {
-                send(&mut driver, Msg::Input(Event::Key(KeyEvent::new(KeyCode::Char(c), KeyModifiers::NONE))));
+                send(
+                    &mut driver,
+                    Msg::Input(Event::Key(KeyEvent::new(KeyCode::Char(c), KeyModifiers::NONE))),
+                );
             }
             Step::Carry(at) => {
                 if let Some(effect) = take(&mut driver, at) {
@@ -182,7 +203,9 @@ fn run(steps: Vec<Step>, read_only: bool) {
                 }
             }
             Step::Lose(at) => {
-                if let Some(other @ (Effect::Write(_) | Effect::AskOutcome { .. })) = take(&mut driver, at) {
+                if let Some(other @ (Effect::Write(_) | Effect::AskOutcome { .. })) =
+                    take(&mut driver, at)
+                {
                     // Writes are never lost by the runtime: their task outlives everything but the process.
                     driver.waiting.push_back(other);
                 }
@@ -200,10 +223,17 @@ fn run(steps: Vec<Step>, read_only: bool) {
                 send(&mut driver, Msg::Clock { mono_ms, wall_ms: WALL_MS });
             }
             Step::Elsewhere(n) => {
-                let stores = vec![format!("north-{}", 4 * (1 + u32::from(n) % 50)).parse().expect("a code")];
+                let stores =
+                    vec![format!("north-{}", 4 * (1 + u32::from(n) % 50)).parse().expect("a code")];
                 let group = (n % 2 == 0).then(|| "Pop-up".into());
                 let org = ORG.parse().expect("a code");
-                let _done = driver.world.run(Command::Allocate { org, stores, tills: Vec::new(), group, observe: false });
+                let _done = driver.world.run(Command::Allocate {
+                    org,
+                    stores,
+                    tills: Vec::new(),
+                    group,
+                    observe: false,
+                });
             }
             Step::Size(columns, rows) => {
                 send(&mut driver, Msg::Input(Event::Resize(columns, rows)));
@@ -226,7 +256,8 @@ fn run(steps: Vec<Step>, read_only: bool) {
 
 /// How many sequences of keys: `PROPTEST_CASES` says how many more than in the ordinary tests.
 fn config() -> ProptestConfig {
-    let cases = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(48);
+    let cases =
+        std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(48);
     ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() }
 }
 

@@ -28,26 +28,82 @@ pub fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
 /// A retailer with people, what they hold, a program, and a change that waits for somebody.
 pub fn staffed() -> Fake {
     let world = retailer();
-    let people = [("mia", "Mia Hart", UserType::Standard, "zone:north"), ("ravi", "Ravi Sharma", UserType::Admin, "org"), ("tess", "Tess Lowe", UserType::Standard, "store:north-4")];
+    let people = [
+        ("mia", "Mia Hart", UserType::Standard, "zone:north"),
+        ("ravi", "Ravi Sharma", UserType::Admin, "org"),
+        ("tess", "Tess Lowe", UserType::Standard, "store:north-4"),
+    ];
     let row = |(user, name, user_type, place): &(&str, &str, UserType, &str)| UserRow {
         name: Some(id(name)),
         user_type: Some(*user_type),
         places: Field::To(vec![id::<Place>(place)]),
         ..UserRow::new(id(user))
     };
-    let grant = |module: &str, actions: &str| ModuleGrant { module: id(module), actions: id(actions) };
+    let grant =
+        |module: &str, actions: &str| ModuleGrant { module: id(module), actions: id(actions) };
     let kind = CredentialKind::User { org: org(), user: id("tess") };
     for command in [
-        Command::PutUsers { org: org(), mode: PutMode::Create, rows: people.iter().map(row).collect() },
-        Command::CreateScope { org: org(), id: id("notes.mine"), description: "Notes of the caller's own.".into(), own: true },
+        Command::PutUsers {
+            org: org(),
+            mode: PutMode::Create,
+            rows: people.iter().map(row).collect(),
+        },
+        Command::CreateScope {
+            org: org(),
+            id: id("notes.mine"),
+            description: "Notes of the caller's own.".into(),
+            own: true,
+        },
         Command::CreateEntity { org: org(), id: id("loyalty"), name: id("Loyalty programme") },
-        Command::CreateControl { org: org(), name: id("Orders"), description: "Reads and manages orders.".into(), audience: None, scopes: vec![id("order.order_read"), id("order.order_manage")] },
-        Command::CreateUserGroup { org: org(), name: id("Pickers"), description: "Who hands orders over.".into(), audience: Default::default() },
-        Command::AssignControls { org: org(), group: "pickers".into(), verb: Verb::Add, controls: vec![Assign::new("orders").at(vec![id("zone:north")])], users: Vec::new() },
-        Command::AssignMembers { org: org(), group: "pickers".into(), verb: Verb::Add, users: vec![id("mia")], bounds: Default::default(), applications: Vec::new() },
-        Command::CreateSet { org: org(), name: id("Store desk"), description: "Looks customers up.".into(), grants: vec![grant("Member Care/Customer Profile", "VE")], clone_of: None },
-        Command::AssignSets { org: org(), user: id("mia"), verb: Verb::Add, sets: vec![Assign::new("store-desk").at(vec![id("zone:north")])], permissions: Vec::new() },
-        Command::CreateRole { org: org(), id: id("sites"), name: id("Sites"), description: "Reads sites.".into(), rights: vec![id("endpoint.ccadmin.getSites")] },
+        Command::CreateControl {
+            org: org(),
+            name: id("Orders"),
+            description: "Reads and manages orders.".into(),
+            audience: None,
+            scopes: vec![id("order.order_read"), id("order.order_manage")],
+        },
+        Command::CreateUserGroup {
+            org: org(),
+            name: id("Pickers"),
+            description: "Who hands orders over.".into(),
+            audience: Default::default(),
+        },
+        Command::AssignControls {
+            org: org(),
+            group: "pickers".into(),
+            verb: Verb::Add,
+            controls: vec![Assign::new("orders").at(vec![id("zone:north")])],
+            users: Vec::new(),
+        },
+        Command::AssignMembers {
+            org: org(),
+            group: "pickers".into(),
+            verb: Verb::Add,
+            users: vec![id("mia")],
+            bounds: Default::default(),
+            applications: Vec::new(),
+        },
+        Command::CreateSet {
+            org: org(),
+            name: id("Store desk"),
+            description: "Looks customers up.".into(),
+            grants: vec![grant("Member Care/Customer Profile", "VE")],
+            clone_of: None,
+        },
+        Command::AssignSets {
+            org: org(),
+            user: id("mia"),
+            verb: Verb::Add,
+            sets: vec![Assign::new("store-desk").at(vec![id("zone:north")])],
+            permissions: Vec::new(),
+        },
+        Command::CreateRole {
+            org: org(),
+            id: id("sites"),
+            name: id("Sites"),
+            description: "Reads sites.".into(),
+            rights: vec![id("endpoint.ccadmin.getSites")],
+        },
         Command::RegisterApplication {
             org: org(),
             id: id("erp"),
@@ -60,9 +116,23 @@ pub fn staffed() -> Fake {
             external: false,
             key: None,
         },
-        Command::CreateOrg { org: id("quay"), name: id("Quay Books"), owner: id("lena"), owner_name: id("Lena Quay") },
-        Command::CreateCredential { id: id("tess-1"), label: id("tess"), kind, secret: Secret::TokenHash([2; 32]) },
-        Command::Propose { org: org(), command: Command::Suspend { target: ObjectId::Store(org(), id("north-4")) }.into(), lasts_ms: None },
+        Command::CreateOrg {
+            org: id("quay"),
+            name: id("Quay Books"),
+            owner: id("lena"),
+            owner_name: id("Lena Quay"),
+        },
+        Command::CreateCredential {
+            id: id("tess-1"),
+            label: id("tess"),
+            kind,
+            secret: Secret::TokenHash([2; 32]),
+        },
+        Command::Propose {
+            org: org(),
+            command: Command::Suspend { target: ObjectId::Store(org(), id("north-4")) }.into(),
+            lasts_ms: None,
+        },
     ] {
         world.given(command);
     }
@@ -105,7 +175,10 @@ fn with_data_at_four_sizes() {
     let world = staffed();
     for view in RECORDS {
         for (columns, rows) in SIZES {
-            insta::assert_snapshot!(format!("{view:?}-{columns}x{rows}").to_lowercase(), shown(world.copy(), view, columns, rows));
+            insta::assert_snapshot!(
+                format!("{view:?}-{columns}x{rows}").to_lowercase(),
+                shown(world.copy(), view, columns, rows)
+            );
         }
     }
 }
@@ -139,19 +212,31 @@ fn case_openclaw_104824_answers_that_come_after_another_org_was_entered_are_drop
     let mut driver = Driver::over(staffed());
     driver.send(Msg::Input(event_of("3")));
     let late = std::mem::take(&mut driver.waiting);
-    assert!(late.iter().any(|effect| matches!(effect, Effect::Read { read: Read::List(..), .. })), "{late:?}");
+    assert!(
+        late.iter().any(|effect| matches!(effect, Effect::Read { read: Read::List(..), .. })),
+        "{late:?}"
+    );
     driver.model.enter(id("quay"));
     driver.press("3");
     driver.waiting.extend(late);
     driver.settle();
     let screen = driver.screen();
-    assert!(screen.contains("Quay Books") && screen.contains("no stores") && !screen.contains("Scarborough"), "{screen}");
+    assert!(
+        screen.contains("Quay Books")
+            && screen.contains("no stores")
+            && !screen.contains("Scarborough"),
+        "{screen}"
+    );
 }
 
 #[test]
 fn switches_of_an_org_are_changed_from_its_row() {
     let mut driver = Driver::over(staffed());
-    driver.press("8 8 end s").type_text("Lena, 0191 555 0199").press("enter enter enter p enter").seconds(1);
+    driver
+        .press("8 8 end s")
+        .type_text("Lena, 0191 555 0199")
+        .press("enter enter enter p enter")
+        .seconds(1);
     driver.press("esc 8 8 end tab tab").seconds(1);
     assert!(driver.screen().contains("Lena, 0191 555 0199"), "{}", driver.screen());
     assert!(driver.world.org(ORG).settings.is_none(), "the org that is looked at keeps its own");
@@ -163,14 +248,32 @@ fn listed_both_ways(driver: &Driver, view: View) -> Option<Vec<serde_json::Value
     let list = driver.model.lists.get(&QueryKey::Rows(view, 0))?;
     let mut words = (view.screen().command_line)(&driver.model)?;
     words.push("--json".to_owned());
-    let asking = CommandLine { words: words.clone(), org: driver.model.org.clone(), at: driver.model.at(), columns: 200, sha256: None, expect: None };
-    let Some(Ok(Response::Answer(Answer::Lines(lines, Exit::Done)))) = driver.answer(&Read::Answer(asking)) else { panic!("{words:?} answers nothing") };
+    let asking = CommandLine {
+        words: words.clone(),
+        org: driver.model.org.clone(),
+        at: driver.model.at(),
+        columns: 200,
+        sha256: None,
+        expect: None,
+    };
+    let Some(Ok(Response::Answer(Answer::Lines(lines, Exit::Done)))) =
+        driver.answer(&Read::Answer(asking))
+    else {
+        panic!("{words:?} answers nothing")
+    };
     let printed: serde_json::Value = serde_json::from_str(&lines.concat()).expect("JSON");
     let printed = printed["items"].as_array()?;
     assert_eq!(list.total, Some(printed.len() as u64), "{words:?}");
     let shown: Vec<_> = list.rows.iter().map(show::item).collect();
-    let called = |row: &serde_json::Value| ["org", "store", "code", "id", "name"].map(|field| row[field].clone());
-    shown.iter().for_each(|row| assert!(printed.iter().any(|other| called(other) == called(row)), "{words:?} doesn't print {row}"));
+    let called = |row: &serde_json::Value| {
+        ["org", "store", "code", "id", "name"].map(|field| row[field].clone())
+    };
+    shown.iter().for_each(|row| {
+        assert!(
+            printed.iter().any(|other| called(other) == called(row)),
+            "{words:?} doesn't print {row}"
+        )
+    });
     Some(shown)
 }
 
@@ -183,11 +286,19 @@ fn the_same_on_the_command_line_lists_the_same() {
         driver.seconds(1);
         let Some(all) = listed_both_ways(&driver, *view) else { continue };
         // Few endpoints have a name.
-        let words = |row: &serde_json::Value| ["name", "id"].map(|field| show::word(&row[field])).into_iter().find(|word| !word.is_empty());
+        let words = |row: &serde_json::Value| {
+            ["name", "id"]
+                .map(|field| show::word(&row[field]))
+                .into_iter()
+                .find(|word| !word.is_empty())
+        };
         let wanted = all.last().and_then(words).expect("a row");
         driver.press("/").type_text(&wanted).press("enter").seconds(1);
         let found = listed_both_ways(&driver, *view).expect("the list is still there");
-        assert!(!found.is_empty() && (found.len() < all.len() || all.len() == 1), "{view:?} filtered by {wanted}");
+        assert!(
+            !found.is_empty() && (found.len() < all.len() || all.len() == 1),
+            "{view:?} filtered by {wanted}"
+        );
         lists += 1;
     }
     assert!(lists >= 17, "{lists} lists were compared");

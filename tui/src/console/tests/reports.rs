@@ -35,7 +35,9 @@ fn rename(group: &str, text: &str) -> Command {
 /// Confirms the edit under the cursor of Pending, in the way that the dialog asks for.
 pub fn apply(driver: &mut Driver) {
     driver.press("enter");
-    let Some(Overlay::Confirm(confirm)) = driver.model.overlay.clone() else { panic!("a confirmation:\n{}", driver.screen()) };
+    let Some(Overlay::Confirm(confirm)) = driver.model.overlay.clone() else {
+        panic!("a confirmation:\n{}", driver.screen())
+    };
     match confirm.risk {
         Risk::Plain => driver.press("tab enter"),
         Risk::Loss => driver.press("Y"),
@@ -43,26 +45,43 @@ pub fn apply(driver: &mut Driver) {
     };
 }
 
-pub fn cell(driver: &Driver, group: &str, resource: &str) -> Option<bailiwick_policy::access::Grant> {
+pub fn cell(
+    driver: &Driver,
+    group: &str,
+    resource: &str,
+) -> Option<bailiwick_policy::access::Grant> {
     let org = driver.world.org(ORG);
-    org.groups.get(group).expect("the group").cell(&resource.parse().expect("a resource"), Class::Data).cloned()
+    org.groups
+        .get(group)
+        .expect("the group")
+        .cell(&resource.parse().expect("a resource"), Class::Data)
+        .cloned()
 }
 
 #[test]
 fn what_was_committed_here_is_undone_by_z_and_z_again_takes_that_back() {
     let mut driver = Driver::settled();
     driver.press("2 end enter / ").type_text("points").press("enter b p enter tab enter");
-    assert_eq!(cell(&driver, "self-checkout", "Points").map(|cell| cell.levels), Some(Levels::all()));
+    assert_eq!(
+        cell(&driver, "self-checkout", "Points").map(|cell| cell.levels),
+        Some(Levels::all())
+    );
     driver.press("1 z");
     assert_eq!(driver.model.view, View::Pending);
     let screen = driver.screen();
-    assert!(screen.contains("undo r") && screen.contains("lose Read+Write on Points (Data)"), "{screen}");
+    assert!(
+        screen.contains("undo r") && screen.contains("lose Read+Write on Points (Data)"),
+        "{screen}"
+    );
     // It takes access away: the confirmation asks for a capital Y.
     apply(&mut driver);
     assert_eq!(cell(&driver, "self-checkout", "Points"), None);
     driver.press("z");
     apply(&mut driver);
-    assert_eq!(cell(&driver, "self-checkout", "Points").map(|cell| cell.levels), Some(Levels::all()));
+    assert_eq!(
+        cell(&driver, "self-checkout", "Points").map(|cell| cell.levels),
+        Some(Levels::all())
+    );
 }
 
 /// The console lists all organisations, and changes them from there.
@@ -71,7 +90,12 @@ fn a_change_of_another_organisation_is_undone_by_z_too() {
     let mut driver = Driver::settled();
     let name = |text: &str| text.parse().expect("a name");
     let org = "rival".parse().expect("a code");
-    driver.world.given(Command::CreateOrg { org, name: name("Rival"), owner: "mia".parse().expect("an id"), owner_name: name("Mia") });
+    driver.world.given(Command::CreateOrg {
+        org,
+        name: name("Rival"),
+        owner: "mia".parse().expect("an id"),
+        owner_name: name("Mia"),
+    });
     driver.press("!").type_text("org edit rival --name Riva").press("enter");
     apply(&mut driver);
     assert_eq!(driver.world.org("rival").org.name.as_str(), "Riva", "{}", driver.screen());
@@ -87,7 +111,11 @@ fn the_audit_shows_before_and_after_and_undoes_what_others_did() {
     driver.world.given(rename("pop-up", "for the summer fair"));
     driver.wake();
     driver.seconds(2);
-    assert!(driver.screen().contains("│ ~ store:west-7"), "the cursor stays on its entry: {}", driver.screen());
+    assert!(
+        driver.screen().contains("│ ~ store:west-7"),
+        "the cursor stays on its entry: {}",
+        driver.screen()
+    );
     driver.press("home");
     let screen = driver.screen();
     assert!(screen.contains("description: none → for the summer fair"), "{screen}");
@@ -95,7 +123,10 @@ fn the_audit_shows_before_and_after_and_undoes_what_others_did() {
     apply(&mut driver);
     let org = driver.world.org(ORG);
     assert!(org.groups.get("pop-up").expect("the group").description.is_empty());
-    assert!(matches!(driver.sent.last().map(|r| decode_command(&r.command)), Some(Ok(Command::Revert { .. }))));
+    assert!(matches!(
+        driver.sent.last().map(|r| decode_command(&r.command)),
+        Some(Ok(Command::Revert { .. }))
+    ));
 }
 
 #[test]
@@ -111,11 +142,20 @@ fn pulse_says_where_changes_are_that_it_has_not_seen() {
     let world = retailer();
     let rival: OrgCode = "rival".parse().expect("a code");
     let name = |text: &str| text.parse().expect("a name");
-    world.given(Command::CreateOrg { org: rival.clone(), name: name("Rival"), owner: "mia".parse().expect("an id"), owner_name: name("Mia") });
+    world.given(Command::CreateOrg {
+        org: rival.clone(),
+        name: name("Rival"),
+        owner: "mia".parse().expect("an id"),
+        owner_name: name("Mia"),
+    });
     // The latest changes of the cluster are all of the other org.
     for n in 0..100 {
         let target = ObjectId::Org(rival.clone());
-        world.given(if n % 2 == 0 { Command::Suspend { target } } else { Command::Resume { target } });
+        world.given(if n % 2 == 0 {
+            Command::Suspend { target }
+        } else {
+            Command::Resume { target }
+        });
     }
     let driver = Driver::over(world);
     assert!(driver.screen().contains("9 lists earlier ones"), "{}", driver.screen());
@@ -132,7 +172,11 @@ fn enter_opens_the_details_of_an_entry() {
 #[test]
 fn the_undo_of_a_default_wants_the_org_typed() {
     let mut driver = Driver::settled();
-    driver.world.given(Command::SetDefault { org: org(), group: Some("Admin".into()), observe: false });
+    driver.world.given(Command::SetDefault {
+        org: org(),
+        group: Some("Admin".into()),
+        observe: false,
+    });
     driver.press("9 z enter");
     let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else { panic!("a confirmation") };
     assert_eq!(confirm.risk, Risk::Typed(ORG.to_owned()));
@@ -147,7 +191,8 @@ fn the_audit_is_filtered_by_actor_object_time_and_text() {
         audit::rows(&driver.model).len()
     };
     driver.press("/").type_text("object:access-group:pop-up").press("enter");
-    let found: Vec<&str> = audit::rows(&driver.model).iter().map(|entry| entry.command.as_str()).collect();
+    let found: Vec<&str> =
+        audit::rows(&driver.model).iter().map(|entry| entry.command.as_str()).collect();
     assert_eq!(found, ["access-group edit", "access-group create"]);
     driver.press("esc /").type_text("allocate").press("enter");
     assert!(audit::rows(&driver.model).len() < all && !audit::rows(&driver.model).is_empty());
@@ -167,10 +212,20 @@ fn a_compacted_entry_is_said_to_be_so() {
     driver.world.floor.set(Revision(floor.0 + 1));
     driver.press("z");
     let screen = driver.screen();
-    assert!(screen.contains(&format!("undo r{floor}: ")) && screen.contains(" refused: compacted: entry"), "{screen}");
+    assert!(
+        screen.contains(&format!("undo r{floor}: "))
+            && screen.contains(" refused: compacted: entry"),
+        "{screen}"
+    );
     driver.world.floor.set(Revision(floor.0 - 1));
     driver.press("/").type_text("since:9h").press("enter");
-    assert!(driver.screen().contains(&format!("compacted: entries before r{} are no longer kept", floor.0 - 1)), "{}", driver.screen());
+    assert!(
+        driver
+            .screen()
+            .contains(&format!("compacted: entries before r{} are no longer kept", floor.0 - 1)),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -179,16 +234,27 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
     driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.world.call(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
     driver.press("7");
-    assert!(driver.screen().contains("/v2/points/7/redeem") && driver.screen().contains("41"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("/v2/points/7/redeem") && driver.screen().contains("41"),
+        "{}",
+        driver.screen()
+    );
     driver.press("/").type_text("points").press("enter");
     assert_eq!(denies::rows(&driver.model).len(), 1);
     driver.press("x");
-    assert_eq!((driver.model.view, driver.model.explain.question.subject.as_str()), (View::Explain, "till:north-4/t1"));
+    assert_eq!(
+        (driver.model.view, driver.model.explain.question.subject.as_str()),
+        (View::Explain, "till:north-4/t1")
+    );
     let screen = driver.screen();
     assert!(screen.contains("would allow it"), "{screen}");
     driver.press("a");
     assert_eq!(driver.model.view, View::Pending);
-    assert!(matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Previewed(_))), "{}", driver.screen());
+    assert!(
+        matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Previewed(_))),
+        "{}",
+        driver.screen()
+    );
     apply(&mut driver);
     driver.press("6 e enter enter enter");
     let reply = explain::reply(&driver.model).expect("an answer");
@@ -215,10 +281,19 @@ fn a_remedy_is_seen_before_it_is_staged() {
     driver.size(60, 15);
     for key in ["a", "enter"] {
         driver.press("7 x").press(key);
-        assert!(driver.model.stage.edits.is_empty() && driver.screen().contains("▸ set Points Data"), "{}", driver.screen());
+        assert!(
+            driver.model.stage.edits.is_empty() && driver.screen().contains("▸ set Points Data"),
+            "{}",
+            driver.screen()
+        );
     }
     driver.press("enter");
-    assert_eq!((driver.model.view, driver.model.stage.edits.len()), (View::Pending, 1), "{}", driver.screen());
+    assert_eq!(
+        (driver.model.view, driver.model.stage.edits.len()),
+        (View::Pending, 1),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -227,11 +302,21 @@ fn questions_are_about_the_call_on_the_screen() {
     driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     for place in ["7", "7 x"] {
         driver.press(place).press("w");
-        assert!(driver.screen().contains("who-can --action POST --resource /v2/points/7/redeem"), "{}", driver.screen());
+        assert!(
+            driver.screen().contains("who-can --action POST --resource /v2/points/7/redeem"),
+            "{}",
+            driver.screen()
+        );
         driver.press(place).press("W");
-        assert!(driver.screen().contains("what-can --subject till:north-4/t1"), "{}", driver.screen());
+        assert!(
+            driver.screen().contains("what-can --subject till:north-4/t1"),
+            "{}",
+            driver.screen()
+        );
         driver.press(place).press("c");
-        let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("a form:\n{}", driver.screen()) };
+        let Some(Overlay::Form(form)) = &driver.model.overlay else {
+            panic!("a form:\n{}", driver.screen())
+        };
         assert_eq!(form.text(0), "till:north-4/t1");
         driver.press("esc");
     }
@@ -256,14 +341,19 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
     assert!(driver.screen().contains("observing"), "{}", driver.screen());
     apply(&mut driver);
     let sent = driver.sent.first().expect("it was sent");
-    assert!(matches!(decode_command(&sent.command), Ok(Command::Allocate { observe: true, stores, .. }) if stores.len() == 2));
+    assert!(
+        matches!(decode_command(&sent.command), Ok(Command::Allocate { observe: true, stores, .. }) if stores.len() == 2)
+    );
     driver.press("3");
     assert!(driver.screen().contains("observing"), "{}", driver.screen());
     let store = driver.model.rows(STORES).first().map(|row| row.key()).expect("a store");
     driver.world.call(ORG, &format!("{store}/t1"), "POST", "/v2/customers", 3);
     driver.press("7 enter");
     let screen = driver.screen();
-    assert!(screen.contains("observed only") && screen.contains("would deny: needs_write"), "{screen}");
+    assert!(
+        screen.contains("observed only") && screen.contains("would deny: needs_write"),
+        "{screen}"
+    );
     // Again, and it enforces.
     driver.press("3 home o p");
     apply(&mut driver);
@@ -292,7 +382,12 @@ fn stores_that_inherit_say_where_observing_is_set() {
 #[test]
 fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter enter /").type_text("coupon").press("enter enter");
+    driver
+        .press("2 /")
+        .type_text("self")
+        .press("enter enter /")
+        .type_text("coupon")
+        .press("enter enter");
     assert_eq!(driver.model.view, View::Endpoints);
     // The resource has endpoints of both classes; Data's first is marked.
     let data = driver.model.rows(ENDPOINTS).iter().position(|row| matches!(row, bailiwick_policy::query::Item::Endpoint { endpoint } if endpoint.class == Class::Data));
@@ -303,14 +398,22 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
     assert!(driver.screen().contains("Data: Read+Write, only"), "{}", driver.screen());
     driver.press("p");
     apply(&mut driver);
-    let narrow = |driver: &Driver| cell(driver, "self-checkout", "Coupon").and_then(|cell| cell.narrow);
+    let narrow =
+        |driver: &Driver| cell(driver, "self-checkout", "Coupon").and_then(|cell| cell.narrow);
     assert!(matches!(narrow(&driver), Some(Narrow::Only(endpoints)) if endpoints.len() == 1));
     driver.press("g");
-    assert!(driver.screen().contains("Coupon (Data): Read+Write, only 1 of 2 endpoints"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("Coupon (Data): Read+Write, only 1 of 2 endpoints"),
+        "{}",
+        driver.screen()
+    );
     // Another level keeps the narrowing.
     driver.press("left r p");
     apply(&mut driver);
-    assert_eq!(cell(&driver, "self-checkout", "Coupon").map(|cell| (cell.levels, cell.narrow.is_some())), Some((Levels::R, true)));
+    assert_eq!(
+        cell(&driver, "self-checkout", "Coupon").map(|cell| (cell.levels, cell.narrow.is_some())),
+        Some((Levels::R, true))
+    );
     driver.press("g enter home");
     for _ in 0..data.expect("an endpoint of Data") {
         driver.press("down");
@@ -323,7 +426,12 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
 #[test]
 fn ag_6_a_cell_that_grants_nothing_cannot_be_narrowed() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter enter /").type_text("otp").press("enter enter space b");
+    driver
+        .press("2 /")
+        .type_text("self")
+        .press("enter enter /")
+        .type_text("otp")
+        .press("enter enter space b");
     assert!(driver.model.stage.edits.is_empty());
     assert!(driver.screen().contains("grants nothing"), "{}", driver.screen());
 }
@@ -331,13 +439,24 @@ fn ag_6_a_cell_that_grants_nothing_cannot_be_narrowed() {
 #[test]
 fn ag_6_endpoints_are_left_out_one_after_the_other() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter enter /").type_text("customer").press("enter enter");
+    driver
+        .press("2 /")
+        .type_text("self")
+        .press("enter enter /")
+        .type_text("customer")
+        .press("enter enter");
     let edit = |driver: &Driver| {
         let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
-        cells.and_then(|cells| cells.cells.values().next()).map(|cell| (cell.to, cell.narrow.clone()))
+        cells
+            .and_then(|cells| cells.cells.values().next())
+            .map(|cell| (cell.to, cell.narrow.clone()))
     };
     driver.press("b down b");
-    assert!(matches!(edit(&driver), Some((_, Some(Some(Narrow::Except(out))))) if out.len() == 2), "{}", driver.screen());
+    assert!(
+        matches!(edit(&driver), Some((_, Some(Some(Narrow::Except(out))))) if out.len() == 2),
+        "{}",
+        driver.screen()
+    );
     driver.press("o b");
     assert_eq!(edit(&driver), Some((0, None)), "nothing is left of it: {}", driver.screen());
 }
@@ -345,13 +464,28 @@ fn ag_6_endpoints_are_left_out_one_after_the_other() {
 #[test]
 fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter e tab").type_text(" Mine.").press("enter p enter tab");
+    driver
+        .press("2 /")
+        .type_text("self")
+        .press("enter e tab")
+        .type_text(" Mine.")
+        .press("enter p enter tab");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter");
-    let Some(Phase::Conflict { theirs, .. }) = driver.model.stage.edits.first().map(|s| s.phase.clone()) else { panic!("a conflict") };
+    let Some(Phase::Conflict { theirs, .. }) =
+        driver.model.stage.edits.first().map(|s| s.phase.clone())
+    else {
+        panic!("a conflict")
+    };
     assert!(matches!(theirs, Some(Ok(_))));
     let screen = driver.screen();
-    for part in ["base    Unattended", "mine    Mine.", "theirs  Theirs.", "description  ▲ both", "access-group:self-checkout, by first operator in r"] {
+    for part in [
+        "base    Unattended",
+        "mine    Mine.",
+        "theirs  Theirs.",
+        "description  ▲ both",
+        "access-group:self-checkout, by first operator in r",
+    ] {
         assert!(screen.contains(part), "{part}:\n{screen}");
     }
     driver.press("enter");
@@ -359,7 +493,10 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
     driver.press("s");
     assert_eq!((driver.model.stage.edits.len(), driver.model.view), (1, View::Groups));
     driver.press("p b");
-    assert!(matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Previewed(_))));
+    assert!(matches!(
+        driver.model.stage.edits.first().map(|s| &s.phase),
+        Some(Phase::Previewed(_))
+    ));
     apply(&mut driver);
     let org = driver.world.org(ORG);
     assert!(org.groups.get("self-checkout").expect("the group").description.ends_with("Mine."));
@@ -383,7 +520,11 @@ fn after_a_conflict_a_silent_node_is_no_refusal() {
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".to_owned())));
     driver.press("enter");
     let screen = driver.screen();
-    assert!(screen.contains("▲ no preview: no node answered in time") && !screen.contains("can't be put on top"), "{screen}");
+    assert!(
+        screen.contains("▲ no preview: no node answered in time")
+            && !screen.contains("can't be put on top"),
+        "{screen}"
+    );
 }
 
 #[test]
@@ -400,16 +541,26 @@ fn ag_27_a_group_that_stores_have_shows_them_and_leads_to_allocate() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("self").press("enter A p");
     let screen = driver.screen();
-    assert!(screen.contains("group_allocated") && screen.contains("west-") | screen.contains("north-"), "{screen}");
+    assert!(
+        screen.contains("group_allocated") && screen.contains("west-") | screen.contains("north-"),
+        "{screen}"
+    );
     driver.press("enter");
-    assert_eq!((driver.model.view, driver.model.filter_text(View::Allocate)), (View::Allocate, "group:=self-checkout"));
+    assert_eq!(
+        (driver.model.view, driver.model.filter_text(View::Allocate)),
+        (View::Allocate, "group:=self-checkout")
+    );
     assert!(!driver.model.rows(STORES).is_empty());
     // Emptied, it can be deactivated; and reactivated after that.
     driver.press("* C p down");
     apply(&mut driver);
     driver.press("R");
     apply(&mut driver);
-    let active = |driver: &Driver| Some(driver.world.org(ORG)).and_then(|org| org.groups.get("self-checkout").cloned()).map(|group| group.active);
+    let active = |driver: &Driver| {
+        Some(driver.world.org(ORG))
+            .and_then(|org| org.groups.get("self-checkout").cloned())
+            .map(|group| group.active)
+    };
     assert_eq!(active(&driver), Some(false), "{}", driver.screen());
     driver.press("2 A p");
     apply(&mut driver);
@@ -429,7 +580,12 @@ fn ag_32_the_stores_of_a_group_are_written_to_a_file() {
     let mut driver = Driver::settled();
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("stores.csv");
-    driver.press("2 /").type_text("self").press("enter X").type_text(&path.display().to_string()).press("enter");
+    driver
+        .press("2 /")
+        .type_text("self")
+        .press("enter X")
+        .type_text(&path.display().to_string())
+        .press("enter");
     let text = std::fs::read_to_string(&path).expect("a file");
     let rows: Vec<&str> = text.lines().skip(1).collect();
     assert_eq!(rows.len(), 11);
@@ -441,7 +597,10 @@ fn ag_32_the_stores_of_a_group_are_written_to_a_file() {
 fn the_tree_opens_zones_stores_and_tills_by_page() {
     let mut driver = Driver::settled();
     driver.press("2 2 down right");
-    assert!(matches!((View::Tree.screen().focus)(&driver.model), Focus::Rows(54..)), "the stores of a zone have come");
+    assert!(
+        matches!((View::Tree.screen().focus)(&driver.model), Focus::Rows(54..)),
+        "the stores of a zone have come"
+    );
     driver.press("down down right");
     let screen = driver.screen();
     assert!(screen.contains("t1") && screen.contains("3 tills"), "{screen}");
@@ -462,7 +621,10 @@ fn a_branch_that_could_not_be_read_again_is_said_to_be_out_of_date() {
     driver.world.down.set(Some(CallError::new("invalid", "the node won't")));
     driver.press("R");
     let screen = driver.screen();
-    assert!(screen.contains("▲ out of date: invalid: the node won't") && screen.contains("east-1 "), "{screen}");
+    assert!(
+        screen.contains("▲ out of date: invalid: the node won't") && screen.contains("east-1 "),
+        "{screen}"
+    );
 }
 
 #[test]
@@ -485,7 +647,12 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_its_stores_are_closed() {
 #[test]
 fn a_token_is_shown_once_copied_and_in_no_dump() {
     let mut driver = Driver::settled();
-    driver.press("4 4 4 4 n").type_text("edge-1").press("enter").type_text("Edge gateway").press("enter");
+    driver
+        .press("4 4 4 4 n")
+        .type_text("edge-1")
+        .press("enter")
+        .type_text("Edge gateway")
+        .press("enter");
     assert_eq!(driver.model.view, View::Pending, "{}", driver.screen());
     assert!(!driver.screen().contains("bw_"));
     apply(&mut driver);
@@ -510,7 +677,17 @@ fn a_credential_is_revoked_by_typing_its_id() {
     apply(&mut driver);
     driver.press("esc esc 1 4 4 4 4 /");
     driver.type_text("edge-1").press("enter d enter").type_text("edge-1").press("enter");
-    assert!(driver.world.state.borrow().credentials.values().any(|credential| credential.id.as_str() == "edge-1" && credential.revoked), "{}", driver.screen());
+    assert!(
+        driver
+            .world
+            .state
+            .borrow()
+            .credentials
+            .values()
+            .any(|credential| credential.id.as_str() == "edge-1" && credential.revoked),
+        "{}",
+        driver.screen()
+    );
     driver.press("1 4 4 4 4");
     assert!(driver.screen().contains("revoked"), "{}", driver.screen());
 }
@@ -518,15 +695,37 @@ fn a_credential_is_revoked_by_typing_its_id() {
 #[test]
 fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
     let mut driver = Driver::settled();
-    let (name, rival): (_, OrgCode) = ("Rival".parse().expect("a name"), "rival".parse().expect("a code"));
-    driver.world.given(Command::CreateOrg { org: rival.clone(), name, owner: "mia".parse().expect("an id"), owner_name: "Mia".parse().expect("a name") });
-    let (id, kind): (CredentialId, _) = ("stolen".parse().expect("an id"), CredentialKind::EnforcementPoint { org: rival });
-    driver.world.given(Command::CreateCredential { id: id.clone(), label: "stolen".parse().expect("a label"), kind, secret: Secret::TokenHash([7; 32]) });
+    let (name, rival): (_, OrgCode) =
+        ("Rival".parse().expect("a name"), "rival".parse().expect("a code"));
+    driver.world.given(Command::CreateOrg {
+        org: rival.clone(),
+        name,
+        owner: "mia".parse().expect("an id"),
+        owner_name: "Mia".parse().expect("a name"),
+    });
+    let (id, kind): (CredentialId, _) =
+        ("stolen".parse().expect("an id"), CredentialKind::EnforcementPoint { org: rival });
+    driver.world.given(Command::CreateCredential {
+        id: id.clone(),
+        label: "stolen".parse().expect("a label"),
+        kind,
+        secret: Secret::TokenHash([7; 32]),
+    });
     driver.press("4 4 4 4 /").type_text("stolen").press("enter d p");
     let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command line");
     assert_eq!(words, ["preview", "credential", "revoke", "stolen"], "{}", driver.screen());
     driver.press("enter").type_text("stolen").press("enter");
-    assert!(driver.world.state.borrow().credentials.get(&id).is_some_and(|credential| credential.revoked), "{}", driver.screen());
+    assert!(
+        driver
+            .world
+            .state
+            .borrow()
+            .credentials
+            .get(&id)
+            .is_some_and(|credential| credential.revoked),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -547,7 +746,10 @@ fn without_most_voters_it_says_that_nothing_can_be_changed() {
         let mut driver = Driver::settled();
         driver.size(columns, rows);
         driver.world.dead.set(vec![2, 3]);
-        for (view, told) in [("1", "✗  no quorum: nothing can be changed"), ("8", "✗ no quorum: nothing can be changed")] {
+        for (view, told) in [
+            ("1", "✗  no quorum: nothing can be changed"),
+            ("8", "✗ no quorum: nothing can be changed"),
+        ] {
             driver.press(view).seconds(2);
             assert!(driver.screen().contains(told), "{}", driver.screen());
         }
@@ -563,31 +765,68 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
         assert!(screen.contains(part), "{part}:\n{screen}");
     }
     driver.type_text("2").press("enter");
-    let changes = |driver: &Driver| driver.world.members.borrow().iter().filter(|request| !request.dry_run).count();
+    let changes = |driver: &Driver| {
+        driver.world.members.borrow().iter().filter(|request| !request.dry_run).count()
+    };
     assert_eq!(changes(&driver), 0, "another id is no yes");
     driver.type_text("3").press("enter");
     assert_eq!(changes(&driver), 1, "{}", driver.screen());
-    driver.press("n").type_text("4").press("enter").type_text("10.0.0.4:7100").press("enter").type_text("10.0.0.4:7000").press("enter");
+    driver
+        .press("n")
+        .type_text("4")
+        .press("enter")
+        .type_text("10.0.0.4:7100")
+        .press("enter")
+        .type_text("10.0.0.4:7000")
+        .press("enter");
     let screen = driver.screen();
-    assert!(screen.contains("│ cluster add --peer=10.0.0.4:7100 --client=10.0.0.4:7000 4 ") && screen.contains("type 4 to apply"), "{screen}");
+    assert!(
+        screen.contains("│ cluster add --peer=10.0.0.4:7100 --client=10.0.0.4:7000 4 ")
+            && screen.contains("type 4 to apply"),
+        "{screen}"
+    );
     driver.press("esc");
-    driver.world.down.set(Some(CallError::new("quorum_at_risk", "too few voters were heard lately")));
+    driver
+        .world
+        .down
+        .set(Some(CallError::new("quorum_at_risk", "too few voters were heard lately")));
     driver.press("t");
-    assert!(driver.screen().contains(" refused: quorum_at_risk: too few voters were heard lately"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains(" refused: quorum_at_risk: too few voters were heard lately"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
     let mut driver = Driver::settled();
     driver.press("2 end enter down b p enter tab enter 8 down down d").type_text("3");
-    driver.world.faults.borrow_mut().push_back(CallError::new(ApiError::OUTCOME_UNKNOWN, "the leader went away"));
+    driver
+        .world
+        .faults
+        .borrow_mut()
+        .push_back(CallError::new(ApiError::OUTCOME_UNKNOWN, "the leader went away"));
     driver.press("enter");
     let screen = driver.screen();
-    assert!(screen.contains("the outcome of the change of members isn't known: 8 shows the members") && !screen.contains("has stopped"), "{screen}");
+    assert!(
+        screen.contains("the outcome of the change of members isn't known: 8 shows the members")
+            && !screen.contains("has stopped"),
+        "{screen}"
+    );
     driver.press("0 0");
-    assert!(driver.screen().contains("outcome unknown: the leader went away"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("outcome unknown: the leader went away"),
+        "{}",
+        driver.screen()
+    );
     driver.press("z");
-    assert_eq!(driver.model.stage.edits.len(), 1, "the change before can still be undone: {}", driver.screen());
+    assert_eq!(
+        driver.model.stage.edits.len(),
+        1,
+        "the change before can still be undone: {}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -595,7 +834,11 @@ fn quitting_says_that_members_are_being_changed() {
     let mut driver = Driver::settled();
     driver.press("8 down down d").type_text("3");
     ["enter", "q"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
-    assert!(!driver.model.quit && driver.screen().contains("A change of members is on the way"), "{}", driver.screen());
+    assert!(
+        !driver.model.quit && driver.screen().contains("A change of members is on the way"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -622,7 +865,10 @@ fn no_member_is_changed_from_a_read_only_console() {
     driver.press("8 down down d").type_text("3");
     driver.model.read_only = true;
     driver.press("enter");
-    assert!(driver.world.members.borrow().iter().all(|request| request.dry_run) && !driver.model.jobs.is_running);
+    assert!(
+        driver.world.members.borrow().iter().all(|request| request.dry_run)
+            && !driver.model.jobs.is_running
+    );
 }
 
 #[test]
@@ -632,7 +878,16 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     driver.settle();
     driver.seconds(3);
     assert!(driver.screen().contains("This cluster holds no org"), "{}", driver.screen());
-    driver.press("N").type_text("acme").press("enter").type_text("Acme").press("enter ctrl-u").type_text("ines").press("enter").type_text("Ines").press("enter");
+    driver
+        .press("N")
+        .type_text("acme")
+        .press("enter")
+        .type_text("Acme")
+        .press("enter ctrl-u")
+        .type_text("ines")
+        .press("enter")
+        .type_text("Ines")
+        .press("enter");
     assert_eq!(driver.model.view, View::Pending, "{}", driver.screen());
     apply(&mut driver);
     driver.seconds(3);
@@ -640,7 +895,12 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     assert_eq!(driver.model.org.as_ref().map(|org| org.as_str()), Some("acme"));
     driver.press("1");
     let screen = driver.screen();
-    let steps = ["first what stores inherit: 2, then ", "`bailiwick import zones FILE`", "no stores yet: `bailiwick import stores FILE`", "`bailiwick import tills FILE`"];
+    let steps = [
+        "first what stores inherit: 2, then ",
+        "`bailiwick import zones FILE`",
+        "no stores yet: `bailiwick import stores FILE`",
+        "`bailiwick import tills FILE`",
+    ];
     let places: Vec<_> = steps.iter().map(|step| screen.find(step)).collect();
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{screen}");
 }
@@ -661,17 +921,37 @@ fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done()
     driver.press("3 a").type_text("pop-up").press("enter p");
     let store = driver.world.org(ORG).stores.keys().next().expect("a store").to_string();
     let screen = driver.screen();
-    assert!(screen.contains("lose Read+Write on Points (Data)") && !screen.contains("together"), "{screen}");
+    assert!(
+        screen.contains("lose Read+Write on Points (Data)") && !screen.contains("together"),
+        "{screen}"
+    );
     // The sheet alone touches nobody: no store has the group.
-    driver.press("2 /").type_text("pop-up").press("enter enter /").type_text("points").press("enter b p down");
+    driver
+        .press("2 /")
+        .type_text("pop-up")
+        .press("enter enter /")
+        .type_text("points")
+        .press("enter b p down");
     let screen = driver.screen();
-    assert!(screen.contains("nobody's access changes") && screen.contains("all 2 together"), "{screen}");
-    assert!(screen.contains("1 store and 3 tills") && !screen.contains("on Points (Data)"), "{screen}");
+    assert!(
+        screen.contains("nobody's access changes") && screen.contains("all 2 together"),
+        "{screen}"
+    );
+    assert!(
+        screen.contains("1 store and 3 tills") && !screen.contains("on Points (Data)"),
+        "{screen}"
+    );
     // The allocation alone would deny this, as would the sheet alone; the question asks about both.
     let ask = |driver: &mut Driver, method: &str, path: &str| {
         // It asks by itself where nothing was asked yet.
         driver.press(if driver.model.view == View::Explain { "e" } else { "6" });
-        driver.type_text(&format!("store:{store}")).press("enter").type_text(method).press("enter").type_text(path).press("enter");
+        driver
+            .type_text(&format!("store:{store}"))
+            .press("enter")
+            .type_text(method)
+            .press("enter")
+            .type_text(path)
+            .press("enter");
         driver.screen()
     };
     let screen = ask(&mut driver, "POST", "/v2/otp");

@@ -16,18 +16,91 @@ struct Way {
 }
 
 const WAYS: [Way; 12] = [
-    Way { name: "pulse", go: |d| { d.seconds(24); }, slots: &[QueryKey::Status] },
-    Way { name: "groups", go: |d| { d.press("2 down down"); }, slots: &[GROUPS] },
-    Way { name: "allocate", go: |d| { d.press("3 space down space down down space down"); }, slots: &[STORES, TARGETS] },
-    Way { name: "matrix", go: |d| { d.press("2 end enter down w right b"); }, slots: &[SHEET, RESOURCES] },
-    Way { name: "endpoints", go: |d| { d.press("2 end enter enter"); }, slots: &[ENDPOINTS] },
-    Way { name: "cluster", go: |d| { d.press("8 down"); }, slots: &[QueryKey::Status] },
-    Way { name: "pending", go: |d| { d.press("2 end enter down b p"); }, slots: &[QueryKey::Data(View::Pending, 0)] },
-    Way { name: "tree", go: |d| { d.press("2 2 down right down down right"); }, slots: &[QueryKey::Zones, QueryKey::Concepts] },
-    Way { name: "denies", go: |d| { calls(d); d.press("7 down"); }, slots: &[QueryKey::Data(View::Denies, 0)] },
-    Way { name: "audit", go: |d| { d.press("9 down"); }, slots: &[QueryKey::Data(View::Audit, 0)] },
-    Way { name: "credentials", go: |d| { d.press("4 4 4 4"); }, slots: &[QueryKey::Rows(View::Credentials, 0)] },
-    Way { name: "narrowed", go: |d| { narrowed(d); }, slots: &[SHEET, RESOURCES] },
+    Way {
+        name: "pulse",
+        go: |d| {
+            d.seconds(24);
+        },
+        slots: &[QueryKey::Status],
+    },
+    Way {
+        name: "groups",
+        go: |d| {
+            d.press("2 down down");
+        },
+        slots: &[GROUPS],
+    },
+    Way {
+        name: "allocate",
+        go: |d| {
+            d.press("3 space down space down down space down");
+        },
+        slots: &[STORES, TARGETS],
+    },
+    Way {
+        name: "matrix",
+        go: |d| {
+            d.press("2 end enter down w right b");
+        },
+        slots: &[SHEET, RESOURCES],
+    },
+    Way {
+        name: "endpoints",
+        go: |d| {
+            d.press("2 end enter enter");
+        },
+        slots: &[ENDPOINTS],
+    },
+    Way {
+        name: "cluster",
+        go: |d| {
+            d.press("8 down");
+        },
+        slots: &[QueryKey::Status],
+    },
+    Way {
+        name: "pending",
+        go: |d| {
+            d.press("2 end enter down b p");
+        },
+        slots: &[QueryKey::Data(View::Pending, 0)],
+    },
+    Way {
+        name: "tree",
+        go: |d| {
+            d.press("2 2 down right down down right");
+        },
+        slots: &[QueryKey::Zones, QueryKey::Concepts],
+    },
+    Way {
+        name: "denies",
+        go: |d| {
+            calls(d);
+            d.press("7 down");
+        },
+        slots: &[QueryKey::Data(View::Denies, 0)],
+    },
+    Way {
+        name: "audit",
+        go: |d| {
+            d.press("9 down");
+        },
+        slots: &[QueryKey::Data(View::Audit, 0)],
+    },
+    Way {
+        name: "credentials",
+        go: |d| {
+            d.press("4 4 4 4");
+        },
+        slots: &[QueryKey::Rows(View::Credentials, 0)],
+    },
+    Way {
+        name: "narrowed",
+        go: |d| {
+            narrowed(d);
+        },
+        slots: &[SHEET, RESOURCES],
+    },
 ];
 
 /// Tills have been calling.
@@ -40,7 +113,12 @@ fn calls(driver: &mut Driver) {
 
 /// A cell of Coupon reaches one endpoint of two.
 pub fn narrowed(driver: &mut Driver) {
-    let endpoint = driver.world.state.borrow().orgs.get(super::world::ORG).and_then(|org| org.endpoints.keys().find(|id| id.as_str().contains("redeem") && id.as_str().contains("coupons")).cloned());
+    let endpoint = driver.world.state.borrow().orgs.get(super::world::ORG).and_then(|org| {
+        org.endpoints
+            .keys()
+            .find(|id| id.as_str().contains("redeem") && id.as_str().contains("coupons"))
+            .cloned()
+    });
     let cell = bailiwick_policy::access::Grant {
         resource: "Coupon".parse().expect("a resource"),
         class: bailiwick_policy::access::Class::Data,
@@ -82,7 +160,12 @@ fn empty() {
         });
         let mut driver = Driver::new(world, false);
         driver.size(80, 24);
-        let health = crate::api::Health { node: Some(1), connected: true, leader: Some(2), ..Default::default() };
+        let health = crate::api::Health {
+            node: Some(1),
+            connected: true,
+            leader: Some(2),
+            ..Default::default()
+        };
         driver.send(crate::console::effect::Msg::Health(health));
         driver.settle();
         driver.press(name);
@@ -147,7 +230,10 @@ fn failed() {
     for way in WAYS.iter().filter(|way| way.name != "pending") {
         let mut driver = Driver::settled();
         driver.size(80, 24);
-        driver.world.down.set(Some(CallError::new("forbidden", "an enforcement point searches nothing: use an operator's credential")));
+        driver.world.down.set(Some(CallError::new(
+            "forbidden",
+            "an enforcement point searches nothing: use an operator's credential",
+        )));
         let keys = match way.name {
             "groups" => "2",
             "allocate" => "3",
@@ -191,7 +277,14 @@ fn overlays() {
     driver.press(":").type_text("self");
     insta::assert_snapshot!("overlay-palette-found", driver.screen());
     let mut driver = Driver::settled();
-    driver.press("6").type_text("till:north-4/t1").press("enter").type_text("post").press("enter").type_text("/v2/customers").press("enter");
+    driver
+        .press("6")
+        .type_text("till:north-4/t1")
+        .press("enter")
+        .type_text("post")
+        .press("enter")
+        .type_text("/v2/customers")
+        .press("enter");
     insta::assert_snapshot!("explained", driver.screen());
 }
 
@@ -210,7 +303,13 @@ fn every_view_is_drawn_at_every_size() {
 
 #[test]
 fn a_filter_in_force_is_always_seen() {
-    let check = |driver: &Driver, text: &str| assert!(driver.screen().lines().nth(1).is_some_and(|line| line.contains(text)), "{text}: {}", driver.screen());
+    let check = |driver: &Driver, text: &str| {
+        assert!(
+            driver.screen().lines().nth(1).is_some_and(|line| line.contains(text)),
+            "{text}: {}",
+            driver.screen()
+        )
+    };
     for view in View::ALL.iter().filter(|view| view.screen().filter.is_some()) {
         for (columns, rows) in SIZES {
             let mut driver = Driver::settled();
@@ -223,8 +322,16 @@ fn a_filter_in_force_is_always_seen() {
     }
     let mut driver = Driver::settled();
     driver.size(60, 15);
-    driver.press("2 end enter e").type_text("Weekend stalls at the harbour and at the summer fair").press("enter enter p enter tab enter");
-    driver.press("2 /").type_text("weekend").press("enter enter /").type_text("coupon").press("enter");
+    driver
+        .press("2 end enter e")
+        .type_text("Weekend stalls at the harbour and at the summer fair")
+        .press("enter enter p enter tab enter");
+    driver
+        .press("2 /")
+        .type_text("weekend")
+        .press("enter enter /")
+        .type_text("coupon")
+        .press("enter");
     check(&driver, "…   /coupon");
 }
 
@@ -234,7 +341,11 @@ fn states() {
     type Shot = (&'static str, fn(&mut Driver));
     let shots: [Shot; 10] = [
         ("conflict", |d| {
-            d.press("2 /").type_text("self").press("enter e tab").type_text(" Mine.").press("enter p enter tab");
+            d.press("2 /")
+                .type_text("self")
+                .press("enter e tab")
+                .type_text(" Mine.")
+                .press("enter p enter tab");
             narrowed_elsewhere(d);
             d.press("enter");
         }),

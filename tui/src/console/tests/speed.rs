@@ -24,7 +24,8 @@ fn p99(times: &mut [Duration]) -> Duration {
 
 #[test]
 fn frames_over_many_stores() {
-    let count = std::env::var("STORES").ok().and_then(|count| count.parse().ok()).unwrap_or(3_000usize);
+    let count =
+        std::env::var("STORES").ok().and_then(|count| count.parse().ok()).unwrap_or(3_000usize);
     let world = retailer();
     for from in (0..count).step_by(BATCH) {
         let row = |n: usize| {
@@ -33,7 +34,11 @@ fn frames_over_many_stores() {
             row
         };
         let rows = (from..count.min(from + BATCH)).map(row).collect();
-        world.given(Command::PutStores { org: ORG.parse().expect("a code"), mode: PutMode::Create, rows });
+        world.given(Command::PutStores {
+            org: ORG.parse().expect("a code"),
+            mode: PutMode::Create,
+            rows,
+        });
         // Nobody looks at the audit here.
         world.rows.borrow_mut().clear();
     }
@@ -43,7 +48,12 @@ fn frames_over_many_stores() {
     driver.press("3");
     let mut terminal = Terminal::new(TestBackend::new(200, 50)).expect("a screen in memory");
     let (mut draws, mut keys, mut hanging) = (Vec::new(), Vec::new(), Vec::new());
-    for key in ["down", "pgdn", "end", "up", "pgup", "home", "space", "/", "b", "u", "l", "k", "enter", "down", "v", "pgdn", "v", "esc"].repeat(if count > 10_000 { 60 } else { 2 }) {
+    for key in [
+        "down", "pgdn", "end", "up", "pgup", "home", "space", "/", "b", "u", "l", "k", "enter",
+        "down", "v", "pgdn", "v", "esc",
+    ]
+    .repeat(if count > 10_000 { 60 } else { 2 })
+    {
         // First as if nobody answered, then with the answer.
         let started = Instant::now();
         let effects = update(&mut driver.model, Msg::Input(event_of(key)));
@@ -59,7 +69,9 @@ fn frames_over_many_stores() {
         keys.push(started.elapsed());
     }
     let (draw, key, answer) = (p99(&mut draws), p99(&mut hanging), p99(&mut keys));
-    println!("{count:>9} stores  200x50: frame p99 {draw:?}, key to frame p99 {key:?}, frame after the answer p99 {answer:?}");
+    println!(
+        "{count:>9} stores  200x50: frame p99 {draw:?}, key to frame p99 {key:?}, frame after the answer p99 {answer:?}"
+    );
     let mut frames = |driver: &Driver| {
         p99(&mut [(); 20].map(|()| {
             let started = Instant::now();
@@ -69,7 +81,11 @@ fn frames_over_many_stores() {
     };
     // The foot counts the marks that the filter hides.
     driver.press("* /").type_text("bulk").press("enter");
-    println!("{:>9} marked, with a filter: frame p99 {:?}", driver.model.marks(View::Allocate).len(), frames(&driver));
+    println!(
+        "{:>9} marked, with a filter: frame p99 {:?}",
+        driver.model.marks(View::Allocate).len(),
+        frames(&driver)
+    );
     // Every row looks for what is staged for its store.
     driver.press("esc A");
     println!("{:>9} of them staged: frame p99 {:?}", count.min(20_000), frames(&driver));

@@ -39,7 +39,10 @@ fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
     driver.press("2 /").type_text("self").press("enter");
     assert_eq!(driver.model.rows(GROUPS).len(), 1);
     driver.press("enter");
-    assert_eq!((driver.model.view, driver.sheet()), (View::Matrix, Some("self-checkout".to_owned())));
+    assert_eq!(
+        (driver.model.view, driver.sheet()),
+        (View::Matrix, Some("self-checkout".to_owned()))
+    );
     driver.press("/").type_text("points").press("enter b");
     assert!(driver.screen().contains("±Read+Write"), "{}", driver.screen());
     driver.press("p");
@@ -52,7 +55,11 @@ fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
     assert_eq!(levels(&driver, "self-checkout", "Points", Class::Data), Levels::all());
     assert!(driver.model.stage.edits.is_empty());
     let toast = driver.model.toast.clone().expect("it is told");
-    assert!(toast.text.starts_with(&format!("revision {}", driver.world.revision())), "{}", toast.text);
+    assert!(
+        toast.text.starts_with(&format!("revision {}", driver.world.revision())),
+        "{}",
+        toast.text
+    );
 }
 
 #[test]
@@ -69,7 +76,9 @@ fn ag_16_ten_marked_stores_of_one_zone_are_one_change() {
     driver.press("p enter Y");
     let sent = driver.sent.first().expect("it was sent");
     match decode_command(&sent.command).expect("it decodes") {
-        Command::Allocate { stores, group: Some(to), .. } => assert_eq!((stores.len(), &*to.0), (10, "click-and-collect")),
+        Command::Allocate { stores, group: Some(to), .. } => {
+            assert_eq!((stores.len(), &*to.0), (10, "click-and-collect"))
+        }
         other => panic!("{other:?}"),
     }
     let org = driver.world.org(ORG);
@@ -103,17 +112,29 @@ fn enter_before_the_preview_is_there_confirms_once_it_is() {
     for (then, confirms) in [("", true), ("down", false)] {
         let mut driver = Driver::settled();
         driver.press("2 end enter down b");
-        ["p", "enter", then].iter().filter(|key| !key.is_empty()).for_each(|key| driver.send(Msg::Input(event_of(key))));
+        ["p", "enter", then]
+            .iter()
+            .filter(|key| !key.is_empty())
+            .for_each(|key| driver.send(Msg::Input(event_of(key))));
         assert!(driver.model.overlay.is_none(), "there is no preview yet");
         driver.settle();
-        assert_eq!(matches!(driver.model.overlay, Some(Overlay::Confirm(_))), confirms, "another key was pressed: {then:?}");
+        assert_eq!(
+            matches!(driver.model.overlay, Some(Overlay::Confirm(_))),
+            confirms,
+            "another key was pressed: {then:?}"
+        );
     }
 }
 
 #[test]
 fn a_loss_wants_a_capital_y() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter enter /").type_text("coupon").press("enter n p enter");
+    driver
+        .press("2 /")
+        .type_text("self")
+        .press("enter enter /")
+        .type_text("coupon")
+        .press("enter n p enter");
     driver.press("y enter");
     assert!(driver.sent.is_empty(), "a small y is not enough, and Enter is on Cancel");
     driver.press("enter Y");
@@ -170,7 +191,10 @@ fn a_conflict_keeps_the_edit() {
     let staged = driver.model.stage.edits.first().expect("it stays staged");
     assert!(matches!(staged.phase, Phase::Conflict { .. }), "{:?}", staged.phase);
     driver.press("R");
-    assert!(matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Previewed(_))));
+    assert!(matches!(
+        driver.model.stage.edits.first().map(|s| &s.phase),
+        Some(Phase::Previewed(_))
+    ));
 }
 
 #[test]
@@ -207,7 +231,13 @@ fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
     driver.press("2 end enter down b p enter tab");
     driver.write_fate = Some(Written::Unknown("the connection broke".into()));
     driver.press("enter");
-    let id = driver.model.stage.edits.first().and_then(|staged| staged.phase.request()).expect("it was sent");
+    let id = driver
+        .model
+        .stage
+        .edits
+        .first()
+        .and_then(|staged| staged.phase.request())
+        .expect("it was sent");
     driver.write_fate = None;
     driver.press("r");
     assert_eq!(driver.sent.iter().map(|r| r.request_id).collect::<Vec<_>>(), [id]);
@@ -222,7 +252,9 @@ fn stale_answers_are_dropped() {
     for key in ["s", "e"] {
         let effects = update(&mut driver.model, Msg::Input(event_of(key)));
         asked.extend(effects.into_iter().filter_map(|effect| match effect {
-            Effect::Read { ticket, read, delay_ms } if ticket.key == GROUPS => Some((ticket, read, delay_ms)),
+            Effect::Read { ticket, read, delay_ms } if ticket.key == GROUPS => {
+                Some((ticket, read, delay_ms))
+            }
             _ => None,
         }));
     }
@@ -243,13 +275,23 @@ fn keys_typed_ahead_of_a_list_wait_for_it() {
     let mut driver = Driver::settled();
     driver.press("3");
     // The filter's answer is still on its way when the first mark is typed: it must not hit a row of the old list.
-    for key in ["/", "z", "o", "n", "e", ":", "w", "e", "s", "t", "enter", "space", "down", "space", "a"] {
+    for key in
+        ["/", "z", "o", "n", "e", ":", "w", "e", "s", "t", "enter", "space", "down", "space", "a"]
+    {
         driver.send(Msg::Input(event_of(key)));
     }
     assert!(driver.model.marks(View::Allocate).is_empty() && driver.model.typeahead.len() == 4);
     driver.settle();
     assert!(driver.model.typeahead.is_empty());
-    assert_eq!(driver.model.marks(View::Allocate).keys().filter(|code| code.as_str().starts_with("west-")).count(), 2);
+    assert_eq!(
+        driver
+            .model
+            .marks(View::Allocate)
+            .keys()
+            .filter(|code| code.as_str().starts_with("west-"))
+            .count(),
+        2
+    );
     assert!(matches!(driver.model.overlay, Some(Overlay::Picker { .. })));
 }
 
@@ -261,7 +303,12 @@ fn keys_typed_ahead_of_marks_wait_for_them() {
         driver.send(Msg::Input(event_of(key)));
     }
     driver.settle();
-    assert!(matches!(driver.model.overlay, Some(Overlay::Picker { .. })) && driver.model.marks(View::Allocate).len() > 1, "{}", driver.screen());
+    assert!(
+        matches!(driver.model.overlay, Some(Overlay::Picker { .. }))
+            && driver.model.marks(View::Allocate).len() > 1,
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -321,17 +368,26 @@ fn marks_hidden_by_a_filter_are_counted() {
 fn stores_are_filtered_by_the_name_of_a_group_too() {
     let mut driver = Driver::settled();
     driver.press("3 /").type_text("group:Self-checkout").press("enter space");
-    assert_eq!((driver.model.rows(STORES).len(), marks_hidden(&driver.model)), (11, 0), "{}", driver.screen());
+    assert_eq!(
+        (driver.model.rows(STORES).len(), marks_hidden(&driver.model)),
+        (11, 0),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn only_active_groups_are_offered_and_a_staged_one_is_shown_by_its_name() {
     let world = retailer();
-    world.given(Command::DeactivateGroup { org: ORG.parse().expect("a code"), group: "pop-up".into() });
+    world.given(Command::DeactivateGroup {
+        org: ORG.parse().expect("a code"),
+        group: "pop-up".into(),
+    });
     let mut driver = Driver::over(world);
     driver.size(200, 50);
     driver.press("3 a");
-    let offered: Vec<String> = driver.model.rows(QueryKey::Picker).iter().map(|row| row.key()).collect();
+    let offered: Vec<String> =
+        driver.model.rows(QueryKey::Picker).iter().map(|row| row.key()).collect();
     assert!(offered.len() == 5 && !offered.contains(&"pop-up".to_owned()), "{offered:?}");
     driver.type_text("self").press("enter");
     // The list of groups may have lost it since.
@@ -343,7 +399,11 @@ fn only_active_groups_are_offered_and_a_staged_one_is_shown_by_its_name() {
 fn a_range_marks_both_ends_and_what_lies_between() {
     let mut driver = Driver::settled();
     driver.press("3 down down space up v down down down up esc");
-    assert_eq!(driver.model.marks(View::Allocate).len(), 1, "what was marked before the range stays");
+    assert_eq!(
+        driver.model.marks(View::Allocate).len(),
+        1,
+        "what was marked before the range stays"
+    );
     driver.press("u home down v down down down v");
     assert_eq!(driver.model.marks(View::Allocate).len(), 4);
     driver.press("u");
@@ -396,7 +456,13 @@ fn failover_is_seen_and_nothing_typed_is_lost() {
     assert!(driver.screen().contains("not connected"), "{}", driver.screen());
     driver.type_text(" tills");
     driver.world.down.set(None);
-    driver.send(Msg::Health(Health { node: Some(3), connected: true, leader: Some(3), down: vec![1], ..Health::default() }));
+    driver.send(Msg::Health(Health {
+        node: Some(3),
+        connected: true,
+        leader: Some(3),
+        down: vec![1],
+        ..Health::default()
+    }));
     driver.settle();
     assert!(driver.screen().contains("Night shift tills"), "{}", driver.screen());
     assert_eq!(driver.model.stage.edits.len(), 1);
@@ -413,7 +479,11 @@ fn esc_stops_waiting_after_a_second() {
     driver.wait(1_500);
     assert!(driver.screen().contains("esc stops"), "{}", driver.screen());
     let effects = update(&mut driver.model, Msg::Input(event_of("esc")));
-    assert!(effects.iter().any(|effect| matches!(effect, Effect::Cancel(ticket) if ticket.key == GROUPS)));
+    assert!(
+        effects
+            .iter()
+            .any(|effect| matches!(effect, Effect::Cancel(ticket) if ticket.key == GROUPS))
+    );
 }
 
 #[test]
@@ -433,7 +503,8 @@ fn somebody_elses_change_is_seen_and_freeze_holds_it_off() {
     driver.settle();
     assert!(driver.screen().contains("Weekend stalls"), "{}", driver.screen());
     driver.press("F").seconds(1);
-    let latest = |driver: &Driver| pulse::changes(&driver.model).first().map(|change| change.revision);
+    let latest =
+        |driver: &Driver| pulse::changes(&driver.model).first().map(|change| change.revision);
     let frozen = latest(&driver);
     driver.world.given(rename("Market stalls"));
     driver.wake();
@@ -487,7 +558,9 @@ fn what_is_to_be_suspended_says_so_in_its_row() {
 fn a_store_that_is_to_be_moved_says_so_in_its_row() {
     let mut driver = Driver::settled();
     driver.press("3 m").type_text("west").press("enter");
-    let row = |driver: &Driver| driver.screen().lines().find(|line| line.contains("± east-1 ")).map(str::to_owned);
+    let row = |driver: &Driver| {
+        driver.screen().lines().find(|line| line.contains("± east-1 ")).map(str::to_owned)
+    };
     assert!(row(&driver).is_some_and(|row| row.contains("→ west")), "{}", driver.screen());
     driver.press("3");
     assert!(driver.model.view == View::Stores && row(&driver).is_some(), "{}", driver.screen());
@@ -500,15 +573,35 @@ fn marked_stores_are_suspended_or_moved_as_one_change() {
     driver.press("3 space down space A");
     assert!(driver.model.marks(View::Allocate).is_empty(), "{}", driver.screen());
     driver.press("A");
-    assert_eq!(driver.model.stage.edits.len(), 1, "one of them alone isn't taken back: {}", driver.screen());
+    assert_eq!(
+        driver.model.stage.edits.len(),
+        1,
+        "one of them alone isn't taken back: {}",
+        driver.screen()
+    );
     driver.press("p");
     apply(&mut driver);
-    assert!(matches!(sent(&driver), Some(Ok(Command::SetStoresActive { active: false, stores, .. })) if stores.len() == 2), "{:?}", sent(&driver));
+    assert!(
+        matches!(sent(&driver), Some(Ok(Command::SetStoresActive { active: false, stores, .. })) if stores.len() == 2),
+        "{:?}",
+        sent(&driver)
+    );
     driver.press("3 home space down space m").type_text("west").press("enter p");
     apply(&mut driver);
-    assert!(matches!(sent(&driver), Some(Ok(Command::PutStores { rows, .. })) if rows.len() == 2), "{:?}", sent(&driver));
+    assert!(
+        matches!(sent(&driver), Some(Ok(Command::PutStores { rows, .. })) if rows.len() == 2),
+        "{:?}",
+        sent(&driver)
+    );
     let org = driver.world.org(ORG);
-    assert_eq!(org.stores.get("east-1").and_then(|store| store.zone.clone()).map(|zone| zone.to_string()).as_deref(), Some("west"));
+    assert_eq!(
+        org.stores
+            .get("east-1")
+            .and_then(|store| store.zone.clone())
+            .map(|zone| zone.to_string())
+            .as_deref(),
+        Some("west")
+    );
 }
 
 #[test]
@@ -517,14 +610,24 @@ fn pending_starts_on_what_was_staged_or_extended_last() {
     driver.press("3 a").type_text("pop-up").press("enter A p");
     assert_eq!(driver.model.cursor(View::Pending).at, 1, "{}", driver.screen());
     driver.press("3 down a").type_text("pop-up").press("enter p");
-    assert_eq!((driver.model.stage.edits.len(), driver.model.cursor(View::Pending).at), (2, 0), "{}", driver.screen());
+    assert_eq!(
+        (driver.model.stage.edits.len(), driver.model.cursor(View::Pending).at),
+        (2, 0),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn esc_leads_from_the_groups_of_allocate_to_its_stores() {
     let mut driver = Driver::settled();
     driver.press("3 tab esc");
-    assert_eq!((driver.model.view, driver.model.panes.get(&View::Allocate)), (View::Allocate, Some(&0)), "{}", driver.screen());
+    assert_eq!(
+        (driver.model.view, driver.model.panes.get(&View::Allocate)),
+        (View::Allocate, Some(&0)),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -542,13 +645,19 @@ fn quitting_asks_while_anything_is_staged() {
 fn with_stores(count: u32) -> Fake {
     let world = retailer();
     let rows = (0..count).map(|n| {
-        let mut row = bailiwick_policy::command::StoreRow::new(format!("bulk-{n:05}").parse().expect("a code"));
+        let mut row = bailiwick_policy::command::StoreRow::new(
+            format!("bulk-{n:05}").parse().expect("a code"),
+        );
         row.name = Some(format!("Bulk {n}").parse().expect("a name"));
         row
     });
     for rows in rows.collect::<Vec<_>>().chunks(2_000) {
         let mode = bailiwick_policy::command::PutMode::Create;
-        world.given(Command::PutStores { org: ORG.parse().expect("a code"), mode, rows: rows.to_vec() });
+        world.given(Command::PutStores {
+            org: ORG.parse().expect("a code"),
+            mode,
+            rows: rows.to_vec(),
+        });
     }
     world
 }
@@ -591,7 +700,11 @@ fn a_long_branch_of_the_tree_is_a_window_too() {
         assert_eq!(here(&driver).as_deref(), Some(store), "{}", driver.screen());
     }
     driver.press("home");
-    assert!(driver.screen().contains("bulk-00000 "), "no store is left out below the heading: {}", driver.screen());
+    assert!(
+        driver.screen().contains("bulk-00000 "),
+        "no store is left out below the heading: {}",
+        driver.screen()
+    );
     // Those behind the last one lie in zones.
     driver.press("end");
     for _ in 0..6 {
@@ -608,11 +721,20 @@ fn a_range_whose_start_is_out_of_reach_does_nothing() {
         let mut driver = Driver::over(world.copy());
         driver.press("3 space down v end").press(key);
         assert!(driver.screen().contains("too far away"), "{key}: {}", driver.screen());
-        assert!(driver.model.stage.edits.is_empty() && driver.model.overlay.is_none() && driver.model.marks(View::Allocate).len() == 1, "{key}");
+        assert!(
+            driver.model.stage.edits.is_empty()
+                && driver.model.overlay.is_none()
+                && driver.model.marks(View::Allocate).len() == 1,
+            "{key}"
+        );
         driver.press("v");
         assert!(driver.screen().contains("the range has ended"), "{key}: {}", driver.screen());
         driver.press("space");
-        assert_eq!(driver.model.marks(View::Allocate).len(), 2, "{key}: marks are set one by one again");
+        assert_eq!(
+            driver.model.marks(View::Allocate).len(),
+            2,
+            "{key}: marks are set one by one again"
+        );
     }
 }
 
@@ -623,14 +745,23 @@ fn a_key_behind_a_jump_waits_for_the_rows_there() {
     ["end", "space"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     assert!(driver.model.marks(View::Allocate).is_empty(), "the last row isn't there yet");
     driver.settle();
-    let marked = |driver: &Driver| driver.model.marks(View::Allocate).keys().map(ToString::to_string).collect::<Vec<_>>();
-    assert_eq!(marked(&driver), driver.model.row(STORES).map(|row| row.key()).into_iter().collect::<Vec<_>>());
+    let marked = |driver: &Driver| {
+        driver.model.marks(View::Allocate).keys().map(ToString::to_string).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        marked(&driver),
+        driver.model.row(STORES).map(|row| row.key()).into_iter().collect::<Vec<_>>()
+    );
     assert_eq!(driver.model.lists.get(&STORES).and_then(|list| list.position()), Some(2_112));
     // The first row never comes: the key behind the jump is dropped, and Esc gives the keys back to the rows that are there.
     ["home", "space"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     driver.drop_reads(STORES);
     driver.wait(1_500);
-    assert!(driver.model.typeahead.is_empty() && driver.screen().contains("too long in coming"), "{}", driver.screen());
+    assert!(
+        driver.model.typeahead.is_empty() && driver.screen().contains("too long in coming"),
+        "{}",
+        driver.screen()
+    );
     driver.press("esc up space");
     assert_eq!(marked(&driver).len(), 2, "{}", driver.screen());
 }
@@ -644,7 +775,12 @@ fn pasted_control_characters_are_blanks_and_a_paste_goes_nowhere_without_a_line(
     driver.send(Msg::Input(Event::Paste("self\u{1b}[31m\n".into())));
     assert_eq!(driver.model.filter_text(View::Groups), "self [31m");
     driver.send(Msg::Input(Event::Paste("north-12 ".repeat(500))));
-    assert!(driver.model.filter_text(View::Groups) == "self [31m" && driver.screen().contains("nothing was pasted"), "{}", driver.screen());
+    assert!(
+        driver.model.filter_text(View::Groups) == "self [31m"
+            && driver.screen().contains("nothing was pasted"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -652,7 +788,10 @@ fn a_command_line_replaces_no_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let [old, list] = ["old", "stores.csv"].map(|name| folder.path().join(name));
     [&old, &list].iter().for_each(|file| std::fs::write(file, "code,name\n").expect("written"));
-    for line in [format!("audit export {}", old.display()), format!("import stores {} --dry-run --errors {}", list.display(), old.display())] {
+    for line in [
+        format!("audit export {}", old.display()),
+        format!("import stores {} --dry-run --errors {}", list.display(), old.display()),
+    ] {
         let mut driver = Driver::settled();
         driver.press("!").type_text(&line).press("enter");
         assert!(driver.screen().contains("there is already a file"), "{line}: {}", driver.screen());
@@ -673,7 +812,11 @@ fn command_lines_that_the_console_cannot_run_are_refused() {
     for (line, said) in refused {
         let mut driver = Driver::settled();
         driver.press("!").type_text(line).press("enter");
-        assert!(driver.model.stage.edits.is_empty() && driver.screen().contains(said), "{line}: {}", driver.screen());
+        assert!(
+            driver.model.stage.edits.is_empty() && driver.screen().contains(said),
+            "{line}: {}",
+            driver.screen()
+        );
     }
 }
 
@@ -683,10 +826,16 @@ fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
     let log = folder.path().join("calls.csv");
     std::fs::write(&log, "method,path\nGET,/v2/customers/1\nGET,/v9/nothing\n").expect("written");
     let mut driver = Driver::settled();
-    driver.press("!").type_text(&format!("suggest access-group --log {} --name Hut --create", log.display())).press("enter");
+    driver
+        .press("!")
+        .type_text(&format!("suggest access-group --log {} --name Hut --create", log.display()))
+        .press("enter");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
     let told = driver.model.toast.as_ref().map(|toast| toast.text.as_str());
-    assert!(told.is_some_and(|told| told.starts_with("no group can permit 1 different call")), "{told:?}");
+    assert!(
+        told.is_some_and(|told| told.starts_with("no group can permit 1 different call")),
+        "{told:?}"
+    );
 }
 
 #[test]
@@ -719,14 +868,22 @@ fn an_answer_of_another_kind_than_asked_for_is_harmless() {
 fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
     let mut driver = Driver::settled();
     driver.press("3");
-    let keys = |driver: &Driver| driver.model.rows(STORES).iter().map(|row| row.key()).collect::<Vec<_>>();
+    let keys =
+        |driver: &Driver| driver.model.rows(STORES).iter().map(|row| row.key()).collect::<Vec<_>>();
     let plain = keys(&driver);
-    assert_eq!(plain.get(..4), Some(&["east-1", "east-5", "east-9", "east-13"].map(str::to_owned)[..]));
+    assert_eq!(
+        plain.get(..4),
+        Some(&["east-1", "east-5", "east-9", "east-13"].map(str::to_owned)[..])
+    );
     driver.press("down s");
     assert!(driver.screen().contains("name↑"), "{}", driver.screen());
     let sorted = keys(&driver);
     assert!(sorted != plain && sorted.len() == plain.len());
-    assert_eq!(driver.model.row(STORES).map(|row| row.key()).as_deref(), Some("east-5"), "the cursor stays on its row");
+    assert_eq!(
+        driver.model.row(STORES).map(|row| row.key()).as_deref(),
+        Some("east-5"),
+        "the cursor stays on its row"
+    );
     driver.press("S");
     assert!(driver.screen().contains("name↓") && keys(&driver) != sorted, "{}", driver.screen());
 }
@@ -735,7 +892,11 @@ fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
 fn a_list_too_long_to_hold_says_how_to_sort_it() {
     let mut driver = Driver::over(with_stores(900));
     driver.press("3 s");
-    assert!(driver.screen().contains("too long to be sorted: filter it first"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("too long to be sorted: filter it first"),
+        "{}",
+        driver.screen()
+    );
     driver.press("/").type_text("zone:east").press("enter s");
     assert!(driver.screen().contains("name↑"), "{}", driver.screen());
 }
@@ -745,7 +906,11 @@ fn a_store_has_a_page_of_its_own() {
     let mut driver = Driver::settled();
     driver.press("3 /").type_text("group:=self-checkout").press("enter enter");
     assert_eq!(driver.model.view, View::Stores);
-    assert!(driver.screen().contains("access group   Self-checkout (explicit)"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("access group   Self-checkout (explicit)"),
+        "{}",
+        driver.screen()
+    );
     driver.press("tab tab");
     assert!(driver.screen().contains("Front till 1"), "{}", driver.screen());
     driver.press("tab");
@@ -756,21 +921,41 @@ fn a_store_has_a_page_of_its_own() {
 fn enter_goes_from_a_group_to_the_tills_of_its_store() {
     let mut driver = Driver::settled();
     driver.press("2 end tab tab enter");
-    assert!(driver.model.view == View::Groups && driver.screen().contains("Tills of north-4"), "{}", driver.screen());
+    assert!(
+        driver.model.view == View::Groups && driver.screen().contains("Tills of north-4"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_till_is_made_where_the_tills_of_a_store_are() {
     let mut driver = Driver::settled();
-    driver.press("3 enter tab tab n").type_text("t9").press("enter").type_text("Back till").press("enter");
+    driver
+        .press("3 enter tab tab n")
+        .type_text("t9")
+        .press("enter")
+        .type_text("Back till")
+        .press("enter");
     let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
-    assert!(title.contains("till create") && title.contains("east-1/t9"), "{title}: {}", driver.screen());
+    assert!(
+        title.contains("till create") && title.contains("east-1/t9"),
+        "{title}: {}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn who_could_do_something_then_is_asked_by_its_revision() {
     let mut driver = Driver::settled();
-    driver.press("1 w").type_text("GET").press("enter").type_text("/v2/customers/42").press("enter").type_text("store:north-4").press("enter enter");
+    driver
+        .press("1 w")
+        .type_text("GET")
+        .press("enter")
+        .type_text("/v2/customers/42")
+        .press("enter")
+        .type_text("store:north-4")
+        .press("enter enter");
     driver.type_text("at_exactly=12").press("enter");
     assert!(driver.screen().contains("--at=at_exactly=12"), "{}", driver.screen());
 }

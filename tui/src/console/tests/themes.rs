@@ -43,7 +43,12 @@ fn styled(buffer: &Buffer) -> String {
 
 #[test]
 fn one_dump_for_each_theme() {
-    for (name, theme) in [("default", ThemeName::Default), ("16", ThemeName::Sixteen), ("mono", ThemeName::Monochrome), ("ascii", ThemeName::Ascii)] {
+    for (name, theme) in [
+        ("default", ThemeName::Default),
+        ("16", ThemeName::Sixteen),
+        ("mono", ThemeName::Monochrome),
+        ("ascii", ThemeName::Ascii),
+    ] {
         insta::assert_snapshot!(format!("theme-{name}"), styled(&drawn(theme)));
     }
 }
@@ -51,7 +56,9 @@ fn one_dump_for_each_theme() {
 /// The contrast of two colours, from 1 to 21, as the Web Content Accessibility Guidelines define it.
 fn contrast(one: Color, other: Color) -> f64 {
     let light = |colour: Color| {
-        let Color::Rgb(red, green, blue) = colour else { panic!("{colour} depends on the terminal") };
+        let Color::Rgb(red, green, blue) = colour else {
+            panic!("{colour} depends on the terminal")
+        };
         let linear = |part: u8| match f64::from(part) / 255.0 {
             part if part <= 0.04045 => part / 12.92,
             part => ((part + 0.055) / 1.055).powf(2.4),
@@ -65,8 +72,18 @@ fn contrast(one: Color, other: Color) -> f64 {
 #[test]
 fn the_default_theme_is_legible_on_a_light_terminal_too() {
     let buffer = drawn(ThemeName::Default);
-    let header = (0..buffer.area.width).filter_map(|x| buffer.cell((x, 0))).filter(|cell| cell.symbol().chars().all(char::is_alphanumeric));
-    header.for_each(|cell| assert!(contrast(cell.fg, cell.bg) >= 3.0, "`{}`: {} on {}", cell.symbol(), cell.fg, cell.bg));
+    let header = (0..buffer.area.width)
+        .filter_map(|x| buffer.cell((x, 0)))
+        .filter(|cell| cell.symbol().chars().all(char::is_alphanumeric));
+    header.for_each(|cell| {
+        assert!(
+            contrast(cell.fg, cell.bg) >= 3.0,
+            "`{}`: {} on {}",
+            cell.symbol(),
+            cell.fg,
+            cell.bg
+        )
+    });
     let changed = Theme::new(ThemeName::Default).changed.fg.expect("a colour");
     for ground in [Color::Rgb(255, 255, 255), Color::Rgb(0, 0, 0)] {
         assert!(contrast(changed, ground) >= 3.0, "{changed} on {ground}");
@@ -90,10 +107,16 @@ fn a_long_name_leaves_room_for_what_the_org_and_the_console_are() {
         org.name = "The Harbour and Vale Company of Grocers and Merchants".parse().expect("a name");
         org.active = false;
         (driver.model.environment, driver.model.read_only) = ("eu-prod".to_owned(), true);
-        let mut terminal = Terminal::new(TestBackend::new(columns, 20)).expect("a screen in memory");
-        let buffer = terminal.draw(|frame| view(&driver.model, frame)).expect("it draws").buffer.clone();
-        let header: String = (0..columns).filter_map(|x| buffer.cell((x, 0))).map(|cell| cell.symbol()).collect();
-        assert!(["… EU-PROD ", " SUSPENDED ", " READ-ONLY "].iter().all(|part| header.contains(part)), "{header}");
+        let mut terminal =
+            Terminal::new(TestBackend::new(columns, 20)).expect("a screen in memory");
+        let buffer =
+            terminal.draw(|frame| view(&driver.model, frame)).expect("it draws").buffer.clone();
+        let header: String =
+            (0..columns).filter_map(|x| buffer.cell((x, 0))).map(|cell| cell.symbol()).collect();
+        assert!(
+            ["… EU-PROD ", " SUSPENDED ", " READ-ONLY "].iter().all(|part| header.contains(part)),
+            "{header}"
+        );
         let production = driver.model.theme.production.bg;
         assert!(buffer.content().iter().any(|cell| Some(cell.bg) == production), "{header}");
     }
@@ -105,7 +128,10 @@ fn monochrome_has_no_colour_and_ascii_nothing_but_ascii() {
         let buffer = drawn(theme);
         let plain = |color: Color| color == Color::Reset;
         assert!(buffer.content().iter().all(|cell| plain(cell.fg) && plain(cell.bg)), "{theme:?}");
-        assert!(buffer.content().iter().any(|cell| cell.modifier.contains(Modifier::REVERSED)), "{theme:?}: the cursor is seen");
+        assert!(
+            buffer.content().iter().any(|cell| cell.modifier.contains(Modifier::REVERSED)),
+            "{theme:?}: the cursor is seen"
+        );
     }
     // Names and prose of policy keep their own characters; what the console draws is ASCII.
     for cell in drawn(ThemeName::Ascii).content() {

@@ -22,7 +22,14 @@ fn others(driver: &mut Driver, command: Command) {
 }
 
 fn edit_self_checkout(description: Option<&str>, cells: Vec<Grant>) -> Command {
-    Command::EditGroup { org: id(ORG), group: "self-checkout".into(), name: None, description: description.map(Into::into), cells, widen: Vec::new() }
+    Command::EditGroup {
+        org: id(ORG),
+        group: "self-checkout".into(),
+        name: None,
+        description: description.map(Into::into),
+        cells,
+        widen: Vec::new(),
+    }
 }
 
 #[test]
@@ -36,7 +43,10 @@ fn an_edit_of_ticks_names_only_those_that_it_changes() {
             other => panic!("{other:?}"),
         }
     };
-    assert_eq!(named("5 5 / o r d e r s enter enter /", "notes.mine", "enter space p"), (Verb::Add, 1));
+    assert_eq!(
+        named("5 5 / o r d e r s enter enter /", "notes.mine", "enter space p"),
+        (Verb::Add, 1)
+    );
     assert_eq!(named("5 5 e", "Orders and notes", "enter enter p"), (Verb::Add, 0));
     assert_eq!(named("5 5 enter /", "notes.mine", "enter space p"), (Verb::Remove, 1));
 }
@@ -59,10 +69,17 @@ fn what_is_staged_is_taken_back_though_others_have_done_it_meanwhile() {
 fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
     let mut driver = Driver::settled();
     driver.press("3 space down space a").type_text("click").press("enter");
-    others(&mut driver, Command::Remove { target: ObjectId::Store(id(ORG), id("east-1")), force: true });
+    others(
+        &mut driver,
+        Command::Remove { target: ObjectId::Store(id(ORG), id("east-1")), force: true },
+    );
     driver.press("p");
     let screen = driver.screen();
-    assert!(screen.contains("there is no store `east-1`") && screen.contains("b goes on without what is gone"), "{screen}");
+    assert!(
+        screen.contains("there is no store `east-1`")
+            && screen.contains("b goes on without what is gone"),
+        "{screen}"
+    );
     driver.press("b");
     assert!(driver.screen().contains("gone, and left out: east-1"), "{}", driver.screen());
     apply(&mut driver);
@@ -79,14 +96,26 @@ fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
         if !picked.is_empty() {
             driver.type_text(picked).press("enter");
         }
-        others(&mut driver, Command::Remove { target: ObjectId::Store(id(ORG), id("east-1")), force: true });
+        others(
+            &mut driver,
+            Command::Remove { target: ObjectId::Store(id(ORG), id("east-1")), force: true },
+        );
         driver.press("p b");
-        let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
-        assert!(title.contains(" 1 store") && driver.screen().contains("gone, and left out: east-1"), "{}", driver.screen());
+        let title =
+            driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
+        assert!(
+            title.contains(" 1 store") && driver.screen().contains("gone, and left out: east-1"),
+            "{}",
+            driver.screen()
+        );
         apply(&mut driver);
         let org = driver.world.org(ORG);
         let store = org.stores.get("east-5").expect("the other store");
-        assert!(if key == "A" { !store.active } else { store.zone == Some(id("west")) }, "{}", driver.screen());
+        assert!(
+            if key == "A" { !store.active } else { store.zone == Some(id("west")) },
+            "{}",
+            driver.screen()
+        );
     }
 }
 
@@ -94,10 +123,18 @@ fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
 fn a_list_that_others_have_changed_is_not_written_back() {
     let mut driver = Driver::over(staffed());
     driver.press("4 /").type_text("mia").press("enter e tab tab tab").type_text("zone:east");
-    let row = UserRow { places: Field::To(vec![id("zone:north"), id("zone:west")]), ..UserRow::new(id("mia")) };
+    let row = UserRow {
+        places: Field::To(vec![id("zone:north"), id("zone:west")]),
+        ..UserRow::new(id("mia"))
+    };
     others(&mut driver, Command::PutUsers { org: id(ORG), mode: PutMode::Edit, rows: vec![row] });
     driver.press("enter");
-    assert!(driver.model.stage.edits.is_empty() && driver.screen().contains("others have changed it since"), "{}", driver.screen());
+    assert!(
+        driver.model.stage.edits.is_empty()
+            && driver.screen().contains("others have changed it since"),
+        "{}",
+        driver.screen()
+    );
     driver.press("esc e tab tab tab").type_text("zone:east").press("enter");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
 }
@@ -124,7 +161,14 @@ fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
     driver.write_fate = None;
     let staged = driver.model.stage.edits[0].clone();
     let Phase::Sent { sent, .. } = staged.phase else { panic!("{}", driver.screen()) };
-    let request = SubmitRequest { request_id: sent.id, command: sent.command.clone(), reads: Vec::new(), expect: None, reason: None, job: None };
+    let request = SubmitRequest {
+        request_id: sent.id,
+        command: sent.command.clone(),
+        reads: Vec::new(),
+        expect: None,
+        reason: None,
+        job: None,
+    };
     let _written = now(driver.world.submit(request));
     driver.press("3 A p down");
     apply(&mut driver);
@@ -138,19 +182,32 @@ fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
 #[test]
 fn an_edit_that_others_have_made_already_does_not_vanish_without_a_word() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter enter /").type_text("points").press("enter r 1");
-    driver.world.given(edit_self_checkout(None, vec![Grant::whole(id("Points"), Class::Data, Levels::R)]));
+    driver
+        .press("2 /")
+        .type_text("self")
+        .press("enter enter /")
+        .type_text("points")
+        .press("enter r 1");
+    driver
+        .world
+        .given(edit_self_checkout(None, vec![Grant::whole(id("Points"), Class::Data, Levels::R)]));
     driver.press("p");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
-    assert!(driver.screen().contains("others have made it already: edit Self-checkout: 1 cell"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("others have made it already: edit Self-checkout: 1 cell"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_late_answer_cancels_no_confirmation() {
     let mut driver = Driver::settled();
     driver.press("2 end enter down b").wait(6_000);
-    let is_late = |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == SHEET);
-    let (late, rest): (Vec<Effect>, Vec<Effect>) = std::mem::take(&mut driver.waiting).into_iter().partition(is_late);
+    let is_late =
+        |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == SHEET);
+    let (late, rest): (Vec<Effect>, Vec<Effect>) =
+        std::mem::take(&mut driver.waiting).into_iter().partition(is_late);
     assert_eq!(late.len(), 1);
     driver.waiting.extend(rest);
     driver.press("p enter");
@@ -167,13 +224,23 @@ fn a_confirmation_that_sends_nothing_says_so() {
     driver.press("2 end enter down b p enter tab");
     driver.model.stage.edits[0].phase = Phase::Staged;
     driver.press("enter");
-    assert!(driver.sent.is_empty() && driver.screen().contains("nothing was sent: it has changed meanwhile"), "{}", driver.screen());
+    assert!(
+        driver.sent.is_empty()
+            && driver.screen().contains("nothing was sent: it has changed meanwhile"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
 fn a_store_that_is_lent_already_is_said_to_be_so() {
     let mut driver = Driver::settled();
-    driver.press("3 enter L").type_text("pop-up").press("enter enter").type_text("a till broke").press("enter");
+    driver
+        .press("3 enter L")
+        .type_text("pop-up")
+        .press("enter enter")
+        .type_text("a till broke")
+        .press("enter");
     apply(&mut driver);
     driver.press("3 enter L");
     assert!(driver.screen().contains("it is lent already"), "{}", driver.screen());

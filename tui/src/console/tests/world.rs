@@ -28,31 +28,84 @@ fn made() -> Fake {
     let world = bare();
     let org: OrgCode = ORG.parse().expect("a code");
     let name = |text: &str| text.parse().expect("a name");
-    world.given(Command::CreateOrg { org: org.clone(), name: name("Harbour & Vale"), owner: "ines".parse().expect("an id"), owner_name: name("Ines Marlow") });
-    world.given(Command::SetDefault { org: org.clone(), group: Some("POS".into()), observe: false });
-    let zones = [("north", "North of England"), ("east", "Eastern Counties"), ("south", "South and London"), ("west", "Wales and the West")];
-    let rows = zones.iter().map(|(code, text)| ZoneRow { code: code.parse().expect("a code"), name: Some(name(text)), parent: Field::Keep });
-    world.given(Command::PutZones { org: org.clone(), mode: PutMode::Create, rows: rows.collect() });
+    world.given(Command::CreateOrg {
+        org: org.clone(),
+        name: name("Harbour & Vale"),
+        owner: "ines".parse().expect("an id"),
+        owner_name: name("Ines Marlow"),
+    });
+    world.given(Command::SetDefault {
+        org: org.clone(),
+        group: Some("POS".into()),
+        observe: false,
+    });
+    let zones = [
+        ("north", "North of England"),
+        ("east", "Eastern Counties"),
+        ("south", "South and London"),
+        ("west", "Wales and the West"),
+    ];
+    let rows = zones.iter().map(|(code, text)| ZoneRow {
+        code: code.parse().expect("a code"),
+        name: Some(name(text)),
+        parent: Field::Keep,
+    });
+    world.given(Command::PutZones {
+        org: org.clone(),
+        mode: PutMode::Create,
+        rows: rows.collect(),
+    });
     let concepts = [("flagship", "Flagship"), ("high-street", "High street"), ("outlet", "Outlet")];
-    let rows = concepts.iter().map(|(code, text)| ConceptRow { code: code.parse().expect("a code"), name: Some(name(text)), parent: Field::Keep });
-    world.given(Command::PutConcepts { org: org.clone(), mode: PutMode::Create, rows: rows.collect() });
+    let rows = concepts.iter().map(|(code, text)| ConceptRow {
+        code: code.parse().expect("a code"),
+        name: Some(name(text)),
+        parent: Field::Keep,
+    });
+    world.given(Command::PutConcepts {
+        org: org.clone(),
+        mode: PutMode::Create,
+        rows: rows.collect(),
+    });
     let endpoints = [
-        ("GET", "/v2/customers/{id}", "Customer", Class::Data), ("POST", "/v2/customers", "Customer", Class::Data),
-        ("PUT", "/v2/customers/{id}", "Customer", Class::Data), ("GET", "/v2/points/{id}", "Points", Class::Data),
-        ("POST", "/v2/points/{id}/redeem", "Points", Class::Data), ("GET", "/v2/coupons/{code}", "Coupon", Class::Data),
-        ("POST", "/v2/coupons/{code}/redeem", "Coupon", Class::Data), ("GET", "/v2/series", "Coupon", Class::Config),
-        ("POST", "/v2/series", "Coupon", Class::Config), ("GET", "/v2/products/{sku}", "Product", Class::Data),
-        ("PUT", "/v2/products/{sku}", "Product", Class::Config), ("GET", "/v2/stores/{code}", "Store", Class::Data),
-        ("POST", "/v2/transactions", "Transaction", Class::Data), ("GET", "/v2/templates", "Template", Class::Config),
-        ("PUT", "/v2/templates/{id}", "Template", Class::Config), ("POST", "/v2/otp", "OTP", Class::Data),
+        ("GET", "/v2/customers/{id}", "Customer", Class::Data),
+        ("POST", "/v2/customers", "Customer", Class::Data),
+        ("PUT", "/v2/customers/{id}", "Customer", Class::Data),
+        ("GET", "/v2/points/{id}", "Points", Class::Data),
+        ("POST", "/v2/points/{id}/redeem", "Points", Class::Data),
+        ("GET", "/v2/coupons/{code}", "Coupon", Class::Data),
+        ("POST", "/v2/coupons/{code}/redeem", "Coupon", Class::Data),
+        ("GET", "/v2/series", "Coupon", Class::Config),
+        ("POST", "/v2/series", "Coupon", Class::Config),
+        ("GET", "/v2/products/{sku}", "Product", Class::Data),
+        ("PUT", "/v2/products/{sku}", "Product", Class::Config),
+        ("GET", "/v2/stores/{code}", "Store", Class::Data),
+        ("POST", "/v2/transactions", "Transaction", Class::Data),
+        ("GET", "/v2/templates", "Template", Class::Config),
+        ("PUT", "/v2/templates/{id}", "Template", Class::Config),
+        ("POST", "/v2/otp", "OTP", Class::Data),
     ];
     let rows = endpoints.iter().map(|(method, path, resource, class)| EndpointRow {
         resource: Field::To(resource.parse().expect("a resource")),
         class: Some(*class),
         ..EndpointRow::new(*method, *path)
     });
-    world.given(Command::PutEndpoints { org: org.clone(), mode: PutMode::Import, rows: rows.collect() });
-    let towns = ["Whitby", "Scarborough", "York", "Leeds", "Norwich", "Ipswich", "Brighton", "Dover", "Cardiff", "Swansea"];
+    world.given(Command::PutEndpoints {
+        org: org.clone(),
+        mode: PutMode::Import,
+        rows: rows.collect(),
+    });
+    let towns = [
+        "Whitby",
+        "Scarborough",
+        "York",
+        "Leeds",
+        "Norwich",
+        "Ipswich",
+        "Brighton",
+        "Dover",
+        "Cardiff",
+        "Swansea",
+    ];
     let streets = ["Church Street", "Station Square", "Market Place", "Quayside"];
     let mut stores = Vec::new();
     let mut tills = Vec::new();
@@ -65,24 +118,72 @@ fn made() -> Fake {
         row.concept = Field::To(concepts[n % 3].0.parse().expect("a concept"));
         stores.push(row);
         for t in 1..=3 {
-            tills.push(TillRow { store: code.clone(), code: format!("t{t}").parse().expect("a code"), name: Field::To(name(&format!("Front till {t}"))) });
+            tills.push(TillRow {
+                store: code.clone(),
+                code: format!("t{t}").parse().expect("a code"),
+                name: Field::To(name(&format!("Front till {t}"))),
+            });
         }
     }
     world.given(Command::PutStores { org: org.clone(), mode: PutMode::Create, rows: stores });
     world.given(Command::PutTills { org: org.clone(), mode: PutMode::Create, rows: tills });
-    let grant = |resource: &str, class, levels| Grant { resource: resource.parse().expect("a resource"), class, levels, narrow: None };
+    let grant = |resource: &str, class, levels| Grant {
+        resource: resource.parse().expect("a resource"),
+        class,
+        levels,
+        narrow: None,
+    };
     let groups: [(&str, &str, Vec<Grant>); 3] = [
-        ("Self-checkout", "Unattended tills: sells, reads customers and products, redeems coupons; opens no accounts.", vec![
-            grant("Customer", Class::Data, Levels::R), grant("Coupon", Class::Data, Levels::all()), grant("Product", Class::Data, Levels::R), grant("Transaction", Class::Data, Levels::W),
-        ]),
-        ("Click and collect", "Hand-over of orders placed online.", vec![grant("Customer", Class::Data, Levels::R), grant("OTP", Class::Data, Levels::W)]),
-        ("Pop-up", "", vec![grant("Transaction", Class::Data, Levels::W), grant("Coupon", Class::Config, Levels::R)]),
+        (
+            "Self-checkout",
+            "Unattended tills: sells, reads customers and products, redeems coupons; opens no accounts.",
+            vec![
+                grant("Customer", Class::Data, Levels::R),
+                grant("Coupon", Class::Data, Levels::all()),
+                grant("Product", Class::Data, Levels::R),
+                grant("Transaction", Class::Data, Levels::W),
+            ],
+        ),
+        (
+            "Click and collect",
+            "Hand-over of orders placed online.",
+            vec![grant("Customer", Class::Data, Levels::R), grant("OTP", Class::Data, Levels::W)],
+        ),
+        (
+            "Pop-up",
+            "",
+            vec![
+                grant("Transaction", Class::Data, Levels::W),
+                grant("Coupon", Class::Config, Levels::R),
+            ],
+        ),
     ];
     for (title, description, grants) in groups {
-        world.given(Command::CreateGroup { org: org.clone(), name: name(title), description: description.into(), grants });
+        world.given(Command::CreateGroup {
+            org: org.clone(),
+            name: name(title),
+            description: description.into(),
+            grants,
+        });
     }
-    let some = |from: usize| (from..=212).step_by(20).map(move |n| format!("{}-{n}", zones[n % 4].0).parse().expect("a code"));
-    world.given(Command::Allocate { org: org.clone(), stores: some(4).collect(), tills: Vec::new(), group: Some("Self-checkout".into()), observe: false });
-    world.given(Command::Allocate { org, stores: some(7).collect(), tills: Vec::new(), group: Some("Admin".into()), observe: false });
+    let some = |from: usize| {
+        (from..=212)
+            .step_by(20)
+            .map(move |n| format!("{}-{n}", zones[n % 4].0).parse().expect("a code"))
+    };
+    world.given(Command::Allocate {
+        org: org.clone(),
+        stores: some(4).collect(),
+        tills: Vec::new(),
+        group: Some("Self-checkout".into()),
+        observe: false,
+    });
+    world.given(Command::Allocate {
+        org,
+        stores: some(7).collect(),
+        tills: Vec::new(),
+        group: Some("Admin".into()),
+        observe: false,
+    });
     world
 }

@@ -41,10 +41,15 @@ impl<'a> Canvas<'a> {
         // U+FE0F asks for a character's coloured form. Terminals disagree on the width of that, so that what follows would be
         // out of its place.
         let is_unsafe = |c: char| c.is_control() || is_bidirectional_control(c) || c == '\u{fe0f}';
-        let text: Cow<'_, str> = if text.chars().any(is_unsafe) { text.chars().filter(|c| !is_unsafe(*c)).collect() } else { text.into() };
+        let text: Cow<'_, str> = if text.chars().any(is_unsafe) {
+            text.chars().filter(|c| !is_unsafe(*c)).collect()
+        } else {
+            text.into()
+        };
         let width = usize::from(width);
         let is_cut = text.len() > width && Span::raw(&*text).width() > width;
-        let (end, _) = self.buffer.set_stringn(at.0, at.1, text, width - usize::from(is_cut), style);
+        let (end, _) =
+            self.buffer.set_stringn(at.0, at.1, text, width - usize::from(is_cut), style);
         if is_cut {
             self.buffer.set_stringn(end, at.1, "…", 1, style);
         }
@@ -87,9 +92,19 @@ impl<'a> Canvas<'a> {
         }
         let theme = self.theme;
         let rule = "─".repeat(usize::from(area.width));
-        self.text((area.x, area.y), area.width, &rule, if focused { theme.frame_on } else { theme.frame });
+        self.text(
+            (area.x, area.y),
+            area.width,
+            &rule,
+            if focused { theme.frame_on } else { theme.frame },
+        );
         let title = format!(" {title} ");
-        self.text((area.x + 1, area.y), area.width - 2, &title, if focused { theme.accent } else { theme.heading });
+        self.text(
+            (area.x + 1, area.y),
+            area.width - 2,
+            &title,
+            if focused { theme.accent } else { theme.heading },
+        );
         let (named, noted) = (width(&title), width(note) + 2);
         if !note.is_empty() && named + noted + 3 < area.width {
             self.text((area.right() - noted - 1, area.y), noted, &format!(" {note} "), theme.dim);
@@ -110,7 +125,8 @@ impl<'a> Canvas<'a> {
         let top = area.y + area.height.saturating_sub(2) / 2;
         let columns = usize::from(area.width.saturating_sub(2)).max(1);
         let lines = wrap(text, columns).into_iter().map(|line| (line, style));
-        let lines = lines.chain(wrap(below, columns).into_iter().map(|line| (line, self.theme.dim)));
+        let lines =
+            lines.chain(wrap(below, columns).into_iter().map(|line| (line, self.theme.dim)));
         for (y, (line, style)) in (top..area.bottom()).zip(lines) {
             let indent = area.width.saturating_sub(width(&line)) / 2;
             self.text((area.x + indent, y), area.width - indent, &line, style);
@@ -147,7 +163,9 @@ pub fn folded(lines: impl IntoIterator<Item = TextLine>, columns: usize) -> Vec<
         let body = line.trim_start();
         let indent = line.len() - body.len();
         let parts = wrap(body, columns.saturating_sub(indent + 2).max(1)).into_iter().enumerate();
-        parts.map(move |(at, part)| (format!("{}{part}", " ".repeat(if at == 0 { indent } else { indent + 2 })), style))
+        parts.map(move |(at, part)| {
+            (format!("{}{part}", " ".repeat(if at == 0 { indent } else { indent + 2 })), style)
+        })
     };
     lines.into_iter().flat_map(wrapped).collect()
 }

@@ -13,6 +13,7 @@ use super::canvas::{Canvas, TextLine, folded, width};
 use super::table::{Column, Table};
 use super::{help, palette};
 use crate::cli::import::Tried;
+use crate::console::command_line;
 use crate::console::effect::{Effect, Effects};
 use crate::console::model::{Model, Tone};
 use crate::console::query::{Query, QueryKey};
@@ -20,7 +21,6 @@ use crate::console::screen::View;
 use crate::console::screens::{answers, records};
 use crate::console::stage::{Phase, Risk, StagedId, pipeline};
 use crate::console::text_input::TextInput;
-use crate::console::command_line;
 use crate::show;
 
 pub const PICKER_ROWS: usize = 13;
@@ -28,13 +28,20 @@ pub const PICKER_ROWS: usize = 13;
 /// A dialog on top of the view, which takes the keys.
 #[derive(Clone, Debug)]
 pub enum Overlay {
-    Help { scroll: usize },
-    Palette { input: TextInput, cursor: usize },
+    Help {
+        scroll: usize,
+    },
+    Palette {
+        input: TextInput,
+        cursor: usize,
+    },
     Picker(Picker),
     Form(Box<Form>),
     Confirm(Box<Confirm>),
     /// The first of the secrets, and whether the operator was warned that it is forgotten when the dialog closes.
-    Secret { warned: bool },
+    Secret {
+        warned: bool,
+    },
 }
 
 #[derive(Clone, Debug)]
@@ -51,14 +58,31 @@ pub struct Picker {
 }
 
 impl Picker {
-    pub fn open(model: &mut Model, title: &'static str, views: &[View], pick: fn(&mut Model, &Item)) {
+    pub fn open(
+        model: &mut Model,
+        title: &'static str,
+        views: &[View],
+        pick: fn(&mut Model, &Item),
+    ) {
         model.lists.remove(&QueryKey::Picker);
         model.requests.forget(QueryKey::Picker);
-        model.overlay = Some(Overlay::Picker(Self { title, views: views.to_vec(), filter: "", input: TextInput::default(), pick, row: None }));
+        model.overlay = Some(Overlay::Picker(Self {
+            title,
+            views: views.to_vec(),
+            filter: "",
+            input: TextInput::default(),
+            pick,
+            row: None,
+        }));
     }
 
     /// Opens a picker of something for the row under the cursor. If that isn't there any more, nothing is done.
-    pub fn open_for_row(model: &mut Model, title: &'static str, view: View, pick: fn(&mut Model, &Item)) {
+    pub fn open_for_row(
+        model: &mut Model,
+        title: &'static str,
+        view: View,
+        pick: fn(&mut Model, &Item),
+    ) {
         let row = target(model);
         Self::open(model, title, &[view], pick);
         if let Some(Overlay::Picker(picker)) = &mut model.overlay {
@@ -112,15 +136,40 @@ impl Form {
     pub const TRIED: StagedId = StagedId(u64::MAX);
 
     /// A form with these lines, filled in as given.
-    pub fn new(title: impl Into<String>, note: &'static str, fields: &[(&'static str, &str)], submit: Submit) -> Self {
+    pub fn new(
+        title: impl Into<String>,
+        note: &'static str,
+        fields: &[(&'static str, &str)],
+        submit: Submit,
+    ) -> Self {
         let lines = fields.iter().map(|(label, text)| (*label, (*text).to_owned())).collect();
         let inputs = fields.iter().map(|(_, text)| TextInput::new(*text)).collect();
-        Self { title: title.into(), note, words: Vec::new(), lines, inputs, focus: 0, error: None, about: None, submit, only_changed: false, corrects: None }
+        Self {
+            title: title.into(),
+            note,
+            words: Vec::new(),
+            lines,
+            inputs,
+            focus: 0,
+            error: None,
+            about: None,
+            submit,
+            only_changed: false,
+            corrects: None,
+        }
     }
 
     /// A form whose lines are arguments of a subcommand: flags or positional ones.
-    pub fn words(title: impl Into<String>, note: &'static str, words: &[&str], fields: &[(&'static str, &str)]) -> Self {
-        Self { words: words.iter().map(|word| (*word).to_owned()).collect(), ..Self::new(title, note, fields, ask_words) }
+    pub fn words(
+        title: impl Into<String>,
+        note: &'static str,
+        words: &[&str],
+        fields: &[(&'static str, &str)],
+    ) -> Self {
+        Self {
+            words: words.iter().map(|word| (*word).to_owned()).collect(),
+            ..Self::new(title, note, fields, ask_words)
+        }
     }
 
     /// Keeps the texts that were typed, for when the same form is opened again.
@@ -132,9 +181,23 @@ impl Form {
 
     /// Opens the form. If it was left, or if the edit that it made last was refused or discarded, it has the texts of then.
     pub fn open(mut self, model: &mut Model) {
-        let is_refused = |id: StagedId| model.stage.edits.iter().find(|staged| staged.id == id).is_none_or(|staged| matches!(staged.phase, Phase::Refused(_)));
-        let is_like = |form: &Self| (&form.title, &form.words, &form.lines) == (&self.title, &self.words, &self.lines);
-        if let Some(id) = model.forms.iter().find(|(id, form)| is_like(form) && is_refused(**id)).map(|(id, _)| *id) {
+        let is_refused = |id: StagedId| {
+            model
+                .stage
+                .edits
+                .iter()
+                .find(|staged| staged.id == id)
+                .is_none_or(|staged| matches!(staged.phase, Phase::Refused(_)))
+        };
+        let is_like = |form: &Self| {
+            (&form.title, &form.words, &form.lines) == (&self.title, &self.words, &self.lines)
+        };
+        if let Some(id) = model
+            .forms
+            .iter()
+            .find(|(id, form)| is_like(form) && is_refused(**id))
+            .map(|(id, _)| *id)
+        {
             let typed = model.forms.remove(&id).into_iter().flat_map(|form| form.inputs);
             self.inputs = typed.map(|input| TextInput::new(input.value())).collect();
             self.corrects = Some(id);
@@ -157,8 +220,12 @@ impl Form {
 fn ask_words(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
     let (mut words, mut plain) = (form.words.clone(), Vec::new());
     // Others may have changed the record since the form was opened.
-    let has_changed = |before: &Item, now: &Item| now.key() == before.key() && show::object_of(now.clone()) != show::object_of(before.clone());
-    let is_outdated = form.about.as_ref().is_some_and(|before| model.rows(QueryKey::Rows(model.view, 0)).iter().any(|now| has_changed(before, now)));
+    let has_changed = |before: &Item, now: &Item| {
+        now.key() == before.key() && show::object_of(now.clone()) != show::object_of(before.clone())
+    };
+    let is_outdated = form.about.as_ref().is_some_and(|before| {
+        model.rows(QueryKey::Rows(model.view, 0)).iter().any(|now| has_changed(before, now))
+    });
     for ((label, first), input) in form.lines.iter().zip(&form.inputs) {
         let text = input.value().trim();
         let is_said = if form.only_changed { text != first } else { !text.is_empty() };
@@ -167,7 +234,9 @@ fn ask_words(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Stri
         }
         match (label.starts_with("--"), is_said) {
             // This flag takes one column, and is repeated.
-            (true, true) if *label == "--map" => words.extend(text.split(',').map(|map| format!("{label}={}", map.trim()))),
+            (true, true) if *label == "--map" => {
+                words.extend(text.split(',').map(|map| format!("{label}={}", map.trim())))
+            }
             (true, true) => words.push(format!("{label}={text}")),
             (true, false) => {}
             (false, _) if text.is_empty() => return Err(format!("{label} is needed")),
@@ -176,7 +245,12 @@ fn ask_words(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Stri
     }
     words.extend(plain.iter().any(|text| text.starts_with('-')).then(|| "--".to_owned()));
     words.extend(plain);
-    command_line::ask(model, words, form.about.as_ref().and_then(records::id), Some(Box::new(form.clone())));
+    command_line::ask(
+        model,
+        words,
+        form.about.as_ref().and_then(records::id),
+        Some(Box::new(form.clone())),
+    );
     Ok(())
 }
 
@@ -221,7 +295,9 @@ pub fn ask_to_quit(model: &mut Model, _: &mut Effects) {
     if let Some(Overlay::Secret { warned: warned @ false }) = &mut model.overlay {
         return *warned = true;
     }
-    if let Some(Overlay::Form(form)) = model.overlay.take_if(|overlay| matches!(overlay, Overlay::Form(_))) {
+    if let Some(Overlay::Form(form)) =
+        model.overlay.take_if(|overlay| matches!(overlay, Overlay::Form(_)))
+    {
         form.keep(model);
         return model.notify(Tone::Plain, "the form is closed; ctrl-c again quits");
     }
@@ -245,7 +321,12 @@ pub fn queries(model: &Model) -> Vec<Query> {
     match &model.overlay {
         Some(Overlay::Picker(picker)) => {
             let listed = (picker.view().screen().list)(picker.filter).ok();
-            listed.map(|(list, _)| Query::rows(model, QueryKey::Picker, list, picker.input.value().trim())).into_iter().collect()
+            listed
+                .map(|(list, _)| {
+                    Query::rows(model, QueryKey::Picker, list, picker.input.value().trim())
+                })
+                .into_iter()
+                .collect()
         }
         Some(Overlay::Palette { input, .. }) => palette::queries(model, input.value().trim()),
         _ => Vec::new(),
@@ -280,7 +361,9 @@ pub fn on_paste(model: &mut Model, pasted: &str) -> bool {
     match &mut model.overlay {
         Some(Overlay::Palette { input, .. }) => input.insert(pasted),
         Some(Overlay::Picker(picker)) => picker.input.insert(pasted),
-        Some(Overlay::Form(form)) => form.inputs.get_mut(form.focus).is_none_or(|input| input.insert(pasted)),
+        Some(Overlay::Form(form)) => {
+            form.inputs.get_mut(form.focus).is_none_or(|input| input.insert(pasted))
+        }
         _ => true,
     }
 }
@@ -297,9 +380,14 @@ fn picker_key(model: &mut Model, mut picker: Picker, key: &KeyEvent) -> Option<O
             return None;
         }
         KeyCode::Enter => {
-            let Some(item) = model.row(QueryKey::Picker).cloned() else { return Some(Overlay::Picker(picker)) };
+            let Some(item) = model.row(QueryKey::Picker).cloned() else {
+                return Some(Overlay::Picker(picker));
+            };
             if picker.row.is_some() && target(model) != picker.row {
-                model.notify(Tone::Warn, "the row that this was for has left the list: nothing was done");
+                model.notify(
+                    Tone::Warn,
+                    "the row that this was for has left the list: nothing was done",
+                );
             } else {
                 (picker.pick)(model, &item);
             }
@@ -316,7 +404,12 @@ fn picker_key(model: &mut Model, mut picker: Picker, key: &KeyEvent) -> Option<O
     Some(Overlay::Picker(picker))
 }
 
-fn form_key(model: &mut Model, mut form: Box<Form>, key: &KeyEvent, fx: &mut Effects) -> Option<Overlay> {
+fn form_key(
+    model: &mut Model,
+    mut form: Box<Form>,
+    key: &KeyEvent,
+    fx: &mut Effects,
+) -> Option<Overlay> {
     let (before, lines) = (form.focus, form.lines.len().max(1));
     match key.code {
         KeyCode::Tab | KeyCode::Down => form.focus = (before + 1) % lines,
@@ -339,7 +432,12 @@ fn form_key(model: &mut Model, mut form: Box<Form>, key: &KeyEvent, fx: &mut Eff
     Some(Overlay::Form(form))
 }
 
-fn confirm_key(model: &mut Model, mut confirm: Box<Confirm>, key: &KeyEvent, fx: &mut Effects) -> Option<Overlay> {
+fn confirm_key(
+    model: &mut Model,
+    mut confirm: Box<Confirm>,
+    key: &KeyEvent,
+    fx: &mut Effects,
+) -> Option<Overlay> {
     let yes = match (&confirm.risk, key.code) {
         (Risk::Plain | Risk::Typed(_), KeyCode::Enter) => confirm.on_yes,
         (Risk::Loss, KeyCode::Char('Y')) => !key.modifiers.contains(KeyModifiers::CONTROL),
@@ -348,7 +446,9 @@ fn confirm_key(model: &mut Model, mut confirm: Box<Confirm>, key: &KeyEvent, fx:
     if yes {
         match confirm.act {
             Act::Quit => model.quit = true,
-            _ if model.read_only => model.notify(Tone::Warn, "nothing was sent: this console is read-only"),
+            _ if model.read_only => {
+                model.notify(Tone::Warn, "nothing was sent: this console is read-only")
+            }
             Act::Send(staged) => pipeline::send(model, staged, fx),
             Act::Run(words, tried) => answers::run(model, words, tried, fx),
         }
@@ -361,7 +461,9 @@ fn confirm_key(model: &mut Model, mut confirm: Box<Confirm>, key: &KeyEvent, fx:
         }
         // Enter while no has the focus.
         (_, KeyCode::Enter) => return None,
-        (Risk::Plain, KeyCode::Tab | KeyCode::BackTab | KeyCode::Left | KeyCode::Right) => confirm.on_yes = !confirm.on_yes,
+        (Risk::Plain, KeyCode::Tab | KeyCode::BackTab | KeyCode::Left | KeyCode::Right) => {
+            confirm.on_yes = !confirm.on_yes
+        }
         (Risk::Plain, KeyCode::Char(side @ ('h' | 'l'))) => confirm.on_yes = side == 'l',
         (Risk::Typed(wanted), _) => {
             confirm.input.edit(key);
@@ -374,7 +476,12 @@ fn confirm_key(model: &mut Model, mut confirm: Box<Confirm>, key: &KeyEvent, fx:
 
 /// Only a second Esc in a row closes the dialog: many people press Esc to leave the screen below just as the secret appears, and no
 /// terminal says whether it has put a text on its clipboard.
-fn secret_key(model: &mut Model, warned: bool, key: &KeyEvent, fx: &mut Effects) -> Option<Overlay> {
+fn secret_key(
+    model: &mut Model,
+    warned: bool,
+    key: &KeyEvent,
+    fx: &mut Effects,
+) -> Option<Overlay> {
     if key.code == KeyCode::Esc && warned {
         let (what, _) = model.secrets.pop_front()?;
         model.notify(Tone::Plain, format!("the {what} is forgotten here"));
@@ -382,7 +489,10 @@ fn secret_key(model: &mut Model, warned: bool, key: &KeyEvent, fx: &mut Effects)
     }
     if key.code == KeyCode::Char('y') {
         fx.extend(model.secrets.front().map(|(_, token)| Effect::Copy(token.reveal().to_owned())));
-        model.notify(Tone::Plain, "sent to the terminal's clipboard: paste it somewhere before you close this");
+        model.notify(
+            Tone::Plain,
+            "sent to the terminal's clipboard: paste it somewhere before you close this",
+        );
     }
     Some(Overlay::Secret { warned: key.code == KeyCode::Esc })
 }
@@ -390,13 +500,19 @@ fn secret_key(model: &mut Model, warned: bool, key: &KeyEvent, fx: &mut Effects)
 /// Keys of an overlay, for the key bar.
 pub fn hints(overlay: &Overlay) -> Vec<(&'static str, &'static str)> {
     match overlay {
-        Overlay::Help { .. } => vec![("esc", "close"), ("up/down", "scroll"), ("y", "copy the command line")],
+        Overlay::Help { .. } => {
+            vec![("esc", "close"), ("up/down", "scroll"), ("y", "copy the command line")]
+        }
         Overlay::Palette { .. } => vec![("enter", "go"), ("up/down", "choose"), ("esc", "close")],
-        Overlay::Picker(picker) if picker.views.len() > 1 => vec![("enter", "pick"), ("tab", "next list"), ("esc", "close")],
+        Overlay::Picker(picker) if picker.views.len() > 1 => {
+            vec![("enter", "pick"), ("tab", "next list"), ("esc", "close")]
+        }
         Overlay::Picker(_) => vec![("enter", "pick"), ("up/down", "choose"), ("esc", "close")],
         Overlay::Form(_) => vec![("enter", "next, done"), ("tab", "next line"), ("esc", "cancel")],
         Overlay::Confirm(confirm) => match (&confirm.risk, &confirm.act) {
-            (Risk::Plain, Act::Quit) => vec![("tab", "to Quit"), ("enter", "choose"), ("esc", "stay")],
+            (Risk::Plain, Act::Quit) => {
+                vec![("tab", "to Quit"), ("enter", "choose"), ("esc", "stay")]
+            }
             (Risk::Plain, _) => vec![("tab", "to Apply"), ("enter", "choose"), ("esc", "cancel")],
             (Risk::Loss, _) => vec![("Y", "apply"), ("enter", "cancel"), ("esc", "cancel")],
             (Risk::Typed(_), _) => vec![("type it, enter", "apply"), ("esc", "cancel")],
@@ -410,7 +526,9 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.overlay {
         None => {}
         Some(Overlay::Help { scroll }) => help::draw(model, canvas, area, *scroll),
-        Some(Overlay::Palette { input, cursor }) => palette::draw(model, canvas, area, input, *cursor),
+        Some(Overlay::Palette { input, cursor }) => {
+            palette::draw(model, canvas, area, input, *cursor)
+        }
         Some(Overlay::Picker(picker)) => {
             let inner = boxed(canvas, area, (80, 18), picker.title);
             field(canvas, inner, "/", &picker.input, true);
@@ -418,16 +536,26 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let screen = picker.view().screen();
             let columns: Vec<Column> = screen.fields.iter().map(|field| field.column).collect();
             let table = Table::new(screen.title, &columns, true);
-            table.list(canvas, rows, model, QueryKey::Picker, ("nothing there", ""), |_, item| records::cells(model, screen.fields, item).into());
+            table.list(canvas, rows, model, QueryKey::Picker, ("nothing there", ""), |_, item| {
+                records::cells(model, screen.fields, item).into()
+            });
         }
         Some(Overlay::Form(form)) => {
-            let said = form.error.as_ref().map_or((form.note.to_owned(), theme.dim), |error| (format!("✗ {error}"), theme.bad));
+            let said = form.error.as_ref().map_or((form.note.to_owned(), theme.dim), |error| {
+                (format!("✗ {error}"), theme.bad)
+            });
             let below = boxed_text(canvas, area, &form.title, [said], form.lines.len());
             // On a small screen the lines scroll with the focus.
             let top = (form.focus + 1).saturating_sub(usize::from(below.height));
             let lines = form.lines.iter().zip(&form.inputs).enumerate().skip(top);
             for ((at, ((label, _), input)), y) in lines.zip(below.top()..below.bottom()) {
-                field(canvas, Rect { y, ..below }, &format!("{:<12}", label.trim_start_matches('-')), input, at == form.focus);
+                field(
+                    canvas,
+                    Rect { y, ..below },
+                    &format!("{:<12}", label.trim_start_matches('-')),
+                    input,
+                    at == form.focus,
+                );
             }
         }
         Some(Overlay::Confirm(confirm)) => draw_confirm(canvas, area, confirm),
@@ -435,10 +563,27 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let Some((what, token)) = model.secrets.front() else { return };
             // The file would keep a secret that is to be shown only once.
             let secret = if model.masked { "(shown on the screen alone)" } else { token.reveal() };
-            let closing = if *warned { ("have you kept it? esc again, and it is gone for good", theme.warn) } else { ("esc closes this and forgets it", theme.dim) };
-            let lines = [("It is kept nowhere and shown only now:", theme.text), ("", theme.text), (secret, theme.accent), ("", theme.text)];
-            let lines = lines.into_iter().chain([("y sends it to the terminal's clipboard", theme.text), closing]);
-            boxed_text(canvas, area, &format!("The {what}"), lines.map(|(line, style)| (line.to_owned(), style)), 0);
+            let closing = if *warned {
+                ("have you kept it? esc again, and it is gone for good", theme.warn)
+            } else {
+                ("esc closes this and forgets it", theme.dim)
+            };
+            let lines = [
+                ("It is kept nowhere and shown only now:", theme.text),
+                ("", theme.text),
+                (secret, theme.accent),
+                ("", theme.text),
+            ];
+            let lines = lines
+                .into_iter()
+                .chain([("y sends it to the terminal's clipboard", theme.text), closing]);
+            boxed_text(
+                canvas,
+                area,
+                &format!("The {what}"),
+                lines.map(|(line, style)| (line.to_owned(), style)),
+                0,
+            );
         }
     }
 }
@@ -457,18 +602,36 @@ fn draw_confirm(canvas: &mut Canvas<'_>, area: Rect, confirm: &Confirm) {
     let inner = boxed_text(canvas, area, title, confirm.text.iter().cloned().zip(styles), 3);
     match &confirm.risk {
         Risk::Plain => {}
-        Risk::Loss => canvas.text((inner.x, inner.y), inner.width, "Somebody loses access: press capital Y to apply.", theme.warn),
-        Risk::Typed(wanted) => field(canvas, inner, &format!("type {wanted} to apply:"), &confirm.input, true),
+        Risk::Loss => canvas.text(
+            (inner.x, inner.y),
+            inner.width,
+            "Somebody loses access: press capital Y to apply.",
+            theme.warn,
+        ),
+        Risk::Typed(wanted) => {
+            field(canvas, inner, &format!("type {wanted} to apply:"), &confirm.input, true)
+        }
     }
     let foot = inner.bottom().saturating_sub(1);
-    for (x, name, focused) in [(inner.x, no, !confirm.on_yes), (inner.x + 14, yes, confirm.on_yes)] {
-        let (button, style): (String, Style) = if focused { (format!("[ {name} ]"), theme.cursor) } else { (format!("  {name}  "), theme.dim) };
+    for (x, name, focused) in [(inner.x, no, !confirm.on_yes), (inner.x + 14, yes, confirm.on_yes)]
+    {
+        let (button, style): (String, Style) = if focused {
+            (format!("[ {name} ]"), theme.cursor)
+        } else {
+            (format!("  {name}  "), theme.dim)
+        };
         canvas.text((x, foot), width(&button), &button, style);
     }
 }
 
 /// Draws a box with a text and `rows` other lines. Returns the area for these: at least three of them, however long the text is.
-fn boxed_text(canvas: &mut Canvas<'_>, area: Rect, title: &str, text: impl IntoIterator<Item = TextLine>, rows: usize) -> Rect {
+fn boxed_text(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    title: &str,
+    text: impl IntoIterator<Item = TextLine>,
+    rows: usize,
+) -> Rect {
     const WIDE: u16 = 72;
     let text = folded(text, usize::from(WIDE.min(area.width)).saturating_sub(4));
     let height = |lines: usize| u16::try_from(lines).unwrap_or(u16::MAX);
@@ -481,10 +644,23 @@ fn boxed_text(canvas: &mut Canvas<'_>, area: Rect, title: &str, text: impl IntoI
 /// Draws a box in the middle of an area. Returns the area inside it.
 pub fn boxed(canvas: &mut Canvas<'_>, area: Rect, size: (u16, u16), title: &str) -> Rect {
     let (wide, high) = (size.0.min(area.width), size.1.min(area.height));
-    let outer = Rect { x: area.x + (area.width - wide) / 2, y: area.y + (area.height - high) / 2, width: wide, height: high };
+    let outer = Rect {
+        x: area.x + (area.width - wide) / 2,
+        y: area.y + (area.height - high) / 2,
+        width: wide,
+        height: high,
+    };
     Clear.render(outer, canvas.buffer);
-    Block::bordered().border_type(BorderType::Rounded).border_style(canvas.theme.frame_on).render(outer, canvas.buffer);
-    canvas.text((outer.x + 2, outer.y), wide.saturating_sub(4), &format!(" {title} "), canvas.theme.accent);
+    Block::bordered()
+        .border_type(BorderType::Rounded)
+        .border_style(canvas.theme.frame_on)
+        .render(outer, canvas.buffer);
+    canvas.text(
+        (outer.x + 2, outer.y),
+        wide.saturating_sub(4),
+        &format!(" {title} "),
+        canvas.theme.accent,
+    );
     outer.inner(Margin::new(2, 1))
 }
 
@@ -494,7 +670,12 @@ pub fn field(canvas: &mut Canvas<'_>, area: Rect, label: &str, input: &TextInput
     let head = width(label) + 1;
     canvas.text((area.x, area.y), head, label, if focused { theme.accent } else { theme.dim });
     let style = if focused && input.selected { theme.cursor } else { theme.text };
-    let room = Rect { x: area.x + head, width: area.width.saturating_sub(head), height: area.height.min(1), ..area };
+    let room = Rect {
+        x: area.x + head,
+        width: area.width.saturating_sub(head),
+        height: area.height.min(1),
+        ..area
+    };
     typed(canvas, room, input, style, focused);
 }
 
@@ -511,6 +692,7 @@ pub fn typed(canvas: &mut Canvas<'_>, area: Rect, input: &TextInput, style: Styl
     canvas.text((area.x, area.y), area.width, &shown, style);
     if focused && area.height > 0 {
         let at = u16::try_from(input.input.visual_cursor().saturating_sub(scroll)).unwrap_or(0);
-        canvas.cursor = Some(Position::new((area.x + at).min(area.right().saturating_sub(1)), area.y));
+        canvas.cursor =
+            Some(Position::new((area.x + at).min(area.right().saturating_sub(1)), area.y));
     }
 }

@@ -46,8 +46,14 @@ mod tests {
 
     #[test]
     fn figures_read_as_people_write_them() {
-        assert_eq!((count(0), count(999), count(4_640), count(1_000_000)), ("0".into(), "999".into(), "4,640".into(), "1,000,000".into()));
-        assert_eq!((span_of(340), span_of(42_000), span_of(7_200_000)), ("0.3 s".into(), "42 s".into(), "2 h".into()));
+        assert_eq!(
+            (count(0), count(999), count(4_640), count(1_000_000)),
+            ("0".into(), "999".into(), "4,640".into(), "1,000,000".into())
+        );
+        assert_eq!(
+            (span_of(340), span_of(42_000), span_of(7_200_000)),
+            ("0.3 s".into(), "42 s".into(), "2 h".into())
+        );
         assert_eq!((bytes(512), bytes(3_450_000_000)), ("512 B".into(), "3.45 GB".into()));
     }
 }

@@ -6,23 +6,33 @@ use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, TextLine, folded};
 use super::dialog::{Overlay, boxed};
+use crate::console::command_line::quoted;
 use crate::console::effect::{Effect, Effects};
 use crate::console::model::{Model, Tone};
-use crate::console::command_line::quoted;
 
 fn text(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut out = Vec::new();
-    for (of_view, heading) in [(true, format!("{}: keys", model.view.title())), (false, "everywhere".to_owned())] {
+    for (of_view, heading) in
+        [(true, format!("{}: keys", model.view.title())), (false, "everywhere".to_owned())]
+    {
         out.push((heading, theme.heading));
-        for (_, row, keys) in model.keymap.pressed_in(model.view).filter(|(own, ..)| *own == of_view) {
+        for (_, row, keys) in
+            model.keymap.pressed_in(model.view).filter(|(own, ..)| *own == of_view)
+        {
             let line = format!("{keys:<12} {}", row.help);
-            out.push(row.availability(model).map_or_else(|reason| (format!("{line} ({reason})"), theme.dim), |()| (line.clone(), theme.text)));
+            out.push(row.availability(model).map_or_else(
+                |reason| (format!("{line} ({reason})"), theme.dim),
+                |()| (line.clone(), theme.text),
+            ));
         }
         out.push((String::new(), theme.text));
     }
     if let Some(line) = command_line(model) {
-        out.extend([("the same on the command line".to_owned(), theme.heading), (format!("  {line}"), theme.text)]);
+        out.extend([
+            ("the same on the command line".to_owned(), theme.heading),
+            (format!("  {line}"), theme.text),
+        ]);
     }
     if let Some(columns) = model.view.screen().filter {
         out.push(("the filter takes part of a name, and".to_owned(), theme.heading));
@@ -34,10 +44,17 @@ fn text(model: &Model) -> Vec<TextLine> {
 /// The command line that prints what the view shows, on the same cluster, quoted for a shell; none if there isn't one.
 fn command_line(model: &Model) -> Option<String> {
     let words = (model.view.screen().command_line)(model)?;
-    Some(quoted(std::iter::once("bailiwick").chain(model.flags.iter().chain(&words).map(String::as_str))))
+    Some(quoted(
+        std::iter::once("bailiwick").chain(model.flags.iter().chain(&words).map(String::as_str)),
+    ))
 }
 
-pub fn on_key(model: &mut Model, scroll: usize, key: &KeyEvent, fx: &mut Effects) -> Option<Overlay> {
+pub fn on_key(
+    model: &mut Model,
+    scroll: usize,
+    key: &KeyEvent,
+    fx: &mut Effects,
+) -> Option<Overlay> {
     let scroll = match key.code {
         KeyCode::Up | KeyCode::Char('k') => scroll.saturating_sub(1),
         KeyCode::Down | KeyCode::Char('j') => scroll + 1,

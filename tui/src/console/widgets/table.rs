@@ -56,12 +56,18 @@ impl Cell {
 
     /// How long ago something was: the newest sorts first.
     pub fn age(model: &Model, then_ms: u64) -> Self {
-        Self { value: Some(u64::MAX - then_ms), ..Self::new(ago(model.wall_ms, then_ms), model.theme.dim) }
+        Self {
+            value: Some(u64::MAX - then_ms),
+            ..Self::new(ago(model.wall_ms, then_ms), model.theme.dim)
+        }
     }
 
     /// How long it is until something: the next sorts first.
     pub fn time_left(model: &Model, then_ms: u64) -> Self {
-        Self { value: Some(then_ms), ..Self::new(span_of(then_ms.saturating_sub(model.wall_ms)), model.theme.dim) }
+        Self {
+            value: Some(then_ms),
+            ..Self::new(span_of(then_ms.saturating_sub(model.wall_ms)), model.theme.dim)
+        }
     }
 
     pub fn lit(self, lit: bool) -> Self {
@@ -131,16 +137,32 @@ impl<'a> Table<'a> {
     }
 
     /// Draws the visible ones of `all` rows; without a cursor, from the first. Returns the area below them.
-    pub fn rows<T>(&self, canvas: &mut Canvas<'_>, area: Rect, all: &[T], cursor: Option<Cursor>, row: impl Fn(usize, &T) -> Row) -> Rect {
+    pub fn rows<T>(
+        &self,
+        canvas: &mut Canvas<'_>,
+        area: Rect,
+        all: &[T],
+        cursor: Option<Cursor>,
+        row: impl Fn(usize, &T) -> Row,
+    ) -> Rect {
         let inner = canvas.titled(area, self.title, &self.note, self.focused);
         // Left of the first column there is room for the cursor and for marks.
         let gutter = if cursor.is_some() { 3 } else { 1 };
-        let table = Rect { x: inner.x + gutter, width: inner.width.saturating_sub(gutter), ..inner };
-        let headings = u16::from(inner.height > 0 && self.columns.iter().any(|column| !column.title.is_empty()));
+        let table =
+            Rect { x: inner.x + gutter, width: inner.width.saturating_sub(gutter), ..inner };
+        let headings = u16::from(
+            inner.height > 0 && self.columns.iter().any(|column| !column.title.is_empty()),
+        );
         let height = usize::from(inner.height - headings);
         let top = cursor.map_or(0, |cursor| first_shown(cursor.top, cursor.at, all.len(), height));
         let above = top % MEASURED_ROWS;
-        let rows: Vec<(usize, Row)> = all.iter().enumerate().skip(top - above).take(height + MEASURED_ROWS).map(|(at, of)| (at, row(at, of))).collect();
+        let rows: Vec<(usize, Row)> = all
+            .iter()
+            .enumerate()
+            .skip(top - above)
+            .take(height + MEASURED_ROWS)
+            .map(|(at, of)| (at, row(at, of)))
+            .collect();
         let titles = self.titles(canvas.theme);
         let places = fit(self.columns, &wanted(self.columns, &titles, &rows), table.width);
         if headings > 0 {
@@ -149,17 +171,25 @@ impl<'a> Table<'a> {
         let mut y = inner.y + headings;
         for (at, Row { cells, marked, changed }) in rows.into_iter().skip(above).take(height) {
             match cells.as_slice() {
-                [cell] if self.columns.len() > 1 => canvas.text((table.x, y), table.width, &cell.text, cell.style),
+                [cell] if self.columns.len() > 1 => {
+                    canvas.text((table.x, y), table.width, &cell.text, cell.style)
+                }
                 cells => self.cells(canvas, (table.x, y), &places, cells),
             }
             if cursor.is_some_and(|cursor| cursor.at == at) {
                 canvas.select(Rect { y, height: 1, ..inner }, self.focused);
-                for (_, left, width) in places.iter().filter(|(at, ..)| cells.get(*at).is_some_and(|cell| cell.lit)) {
+                for (_, left, width) in
+                    places.iter().filter(|(at, ..)| cells.get(*at).is_some_and(|cell| cell.lit))
+                {
                     let lit = Rect { x: table.x + left, y, width: *width, height: 1 };
                     canvas.buffer.set_style(lit, canvas.theme.accent.patch(canvas.theme.cursor));
                 }
             }
-            let (sign, style) = if marked { ("●", canvas.theme.marked) } else { (if changed { "±" } else { "" }, canvas.theme.changed) };
+            let (sign, style) = if marked {
+                ("●", canvas.theme.marked)
+            } else {
+                (if changed { "±" } else { "" }, canvas.theme.changed)
+            };
             canvas.text((inner.x + 1, y), 1, sign, style);
             y += 1;
         }
@@ -167,35 +197,68 @@ impl<'a> Table<'a> {
     }
 
     /// Draws a list from the cluster. `empty` is the message for a list without rows, and a hint what to do.
-    pub fn list(mut self, canvas: &mut Canvas<'_>, area: Rect, model: &Model, key: QueryKey, empty: (&str, &str), row: impl Fn(usize, &Item) -> Row) {
+    pub fn list(
+        mut self,
+        canvas: &mut Canvas<'_>,
+        area: Rect,
+        model: &Model,
+        key: QueryKey,
+        empty: (&str, &str),
+        row: impl Fn(usize, &Item) -> Row,
+    ) {
         let (list, load) = (model.lists.get(&key), model.load(key));
         self.note = list.map(place).unwrap_or_default();
         // Of a list that is loaded window by window, only some rows would be sorted.
-        self.order = list.filter(|list| list.is_whole()).map(|list| list.order).filter(|order| *order != (0, false));
+        self.order = list
+            .filter(|list| list.is_whole())
+            .map(|list| list.order)
+            .filter(|order| *order != (0, false));
         let Some(list) = list.filter(|list| !list.rows.is_empty()) else {
             let inner = canvas.titled(area, self.title, &self.note, self.focused);
-            return absent(canvas, inner, &load, list.is_some_and(|list| !list.query.text.is_empty()), empty);
+            return absent(
+                canvas,
+                inner,
+                &load,
+                list.is_some_and(|list| !list.query.text.is_empty()),
+                empty,
+            );
         };
         let cursor = Cursor { at: list.cursor, top: list.top, scroll: 0 };
         self.rows(canvas, area, &list.rows, Some(cursor), row);
         if let Load::Failed(error) = load {
             let y = area.bottom().saturating_sub(1);
             let text = format!("▲ out of date: {error}");
-            canvas.text((area.x, y), area.width, &format!("{text:<width$}", width = usize::from(area.width)), canvas.theme.warn);
+            canvas.text(
+                (area.x, y),
+                area.width,
+                &format!("{text:<width$}", width = usize::from(area.width)),
+                canvas.theme.warn,
+            );
         }
     }
 
     fn titles(&self, theme: &Theme) -> Vec<Cell> {
         let title = |(at, column): (usize, &Column)| match self.order {
-            Some((by, backwards)) if by == at => Cell::new(format!("{}{}", column.title, if backwards { "↓" } else { "↑" }), theme.accent),
+            Some((by, backwards)) if by == at => Cell::new(
+                format!("{}{}", column.title, if backwards { "↓" } else { "↑" }),
+                theme.accent,
+            ),
             _ => Cell::new(column.title, theme.heading),
         };
         self.columns.iter().enumerate().map(title).collect()
     }
 
-    fn cells(&self, canvas: &mut Canvas<'_>, at: (u16, u16), places: &[(usize, u16, u16)], row: &[Cell]) {
+    fn cells(
+        &self,
+        canvas: &mut Canvas<'_>,
+        at: (u16, u16),
+        places: &[(usize, u16, u16)],
+        row: &[Cell],
+    ) {
         for (place, left, wide) in places {
-            let (Some(column), Some(cell)) = (self.columns.get(*place), row.get(*place)) else { continue };
+            let (Some(column), Some(cell)) = (self.columns.get(*place), row.get(*place)) else {
+                continue;
+            };
             let indent = if column.right { wide.saturating_sub(width(&cell.text)) } else { 0 };
             canvas.text((at.0 + left + indent, at.1), wide - indent, &cell.text, cell.style);
         }
@@ -203,15 +266,29 @@ impl<'a> Table<'a> {
 }
 
 /// Draws the message for a list without rows.
-pub fn absent(canvas: &mut Canvas<'_>, area: Rect, load: &Load, filtered: bool, empty: (&str, &str)) {
+pub fn absent(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    load: &Load,
+    filtered: bool,
+    empty: (&str, &str),
+) {
     let theme = canvas.theme;
     match load {
         Load::Loading => canvas.centered(area, "loading", theme.dim, ""),
-        Load::Ready if filtered => canvas.centered(area, "nothing matches the filter", theme.text, "esc clears it"),
+        Load::Ready if filtered => {
+            canvas.centered(area, "nothing matches the filter", theme.text, "esc clears it")
+        }
         Load::Ready => canvas.centered(area, empty.0, theme.text, empty.1),
-        Load::Refused(why) => canvas.centered(area, &format!("✗ {why}"), theme.bad, "esc clears the filter"),
+        Load::Refused(why) => {
+            canvas.centered(area, &format!("✗ {why}"), theme.bad, "esc clears the filter")
+        }
         Load::Failed(error) => {
-            let again = if error.is_temporary() { "it is asked for again by itself; R asks now" } else { "R asks again" };
+            let again = if error.is_temporary() {
+                "it is asked for again by itself; R asks now"
+            } else {
+                "R asks again"
+            };
             canvas.centered(area, &format!("✗ {error}"), theme.bad, again);
         }
     }
@@ -236,19 +313,32 @@ pub fn first_shown(top: usize, cursor: usize, len: usize, height: usize) -> usiz
 /// Columns of the terminal that the heading and the widest cell of each column need. Figures and times need the column's smallest width
 /// at least: they change by themselves, and mustn't move the columns behind them.
 fn wanted(columns: &[Column], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16> {
-    let rows = || rows.iter().map(|(_, row)| row.cells.as_slice()).filter(|cells| cells.len() > 1).chain([titles]);
-    let needs = |column: &Column, cell: &Cell| width(&cell.text).max(if column.right || cell.value.is_some() { column.min } else { 0 });
-    let widest = |(at, column): (usize, &Column)| rows().filter_map(|cells| cells.get(at)).map(|cell| needs(column, cell)).max().unwrap_or(0);
+    let rows = || {
+        rows.iter()
+            .map(|(_, row)| row.cells.as_slice())
+            .filter(|cells| cells.len() > 1)
+            .chain([titles])
+    };
+    let needs = |column: &Column, cell: &Cell| {
+        width(&cell.text).max(if column.right || cell.value.is_some() { column.min } else { 0 })
+    };
+    let widest = |(at, column): (usize, &Column)| {
+        rows().filter_map(|cells| cells.get(at)).map(|cell| needs(column, cell)).max().unwrap_or(0)
+    };
     columns.iter().enumerate().map(widest).collect()
 }
 
 /// The columns that fit: their index, left edge and width. Each one gets the width that it wants before any gets more.
 fn fit(columns: &[Column], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)> {
     const GAP: u16 = 2;
-    let mut shown: Vec<(usize, &Column, u16)> = columns.iter().enumerate().map(|(at, column)| (at, column, column.min)).collect();
-    let taken = |shown: &[(usize, &Column, u16)]| shown.iter().map(|(.., wide)| wide + GAP).sum::<u16>().saturating_sub(GAP);
+    let mut shown: Vec<(usize, &Column, u16)> =
+        columns.iter().enumerate().map(|(at, column)| (at, column, column.min)).collect();
+    let taken = |shown: &[(usize, &Column, u16)]| {
+        shown.iter().map(|(.., wide)| wide + GAP).sum::<u16>().saturating_sub(GAP)
+    };
     while taken(&shown) > width {
-        let worst = shown.iter().enumerate().map(|(place, (_, column, _))| (column.priority, place)).max();
+        let worst =
+            shown.iter().enumerate().map(|(place, (_, column, _))| (column.priority, place)).max();
         let Some((1.., place)) = worst else { break };
         shown.remove(place);
     }
@@ -256,7 +346,8 @@ fn fit(columns: &[Column], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)>
     shown.iter_mut().for_each(|(at, _, wide)| *wide = wanted(*at).min(*wide));
     let mut spare = width.saturating_sub(taken(&shown));
     // The remaining width is handed out in turn to the columns that can still grow.
-    let limits: [fn(u16, &Column) -> u16; 3] = [|wanted, _| wanted, |_, column| column.min, |_, column| column.max];
+    let limits: [fn(u16, &Column) -> u16; 3] =
+        [|wanted, _| wanted, |_, column| column.min, |_, column| column.max];
     for limit in limits {
         for _ in 0..width {
             for (at, column, wide) in &mut shown {
@@ -286,7 +377,8 @@ mod tests {
     #[test]
     fn columns_hide_by_priority_and_the_last_stays() {
         let columns = [text("name", 10, 20, 0), figure("stores", 8, 1), text("updated", 12, 12, 2)];
-        let shown = |width| fit(&columns, &[], width).iter().map(|(at, ..)| *at).collect::<Vec<_>>();
+        let shown =
+            |width| fit(&columns, &[], width).iter().map(|(at, ..)| *at).collect::<Vec<_>>();
         assert_eq!(shown(60), [0, 1, 2]);
         assert_eq!(shown(24), [0, 1]);
         assert_eq!(shown(12), [0]);
@@ -302,12 +394,21 @@ mod tests {
         let columns = [text("code", 12, 20, 0), text("name", 10, 60, 0), text("status", 9, 9, 0)];
         let (theme, area) = (Theme::default(), Rect::new(0, 0, 40, 8));
         // Six rows are visible, and one name is long.
-        let names: Vec<String> = (0..40).map(|at| "x".repeat(if at == 12 { 20 } else { 5 })).collect();
+        let names: Vec<String> =
+            (0..40).map(|at| "x".repeat(if at == 12 { 20 } else { 5 })).collect();
         let headings = |top: usize| {
             let mut buffer = Buffer::empty(area);
             let cursor = Some(Cursor { at: top, top, scroll: 0 });
-            let row = |_: usize, name: &String| Row::from(vec![Cell::from("n-1"), Cell::from(name.as_str()), Cell::from("active")]);
-            Table::new("", &columns, true).rows(&mut Canvas::new(&mut buffer, &theme), area, &names, cursor, row);
+            let row = |_: usize, name: &String| {
+                Row::from(vec![Cell::from("n-1"), Cell::from(name.as_str()), Cell::from("active")])
+            };
+            Table::new("", &columns, true).rows(
+                &mut Canvas::new(&mut buffer, &theme),
+                area,
+                &names,
+                cursor,
+                row,
+            );
             text_of(&buffer).lines().nth(1).map(str::to_owned)
         };
         assert!((0..MEASURED_ROWS).all(|top| headings(top) == headings(0)));
@@ -315,9 +416,13 @@ mod tests {
 
     #[test]
     fn numbers_are_sorted_as_people_count() {
-        let mut names = ["north-10", "north-2", "North-3", "east-011", "east-11", "1,204", "17", "", "north"];
+        let mut names =
+            ["north-10", "north-2", "North-3", "east-011", "east-11", "1,204", "17", "", "north"];
         names.sort_by_key(|name| natural(name));
-        assert_eq!(names, ["17", "1,204", "east-011", "east-11", "north", "north-2", "North-3", "north-10", ""]);
+        assert_eq!(
+            names,
+            ["17", "1,204", "east-011", "east-11", "north", "north-2", "North-3", "north-10", ""]
+        );
     }
 
     #[test]

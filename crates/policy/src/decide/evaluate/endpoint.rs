@@ -9,7 +9,10 @@ use crate::decide::request::Reason;
 use crate::model::access::Level;
 use crate::model::ids::{EndpointId, PrivilegeId, ResourceId};
 use crate::model::object::{ApplicationType, Endpoint, Routes};
-use crate::model::path::{Part, RequestPath, canonical_segments, covers, fold, is_plain, method_and_parts, parts_meet, query_once, readings, takes_calls};
+use crate::model::path::{
+    Part, RequestPath, canonical_segments, covers, fold, is_plain, method_and_parts, parts_meet,
+    query_once, readings, takes_calls,
+};
 use crate::model::platform::{Platform, PlatformEndpoint};
 use crate::model::state::OrgState;
 
@@ -34,10 +37,16 @@ pub enum OwnReach {
 
 impl<'a> MatchedEndpoint<'a> {
     /// Step 4: finds the endpoint. A path that a server may read as another endpoint's is malformed.
-    pub fn find(platform: &'a Platform, org: &'a OrgState, method: &str, path: &str) -> Result<Self, Reason> {
+    pub fn find(
+        platform: &'a Platform,
+        org: &'a OrgState,
+        method: &str,
+        path: &str,
+    ) -> Result<Self, Reason> {
         let path = RequestPath::parse(path).ok_or(Reason::PathMalformed)?;
         let ours = matched(platform, org, method, path).ok_or(Reason::EndpointUnknown)?;
-        let by_suffix = !matches!(canonical_segments(ours.canonical()).last(), Some(Part::Literal(_)));
+        let by_suffix =
+            !matches!(canonical_segments(ours.canonical()).last(), Some(Part::Literal(_)));
         let readings = readings(path, by_suffix).ok_or(Reason::PathMalformed)?;
         let is_other = |text: &String| {
             [false, true].into_iter().any(|folds| {
@@ -94,9 +103,17 @@ impl<'a> MatchedEndpoint<'a> {
     /// Returns how far own scopes reach in its calls (AC-18).
     pub fn own_reach(&self) -> OwnReach {
         match self {
-            Self::Own(endpoint) if endpoint.routes.as_ref().is_some_and(|routes| routes.instance) => OwnReach::Instance,
+            Self::Own(endpoint)
+                if endpoint.routes.as_ref().is_some_and(|routes| routes.instance) =>
+            {
+                OwnReach::Instance
+            }
             // A POST that only searches makes nothing: it lists.
-            Self::Own(endpoint) if &*endpoint.method == "POST" && endpoint.level == Level::Write => OwnReach::New,
+            Self::Own(endpoint)
+                if &*endpoint.method == "POST" && endpoint.level == Level::Write =>
+            {
+                OwnReach::New
+            }
             Self::Own(_) | Self::Platform(_) => OwnReach::List,
         }
     }
@@ -105,7 +122,10 @@ impl<'a> MatchedEndpoint<'a> {
     pub fn mapped(&self, org: &OrgState) -> Option<(&'a Endpoint, &'a ResourceId)> {
         match self {
             Self::Own(endpoint) => {
-                let resource = endpoint.resource.as_ref().filter(|resource| org.resources.contains_key(*resource))?;
+                let resource = endpoint
+                    .resource
+                    .as_ref()
+                    .filter(|resource| org.resources.contains_key(*resource))?;
                 Some((endpoint, resource))
             }
             Self::Platform(_) => None,
@@ -117,10 +137,14 @@ impl<'a> MatchedEndpoint<'a> {
     pub fn is_unmapped(&self, org: &OrgState) -> bool {
         match self {
             Self::Own(_) => {
-                let routed = self.routes().is_some_and(|routes| !routes.scopes.is_empty() || !routes.permissions.is_empty());
+                let routed = self.routes().is_some_and(|routes| {
+                    !routes.scopes.is_empty() || !routes.permissions.is_empty()
+                });
                 self.mapped(org).is_none() && !routed
             }
-            Self::Platform(endpoint) => endpoint.endpoint_privilege.is_none() && endpoint.privileges.is_empty(),
+            Self::Platform(endpoint) => {
+                endpoint.endpoint_privilege.is_none() && endpoint.privileges.is_empty()
+            }
         }
     }
 
@@ -137,7 +161,9 @@ impl<'a> MatchedEndpoint<'a> {
     pub fn leaves_out_card_data(&self, platform: &Platform) -> bool {
         let own = || method_and_parts(self.id().as_str());
         match self {
-            Self::Own(_) => platform.without_card_data().iter().any(|theirs| takes_calls(&own(), theirs)),
+            Self::Own(_) => {
+                platform.without_card_data().iter().any(|theirs| takes_calls(&own(), theirs))
+            }
             Self::Platform(endpoint) => endpoint.endpoint_privilege.is_some(),
         }
     }
@@ -155,11 +181,18 @@ impl<'a> MatchedEndpoint<'a> {
     /// denied (APP-3, APP-4).
     pub fn is_forbidden(&self, org: &OrgState, path: &str, body_type: Option<&str>) -> bool {
         let Self::Platform(endpoint) = self else { return false };
-        endpoint.by_type && type_of(endpoint, org, path, body_type).is_none_or(|kind| kind != ApplicationType::Extension)
+        endpoint.by_type
+            && type_of(endpoint, org, path, body_type)
+                .is_none_or(|kind| kind != ApplicationType::Extension)
     }
 }
 
-fn type_of(endpoint: &PlatformEndpoint, org: &OrgState, path: &str, body_type: Option<&str>) -> Option<ApplicationType> {
+fn type_of(
+    endpoint: &PlatformEndpoint,
+    org: &OrgState,
+    path: &str,
+    body_type: Option<&str>,
+) -> Option<ApplicationType> {
     if let Some(id) = last_parameter(endpoint, path) {
         if let Some(stored) = org.applications.get(id.as_str()) {
             return Some(stored.kind);
@@ -178,15 +211,27 @@ fn type_of(endpoint: &PlatformEndpoint, org: &OrgState, path: &str, body_type: O
 fn last_parameter(endpoint: &PlatformEndpoint, path: &str) -> Option<String> {
     let (_method, template) = endpoint.id.as_str().split_once(' ')?;
     let given = RequestPath::parse(path)?;
-    let taken = canonical_segments(template).zip(given.segments()).filter(|(wanted, _)| *wanted == Part::Parameter);
+    let taken = canonical_segments(template)
+        .zip(given.segments())
+        .filter(|(wanted, _)| *wanted == Part::Parameter);
     taken.last().map(|(_, segment)| segment.decoded().into_owned())
 }
 
 /// Returns the endpoints that calls can match: the org's own, and those of the platform that the org doesn't replace
 /// (APP-6).
-pub fn endpoints<'a>(platform: &'a Platform, org: &'a OrgState) -> impl Iterator<Item = MatchedEndpoint<'a>> {
-    let own = org.endpoints.values().filter(|endpoint| endpoint.matchable).map(MatchedEndpoint::Own);
-    own.chain(platform.endpoints.iter().filter(|endpoint| !org.endpoints.contains_key(&endpoint.id)).map(MatchedEndpoint::Platform))
+pub fn endpoints<'a>(
+    platform: &'a Platform,
+    org: &'a OrgState,
+) -> impl Iterator<Item = MatchedEndpoint<'a>> {
+    let own =
+        org.endpoints.values().filter(|endpoint| endpoint.matchable).map(MatchedEndpoint::Own);
+    own.chain(
+        platform
+            .endpoints
+            .iter()
+            .filter(|endpoint| !org.endpoints.contains_key(&endpoint.id))
+            .map(MatchedEndpoint::Platform),
+    )
 }
 
 /// The endpoints that calls can match. Those of a method are in the order in which they are tried.
@@ -195,7 +240,11 @@ pub struct Templates<'a>(BTreeMap<(&'a str, Vec<Part<'a>>), MatchedEndpoint<'a>>
 impl<'a> Templates<'a> {
     /// Reads the templates of an org.
     pub fn of(platform: &'a Platform, org: &'a OrgState) -> Self {
-        Self(endpoints(platform, org).map(|endpoint| (method_and_parts(endpoint.id().as_str()), endpoint)).collect())
+        Self(
+            endpoints(platform, org)
+                .map(|endpoint| (method_and_parts(endpoint.id().as_str()), endpoint))
+                .collect(),
+        )
     }
 
     /// Returns the endpoint with an id.
@@ -209,10 +258,16 @@ impl<'a> Templates<'a> {
         let key = method_and_parts(id.as_str());
         let (method, parts) = &key;
         let of_get = ("GET", Vec::new());
-        let from = |bound, method| self.0.range((bound, Bound::Unbounded)).take_while(move |((theirs, _), _)| *theirs == method);
+        let from = |bound, method| {
+            self.0
+                .range((bound, Bound::Unbounded))
+                .take_while(move |((theirs, _), _)| *theirs == method)
+        };
         let head = (*method == "HEAD").then(|| from(Bound::Included(&of_get), "GET"));
         let mut found = Vec::new();
-        for ((_, theirs), endpoint) in from(Bound::Excluded(&key), *method).chain(head.into_iter().flatten()) {
+        for ((_, theirs), endpoint) in
+            from(Bound::Excluded(&key), *method).chain(head.into_iter().flatten())
+        {
             if parts_meet(parts, theirs) {
                 found.push(Some(*endpoint));
                 if covers(theirs, parts) {
@@ -229,13 +284,24 @@ impl<'a> Templates<'a> {
 /// a parameter, and that over a tail. The winner is the same whether or not it has a resource. HEAD uses its own endpoints,
 /// or GET's if none matches; every other method uses only its own (AG-4). An endpoint of the org hides the platform's
 /// endpoint of the same method and template.
-pub fn matched<'a>(platform: &'a Platform, org: &'a OrgState, method: &str, path: RequestPath<'_>) -> Option<MatchedEndpoint<'a>> {
+pub fn matched<'a>(
+    platform: &'a Platform,
+    org: &'a OrgState,
+    method: &str,
+    path: RequestPath<'_>,
+) -> Option<MatchedEndpoint<'a>> {
     winners(platform, org, method, &path.decoded(), false).first().copied()
 }
 
 /// Returns the best endpoints for a decoded path. There can be several only if case is ignored; they then differ only by
 /// case.
-fn winners<'a>(platform: &'a Platform, org: &'a OrgState, method: &str, path: &str, folds: bool) -> Vec<MatchedEndpoint<'a>> {
+fn winners<'a>(
+    platform: &'a Platform,
+    org: &'a OrgState,
+    method: &str,
+    path: &str,
+    folds: bool,
+) -> Vec<MatchedEndpoint<'a>> {
     let spelt = |text: &str| if folds { fold(text) } else { text.to_owned() };
     let path = spelt(path);
     let of_method = |method: &str| {

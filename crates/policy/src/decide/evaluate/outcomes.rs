@@ -46,7 +46,13 @@ pub struct Attempt<'a> {
 impl<'a> Attempt<'a> {
     /// Creates an attempt for a grant that counts everywhere, or not at all.
     pub fn new(basis: Basis<'a>, reason: Reason) -> Self {
-        Self { basis, reason, obligations: Obligations::empty(), reach: Reach::Everywhere, beyond_own: false }
+        Self {
+            basis,
+            reason,
+            obligations: Obligations::empty(),
+            reach: Reach::Everywhere,
+            beyond_own: false,
+        }
     }
 
     /// Whether it permits.
@@ -80,7 +86,9 @@ impl<'a> Outcomes<'a> {
     /// `Obligations::either`). Without a permit, the nearest deny gives the reason.
     pub fn decision(&self) -> Decision {
         match permit(&self.attempts) {
-            Some((reason, obligations)) => Decision { reason, would_deny: None, obligations: obligations | self.always },
+            Some((reason, obligations)) => {
+                Decision { reason, would_deny: None, obligations: obligations | self.always }
+            }
             None => nearest_deny(&self.attempts).unwrap_or(self.otherwise).into(),
         }
     }
@@ -95,12 +103,15 @@ impl<'a> Outcomes<'a> {
 /// Returns the reason of the first permit, and the obligations of all permits together.
 pub(super) fn permit(attempts: &[Attempt<'_>]) -> Option<(Reason, Obligations)> {
     let permits = attempts.iter().filter(|attempt| attempt.permits());
-    permits.map(|attempt| (attempt.reason, attempt.obligations)).reduce(|(first, all), (_, one)| (first, all.either(one)))
+    permits
+        .map(|attempt| (attempt.reason, attempt.obligations))
+        .reduce(|(first, all), (_, one)| (first, all.either(one)))
 }
 
 pub(super) fn reach(attempts: &[Attempt<'_>]) -> Reach {
     let told = permit(attempts).map(|(_, obligations)| obligations);
-    let permits = attempts.iter().filter(|attempt| attempt.permits() && Some(attempt.obligations) == told);
+    let permits =
+        attempts.iter().filter(|attempt| attempt.permits() && Some(attempt.obligations) == told);
     permits.fold(Reach::At(Vec::new()), |all, attempt| all.or(attempt.reach.clone()))
 }
 

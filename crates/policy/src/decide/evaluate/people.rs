@@ -35,7 +35,9 @@ impl<'a> Principal<'a> {
         match subject {
             Subject::Store(_) | Subject::Till(_) => Ok(Self::Place),
             Subject::User(id) => org.users.get(id).map(Self::User).ok_or(Reason::SubjectUnknown),
-            Subject::Application(id) => org.applications.get(id).map(Self::Application).ok_or(Reason::SubjectUnknown),
+            Subject::Application(id) => {
+                org.applications.get(id).map(Self::Application).ok_or(Reason::SubjectUnknown)
+            }
         }
     }
 
@@ -45,7 +47,9 @@ impl<'a> Principal<'a> {
         match self {
             Self::User(user) if !user.active => Err(Reason::SubjectInactive),
             Self::Application(application) if !application.active => Err(Reason::SubjectInactive),
-            Self::Application(application) if !by_token && state.is_locked_out(application) => Err(Reason::KeyExpired),
+            Self::Application(application) if !by_token && state.is_locked_out(application) => {
+                Err(Reason::KeyExpired)
+            }
             Self::Place | Self::User(_) | Self::Application(_) => Ok(()),
         }
     }
@@ -63,7 +67,9 @@ impl<'a> Principal<'a> {
         match self {
             Self::Place => false,
             Self::User(user) => named.strip_prefix("user:").unwrap_or(named) == user.id.as_str(),
-            Self::Application(application) => named.strip_prefix("application:") == Some(application.id.as_str()),
+            Self::Application(application) => {
+                named.strip_prefix("application:") == Some(application.id.as_str())
+            }
         }
     }
 }
@@ -72,17 +78,30 @@ impl<'a> Principal<'a> {
 /// stands for its store.
 pub fn named_place(org: &OrgState, text: &str, administers: bool) -> Result<Place, Reason> {
     // The kind of place is read in any case (UM-16), so that another spelling can't avoid this check.
-    let subject = text.trim().split_once(':').and_then(|(level, id)| match level.trim().to_ascii_lowercase().as_str() {
-        "store" => Some(Subject::Store(id)),
-        "till" => Some(Subject::Till(id)),
-        _other => None,
+    let subject = text.trim().split_once(':').and_then(|(level, id)| {
+        match level.trim().to_ascii_lowercase().as_str() {
+            "store" => Some(Subject::Store(id)),
+            "till" => Some(Subject::Till(id)),
+            _other => None,
+        }
     });
     let Some(subject) = subject else {
-        let place = text.parse::<Place>().ok().filter(|place| place.is_known(org)).ok_or(Reason::PlaceUnknown)?;
-        return if administers || org.is_place_open(&place) { Ok(place) } else { Err(Reason::StoreInactive) };
+        let place = text
+            .parse::<Place>()
+            .ok()
+            .filter(|place| place.is_known(org))
+            .ok_or(Reason::PlaceUnknown)?;
+        return if administers || org.is_place_open(&place) {
+            Ok(place)
+        } else {
+            Err(Reason::StoreInactive)
+        };
     };
     let store = if administers {
-        codes(subject).and_then(|(store, _)| org.stores.get(store)).map(|store| &**store).ok_or(Reason::StoreUnknown)?
+        codes(subject)
+            .and_then(|(store, _)| org.stores.get(store))
+            .map(|store| &**store)
+            .ok_or(Reason::StoreUnknown)?
     } else {
         super::Trace::default().enter(org, subject)?
     };
@@ -98,12 +117,21 @@ pub fn administers(ask: Ask<'_>) -> bool {
 /// list is empty if the grants and the limits on them have no open store in common at present.
 pub fn places(state: &State, request: &Request<'_>) -> Vec<Place> {
     let (_, trace) = super::evaluate(state, request);
-    trace.org.zip(trace.outcomes).map(|(org, outcomes)| outcomes.reach().places(org)).unwrap_or_default()
+    trace
+        .org
+        .zip(trace.outcomes)
+        .map(|(org, outcomes)| outcomes.reach().places(org))
+        .unwrap_or_default()
 }
 
 /// Returns the obligations of every permit, whatever it is based on (APP-9).
-pub(super) fn always(state: &State, principal: Principal<'_>, endpoint: Option<MatchedEndpoint<'_>>) -> Obligations {
-    let omits = matches!(principal, Principal::Application(_)) && endpoint.is_some_and(|endpoint| endpoint.leaves_out_card_data(&state.platform));
+pub(super) fn always(
+    state: &State,
+    principal: Principal<'_>,
+    endpoint: Option<MatchedEndpoint<'_>>,
+) -> Obligations {
+    let omits = matches!(principal, Principal::Application(_))
+        && endpoint.is_some_and(|endpoint| endpoint.leaves_out_card_data(&state.platform));
     if omits { Obligations::OMIT_PCI } else { Obligations::empty() }
 }
 
@@ -122,15 +150,30 @@ pub(super) fn outcomes<'a>(
         Principal::Place => Vec::new(),
     };
     let administers = administers(request.ask);
-    let evaluator = Evaluator { state, org, principal, held, reach: principal.reach(), at, administers, context: request.context };
+    let evaluator = Evaluator {
+        state,
+        org,
+        principal,
+        held,
+        reach: principal.reach(),
+        at,
+        administers,
+        context: request.context,
+    };
     let mut outcomes = Outcomes::none(request.ask);
     outcomes.attempts = match principal {
         Principal::User(user) if user.user_type == UserType::Owner => {
             // An owner holds everything that exists.
-            if evaluator.exists(request.ask) { vec![Attempt::new(Basis::Owner, Reason::PermitOwner)] } else { Vec::new() }
+            if evaluator.exists(request.ask) {
+                vec![Attempt::new(Basis::Owner, Reason::PermitOwner)]
+            } else {
+                Vec::new()
+            }
         }
         Principal::User(user) => evaluator.user(user, request.ask, endpoint),
-        Principal::Application(application) => evaluator.application(application, request.ask, endpoint),
+        Principal::Application(application) => {
+            evaluator.application(application, request.ask, endpoint)
+        }
         Principal::Place => Vec::new(),
     };
     outcomes.always = always(state, principal, endpoint);
@@ -169,61 +212,107 @@ impl<'a> Evaluator<'a, '_> {
         match ask {
             // Step 4 has checked that both exist.
             Ask::Endpoint { .. } | Ask::Module { .. } => true,
-            Ask::Scope { scope } => {
-                scope.parse().is_ok_and(|id| scopes::find(&state.platform, org, &scopes::canonical(org, &id)).is_some())
-            }
+            Ask::Scope { scope } => scope.parse().is_ok_and(|id| {
+                scopes::find(&state.platform, org, &scopes::canonical(org, &id)).is_some()
+            }),
             Ask::Entity { entity, action } => {
-                let is_node = || state.platform.domains.iter().any(|domain| domain.id.as_str() == entity);
-                let has_scopes = || state.platform.scopes.iter().any(|scope| scope.entity.as_str() == entity);
-                org.entities.contains_key(entity) || if action == EntityAction::View { is_node() } else { has_scopes() }
+                let is_node =
+                    || state.platform.domains.iter().any(|domain| domain.id.as_str() == entity);
+                let has_scopes =
+                    || state.platform.scopes.iter().any(|scope| scope.entity.as_str() == entity);
+                org.entities.contains_key(entity)
+                    || if action == EntityAction::View { is_node() } else { has_scopes() }
             }
         }
     }
 
-    fn user(&self, user: &'a User, ask: Ask<'_>, endpoint: Option<MatchedEndpoint<'a>>) -> Vec<Attempt<'a>> {
+    fn user(
+        &self,
+        user: &'a User,
+        ask: Ask<'_>,
+        endpoint: Option<MatchedEndpoint<'a>>,
+    ) -> Vec<Attempt<'a>> {
         let Some(endpoint) = endpoint else {
             return match ask {
-                Ask::Module { module, action } => {
-                    module.parse::<ModuleId>().map_or_else(|_invalid| Vec::new(), |module| self.permission(user, &Permission { module, action }))
+                Ask::Module { module, action } => module.parse::<ModuleId>().map_or_else(
+                    |_invalid| Vec::new(),
+                    |module| self.permission(user, &Permission { module, action }),
+                ),
+                Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. } => {
+                    self.scopes_of_ask(ask, user.audience())
                 }
-                Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. } => self.scopes_of_ask(ask, user.audience()),
             };
         };
         let mut attempts = self.scopes_of_endpoint(endpoint);
         let permissions = endpoint.routes().map_or(&[][..], |routes| &routes.permissions);
-        attempts.extend(permissions.iter().flat_map(|permission| self.permission(user, permission)));
-        let wanted: Vec<&PrivilegeId> = endpoint.privileges().iter().chain(endpoint.endpoint_privilege()).collect();
-        attempts.extend(self.privilege(&user.more().roles, endpoint, wanted, Reason::PermitPrivilege));
+        attempts
+            .extend(permissions.iter().flat_map(|permission| self.permission(user, permission)));
+        let wanted: Vec<&PrivilegeId> =
+            endpoint.privileges().iter().chain(endpoint.endpoint_privilege()).collect();
+        attempts.extend(self.privilege(
+            &user.more().roles,
+            endpoint,
+            wanted,
+            Reason::PermitPrivilege,
+        ));
         attempts
     }
 
     /// Tries the grants of an application. The first one that permits gives the reason.
-    fn application(&self, application: &'a Application, ask: Ask<'_>, endpoint: Option<MatchedEndpoint<'a>>) -> Vec<Attempt<'a>> {
+    fn application(
+        &self,
+        application: &'a Application,
+        ask: Ask<'_>,
+        endpoint: Option<MatchedEndpoint<'a>>,
+    ) -> Vec<Attempt<'a>> {
         // Navigation nodes are for people. An application sees those of which it has a scope.
         let Some(endpoint) = endpoint else { return self.scopes_of_ask(ask, Audience::Customer) };
         let own = endpoint.endpoint_privilege().into_iter().collect();
-        let mut attempts = self.privilege(&application.roles, endpoint, own, Reason::PermitEndpointPrivilege);
-        attempts.extend(self.privilege(&application.roles, endpoint, endpoint.privileges().iter().collect(), Reason::PermitPrivilege));
+        let mut attempts =
+            self.privilege(&application.roles, endpoint, own, Reason::PermitEndpointPrivilege);
+        attempts.extend(self.privilege(
+            &application.roles,
+            endpoint,
+            endpoint.privileges().iter().collect(),
+            Reason::PermitPrivilege,
+        ));
         attempts.extend(self.scopes_of_endpoint(endpoint));
         if let Some(mapped) = endpoint.mapped(self.org) {
             let group = own_group(self.org, application);
-            let reason = group.map_or(Reason::NoAccessGroup, |group| check_cell(Cell::of(group, mapped), Via::Explicit));
+            let reason = group.map_or(Reason::NoAccessGroup, |group| {
+                check_cell(Cell::of(group, mapped), Via::Explicit)
+            });
             attempts.push(Attempt::new(Basis::Group(group), reason));
         }
         attempts
     }
 
     /// Tries privileges of which one is enough. A role holds wherever its holder may act (UM-2).
-    fn privilege(&self, roles: &'a [RoleGrant], endpoint: MatchedEndpoint<'a>, wanted: Vec<&'a PrivilegeId>, permit: Reason) -> Vec<Attempt<'a>> {
+    fn privilege(
+        &self,
+        roles: &'a [RoleGrant],
+        endpoint: MatchedEndpoint<'a>,
+        wanted: Vec<&'a PrivilegeId>,
+        permit: Reason,
+    ) -> Vec<Attempt<'a>> {
         if wanted.is_empty() {
             return Vec::new();
         }
-        let held: Vec<_> = rights_of(self.state, self.org, roles).filter(|(_, right)| wanted.contains(right)).collect();
+        let held: Vec<_> = rights_of(self.state, self.org, roles)
+            .filter(|(_, right)| wanted.contains(right))
+            .collect();
         if held.is_empty() {
             return vec![Attempt::new(Basis::Privilege(wanted, None), Reason::PrivilegeMissing)];
         }
         let permit = Ok((permit, Obligations::empty()));
-        let attempt = |(role, right)| self.placed(Basis::Privilege(vec![right], Some(role)), &Reach::Everywhere, endpoint.is_read(), permit);
+        let attempt = |(role, right)| {
+            self.placed(
+                Basis::Privilege(vec![right], Some(role)),
+                &Reach::Everywhere,
+                endpoint.is_read(),
+                permit,
+            )
+        };
         held.into_iter().map(attempt).collect()
     }
 
@@ -233,24 +322,40 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     /// Tries a grant that holds at certain places.
-    fn placed(&self, basis: Basis<'a>, held_at: &Reach, is_read: bool, permit: Result<(Reason, Obligations), Reason>) -> Attempt<'a> {
+    fn placed(
+        &self,
+        basis: Basis<'a>,
+        held_at: &Reach,
+        is_read: bool,
+        permit: Result<(Reason, Obligations), Reason>,
+    ) -> Attempt<'a> {
         let covers = |reach: &Reach| reach.covers(self.org, self.at.unwrap_or(&Place::Org));
         let reach = if covers(held_at) && covers(&self.reach) {
             Reach::Everywhere
         } else if self.at.is_none() && is_read && held_at.may_meet(self.org, &self.reach) {
             let (open, own) = (self.open(held_at.clone()), self.open(self.reach.clone()));
             if !open.may_meet(self.org, &own) {
-                return Attempt { reach: held_at.and(self.org, &self.reach), ..Attempt::new(basis, Reason::StoreInactive) };
+                return Attempt {
+                    reach: held_at.and(self.org, &self.reach),
+                    ..Attempt::new(basis, Reason::StoreInactive)
+                };
             }
             // Where a zone crosses a concept, single stores may be closed.
             self.open(open.and(self.org, &own))
         } else {
-            return Attempt { beyond_own: covers(held_at), ..Attempt::new(basis, Reason::OutOfScope) };
+            return Attempt {
+                beyond_own: covers(held_at),
+                ..Attempt::new(basis, Reason::OutOfScope)
+            };
         };
         match permit {
             Err(reason) => Attempt::new(basis, reason),
             Ok((reason, obligations)) => {
-                let limited = if reach == Reach::Everywhere { Obligations::empty() } else { Obligations::PLACES };
+                let limited = if reach == Reach::Everywhere {
+                    Obligations::empty()
+                } else {
+                    Obligations::PLACES
+                };
                 Attempt { obligations: obligations | limited, reach, ..Attempt::new(basis, reason) }
             }
         }
@@ -263,18 +368,34 @@ impl<'a> Evaluator<'a, '_> {
         let found = scopes::find(platform, self.org, scope);
         let is_own = found.as_ref().is_some_and(|info| info.own);
         // A scope for reading makes nothing: a POST that it permits is a search.
-        let is_create = operation.is_create && found.is_none_or(|info| info.level != Some(ScopeLevel::ReadOwn));
+        let is_create =
+            operation.is_create && found.is_none_or(|info| info.level != Some(ScopeLevel::ReadOwn));
         let operation = Operation { is_create, ..operation };
         let wider = scopes::wider(platform, self.org, scope);
         // Scopes for all instances come first, since they win over own scopes (AC-17).
-        let global = self.held.iter().filter(|held| wider.contains(&held.scope)).map(|held| (held, false));
-        let itself = self.held.iter().filter(|held| held.scope == *scope).map(|held| (held, is_own));
+        let global =
+            self.held.iter().filter(|held| wider.contains(&held.scope)).map(|held| (held, false));
+        let itself =
+            self.held.iter().filter(|held| held.scope == *scope).map(|held| (held, is_own));
         let attempt = |(held, own): (&HeldScope, bool)| {
-            let permit = if own { self.owns(operation) } else { Ok((Reason::PermitScope, Obligations::empty())) };
-            self.placed(Basis::Scope(held.clone()), &Reach::of_grant(&held.places), operation.is_read, permit)
+            let permit = if own {
+                self.owns(operation)
+            } else {
+                Ok((Reason::PermitScope, Obligations::empty()))
+            };
+            self.placed(
+                Basis::Scope(held.clone()),
+                &Reach::of_grant(&held.places),
+                operation.is_read,
+                permit,
+            )
         };
         let attempts: Vec<Attempt<'a>> = global.chain(itself).map(attempt).collect();
-        if attempts.is_empty() { vec![Attempt::new(Basis::ScopeNotHeld(scope.clone()), Reason::ScopeMissing)] } else { attempts }
+        if attempts.is_empty() {
+            vec![Attempt::new(Basis::ScopeNotHeld(scope.clone()), Reason::ScopeMissing)]
+        } else {
+            attempts
+        }
     }
 
     fn owns(&self, operation: Operation) -> Result<(Reason, Obligations), Reason> {
@@ -298,10 +419,20 @@ impl<'a> Evaluator<'a, '_> {
 
     /// Tries the scopes that an endpoint lists.
     fn scopes_of_endpoint(&self, endpoint: MatchedEndpoint<'a>) -> Vec<Attempt<'a>> {
-        let Some(routes) = endpoint.routes().filter(|routes| !routes.scopes.is_empty()) else { return Vec::new() };
+        let Some(routes) = endpoint.routes().filter(|routes| !routes.scopes.is_empty()) else {
+            return Vec::new();
+        };
         let reach = endpoint.own_reach();
-        let operation = Operation { is_read: endpoint.is_read(), is_create: reach == OwnReach::New, on_instance: reach == OwnReach::Instance };
-        if routes.all_scopes { vec![self.every_scope(&routes.scopes, operation)] } else { self.any_scope(&routes.scopes, operation) }
+        let operation = Operation {
+            is_read: endpoint.is_read(),
+            is_create: reach == OwnReach::New,
+            on_instance: reach == OwnReach::Instance,
+        };
+        if routes.all_scopes {
+            vec![self.every_scope(&routes.scopes, operation)]
+        } else {
+            self.any_scope(&routes.scopes, operation)
+        }
     }
 
     /// Tries scopes that are all needed. The result is that of the worst one, and holds only where each of them holds.
@@ -311,10 +442,13 @@ impl<'a> Evaluator<'a, '_> {
             let reason = nearest_deny(one)?;
             one.iter().find(|attempt| attempt.reason == reason)
         });
-        let closed = closed.min_by_key(|attempt| super::nearness(attempt.reason)).map(|attempt| (attempt.reason, attempt.reach.clone()));
+        let closed = closed
+            .min_by_key(|attempt| super::nearness(attempt.reason))
+            .map(|attempt| (attempt.reason, attempt.reach.clone()));
         let permits: Vec<_> = each.iter().filter_map(|one| permit(one)).collect();
         let obligations = permits.iter().fold(Obligations::empty(), |all, (_, one)| all | *one);
-        let reach = self.open(each.iter().fold(Reach::Everywhere, |all, one| all.and(self.org, &reach(one))));
+        let reach = self
+            .open(each.iter().fold(Reach::Everywhere, |all, one| all.and(self.org, &reach(one))));
         let permit = permits.iter().map(|(reason, _)| *reason).max().unwrap_or(Reason::PermitScope);
         let basis = Basis::EveryScope(wanted, each.concat());
         match closed {
@@ -328,16 +462,25 @@ impl<'a> Evaluator<'a, '_> {
         let on_instance = self.context.instance;
         match ask {
             Ask::Scope { scope } => {
-                let Some(id) = scope.parse::<ScopeId>().ok().map(|id| scopes::canonical(self.org, &id)) else { return Vec::new() };
-                let level = scopes::find(&self.state.platform, self.org, &id).and_then(|info| info.level);
+                let Some(id) =
+                    scope.parse::<ScopeId>().ok().map(|id| scopes::canonical(self.org, &id))
+                else {
+                    return Vec::new();
+                };
+                let level =
+                    scopes::find(&self.state.platform, self.org, &id).and_then(|info| info.level);
                 let is_read = matches!(level, Some(ScopeLevel::Read | ScopeLevel::ReadOwn));
                 self.scope(&id, Operation { is_read, is_create: false, on_instance })
             }
             Ask::Entity { entity, action: EntityAction::View } => self.node(entity, audience),
             Ask::Entity { entity, action } => {
-                let (is_read, is_create) = (action == EntityAction::Read, action == EntityAction::Create);
+                let (is_read, is_create) =
+                    (action == EntityAction::Read, action == EntityAction::Create);
                 let wanted = scopes_of_entity(self.state, self.org, entity, action);
-                self.any_scope(&wanted, Operation { is_read, is_create, on_instance: on_instance && !is_create })
+                self.any_scope(
+                    &wanted,
+                    Operation { is_read, is_create, on_instance: on_instance && !is_create },
+                )
             }
             Ask::Endpoint { .. } | Ask::Module { .. } => Vec::new(),
         }
@@ -347,15 +490,27 @@ impl<'a> Evaluator<'a, '_> {
     /// entity's node is open to every employee with a control, but is empty without a scope of the entity.
     fn node(&self, node: &str, audience: Audience) -> Vec<Attempt<'a>> {
         let is_custom = self.org.entities.contains_key(node);
-        if !is_custom && !self.state.platform.domains.iter().any(|domain| domain.id.as_str() == node) {
+        if !is_custom
+            && !self.state.platform.domains.iter().any(|domain| domain.id.as_str() == node)
+        {
             return Vec::new();
         }
-        let of_node = |held: &&HeldScope| scopes::find(&self.state.platform, self.org, &held.scope).is_some_and(|info| info.domain == node);
+        let of_node = |held: &&HeldScope| {
+            scopes::find(&self.state.platform, self.org, &held.scope)
+                .is_some_and(|info| info.domain == node)
+        };
         let opens = |held: &HeldScope, obligations| {
-            self.placed(Basis::Scope(held.clone()), &Reach::of_grant(&held.places), true, Ok((Reason::PermitScope, obligations)))
+            self.placed(
+                Basis::Scope(held.clone()),
+                &Reach::of_grant(&held.places),
+                true,
+                Ok((Reason::PermitScope, obligations)),
+            )
         };
         let full = self.held.iter().filter(of_node).map(|held| opens(held, Obligations::empty()));
-        let others = self.held.iter().filter(|held| is_custom && audience == Audience::Employee && held.control.is_some() && !of_node(held));
+        let others = self.held.iter().filter(|held| {
+            is_custom && audience == Audience::Employee && held.control.is_some() && !of_node(held)
+        });
         full.chain(others.map(|held| opens(held, Obligations::EMPTY))).collect()
     }
 
@@ -367,9 +522,13 @@ impl<'a> Evaluator<'a, '_> {
             && matches!(permission.action, Action::View | Action::Edit)
             && let Ok(module) = CUSTOMER_PII.parse()
             && let unmasked = self.set(user, &Permission { module, action: Action::View })
-            && permit(&unmasked).is_none_or(|(_, obligations)| obligations.contains(Obligations::PLACES))
+            && permit(&unmasked)
+                .is_none_or(|(_, obligations)| obligations.contains(Obligations::PLACES))
         {
-            attempts.iter_mut().filter(|attempt| attempt.permits()).for_each(|attempt| attempt.obligations |= Obligations::MASK);
+            attempts
+                .iter_mut()
+                .filter(|attempt| attempt.permits())
+                .for_each(|attempt| attempt.obligations |= Obligations::MASK);
         }
         attempts
     }
@@ -379,14 +538,33 @@ impl<'a> Evaluator<'a, '_> {
         let granting = in_force.filter(|grant| set_grants(self.state, self.org, grant, permission));
         let permit = Ok((Reason::PermitSet, Obligations::empty()));
         let is_read = permission.action == Action::View;
-        let attempt = |grant| self.placed(Basis::Permission(permission.clone(), Some(grant)), &Reach::of_grant(&grant.places), is_read, permit);
+        let attempt = |grant| {
+            self.placed(
+                Basis::Permission(permission.clone(), Some(grant)),
+                &Reach::of_grant(&grant.places),
+                is_read,
+                permit,
+            )
+        };
         let attempts: Vec<Attempt<'a>> = granting.map(attempt).collect();
-        if attempts.is_empty() { vec![Attempt::new(Basis::Permission(permission.clone(), None), Reason::PermissionMissing)] } else { attempts }
+        if attempts.is_empty() {
+            vec![Attempt::new(
+                Basis::Permission(permission.clone(), None),
+                Reason::PermissionMissing,
+            )]
+        } else {
+            attempts
+        }
     }
 }
 
 /// Returns the scopes of which any permits an action on an entity, custom or the platform's.
-pub fn scopes_of_entity(state: &State, org: &OrgState, entity: &str, action: EntityAction) -> Vec<ScopeId> {
+pub fn scopes_of_entity(
+    state: &State,
+    org: &OrgState,
+    entity: &str,
+    action: EntityAction,
+) -> Vec<ScopeId> {
     let levels = match action {
         EntityAction::View | EntityAction::Read => [ScopeLevel::Read, ScopeLevel::ReadOwn],
         EntityAction::Create | EntityAction::Manage => [ScopeLevel::Manage, ScopeLevel::ManageOwn],
@@ -394,6 +572,10 @@ pub fn scopes_of_entity(state: &State, org: &OrgState, entity: &str, action: Ent
     if let Some((entity, _)) = org.entities.get_key_value(entity) {
         return levels.iter().filter_map(|level| scopes::generated(entity, *level)).collect();
     }
-    let of_entity = state.platform.scopes.iter().filter(|scope| scope.entity.as_str() == entity && levels.contains(&scope.level));
+    let of_entity = state
+        .platform
+        .scopes
+        .iter()
+        .filter(|scope| scope.entity.as_str() == entity && levels.contains(&scope.level));
     of_entity.map(|scope| scope.id.clone()).collect()
 }

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::build::put_org;
 use super::bucket::{Record, Site};
-use super::symbols::SymbolTable;
+use super::build::put_org;
 use super::org::OrgRecord;
 use super::people::Touched;
+use super::symbols::SymbolTable;
 use super::{Index, key};
 use crate::model::ids::{GroupId, ObjectId, OrgCode, StoreCode};
 use crate::model::object::{Object, Store};
@@ -25,7 +25,11 @@ impl Index {
         }
         let clock = std::mem::replace(&mut self.clock, state_after.clock);
         if clock != state_after.clock {
-            stale.extend(Touched::by_clock(state_after, clock, state_after.clock).into_iter().map(|(org, what)| (org, Stale::People(what))));
+            stale.extend(
+                Touched::by_clock(state_after, clock, state_after.clock)
+                    .into_iter()
+                    .map(|(org, what)| (org, Stale::People(what))),
+            );
         }
         for change in changes {
             stale.extend(Touched::by(change).map(|(org, what)| (org, Stale::People(what))));
@@ -46,7 +50,11 @@ impl Index {
         match object {
             Object::Org(org) => {
                 if self.orgs.get(org.org.as_str()).is_none() {
-                    self.orgs.add(&org.org, self.next_org, OrgRecord::empty(self.names.clone(), self.seed));
+                    self.orgs.add(
+                        &org.org,
+                        self.next_org,
+                        OrgRecord::empty(self.names.clone(), self.seed),
+                    );
                     self.next_org += 1;
                     stale.push((org.org.clone(), Stale::Whole));
                 }
@@ -79,9 +87,15 @@ impl Index {
             Some(Object::Concept(concept)) => Place::Concept(concept.code.clone()),
             _no_gate => return,
         };
-        let org = change.org().and_then(|org| state.orgs.get(org)).filter(|org| gates || org.suspended_places > 0);
+        let org = change
+            .org()
+            .and_then(|org| state.orgs.get(org))
+            .filter(|org| gates || org.suspended_places > 0);
         if let Some(org) = org {
-            org.stores_in(&place).iter().filter_map(|store| org.stores.get(store)).for_each(|store| self.put_store(state, store));
+            org.stores_in(&place)
+                .iter()
+                .filter_map(|store| org.stores.get(store))
+                .for_each(|store| self.put_store(state, store));
         }
     }
 
@@ -111,14 +125,17 @@ impl Index {
         for of_org in stale.chunk_by(|(left, _), (right, _)| left == right) {
             let Some((code, first)) = of_org.first() else { continue };
             let shared = &self.names;
-            let Some((org, record)) = state.orgs.get(code).zip(self.orgs.record_mut(code)) else { continue };
+            let Some((org, record)) = state.orgs.get(code).zip(self.orgs.record_mut(code)) else {
+                continue;
+            };
             let written = record.written();
             if *first == Stale::Whole {
                 named.push((org, record.refresh_all(state, org, shared)));
                 self.written += record.written() - written;
                 continue;
             }
-            let touched: Vec<Touched> = of_org.iter().filter_map(|(_, what)| what.people().cloned()).collect();
+            let touched: Vec<Touched> =
+                of_org.iter().filter_map(|(_, what)| what.people().cloned()).collect();
             let renamed = touched.contains(&Touched::Names);
             if touched.contains(&Touched::Trees) {
                 record.refresh_trees(org);
@@ -129,7 +146,9 @@ impl Index {
             // Endpoints that narrowed cells name have cells of their own. A change to either changes the numbers of these
             // cells.
             let mut places = of_org.iter().filter(|(_, what)| what.people().is_none()).peekable();
-            let narrowed = places.peek().is_some() && (record.is_narrowed() || of_org.iter().any(|(_, what)| what.names_narrowed(org)));
+            let narrowed = places.peek().is_some()
+                && (record.is_narrowed()
+                    || of_org.iter().any(|(_, what)| what.names_narrowed(org)));
             if *first == Stale::All || narrowed {
                 record.refresh(&state.platform, org);
             } else {
@@ -148,12 +167,18 @@ impl Index {
             self.written += record.written() - written;
         }
         for (org, stores) in named {
-            stores.iter().filter_map(|store| org.stores.get(store)).for_each(|store| self.put_store(state, store));
+            stores
+                .iter()
+                .filter_map(|store| org.stores.get(store))
+                .for_each(|store| self.put_store(state, store));
         }
     }
 
     fn forget_site(&mut self, org: &OrgCode, store: &StoreCode) {
-        let named = self.orgs.get(org.as_str()).is_some_and(|org| org.record.people.stores.number(store.as_str()).is_some());
+        let named = self
+            .orgs
+            .get(org.as_str())
+            .is_some_and(|org| org.record.people.stores.number(store.as_str()).is_some());
         if named && let Some(record) = self.orgs.record_mut(org) {
             record.forget_site(store);
         }
@@ -199,7 +224,9 @@ impl Index {
 fn gate(object: &Option<Object>) -> (bool, Option<Place>) {
     match object {
         Some(Object::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
-        Some(Object::Concept(concept)) => (concept.suspended, concept.parent.clone().map(Place::Concept)),
+        Some(Object::Concept(concept)) => {
+            (concept.suspended, concept.parent.clone().map(Place::Concept))
+        }
         _no_gate => (false, None),
     }
 }
@@ -266,4 +293,3 @@ impl Stale {
         }
     }
 }
-

@@ -76,14 +76,19 @@ impl<C: Ord + Clone + Borrow<str>> Tree<C> {
 
     /// Reads the tree again. `above` returns the parent of a code, or `None` if the org has no such place. `is_open` tells
     /// whether a place is open.
-    pub fn refresh<'a>(&mut self, codes: impl Iterator<Item = &'a C>, above: impl Fn(&C) -> Option<Option<C>>, is_open: impl Fn(&C) -> bool)
-    where
+    pub fn refresh<'a>(
+        &mut self,
+        codes: impl Iterator<Item = &'a C>,
+        above: impl Fn(&C) -> Option<Option<C>>,
+        is_open: impl Fn(&C) -> bool,
+    ) where
         C: 'a,
     {
         for code in codes {
             self.intern(code);
         }
-        let all: Vec<(C, u32)> = self.numbers.iter().map(|(code, number)| (code.clone(), *number)).collect();
+        let all: Vec<(C, u32)> =
+            self.numbers.iter().map(|(code, number)| (code.clone(), *number)).collect();
         for (code, number) in all {
             let (known, open) = (above(&code).is_some(), is_open(&code));
             let (mut chain, mut next) = (NO_ANCESTORS, Some(code));

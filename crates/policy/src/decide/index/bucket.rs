@@ -51,7 +51,12 @@ impl<'a> Entry<'a> {
     /// The store's own record; none if only tills of it are known.
     pub fn record(self) -> Option<Record> {
         let site = self.site();
-        self.is_known().then(|| Record { open: self.is_open(), group: self.group.checked_sub(1), observes: self.observes(), site })
+        self.is_known().then(|| Record {
+            open: self.is_open(),
+            group: self.group.checked_sub(1),
+            observes: self.observes(),
+            site,
+        })
     }
 
     /// Where the store lies.
@@ -61,7 +66,11 @@ impl<'a> Entry<'a> {
             let (zone, rest) = read_number(site.get(HEAD_OF_SITE..)?)?;
             let (concept, rest) = read_number(rest)?;
             let (name, _) = read_number(rest)?;
-            Some(Site { zone: zone.checked_sub(1), concept: concept.checked_sub(1), name: name.checked_sub(1) })
+            Some(Site {
+                zone: zone.checked_sub(1),
+                concept: concept.checked_sub(1),
+                name: name.checked_sub(1),
+            })
         };
         read().unwrap_or_default()
     }
@@ -77,7 +86,8 @@ impl<'a> Entry<'a> {
     /// Splits the bytes before the site from those of the site.
     fn split_site(self) -> (&'a [u8], &'a [u8]) {
         let first = if self.flags & CROWDED != 0 { size_of::<u32>() } else { 0 };
-        let tills = tills(self.tills.get(first..).unwrap_or_default()).take_while(|(code, _)| code.first() != Some(&NO_TEXT));
+        let tills = tills(self.tills.get(first..).unwrap_or_default())
+            .take_while(|(code, _)| code.first() != Some(&NO_TEXT));
         let before = first + tills.map(|(code, _)| code.len() + 1).sum::<usize>();
         self.tills.split_at_checked(before).unwrap_or_default()
     }
@@ -214,7 +224,9 @@ pub fn read(entry: &[u8]) -> Option<Entry<'_>> {
 pub fn entries(leaf: &[u8]) -> impl Iterator<Item = (u8, &[u8])> + Clone {
     let shape = Shape::of(leaf);
     let count = shape.map_or(0, |shape| shape.count);
-    (0..count).filter_map(move |at| shape.and_then(|shape| Some((*shape.leaf.get(HEAD + at)?, shape.entry(at)?))))
+    (0..count).filter_map(move |at| {
+        shape.and_then(|shape| Some((*shape.leaf.get(HEAD + at)?, shape.entry(at)?)))
+    })
 }
 
 /// The key of these bytes of an entry.
@@ -258,7 +270,10 @@ pub fn write(out: &mut Vec<u8>, key: Key<'_>, record: Option<Record>, tills: Til
     write_number(out, key.org);
     out.push(u8::try_from(key.store.len()).unwrap_or(u8::MAX));
     out.extend(key.store);
-    write_number(out, record.and_then(|record| record.group).map_or(0, |slot| slot.saturating_add(1)));
+    write_number(
+        out,
+        record.and_then(|record| record.group).map_or(0, |slot| slot.saturating_add(1)),
+    );
     match tills {
         Tills::Here(bytes) => out.extend(bytes),
         Tills::Crowd(number) => out.extend(number.to_le_bytes()),
@@ -352,14 +367,16 @@ impl<'a> Shape<'a> {
             return self.wide_entry(at);
         }
         // Reads both bounds of the entry at once.
-        let bounds = u32::from_le_bytes(*self.leaf.get(HEAD + self.count + 2 * at..)?.first_chunk()?);
+        let bounds =
+            u32::from_le_bytes(*self.leaf.get(HEAD + self.count + 2 * at..)?.first_chunk()?);
         let base = HEAD + 3 * self.count + 2;
         self.leaf.get(base + (bounds & 0xffff) as usize..base + (bounds >> 16) as usize)
     }
 
     #[cold]
     fn wide_entry(self, at: usize) -> Option<&'a [u8]> {
-        let bounds = u64::from_le_bytes(*self.leaf.get(HEAD + self.count + 4 * at..)?.first_chunk()?);
+        let bounds =
+            u64::from_le_bytes(*self.leaf.get(HEAD + self.count + 4 * at..)?.first_chunk()?);
         let base = HEAD + 5 * self.count + 4;
         self.leaf.get(base + (bounds as u32) as usize..base + (bounds >> 32) as usize)
     }
@@ -370,7 +387,8 @@ impl<'a> Shape<'a> {
 fn same(left: &[u8], right: &[u8]) -> bool {
     #[inline(always)]
     fn ends<const N: usize>(left: &[u8], right: &[u8]) -> bool {
-        left.first_chunk::<N>() == right.first_chunk::<N>() && left.last_chunk::<N>() == right.last_chunk::<N>()
+        left.first_chunk::<N>() == right.first_chunk::<N>()
+            && left.last_chunk::<N>() == right.last_chunk::<N>()
     }
     // The first and the last bytes may overlap; together they are all.
     left.len() == right.len()
@@ -441,11 +459,25 @@ mod tests {
         let mut packed = Vec::new();
         for (i, org) in numbers.iter().enumerate() {
             let store = "s".repeat(i + 1);
-            let site = Site { zone: (i > 2).then_some(*org / 3), concept: (i % 2 == 1).then_some(7), name: (i % 4 == 2).then_some(*org / 3) };
-            let record = Some(Record { open: i % 2 == 0, group: (i % 3 != 0).then_some(*org / 2), observes: i % 4 == 1, site });
+            let site = Site {
+                zone: (i > 2).then_some(*org / 3),
+                concept: (i % 2 == 1).then_some(7),
+                name: (i % 4 == 2).then_some(*org / 3),
+            };
+            let record = Some(Record {
+                open: i % 2 == 0,
+                group: (i % 3 != 0).then_some(*org / 2),
+                observes: i % 4 == 1,
+                site,
+            });
             let tills = if i == 3 { Tills::Crowd(7) } else { Tills::Here(&tills_bytes) };
             let mut bytes = Vec::new();
-            write(&mut bytes, Key { org: *org, store: store.as_bytes() }, record.filter(|_| i != 5), tills);
+            write(
+                &mut bytes,
+                Key { org: *org, store: store.as_bytes() },
+                record.filter(|_| i != 5),
+                tills,
+            );
             packed.push((store, *org, record.filter(|_| i != 5), tills, bytes));
         }
         // All entries have the same tag, so only the full key tells them apart.
@@ -475,7 +507,9 @@ mod tests {
             .collect();
         let leaf = pack(entries.iter().map(|(tag, bytes)| (*tag, &**bytes))).expect("not empty");
         for i in 0..2_000u32 {
-            assert!(find(&leaf, 0, Key { org: 1, store: format!("{i:0>50}").as_bytes() }).is_some());
+            assert!(
+                find(&leaf, 0, Key { org: 1, store: format!("{i:0>50}").as_bytes() }).is_some()
+            );
         }
         assert_eq!(super::entries(&leaf).count(), 2_000);
     }

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use super::bucket::Record;
 use super::org::OrgRecord;
 use super::orgs::Orgs;
-use super::bucket::Record;
-use super::symbols::SymbolTable;
 use super::stores::Builder;
+use super::symbols::SymbolTable;
 use super::{Index, key};
 use crate::model::object::Org;
 use crate::model::state::{OrgState, State};
@@ -30,14 +30,23 @@ impl Index {
             next_org += 1;
         }
         let orgs = Orgs::new(orgs.into_iter());
-        Self { orgs, subjects: subjects.finish(), next_org, names, clock: state.clock, seed, written: 0 }
+        Self {
+            orgs,
+            subjects: subjects.finish(),
+            next_org,
+            names,
+            clock: state.clock,
+            seed,
+            written: 0,
+        }
     }
 }
 
 /// Reads an org's own record.
 pub fn put_org(record: &mut OrgRecord, org: &Org) {
     record.active = org.active;
-    record.default = org.default_group.as_ref().map_or(0, |group| record.slot(group).saturating_add(1));
+    record.default =
+        org.default_group.as_ref().map_or(0, |group| record.slot(group).saturating_add(1));
     record.default_observes = org.default_observe;
     if org.default_observe {
         record.note_observing();
@@ -61,11 +70,11 @@ fn add_places(subjects: &mut Builder, number: u32, record: &mut OrgRecord, org: 
             record.note_observing();
         }
         let own = store.map(|store| {
-            let (open, group) = (org.is_open(store), store.group.as_ref().map(|group| record.slot(group)));
+            let (open, group) =
+                (org.is_open(store), store.group.as_ref().map(|group| record.slot(group)));
             Record { open, group, observes: store.observe, site: record.put_site(store, open) }
         });
         let here = std::iter::from_fn(|| tills.next_if(|till| till.store == code));
         subjects.add(key(number, &code), own, here.map(|till| (&till.code, till.active)));
     }
 }
-

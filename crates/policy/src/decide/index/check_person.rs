@@ -67,7 +67,12 @@ impl Index {
     #[inline(always)]
     pub(crate) fn begin<'a>(&'a self, request: &Request<'a>) -> PendingCheck<'a> {
         let Some(org) = self.orgs.get(request.org) else {
-            return PendingCheck { org: None, person: None, said: RequestedPlace::Nothing, endpoint: Match::Unknown };
+            return PendingCheck {
+                org: None,
+                person: None,
+                said: RequestedPlace::Nothing,
+                endpoint: Match::Unknown,
+            };
         };
         let said = self.requested_place(org.number, request.context.place);
         let person = match request.subject {
@@ -95,7 +100,11 @@ impl Index {
 
     /// Like `decide`, but also marks the grants that a permit is based on as used.
     #[inline(never)]
-    pub(crate) fn decide_noting(&self, request: &Request<'_>, pending: &PendingCheck<'_>) -> (Decision, Use) {
+    pub(crate) fn decide_noting(
+        &self,
+        request: &Request<'_>,
+        pending: &PendingCheck<'_>,
+    ) -> (Decision, Use) {
         // The marks of an application's grants also stand for its key, which a call by an identity provider's token doesn't use.
         if request.context.by_token && matches!(request.subject, Subject::Application(_)) {
             let decision = self.decide(request, pending);
@@ -120,20 +129,35 @@ impl Index {
         }
     }
 
-    fn evaluate(&self, request: &Request<'_>, pending: &PendingCheck<'_>, uses: &Uses) -> Result<Decision, Reason> {
+    fn evaluate(
+        &self,
+        request: &Request<'_>,
+        pending: &PendingCheck<'_>,
+        uses: &Uses,
+    ) -> Result<Decision, Reason> {
         let slot = pending.org.ok_or(Reason::OrgUnknown)?;
         let (org, number) = (&*slot.record, slot.number);
         if !org.active {
             return Err(Reason::OrgSuspended);
         }
         let person = match request.subject {
-            Subject::User(_) | Subject::Application(_) => pending.person.ok_or(Reason::SubjectUnknown)?,
+            Subject::User(_) | Subject::Application(_) => {
+                pending.person.ok_or(Reason::SubjectUnknown)?
+            }
             // Endpoint calls by stores and tills never get here, and no grant permits them anything else.
-            Subject::Store(_) | Subject::Till(_) if !knows_module(org, request.ask) => return Err(Reason::ModuleUnknown),
-            Subject::Store(id) => return self.admit(self.seek(number, id.as_bytes(), None)).and_then(|_open| Err(nothing_held(request.ask))),
+            Subject::Store(_) | Subject::Till(_) if !knows_module(org, request.ask) => {
+                return Err(Reason::ModuleUnknown);
+            }
+            Subject::Store(id) => {
+                return self
+                    .admit(self.seek(number, id.as_bytes(), None))
+                    .and_then(|_open| Err(nothing_held(request.ask)));
+            }
             Subject::Till(id) => {
                 let (store, till) = split_till(id.as_bytes()).ok_or(Reason::TillUnknown)?;
-                return self.admit(self.seek(number, store, Some(till))).and_then(|_open| Err(nothing_held(request.ask)));
+                return self
+                    .admit(self.seek(number, store, Some(till)))
+                    .and_then(|_open| Err(nothing_held(request.ask)));
             }
         };
         if !person.active {
@@ -150,7 +174,10 @@ impl Index {
                     let obligations = if applies { route.always() } else { Obligations::empty() };
                     return Ok(Decision { obligations, ..Reason::PermitOpen.into() });
                 }
-                if applies && route.by_type.is_some() && is_forbidden(org, route, path, request.context.body_type) {
+                if applies
+                    && route.by_type.is_some()
+                    && is_forbidden(org, route, path, request.context.body_type)
+                {
                     return Err(Reason::ForbiddenToApplications);
                 }
                 Some((target, route))
@@ -166,27 +193,50 @@ impl Index {
         };
         // Prefetches the keys that are usually looked up, before waiting for the store's memory.
         person.prefetch(permission);
-        called.iter().flat_map(|(_, route)| &route.scopes).for_each(|scope| person.prefetch(scope_key(*scope)));
+        called
+            .iter()
+            .flat_map(|(_, route)| &route.scopes)
+            .for_each(|scope| person.prefetch(scope_key(*scope)));
         let administers = administers(request.ask);
         let at = self.gate(org, pending.said, administers)?;
         let within = matches!(at, At::Here(above) if person.everywhere || person.reach.iter().any(|place_id| above.has(*place_id)));
         let me = request.subject;
         uses.found.set(Use::Seen);
-        let who = Evaluator { org, person, me, permission, at, within, administers, context: request.context, uses };
-        Ok(if applies { who.application(request.ask, called) } else { who.user(request.ask, called) })
+        let who = Evaluator {
+            org,
+            person,
+            me,
+            permission,
+            at,
+            within,
+            administers,
+            context: request.context,
+            uses,
+        };
+        Ok(if applies {
+            who.application(request.ask, called)
+        } else {
+            who.user(request.ask, called)
+        })
     }
 
     /// Reads the place that a request names. Prefetches a store's memory, but doesn't wait for it.
     fn requested_place<'a>(&'a self, org: u32, place: Option<&'a str>) -> RequestedPlace<'a> {
         let Some(place) = place.map(str::trim) else { return RequestedPlace::Nothing };
         let Some((level, code)) = place.split_once(':') else {
-            return if place.eq_ignore_ascii_case("org") { RequestedPlace::Org } else { RequestedPlace::Invalid };
+            return if place.eq_ignore_ascii_case("org") {
+                RequestedPlace::Org
+            } else {
+                RequestedPlace::Invalid
+            };
         };
         let is = |name: &str| level.trim().eq_ignore_ascii_case(name);
         if is("store") {
             RequestedPlace::Store(self.seek(org, code.as_bytes(), None))
         } else if is("till") {
-            let seek = |(store, till): (&'a str, &'a str)| RequestedPlace::Store(self.seek(org, store.as_bytes(), Some(till.as_bytes())));
+            let seek = |(store, till): (&'a str, &'a str)| {
+                RequestedPlace::Store(self.seek(org, store.as_bytes(), Some(till.as_bytes())))
+            };
             code.rsplit_once('/').map_or(RequestedPlace::MalformedTill, seek)
         } else if is("zone") {
             RequestedPlace::Zone(code)
@@ -216,14 +266,29 @@ impl Index {
     }
 
     /// Step 6 for users and applications: a named place must exist. It must also be open, except for administration.
-    fn gate(&self, org: &OrgRecord, said: RequestedPlace<'_>, administers: bool) -> Result<At, Reason> {
+    fn gate(
+        &self,
+        org: &OrgRecord,
+        said: RequestedPlace<'_>,
+        administers: bool,
+    ) -> Result<At, Reason> {
         let here = |zones, concepts, store| At::Here(CoveringPlaces::new(zones, concepts, store));
         let entry = match said {
             RequestedPlace::Nothing => return Ok(At::Unsaid),
             RequestedPlace::Org => return Ok(here(&NO_ANCESTORS, &NO_ANCESTORS, None)),
-            RequestedPlace::Zone(code) => return Ok(here(enter(org.zones.known(code), administers)?, &NO_ANCESTORS, None)),
-            RequestedPlace::Concept(code) => return Ok(here(&NO_ANCESTORS, enter(org.concepts.known(code), administers)?, None)),
-            RequestedPlace::Store(sought) if administers => sought.find().ok_or(Reason::StoreUnknown)?,
+            RequestedPlace::Zone(code) => {
+                return Ok(here(enter(org.zones.known(code), administers)?, &NO_ANCESTORS, None));
+            }
+            RequestedPlace::Concept(code) => {
+                return Ok(here(
+                    &NO_ANCESTORS,
+                    enter(org.concepts.known(code), administers)?,
+                    None,
+                ));
+            }
+            RequestedPlace::Store(sought) if administers => {
+                sought.find().ok_or(Reason::StoreUnknown)?
+            }
             RequestedPlace::Store(sought) => self.admit(sought)?,
             RequestedPlace::MalformedTill if administers => return Err(Reason::StoreUnknown),
             RequestedPlace::MalformedTill => return Err(Reason::TillUnknown),
@@ -286,7 +351,10 @@ fn is_forbidden(org: &OrgRecord, route: &Route, path: &str, body_type: Option<&s
     let named = || {
         let (_method, template) = id.as_str().split_once(' ')?;
         let given = RequestPath::parse(path)?;
-        let (_, named) = canonical_segments(template).zip(given.segments()).filter(|(wanted, _)| *wanted == Part::Parameter).last()?;
+        let (_, named) = canonical_segments(template)
+            .zip(given.segments())
+            .filter(|(wanted, _)| *wanted == Part::Parameter)
+            .last()?;
         Some(named.decoded())
     };
     let named = named();
@@ -295,8 +363,8 @@ fn is_forbidden(org: &OrgRecord, route: &Route, path: &str, body_type: Option<&s
         (Some(application), _) => application.extension,
         (None, _) if named.is_some_and(|id| !is_plain(&id)) => false,
         (None, Some(given)) => given.parse() == Ok(ApplicationType::Extension),
-        (None, None) => query_once(path, "type").is_some_and(|given| given.parse() == Ok(ApplicationType::Extension)),
+        (None, None) => query_once(path, "type")
+            .is_some_and(|given| given.parse() == Ok(ApplicationType::Extension)),
     };
     !extension
 }
-

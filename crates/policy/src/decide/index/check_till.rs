@@ -5,10 +5,10 @@ use std::hint::select_unpredictable;
 use std::num::NonZeroU32;
 
 use super::bucket::{self, Key};
-use super::usage_bits::{self, Use};
 use super::matcher::{Match, Matcher, Target};
 use super::org::OrgRecord;
 use super::stores::{Probe, TillState};
+use super::usage_bits::{self, Use};
 use super::{Index, split_till};
 use crate::decide::request::{Ask, Decision, Reason, Request, Subject};
 use crate::model::access::Levels;
@@ -30,7 +30,8 @@ impl Index {
     /// Returns whether a request is an endpoint call by a store or a till. Most requests are.
     #[inline(always)]
     pub(crate) fn is_call_of_place(request: &Request<'_>) -> bool {
-        matches!(request.subject, Subject::Store(_) | Subject::Till(_)) && matches!(request.ask, Ask::Endpoint { .. })
+        matches!(request.subject, Subject::Store(_) | Subject::Till(_))
+            && matches!(request.ask, Ask::Endpoint { .. })
     }
 
     /// Finds the org, and where the store would be.
@@ -60,7 +61,8 @@ impl Index {
     /// Like `finish`, but also marks the grants that a permit is based on as used.
     #[inline(always)]
     pub(crate) fn finish_noting(&self, check: &Check<'_>) -> (Decision, Use) {
-        let (decision, found) = self.decision::<true>(check).unwrap_or_else(|reason| (reason.into(), Use::Untracked));
+        let (decision, found) =
+            self.decision::<true>(check).unwrap_or_else(|reason| (reason.into(), Use::Untracked));
         (decision, found.of(decision))
     }
 
@@ -76,7 +78,9 @@ impl Index {
         if !check.named {
             return Err(Reason::TillUnknown);
         }
-        let Some(entry) = check.probe.and_then(|probe| probe.find(check.key)) else { return Err(Reason::StoreUnknown) };
+        let Some(entry) = check.probe.and_then(|probe| probe.find(check.key)) else {
+            return Err(Reason::StoreUnknown);
+        };
         if !entry.is_known() {
             return Err(Reason::StoreUnknown);
         }
@@ -97,7 +101,12 @@ impl Index {
     /// grants, or can't be permitted at all.
     #[cold]
     #[inline(never)]
-    fn without_resource(&self, org: &OrgRecord, check: &Check<'_>, route: u32) -> Result<Decision, Reason> {
+    fn without_resource(
+        &self,
+        org: &OrgRecord,
+        check: &Check<'_>,
+        route: u32,
+    ) -> Result<Decision, Reason> {
         let route = org.route(route).ok_or(Reason::EndpointUnmapped)?;
         if route.open {
             return Err(Reason::PermitOpen);
@@ -109,14 +118,19 @@ impl Index {
         let inherits = entry.group_plus_one() == 0;
         let group = if inherits { org.default } else { entry.group_plus_one() };
         // Every cell shows whether the group exists.
-        let known = group.checked_sub(1).is_some_and(|slot| org.levels(slot, NonZeroU32::MIN).is_some());
+        let known =
+            group.checked_sub(1).is_some_and(|slot| org.levels(slot, NonZeroU32::MIN).is_some());
         if !known {
             return Err(Reason::NoAccessGroup);
         }
         let observes = if inherits { org.default_observes } else { entry.observes() };
         let permit = if inherits { Reason::PermitDefaultGroup } else { Reason::PermitGroup };
         let deny = Reason::ResourceNone;
-        Ok(if observes { Decision { would_deny: Some(deny), ..permit.into() } } else { deny.into() })
+        Ok(if observes {
+            Decision { would_deny: Some(deny), ..permit.into() }
+        } else {
+            deny.into()
+        })
     }
 
     #[inline(always)]
@@ -130,7 +144,9 @@ impl Index {
             Match::Unknown => return Err(Reason::EndpointUnknown),
             Match::Endpoint(target) => target,
         };
-        let Some(cell) = target.cell else { return Ok((self.without_resource(org, check, target.route)?, Use::Untracked)) };
+        let Some(cell) = target.cell else {
+            return Ok((self.without_resource(org, check, target.route)?, Use::Untracked));
+        };
         let entry = self.entry(check)?;
         // The processor can't predict which group and which answer it will be, so the code below avoids branches.
         let inherits = entry.group_plus_one() == 0;
@@ -138,13 +154,18 @@ impl Index {
         let Some(slot) = group.checked_sub(1) else { return Err(Reason::NoAccessGroup) };
         let Some(found) = org.held(slot, cell) else { return Err(Reason::NoAccessGroup) };
         let held = found.levels;
-        let permit = select_unpredictable(inherits, Reason::PermitDefaultGroup, Reason::PermitGroup);
-        let lacking = if target.needed == Levels::R { Reason::NeedsRead } else { Reason::NeedsWrite };
+        let permit =
+            select_unpredictable(inherits, Reason::PermitDefaultGroup, Reason::PermitGroup);
+        let lacking =
+            if target.needed == Levels::R { Reason::NeedsRead } else { Reason::NeedsWrite };
         let deny = select_unpredictable(held.is_empty(), Reason::ResourceNone, lacking);
         let permits = held.intersects(target.needed);
         if org.is_unusual() && !permits {
             let observes = if inherits { org.default_observes } else { entry.observes() };
-            return Ok((unusual_deny(org, slot, target, deny, observes.then_some(permit)), Use::Untracked));
+            return Ok((
+                unusual_deny(org, slot, target, deny, observes.then_some(permit)),
+                Use::Untracked,
+            ));
         }
         let decision = select_unpredictable(permits, permit, deny).into();
         if !NOTING {
@@ -152,14 +173,23 @@ impl Index {
         }
         let cell = found.marked(held & target.needed, inherits);
         let allocation = check.probe.and_then(|probe| probe.allocation(entry, permits & !inherits));
-        Ok((decision, allocation.map_or(Use::Untracked, |allocation| usage_bits::note(cell, allocation))))
+        Ok((
+            decision,
+            allocation.map_or(Use::Untracked, |allocation| usage_bits::note(cell, allocation)),
+        ))
     }
 }
 
 /// Decides a denied call in an org where cells are narrowed or groups observe. The reason may be another one, and an
 /// observing group turns the deny into a permit.
 #[cold]
-fn unusual_deny(org: &OrgRecord, slot: u32, target: Target, deny: Reason, observing: Option<Reason>) -> Decision {
+fn unusual_deny(
+    org: &OrgRecord,
+    slot: u32,
+    target: Target,
+    deny: Reason,
+    observing: Option<Reason>,
+) -> Decision {
     let left_out = target.cell.and_then(|cell| org.left_out(slot, cell));
     let deny = match left_out {
         Some(held) if held.intersects(target.needed) => Reason::EndpointExcluded,
@@ -230,7 +260,10 @@ impl Trace {
             Match::Endpoint(target) => {
                 let cell = target.cell.map_or(0, NonZeroU32::get);
                 let needed = u64::from(target.needed.bits()) << 62;
-                Self { target: (u64::from(cell) << 31 | u64::from(target.route)) ^ needed, numbering: matcher.identity() }
+                Self {
+                    target: (u64::from(cell) << 31 | u64::from(target.route)) ^ needed,
+                    numbering: matcher.identity(),
+                }
             }
         }
     }

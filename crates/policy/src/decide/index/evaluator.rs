@@ -52,7 +52,9 @@ impl Outcomes {
 
     fn decision(self, always: Obligations, otherwise: Reason) -> Decision {
         match self.permit {
-            Some((reason, obligations)) => Decision { reason, would_deny: None, obligations: obligations | always },
+            Some((reason, obligations)) => {
+                Decision { reason, would_deny: None, obligations: obligations | always }
+            }
             None => self.deny.unwrap_or(otherwise).into(),
         }
     }
@@ -131,7 +133,9 @@ impl Uses {
     fn flag(&self, mark: &AtomicBool) {
         match self.marking {
             Marking::Ignored => {}
-            Marking::Looked => self.found(if mark.load(Ordering::Relaxed) { Use::Seen } else { Use::New }),
+            Marking::Looked => {
+                self.found(if mark.load(Ordering::Relaxed) { Use::Seen } else { Use::New })
+            }
             Marking::Set => mark.store(true, Ordering::Relaxed),
         }
     }
@@ -151,10 +155,18 @@ impl Evaluator<'_> {
                     tally.take(self.permission(permission.key, permission.is_read));
                 }
                 if route.endpoint_privilege.is_some() || !route.privileges.is_empty() {
-                    let wanted = || route.privileges.iter().copied().chain(route.endpoint_privilege);
+                    let wanted =
+                        || route.privileges.iter().copied().chain(route.endpoint_privilege);
                     match self.own_places(route.is_read) {
-                        Ok(obligations) if self.has_any(wanted()) => tally.permit(Reason::PermitPrivilege, obligations),
-                        Err(reason) if wanted().any(|privilege| self.person.privilege(privilege).is_some()) => tally.deny(reason),
+                        Ok(obligations) if self.has_any(wanted()) => {
+                            tally.permit(Reason::PermitPrivilege, obligations)
+                        }
+                        Err(reason)
+                            if wanted()
+                                .any(|privilege| self.person.privilege(privilege).is_some()) =>
+                        {
+                            tally.deny(reason)
+                        }
                         Ok(_) | Err(_) => tally.deny(Reason::PrivilegeMissing),
                     }
                 }
@@ -190,7 +202,10 @@ impl Evaluator<'_> {
             Ask::Endpoint { .. } | Ask::Module { .. } => (true, Reason::PermissionMissing),
             Ask::Scope { scope } => (names.asked_scope(scope).is_some(), Reason::ScopeMissing),
             Ask::Entity { entity, action } => {
-                let known = |facts: &EntityFacts| facts.custom || if action == EntityAction::View { facts.node } else { facts.scoped };
+                let known = |facts: &EntityFacts| {
+                    facts.custom
+                        || if action == EntityAction::View { facts.node } else { facts.scoped }
+                };
                 (names.entity(entity).is_some_and(known), Reason::ScopeMissing)
             }
         };
@@ -209,7 +224,9 @@ impl Evaluator<'_> {
             };
         };
         match route.endpoint_privilege {
-            Some(privilege) if self.has_any(std::iter::once(privilege)) => tally.permit(Reason::PermitEndpointPrivilege, Obligations::empty()),
+            Some(privilege) if self.has_any(std::iter::once(privilege)) => {
+                tally.permit(Reason::PermitEndpointPrivilege, Obligations::empty())
+            }
             Some(_) => tally.deny(Reason::PrivilegeMissing),
             None => {}
         }
@@ -235,7 +252,9 @@ impl Evaluator<'_> {
     /// Returns the decision of an application's own access group; `None` for an endpoint without a resource.
     fn own_group(&self, target: Target) -> Option<Reason> {
         let cell = target.cell?;
-        let Some(slot) = self.person.group.checked_sub(1) else { return Some(Reason::NoAccessGroup) };
+        let Some(slot) = self.person.group.checked_sub(1) else {
+            return Some(Reason::NoAccessGroup);
+        };
         let Some(held) = self.org.levels(slot, cell) else { return Some(Reason::NoAccessGroup) };
         if held.intersects(target.needed) {
             return Some(Reason::PermitGroup);
@@ -266,15 +285,20 @@ impl Evaluator<'_> {
     /// at some places, and a bit for each of its places that counts.
     fn reaches(&self, held: Held<'_>, is_read: bool) -> Result<(Obligations, u32), Reason> {
         let person = self.person;
-        let whole = || if person.everywhere { held.which(|place_id| place_id == PlaceId::ORG) } else { 0 };
+        let whole =
+            || if person.everywhere { held.which(|place_id| place_id == PlaceId::ORG) } else { 0 };
         let (at, limited) = match &self.at {
             At::Here(above) if self.within => (held.which(|place_id| above.has(place_id)), false),
             At::Here(_) => (0, false),
-            At::Unsaid if is_read => (held.which(|place_id| self.meets_open(place_id)), whole() == 0),
+            At::Unsaid if is_read => {
+                (held.which(|place_id| self.meets_open(place_id)), whole() == 0)
+            }
             At::Unsaid => (whole(), false),
         };
         if at == 0 {
-            return Err(self.elsewhere(is_read, || held.which(|place_id| self.meets(place_id)) != 0));
+            return Err(
+                self.elsewhere(is_read, || held.which(|place_id| self.meets(place_id)) != 0)
+            );
         }
         Ok((if limited { Obligations::PLACES } else { Obligations::empty() }, at))
     }
@@ -282,7 +306,11 @@ impl Evaluator<'_> {
     /// Returns the reason for denying what isn't held at the requested place. `meets` tells whether it would be permitted without
     /// a place if no place were closed.
     fn elsewhere(&self, is_read: bool, meets: impl FnOnce() -> bool) -> Reason {
-        if is_read && matches!(self.at, At::Unsaid) && meets() { Reason::StoreInactive } else { Reason::OutOfScope }
+        if is_read && matches!(self.at, At::Unsaid) && meets() {
+            Reason::StoreInactive
+        } else {
+            Reason::OutOfScope
+        }
     }
 
     /// Whether a place may have a store in common with the subject's own places.
@@ -292,7 +320,12 @@ impl Evaluator<'_> {
 
     /// Like `meets`, without closed places.
     fn meets_open(&self, place_id: PlaceId) -> bool {
-        self.is_open(place_id) && self.person.reach.iter().any(|own| self.may_meet(place_id, *own) && self.is_open(*own))
+        self.is_open(place_id)
+            && self
+                .person
+                .reach
+                .iter()
+                .any(|own| self.may_meet(place_id, *own) && self.is_open(*own))
     }
 
     /// Whether a place is open for this request.
@@ -309,19 +342,29 @@ impl Evaluator<'_> {
 
     /// Whether two places may have a store in common.
     fn may_meet(&self, left: PlaceId, right: PlaceId) -> bool {
-        let (zones, concepts, stores) = (&self.org.zones, &self.org.concepts, &self.org.people.stores);
+        let (zones, concepts, stores) =
+            (&self.org.zones, &self.org.concepts, &self.org.people.stores);
         match (left.kind(), right.kind()) {
             (Kind::Nowhere | Kind::List(_), _) | (_, Kind::Nowhere | Kind::List(_)) => false,
-            (Kind::Org, _) | (_, Kind::Org) | (Kind::Zone(_), Kind::Concept(_)) | (Kind::Concept(_), Kind::Zone(_)) => true,
-            (Kind::Zone(a), Kind::Zone(b)) => zones.chain(a).contains(&b) || zones.chain(b).contains(&a),
-            (Kind::Concept(a), Kind::Concept(b)) => concepts.chain(a).contains(&b) || concepts.chain(b).contains(&a),
+            (Kind::Org, _)
+            | (_, Kind::Org)
+            | (Kind::Zone(_), Kind::Concept(_))
+            | (Kind::Concept(_), Kind::Zone(_)) => true,
+            (Kind::Zone(a), Kind::Zone(b)) => {
+                zones.chain(a).contains(&b) || zones.chain(b).contains(&a)
+            }
+            (Kind::Concept(a), Kind::Concept(b)) => {
+                concepts.chain(a).contains(&b) || concepts.chain(b).contains(&a)
+            }
             (Kind::Store(a), Kind::Store(b)) => a == b,
             (Kind::Store(store), Kind::Zone(zone)) | (Kind::Zone(zone), Kind::Store(store)) => {
                 stores.site(store).zone.is_some_and(|inner| zones.chain(inner).contains(&zone))
             }
-            (Kind::Store(store), Kind::Concept(concept)) | (Kind::Concept(concept), Kind::Store(store)) => {
-                stores.site(store).concept.is_some_and(|inner| concepts.chain(inner).contains(&concept))
-            }
+            (Kind::Store(store), Kind::Concept(concept))
+            | (Kind::Concept(concept), Kind::Store(store)) => stores
+                .site(store)
+                .concept
+                .is_some_and(|inner| concepts.chain(inner).contains(&concept)),
         }
     }
 
@@ -333,7 +376,10 @@ impl Evaluator<'_> {
         {
             // The permission that unmasks matters only if it holds everywhere, so its use isn't tracked.
             self.uses.found(Use::Untracked);
-            let everywhere = self.set(unmasked, true).permit.is_some_and(|(_, obligations)| !obligations.contains(Obligations::PLACES));
+            let everywhere = self
+                .set(unmasked, true)
+                .permit
+                .is_some_and(|(_, obligations)| !obligations.contains(Obligations::PLACES));
             *obligations |= if everywhere { Obligations::empty() } else { Obligations::MASK };
         }
         tally
@@ -365,7 +411,11 @@ impl Evaluator<'_> {
             Subject::Store(_) | Subject::Till(_) => false,
         };
         let named = [self.context.created_by, self.context.assigned_to];
-        if named.into_iter().flatten().any(is_me) { Ok(Obligations::empty()) } else { Err(Reason::NotOwner) }
+        if named.into_iter().flatten().any(is_me) {
+            Ok(Obligations::empty())
+        } else {
+            Err(Reason::NotOwner)
+        }
     }
 
     /// Tries one scope: it must be held, at the place, and for an own scope the instance must be the subject's.
@@ -373,13 +423,20 @@ impl Evaluator<'_> {
         let facts = self.org.names.scope(scope);
         let own = facts.is_some_and(|facts| facts.own);
         // A scope for reading makes nothing: a POST that it permits is a search.
-        let operation = Operation { is_create: operation.is_create && !facts.is_some_and(|facts| facts.is_read), ..operation };
+        let operation = Operation {
+            is_create: operation.is_create && !facts.is_some_and(|facts| facts.is_read),
+            ..operation
+        };
         let mut tally = Outcomes::closed(Reason::ScopeMissing);
         let wider = facts.map_or(&[][..], |facts| &facts.wider).iter().map(|wide| (*wide, false));
         for (scope, own) in wider.chain(std::iter::once((scope, own))) {
             let Some(held) = self.person.held(scope_key(scope)) else { continue };
             let permit = self.reaches(held, operation.is_read).and_then(|(limited, at)| {
-                let (reason, owned) = if own { (Reason::PermitOwn, self.owns(operation)?) } else { (Reason::PermitScope, Obligations::empty()) };
+                let (reason, owned) = if own {
+                    (Reason::PermitOwn, self.owns(operation)?)
+                } else {
+                    (Reason::PermitScope, Obligations::empty())
+                };
                 Ok((reason, owned | limited, at))
             });
             match permit {
@@ -407,7 +464,11 @@ impl Evaluator<'_> {
     }
 
     fn scopes_of_call(&self, route: &Route, tally: &mut Outcomes) {
-        let operation = Operation { is_read: route.is_read, is_create: route.is_create, on_instance: route.instance };
+        let operation = Operation {
+            is_read: route.is_read,
+            is_create: route.is_create,
+            on_instance: route.instance,
+        };
         if !route.all_scopes {
             self.any_scope(&route.scopes, operation, tally);
             return;
@@ -420,9 +481,15 @@ impl Evaluator<'_> {
             let one = self.scope(*scope, operation);
             match (one.permit, one.deny) {
                 (Some((reason, obligations)), _) => {
-                    open = Some(open.map_or((reason, obligations), |(worst, all)| (worst.max(reason), all | obligations)));
+                    open = Some(open.map_or((reason, obligations), |(worst, all)| {
+                        (worst.max(reason), all | obligations)
+                    }));
                 }
-                (None, Some(deny)) if closed.is_none_or(|other| nearness(deny) < nearness(other)) => closed = Some(deny),
+                (None, Some(deny))
+                    if closed.is_none_or(|other| nearness(deny) < nearness(other)) =>
+                {
+                    closed = Some(deny)
+                }
                 (None, _) => {}
             }
         }
@@ -440,14 +507,23 @@ impl Evaluator<'_> {
             Ask::Scope { scope } => {
                 let number = names.asked_scope(scope).unwrap_or(NOBODY);
                 let is_read = names.scope(number).is_some_and(|facts| facts.is_read);
-                self.any_scope(&[number], Operation { is_read, is_create: false, on_instance: instance }, tally);
+                self.any_scope(
+                    &[number],
+                    Operation { is_read, is_create: false, on_instance: instance },
+                    tally,
+                );
             }
             Ask::Entity { entity, action: EntityAction::View } => self.node(entity, tally),
             Ask::Entity { entity, action } => {
                 let Some(facts) = names.entity(entity) else { return };
-                let (is_read, is_create) = (action == EntityAction::Read, action == EntityAction::Create);
+                let (is_read, is_create) =
+                    (action == EntityAction::Read, action == EntityAction::Create);
                 let wanted = if is_read { &facts.read } else { &facts.manage };
-                self.any_scope(wanted, Operation { is_read, is_create, on_instance: instance && !is_create }, tally);
+                self.any_scope(
+                    wanted,
+                    Operation { is_read, is_create, on_instance: instance && !is_create },
+                    tally,
+                );
             }
             Ask::Endpoint { .. } | Ask::Module { .. } => {}
         }

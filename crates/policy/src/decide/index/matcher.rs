@@ -167,10 +167,13 @@ impl Matcher {
         if path.len() > PATH_BYTES_MAX {
             return Match::Malformed;
         }
-        let slashes = path.strip_suffix('/').unwrap_or(path).bytes().filter(|byte| *byte == b'/').count();
+        let slashes =
+            path.strip_suffix('/').unwrap_or(path).bytes().filter(|byte| *byte == b'/').count();
         if slashes <= PATH_SEGMENTS_MAX {
             match self.walk(method, path.as_bytes()) {
-                Some(Some(ours)) if !ours.by_suffix || self.has_no_suffix(method, path, ours) => return Match::Endpoint(ours.target()),
+                Some(Some(ours)) if !ours.by_suffix || self.has_no_suffix(method, path, ours) => {
+                    return Match::Endpoint(ours.target());
+                }
                 Some(None) if !self.partial => return Match::Unknown,
                 Some(_) | None => {}
             }
@@ -180,17 +183,21 @@ impl Matcher {
 
     /// Returns whether a path with dots matches the same endpoint, or none, if the part after any of the dots is left out.
     fn has_no_suffix(&self, method: &str, path: &str, ours: &Accept) -> bool {
-        suffixes(path.strip_suffix('/').unwrap_or(path)).all(|(at, path)| match self.walk(method, path.as_bytes().get(..at).unwrap_or_default()) {
-            Some(Some(accept)) => accept.endpoint == ours.endpoint,
-            Some(None) => !self.partial,
-            None => false,
+        suffixes(path.strip_suffix('/').unwrap_or(path)).all(|(at, path)| {
+            match self.walk(method, path.as_bytes().get(..at).unwrap_or_default()) {
+                Some(Some(accept)) => accept.endpoint == ours.endpoint,
+                Some(None) => !self.partial,
+                None => false,
+            }
         })
     }
 
     /// Walks a path that starts with a slash and doesn't have too many segments. `None` if the path isn't ordinary.
     fn walk(&self, method: &str, path: &[u8]) -> Option<Option<&Accept>> {
         let walk = self.pass(method, path);
-        let is_plain = walk.odd == 0 && (walk.joined & self.joints == 0) && !(walk.joined != 0 && has_dot_at_end(path));
+        let is_plain = walk.odd == 0
+            && (walk.joined & self.joints == 0)
+            && !(walk.joined != 0 && has_dot_at_end(path));
         is_plain.then_some(walk.found)
     }
 
@@ -277,7 +284,14 @@ impl Table {
     /// Returns the state to which a literal segment leads; 0 if there is none. Also finds literals that differ only in the
     /// `IGNORED` bits, and notes the path as odd.
     #[inline(always)]
-    fn literal<const IGNORED: u64>(&self, state: u32, segment: &Segment, path: &[u8], at: usize, odd: &mut u64) -> u32 {
+    fn literal<const IGNORED: u64>(
+        &self,
+        state: u32,
+        segment: &Segment,
+        path: &[u8],
+        at: usize,
+        odd: &mut u64,
+    ) -> u32 {
         let len = segment.end - at;
         let key = key(state, len);
         let mut place = automaton::place(segment.hash, state, self.shift);
@@ -287,7 +301,8 @@ impl Table {
             if edge.key == key {
                 let mut differing = (edge.first ^ segment.first) | (edge.second ^ segment.second);
                 if len > EDGE_BYTES {
-                    differing |= self.differing(edge, path.get(at..segment.end).unwrap_or_default());
+                    differing |=
+                        self.differing(edge, path.get(at..segment.end).unwrap_or_default());
                 }
                 if differing & !IGNORED == 0 {
                     *odd |= differing;

@@ -14,14 +14,14 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-use super::persistent_vec::PersistentVec;
-use super::usage_bits::{Marked, UsageBits};
-use super::matcher::{Matcher, Source, Target};
-use super::symbols::SymbolTable;
-use super::bucket::Site;
-use super::people::{self, People, Touched};
-use super::routes::Route;
 use super::ancestors::Tree;
+use super::bucket::Site;
+use super::matcher::{Matcher, Source, Target};
+use super::people::{self, People, Touched};
+use super::persistent_vec::PersistentVec;
+use super::routes::Route;
+use super::symbols::SymbolTable;
+use super::usage_bits::{Marked, UsageBits};
 use crate::model::access::{Class, Levels, Narrow};
 use crate::model::ids::{ConceptCode, EndpointId, GroupId, ResourceId, StoreCode, ZoneCode};
 use crate::model::object::{Endpoint, Group, Store};
@@ -91,7 +91,10 @@ impl<'a> Held<'a> {
     #[inline(always)]
     pub fn marked(self, levels: Levels, inherited: bool) -> Marked<'a> {
         let [own, default] = self.used;
-        Marked { marks: select_unpredictable(inherited, default, own), bits: u64::from(levels.bits()) << self.shift }
+        Marked {
+            marks: select_unpredictable(inherited, default, own),
+            bits: u64::from(levels.bits()) << self.shift,
+        }
     }
 }
 
@@ -156,7 +159,10 @@ impl OrgRecord {
     /// Clears the usage marks of cells and of people.
     pub fn forget_use(&self) {
         self.people.forget_use();
-        let words = self.rows.iter().flat_map(|row| row.words.iter().chain(row.more.iter().flat_map(|more| more.iter())));
+        let words = self
+            .rows
+            .iter()
+            .flat_map(|row| row.words.iter().chain(row.more.iter().flat_map(|more| more.iter())));
         words.flat_map(|word| &word.used).for_each(UsageBits::clear);
     }
 
@@ -203,7 +209,12 @@ impl OrgRecord {
 
     /// Reads everything of an org except stores and tills. `shared` are the platform's symbols. Returns the same stores as
     /// `refresh_people`.
-    pub fn refresh_all(&mut self, state: &State, org: &OrgState, shared: &Arc<SymbolTable>) -> Vec<StoreCode> {
+    pub fn refresh_all(
+        &mut self,
+        state: &State,
+        org: &OrgState,
+        shared: &Arc<SymbolTable>,
+    ) -> Vec<StoreCode> {
         self.refresh_trees(org);
         self.refresh_names(&state.platform, org, shared);
         self.refresh(&state.platform, org);
@@ -225,24 +236,48 @@ impl OrgRecord {
     /// Reads zones and concepts again.
     pub fn refresh_trees(&mut self, state: &OrgState) {
         let zone = |code: &ZoneCode| state.zones.get(code).map(|zone| zone.parent.clone());
-        self.zones.refresh(state.zones.keys(), zone, |code| state.is_place_open(&Place::Zone(code.clone())));
-        let concept = |code: &ConceptCode| state.concepts.get(code).map(|concept| concept.parent.clone());
-        self.concepts.refresh(state.concepts.keys(), concept, |code| state.is_place_open(&Place::Concept(code.clone())));
+        self.zones.refresh(state.zones.keys(), zone, |code| {
+            state.is_place_open(&Place::Zone(code.clone()))
+        });
+        let concept =
+            |code: &ConceptCode| state.concepts.get(code).map(|concept| concept.parent.clone());
+        self.concepts.refresh(state.concepts.keys(), concept, |code| {
+            state.is_place_open(&Place::Concept(code.clone()))
+        });
     }
 
     /// Gives scopes, entities and permissions new numbers. Endpoints and people must be read again afterwards.
-    pub fn refresh_names(&mut self, platform: &Platform, org: &OrgState, shared: &Arc<SymbolTable>) {
+    pub fn refresh_names(
+        &mut self,
+        platform: &Platform,
+        org: &OrgState,
+        shared: &Arc<SymbolTable>,
+    ) {
         let plain = org.scopes.is_empty() && org.entities.is_empty();
-        self.names = if plain { shared.clone() } else { Arc::new(SymbolTable::new(platform, Some(org))) };
+        self.names =
+            if plain { shared.clone() } else { Arc::new(SymbolTable::new(platform, Some(org))) };
     }
 
     /// Returns where a store lies; `None` if the index doesn't know yet that it lies there, or whether it is open.
     pub fn known_site(&self, store: &Store, open: bool) -> Option<Site> {
-        let zone = store.zone.as_ref().map(|code| self.zones.number(code.as_str()).ok_or(())).transpose().ok()?;
-        let concept = store.concept.as_ref().map(|code| self.concepts.number(code.as_str()).ok_or(())).transpose().ok()?;
+        let zone = store
+            .zone
+            .as_ref()
+            .map(|code| self.zones.number(code.as_str()).ok_or(()))
+            .transpose()
+            .ok()?;
+        let concept = store
+            .concept
+            .as_ref()
+            .map(|code| self.concepts.number(code.as_str()).ok_or(()))
+            .transpose()
+            .ok()?;
         let name = self.people.stores.number(store.code.as_str());
         let site = Site { zone, concept, name };
-        name.is_none_or(|name| self.people.stores.site(name) == site && self.people.stores.is_open(name) == open).then_some(site)
+        name.is_none_or(|name| {
+            self.people.stores.site(name) == site && self.people.stores.is_open(name) == open
+        })
+        .then_some(site)
     }
 
     /// Returns where a store lies, and notes that in the index, with whether the store is open.
@@ -265,7 +300,12 @@ impl OrgRecord {
     /// Reads users and applications again. Returns the stores that assignments name for the first time: the entries of these
     /// stores must be updated.
     #[must_use]
-    pub fn refresh_people(&mut self, state: &State, org: &OrgState, touched: &[Touched]) -> Vec<StoreCode> {
+    pub fn refresh_people(
+        &mut self,
+        state: &State,
+        org: &OrgState,
+        touched: &[Touched],
+    ) -> Vec<StoreCode> {
         // Slots are assigned first, because that needs a mutable borrow of the whole record.
         for group in org.group_applications.keys() {
             self.slot(group);
@@ -290,15 +330,29 @@ impl OrgRecord {
         let without_card_data = platform.without_card_data();
         for endpoint in state.endpoints.values().filter(|endpoint| endpoint.matchable) {
             let own = method_and_parts(endpoint.id.as_str());
-            let route = Route::of_own(endpoint, &self.names, without_card_data.iter().any(|theirs| takes_calls(&own, theirs)));
+            let route = Route::of_own(
+                endpoint,
+                &self.names,
+                without_card_data.iter().any(|theirs| takes_calls(&own, theirs)),
+            );
             // An endpoint that is open to everybody needs no cell.
             let open = route.as_ref().is_some_and(|route| route.open);
             let cell = if open { None } else { self.cell_of(endpoint) };
             let target = Target { cell, needed: endpoint.needed(), route: number(route) };
-            sources.push(Source { method: &endpoint.method, template: template_of(&endpoint.id), target });
+            sources.push(Source {
+                method: &endpoint.method,
+                template: template_of(&endpoint.id),
+                target,
+            });
         }
-        for endpoint in platform.endpoints.iter().filter(|endpoint| !state.endpoints.contains_key(&endpoint.id)) {
-            let target = Target { cell: None, needed: Levels::empty(), route: number(Some(Route::of_platform(endpoint, &self.names))) };
+        for endpoint in
+            platform.endpoints.iter().filter(|endpoint| !state.endpoints.contains_key(&endpoint.id))
+        {
+            let target = Target {
+                cell: None,
+                needed: Levels::empty(),
+                route: number(Some(Route::of_platform(endpoint, &self.names))),
+            };
             let method = endpoint.id.as_str().split_once(' ').map_or("", |(method, _)| method);
             sources.push(Source { method, template: template_of(&endpoint.id), target });
         }
@@ -319,9 +373,12 @@ impl OrgRecord {
     fn number_own_cells(&mut self, state: &OrgState) {
         let cells = || state.groups.values().flat_map(|group| group.grants.iter());
         self.narrowed = cells().any(|cell| cell.narrow.is_some());
-        let named: BTreeSet<&EndpointId> = cells().filter_map(|cell| cell.narrow.as_ref()).flat_map(Narrow::endpoints).collect();
+        let named: BTreeSet<&EndpointId> =
+            cells().filter_map(|cell| cell.narrow.as_ref()).flat_map(Narrow::endpoints).collect();
         let first = self.shared_cells();
-        let known = named.into_iter().filter_map(|id| Some((id, self.shared_cell(state.endpoints.get(id)?)?)));
+        let known = named
+            .into_iter()
+            .filter_map(|id| Some((id, self.shared_cell(state.endpoints.get(id)?)?)));
         let mut by_shared: BTreeMap<u32, Vec<(EndpointId, u32)>> = BTreeMap::new();
         for ((id, shared), own) in known.zip(first..) {
             by_shared.entry(shared).or_default().push((id.clone(), own));
@@ -374,10 +431,12 @@ impl OrgRecord {
             }
         }
         left_out.sort_unstable_by_key(|(cell, _)| *cell);
-        let mut words: Vec<Word> = words.into_iter().map(|held| Word { held, ..Word::default() }).collect();
+        let mut words: Vec<Word> =
+            words.into_iter().map(|held| Word { held, ..Word::default() }).collect();
         let more = words.split_off(WORDS);
         let left_out = (!left_out.is_empty()).then(|| left_out.into());
-        let mut row = Row { more: (!more.is_empty()).then(|| more.into()), left_out, ..Row::default() };
+        let mut row =
+            Row { more: (!more.is_empty()).then(|| more.into()), left_out, ..Row::default() };
         row.words.iter_mut().zip(words).for_each(|(to, from)| *to = from);
         row
     }

@@ -29,7 +29,12 @@ pub struct Slot {
 impl Orgs {
     /// Creates a table from orgs and their numbers.
     pub fn new(orgs: impl Iterator<Item = (OrgCode, u32, Arc<OrgRecord>)>) -> Self {
-        let orgs = orgs.map(|(code, number, record)| Slot { words: words(code.as_str().as_bytes()), code, record, number });
+        let orgs = orgs.map(|(code, number, record)| Slot {
+            words: words(code.as_str().as_bytes()),
+            code,
+            record,
+            number,
+        });
         Self::of_slots(orgs.collect())
     }
 
@@ -66,12 +71,17 @@ impl Orgs {
 
     pub fn add(&mut self, code: &OrgCode, number: u32, record: OrgRecord) {
         let record = Arc::new(record);
-        let new = Slot { words: words(code.as_str().as_bytes()), code: code.clone(), record, number };
-        *self = Self::of_slots(self.slots.iter().flatten().cloned().chain(std::iter::once(new)).collect());
+        let new =
+            Slot { words: words(code.as_str().as_bytes()), code: code.clone(), record, number };
+        *self = Self::of_slots(
+            self.slots.iter().flatten().cloned().chain(std::iter::once(new)).collect(),
+        );
     }
 
     pub fn remove(&mut self, code: &OrgCode) {
-        *self = Self::of_slots(self.slots.iter().flatten().filter(|slot| slot.code != *code).cloned().collect());
+        *self = Self::of_slots(
+            self.slots.iter().flatten().filter(|slot| slot.code != *code).cloned().collect(),
+        );
     }
 
     #[inline(always)]
@@ -92,7 +102,8 @@ impl Orgs {
 
 #[inline(always)]
 fn place((first, last): (u64, u64), mask: usize) -> usize {
-    let product = u128::from(first ^ 0x9e37_79b9_7f4a_7c15) * u128::from(last ^ 0xd6e8_feb8_6659_fd93);
+    let product =
+        u128::from(first ^ 0x9e37_79b9_7f4a_7c15) * u128::from(last ^ 0xd6e8_feb8_6659_fd93);
     ((product >> 64) as u64 ^ product as u64) as usize & mask
 }
 
@@ -131,8 +142,14 @@ mod tests {
         }
         let before = orgs.clone();
         orgs.remove(&code(9));
-        assert_eq!((number(&orgs, code(9).as_str()), number(&orgs, code(8).as_str())), (None, Some(8)));
+        assert_eq!(
+            (number(&orgs, code(9).as_str()), number(&orgs, code(8).as_str())),
+            (None, Some(8))
+        );
         orgs.add(&code(9), 77, nothing());
-        assert_eq!((number(&orgs, code(9).as_str()), number(&before, code(9).as_str())), (Some(77), Some(9)));
+        assert_eq!(
+            (number(&orgs, code(9).as_str()), number(&before, code(9).as_str())),
+            (Some(77), Some(9))
+        );
     }
 }

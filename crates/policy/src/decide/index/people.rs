@@ -8,12 +8,12 @@ use foldhash::quality::FixedState;
 use imbl::GenericHashMap;
 use imbl::shared_ptr::DefaultSharedPtr;
 
-use super::persistent_vec::PersistentVec;
-use super::bucket::Site;
-use super::symbols::SymbolTable;
-use super::principal::{self, GroupKeys, PrincipalRecord};
-use super::place_id::PlaceId;
 use super::ancestors::Tree;
+use super::bucket::Site;
+use super::persistent_vec::PersistentVec;
+use super::place_id::PlaceId;
+use super::principal::{self, GroupKeys, PrincipalRecord};
+use super::symbols::SymbolTable;
 use crate::model::ids::*;
 use crate::model::object::{CredentialKind, Object, Store};
 use crate::model::outcome::Change;
@@ -59,7 +59,12 @@ impl NamedStores {
 }
 
 /// Returns where a store lies. `name` is the store's own number.
-pub fn site(store: &Store, zones: &mut Tree<ZoneCode>, concepts: &mut Tree<ConceptCode>, name: Option<u32>) -> Site {
+pub fn site(
+    store: &Store,
+    zones: &mut Tree<ZoneCode>,
+    concepts: &mut Tree<ConceptCode>,
+    name: Option<u32>,
+) -> Site {
     let zone = store.zone.as_ref().map(|code| zones.intern(code));
     let concept = store.concept.as_ref().map(|code| concepts.intern(code));
     Site { zone, concept, name }
@@ -87,13 +92,17 @@ impl PlaceInterner<'_> {
             Place::Org => PlaceId::ORG,
             Place::Zone(code) => PlaceId::zone(self.zones.intern(code)),
             Place::Concept(code) => PlaceId::concept(self.concepts.intern(code)),
-            Place::Store(code) => PlaceId::store(self.stores.number(code.as_str()).unwrap_or_else(|| self.name_store(code))),
+            Place::Store(code) => PlaceId::store(
+                self.stores.number(code.as_str()).unwrap_or_else(|| self.name_store(code)),
+            ),
         }
     }
 
     fn name_store(&mut self, code: &StoreCode) -> u32 {
         let number = u32::try_from(self.stores.sites.len()).unwrap_or(u32::MAX);
-        let site = self.org.stores.get(code).map(|store| (site(store, self.zones, self.concepts, Some(number)), self.org.is_open(store)));
+        let site = self.org.stores.get(code).map(|store| {
+            (site(store, self.zones, self.concepts, Some(number)), self.org.is_open(store))
+        });
         self.stores.sites.push(site.unwrap_or_default());
         self.stores.numbers.insert(code.clone(), number);
         self.new.push(code.clone());
@@ -131,7 +140,10 @@ impl People {
 
     /// Clears the usage marks of everybody.
     pub fn forget_use(&self) {
-        self.users.values().chain(self.applications.values()).for_each(|person| person.forget_use());
+        self.users
+            .values()
+            .chain(self.applications.values())
+            .for_each(|person| person.forget_use());
     }
 
     pub fn application(&self, id: &str) -> Option<&PrincipalRecord> {
@@ -175,7 +187,9 @@ impl Touched {
             Object::Role(o) => Self::Role(o.id.clone()),
             Object::Application(o) => Self::Application(o.id.clone()),
             Object::Credential(o) => match &o.kind {
-                CredentialKind::Application { application, .. } => Self::Application(application.clone()),
+                CredentialKind::Application { application, .. } => {
+                    Self::Application(application.clone())
+                }
                 CredentialKind::Operator
                 | CredentialKind::User { .. }
                 | CredentialKind::EnforcementPoint { .. }
@@ -208,14 +222,21 @@ impl Touched {
     }
 
     fn users(&self, org: &OrgState, all: &mut BTreeSet<UserId>) {
-        let of_group = |group: &UserGroupId, all: &mut BTreeSet<UserId>| all.extend(org.group_users.get(group).into_iter().flatten().cloned());
+        let of_group = |group: &UserGroupId, all: &mut BTreeSet<UserId>| {
+            all.extend(org.group_users.get(group).into_iter().flatten().cloned())
+        };
         match self {
             Self::Names => all.extend(org.users.keys().cloned()),
             Self::User(id) => {
                 all.insert(id.clone());
             }
             Self::Group(group) => of_group(group, all),
-            Self::Control(control) => org.control_groups.get(control).into_iter().flatten().for_each(|group| of_group(group, all)),
+            Self::Control(control) => org
+                .control_groups
+                .get(control)
+                .into_iter()
+                .flatten()
+                .for_each(|group| of_group(group, all)),
             Self::Set(set) => all.extend(org.set_users.get(set).into_iter().flatten().cloned()),
             Self::Role(role) => all.extend(org.role_users.get(role).into_iter().flatten().cloned()),
             Self::Trees | Self::Application(_) => {}
@@ -225,7 +246,9 @@ impl Touched {
     fn applications(&self, org: &OrgState, all: &mut BTreeSet<ApplicationId>) {
         match self {
             Self::Names => all.extend(org.applications.keys().cloned()),
-            Self::Role(role) => all.extend(org.role_applications.get(role).into_iter().flatten().cloned()),
+            Self::Role(role) => {
+                all.extend(org.role_applications.get(role).into_iter().flatten().cloned())
+            }
             Self::Application(id) => {
                 all.insert(id.clone());
             }
@@ -255,11 +278,13 @@ impl People {
         }
         self.written += applications.len() as u64;
         let mut groups = GroupKeys::new();
-        let mut atlas = PlaceInterner { org, zones, concepts, stores: &mut self.stores, new: Vec::new() };
+        let mut atlas =
+            PlaceInterner { org, zones, concepts, stores: &mut self.stores, new: Vec::new() };
         for id in users {
             match org.users.get(&id) {
                 Some(user) => {
-                    let person = principal::of_user(state, org, user, names, &mut atlas, &mut groups);
+                    let person =
+                        principal::of_user(state, org, user, names, &mut atlas, &mut groups);
                     self.written += 1 + person.capacity() as u64 / KEYS_OF_RECORD;
                     self.users.insert(id, Arc::new(person));
                 }
@@ -272,8 +297,16 @@ impl People {
         for id in applications {
             match org.applications.get(&id) {
                 Some(application) => {
-                    let group = application.group.as_ref().map_or(0, |group| slot(group).saturating_add(1));
-                    let person = principal::of_application(state, org, application, names, &mut atlas, group);
+                    let group =
+                        application.group.as_ref().map_or(0, |group| slot(group).saturating_add(1));
+                    let person = principal::of_application(
+                        state,
+                        org,
+                        application,
+                        names,
+                        &mut atlas,
+                        group,
+                    );
                     self.applications.insert(id, Arc::new(person));
                 }
                 None => {

@@ -44,7 +44,10 @@ impl PlaceId {
 
     /// Returns the id of the list that begins at an index.
     pub fn list(start: usize) -> Self {
-        u32::try_from(start).ok().filter(|start| *start <= NUMBER).map_or(Self::NOWHERE, |start| Self(4 << KIND | start))
+        u32::try_from(start)
+            .ok()
+            .filter(|start| *start <= NUMBER)
+            .map_or(Self::NOWHERE, |start| Self(4 << KIND | start))
     }
 
     /// Returns the kind of the place, with its number.
@@ -86,8 +89,13 @@ impl CoveringPlaces {
     pub fn new(zones: &Ancestors, concepts: &Ancestors, store: Option<u32>) -> Self {
         let mut all = [PlaceId::ORG; 2 + 2 * (TREE_LEVELS_MAX + 1)];
         // Unused slots of a chain have all bits set, which gives an id that nothing is held at.
-        let place_ids = zones.iter().map(|zone| PlaceId::zone(*zone)).chain(concepts.iter().map(|concept| PlaceId::concept(*concept)));
-        all.iter_mut().zip(place_ids.chain(store.map(PlaceId::store))).for_each(|(to, place_id)| *to = place_id);
+        let place_ids = zones
+            .iter()
+            .map(|zone| PlaceId::zone(*zone))
+            .chain(concepts.iter().map(|concept| PlaceId::concept(*concept)));
+        all.iter_mut()
+            .zip(place_ids.chain(store.map(PlaceId::store)))
+            .for_each(|(to, place_id)| *to = place_id);
         Self(all)
     }
 

@@ -8,12 +8,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
-use super::usage_bits::Use;
-use super::symbols::{CONTROLLED, NOBODY, SymbolTable, domain_key, scope_key};
 use super::people::PlaceInterner;
 use super::place_id::{Kind, PlaceId};
+use super::symbols::{CONTROLLED, NOBODY, SymbolTable, domain_key, scope_key};
+use super::usage_bits::Use;
 use crate::model::ids::UserGroupId;
-use crate::model::object::{Application, ApplicationType, Audience, RoleGrant, User, UserGroup, UserType};
+use crate::model::object::{
+    Application, ApplicationType, Audience, RoleGrant, User, UserGroup, UserType,
+};
 use crate::model::place::Place;
 use crate::model::scopes;
 use crate::model::state::{OrgState, State};
@@ -51,7 +53,10 @@ impl<'a> Held<'a> {
     #[inline(always)]
     pub fn which(self, such: impl Fn(PlaceId) -> bool) -> u32 {
         let is = |place: &PlaceId| place.places(self.lists).iter().any(|place| such(*place));
-        self.places().iter().zip(0u32..).fold(0, |bits, (place, at)| bits | u32::from(is(place)) << at.min(u32::BITS - 1))
+        self.places()
+            .iter()
+            .zip(0u32..)
+            .fold(0, |bits, (place, at)| bits | u32::from(is(place)) << at.min(u32::BITS - 1))
     }
 
     /// Returns whether the holding was used lately at all of these places. `Untracked` if it has too many places for marks.
@@ -59,7 +64,9 @@ impl<'a> Held<'a> {
     pub fn was_used(self, at: u32) -> Use {
         // Lists sort after places, so looking at the last item is enough.
         let places = self.places();
-        if places.len() > MARKS || places.last().is_some_and(|last| matches!(last.kind(), Kind::List(_))) {
+        if places.len() > MARKS
+            || places.last().is_some_and(|last| matches!(last.kind(), Kind::List(_)))
+        {
             return Use::Untracked;
         }
         if at & !self.holding.used.load(Ordering::Relaxed) == 0 { Use::Seen } else { Use::New }
@@ -173,11 +180,19 @@ fn place(key: u32, places: usize) -> usize {
 pub type GroupKeys<'a> = BTreeMap<&'a UserGroupId, BTreeMap<&'a [Place], Vec<u32>>>;
 
 /// What the access controls of a user group grant now. Their scopes overlap much, and each is listed once.
-fn keys_of_group<'a>(state: &State, org: &OrgState, group: &'a UserGroup, names: &SymbolTable) -> BTreeMap<&'a [Place], Vec<u32>> {
+fn keys_of_group<'a>(
+    state: &State,
+    org: &OrgState,
+    group: &'a UserGroup,
+    names: &SymbolTable,
+) -> BTreeMap<&'a [Place], Vec<u32>> {
     let mut all: BTreeMap<&[Place], Vec<u32>> = BTreeMap::new();
     for grant in group.controls.iter().filter(|grant| grant.bounds.hold(state.clock)) {
-        let Some(scopes) = scopes::of_control(&state.platform, org, &grant.control) else { continue };
-        let (held, added) = (all.entry(&grant.places).or_default(), keys(&names.closure(scopes), names));
+        let Some(scopes) = scopes::of_control(&state.platform, org, &grant.control) else {
+            continue;
+        };
+        let (held, added) =
+            (all.entry(&grant.places).or_default(), keys(&names.closure(scopes), names));
         held.extend((!added.is_empty()).then_some(CONTROLLED));
         held.extend(added);
     }
@@ -190,8 +205,13 @@ fn keys_of_group<'a>(state: &State, org: &OrgState, group: &'a UserGroup, names:
 
 /// The keys of some scopes, and of their domains.
 fn keys(scopes: &[u32], names: &SymbolTable) -> Vec<u32> {
-    let domains: BTreeSet<u32> = scopes.iter().filter_map(|scope| Some(names.scope(*scope)?.domain)).collect();
-    scopes.iter().map(|scope| scope_key(*scope)).chain(domains.into_iter().map(domain_key)).collect()
+    let domains: BTreeSet<u32> =
+        scopes.iter().filter_map(|scope| Some(names.scope(*scope)?.domain)).collect();
+    scopes
+        .iter()
+        .map(|scope| scope_key(*scope))
+        .chain(domains.into_iter().map(domain_key))
+        .collect()
 }
 
 /// Collects what a user or an application holds.
@@ -229,12 +249,14 @@ impl<'a, 'b> Maker<'a, 'b> {
         self.held.dedup();
         let of_each_key = || self.held.chunk_by(|(left, _), (right, _)| left == right);
         let count = of_each_key().count();
-        let mut keys: Vec<(u32, Holding)> = (0..count + count.div_ceil(2)).map(|_| (NOBODY, Holding::new(PlaceId::ORG))).collect();
+        let mut keys: Vec<(u32, Holding)> =
+            (0..count + count.div_ceil(2)).map(|_| (NOBODY, Holding::new(PlaceId::ORG))).collect();
         for held in of_each_key() {
             let [(key, at), more @ ..] = held else { continue };
             let mut at = *at;
             if !more.is_empty() {
-                let all = united(held, &self.lists).unwrap_or_else(|| held.iter().map(|(_, at)| *at).collect());
+                let all = united(held, &self.lists)
+                    .unwrap_or_else(|| held.iter().map(|(_, at)| *at).collect());
                 at = PlaceId::list(self.lists.len());
                 self.lists.push(PlaceId::length(all.len()));
                 self.lists.extend(all);
@@ -287,7 +309,8 @@ pub fn of_user<'a>(
     let mut any_control = false;
     for membership in more.groups.iter().filter(|membership| membership.bounds.hold(state.clock)) {
         let Some(group) = org.user_groups.get(&membership.group) else { continue };
-        let granted = groups.entry(&group.id).or_insert_with(|| keys_of_group(state, org, group, names));
+        let granted =
+            groups.entry(&group.id).or_insert_with(|| keys_of_group(state, org, group, names));
         any_control |= !granted.is_empty();
         granted.iter().for_each(|(places, keys)| maker.hold(keys.iter().copied(), places));
     }
@@ -297,19 +320,34 @@ pub fn of_user<'a>(
     for grant in more.sets.iter().filter(|grant| grant.bounds.hold(state.clock)) {
         let (grants, custom) = match org.sets.get(&grant.set) {
             Some(set) => (set.grants.as_slice(), true),
-            None => (state.platform.set(grant.set.as_str()).map_or(&[][..], |set| &set.grants), false),
+            None => {
+                (state.platform.set(grant.set.as_str()).map_or(&[][..], |set| &set.grants), false)
+            }
         };
-        let permissions = grants.iter().filter(|granted| names.has_module(granted.module.as_str())).flat_map(|granted| {
-            let offered = if custom { names.offered(granted.module.as_str()) } else { granted.actions };
-            (granted.actions & offered).each().map(|action| names.permission(granted.module.as_str(), action))
-        });
+        let permissions = grants
+            .iter()
+            .filter(|granted| names.has_module(granted.module.as_str()))
+            .flat_map(|granted| {
+                let offered =
+                    if custom { names.offered(granted.module.as_str()) } else { granted.actions };
+                (granted.actions & offered)
+                    .each()
+                    .map(|action| names.permission(granted.module.as_str(), action))
+            });
         maker.hold(permissions, &grant.places);
     }
     maker.finish(person)
 }
 
 /// Creates the record of an application. `group` is the slot of its access group plus one.
-pub fn of_application(state: &State, org: &OrgState, application: &Application, names: &SymbolTable, atlas: &mut PlaceInterner<'_>, group: u32) -> PrincipalRecord {
+pub fn of_application(
+    state: &State,
+    org: &OrgState,
+    application: &Application,
+    names: &SymbolTable,
+    atlas: &mut PlaceInterner<'_>,
+    group: u32,
+) -> PrincipalRecord {
     let person = PrincipalRecord {
         active: application.active,
         key_expired: state.is_locked_out(application),
@@ -325,7 +363,14 @@ pub fn of_application(state: &State, org: &OrgState, application: &Application, 
     maker.finish(person)
 }
 
-fn privileges(state: &State, org: &OrgState, roles: &[RoleGrant], names: &SymbolTable) -> Box<[Right]> {
-    let all: BTreeSet<u32> = crate::model::bundles::rights_of(state, org, roles).filter_map(|(_, right)| names.privilege(right)).collect();
+fn privileges(
+    state: &State,
+    org: &OrgState,
+    roles: &[RoleGrant],
+    names: &SymbolTable,
+) -> Box<[Right]> {
+    let all: BTreeSet<u32> = crate::model::bundles::rights_of(state, org, roles)
+        .filter_map(|(_, right)| names.privilege(right))
+        .collect();
     all.into_iter().map(|number| Right { number, used: AtomicBool::new(false) }).collect()
 }

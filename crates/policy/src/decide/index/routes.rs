@@ -53,7 +53,9 @@ impl Route {
 
     /// Returns the routes to an endpoint of an org; `None` if there is nothing to know besides its resource.
     pub fn of_own(endpoint: &Endpoint, names: &SymbolTable, omits_card_data: bool) -> Option<Self> {
-        let Some(routes) = endpoint.routes.as_deref() else { return omits_card_data.then(|| Self { omits_card_data, ..Self::none() }) };
+        let Some(routes) = endpoint.routes.as_deref() else {
+            return omits_card_data.then(|| Self { omits_card_data, ..Self::none() });
+        };
         let permission = |permission: &crate::model::permission::Permission| PermissionRoute {
             key: names.permission_of(permission),
             is_read: permission.action == Action::View,
@@ -62,10 +64,16 @@ impl Route {
             open: routes.open,
             closed: routes.scopes.is_empty() && routes.permissions.is_empty(),
             is_read: endpoint.level == Level::Read,
-            is_create: &*endpoint.method == "POST" && !routes.instance && endpoint.level == Level::Write,
+            is_create: &*endpoint.method == "POST"
+                && !routes.instance
+                && endpoint.level == Level::Write,
             instance: routes.instance,
             all_scopes: routes.all_scopes,
-            scopes: routes.scopes.iter().map(|id| names.known_scope(id.as_str()).unwrap_or(NOBODY)).collect(),
+            scopes: routes
+                .scopes
+                .iter()
+                .map(|id| names.known_scope(id.as_str()).unwrap_or(NOBODY))
+                .collect(),
             permissions: routes.permissions.iter().map(permission).collect(),
             omits_card_data,
             ..Self::default()

@@ -11,10 +11,10 @@ use foldhash::SharedSeed;
 use foldhash::quality::FoldHasher;
 use imbl::OrdMap;
 
-use super::persistent_vec::{BLOCK, PersistentVec};
 use super::bucket::{self, Key, PackedBucket, Record, Tills};
-use super::usage_bits::{MARKS, Marked, UsageBits};
+use super::persistent_vec::{BLOCK, PersistentVec};
 use super::prefetch;
+use super::usage_bits::{MARKS, Marked, UsageBits};
 use crate::model::ids::TillCode;
 
 /// Stores per bucket, on average.
@@ -119,7 +119,9 @@ impl StoreTable {
         let mut bytes = Vec::new();
         let tills = match old.map_or(Tills::Here(&[]), bucket::Entry::own_tills) {
             Tills::Here(old) => {
-                for (till, was) in bucket::tills(old).filter(|(till, _)| *till != code.as_str().as_bytes()) {
+                for (till, was) in
+                    bucket::tills(old).filter(|(till, _)| *till != code.as_str().as_bytes())
+                {
                     bucket::write_till(&mut bytes, till, was);
                 }
                 if let Some(active) = active {
@@ -128,7 +130,11 @@ impl StoreTable {
                 if bytes == old {
                     return;
                 }
-                if bytes.len() > TILL_BYTES_MAX { self.move_to_till_table(&bytes) } else { Tills::Here(&bytes) }
+                if bytes.len() > TILL_BYTES_MAX {
+                    self.move_to_till_table(&bytes)
+                } else {
+                    Tills::Here(&bytes)
+                }
             }
             Tills::Crowd(number) => {
                 let crowd = self.crowds.entry(number).or_default();
@@ -152,7 +158,10 @@ impl StoreTable {
         let of_org = |entry: &[u8]| bucket::key(entry).is_some_and(|key| key.org == org);
         for at in 0..self.buckets {
             let Some(old) = self.leaf(at) else { continue };
-            let gone: Vec<_> = bucket::entries(&old).filter(|(_, entry)| of_org(entry)).map(|(_, entry)| entry).collect();
+            let gone: Vec<_> = bucket::entries(&old)
+                .filter(|(_, entry)| of_org(entry))
+                .map(|(_, entry)| entry)
+                .collect();
             if gone.is_empty() {
                 continue;
             }
@@ -169,7 +178,9 @@ impl StoreTable {
 
     /// Returns the bytes of leaves and of the pointers to them, without the allocator's overhead.
     pub fn bytes(&self) -> usize {
-        let leaves: usize = (0..self.buckets).filter_map(|at| Some(self.bucket(at)?.leaf.as_ref()?.len() + 16)).sum();
+        let leaves: usize = (0..self.buckets)
+            .filter_map(|at| Some(self.bucket(at)?.leaf.as_ref()?.len() + 16))
+            .sum();
         leaves + self.rows.len() * (size_of::<[Bucket; BLOCK]>() + 16)
     }
 
@@ -193,7 +204,10 @@ impl StoreTable {
     }
 
     fn set(&mut self, bucket: usize, leaf: Option<PackedBucket>) {
-        let old = self.rows.get_mut(bucket / BLOCK).and_then(|row| Arc::make_mut(row).get_mut(bucket % BLOCK));
+        let old = self
+            .rows
+            .get_mut(bucket / BLOCK)
+            .and_then(|row| Arc::make_mut(row).get_mut(bucket % BLOCK));
         if let Some(old) = old {
             *old = Bucket { leaf, used: UsageBits::default() };
             self.written += 1;
@@ -204,7 +218,10 @@ impl StoreTable {
         let hash = hash(&self.seed, key);
         let bucket = bucket(hash, self.buckets);
         let leaf = self.leaf(bucket);
-        let at = leaf.as_deref().and_then(|leaf| bucket::position(leaf, tag(hash), key)).map(|(at, _)| at);
+        let at = leaf
+            .as_deref()
+            .and_then(|leaf| bucket::position(leaf, tag(hash), key))
+            .map(|(at, _)| at);
         Place { bucket, tag: tag(hash), leaf, at }
     }
 
@@ -212,7 +229,8 @@ impl StoreTable {
     fn replace(&mut self, place: &Place, new: Option<&[u8]>) {
         let old = place.leaf.as_deref().unwrap_or_default();
         let kept = |at: usize| Some(at) != place.at;
-        let others = bucket::entries(old).enumerate().filter(|(at, _)| kept(*at)).map(|(_, entry)| entry);
+        let others =
+            bucket::entries(old).enumerate().filter(|(at, _)| kept(*at)).map(|(_, entry)| entry);
         let packed = bucket::pack(others.chain(new.map(|new| (place.tag, new))));
         self.set(place.bucket, packed);
         match (place.at, new) {
@@ -236,8 +254,10 @@ impl StoreTable {
             bucket::key(entry).is_none_or(|key| bucket(hash(&self.seed, key), new + 1) == old)
         };
         let entries = || bucket::entries(leaf.as_deref().unwrap_or_default());
-        let (here, there) =
-            (bucket::pack(entries().filter(|(_, e)| stays(e))), bucket::pack(entries().filter(|(_, e)| !stays(e))));
+        let (here, there) = (
+            bucket::pack(entries().filter(|(_, e)| stays(e))),
+            bucket::pack(entries().filter(|(_, e)| !stays(e))),
+        );
         if new.is_multiple_of(BLOCK) {
             self.rows.push(empty_row());
         }
@@ -278,7 +298,9 @@ impl<'a> Probe<'a> {
     /// Prefetches the store's entry.
     #[inline(always)]
     pub fn prefetch_entry(self) {
-        if let Some(entry) = self.bucket.and_then(|bucket| bucket::likely(bucket.leaf.as_deref()?, tag(self.hash))) {
+        if let Some(entry) =
+            self.bucket.and_then(|bucket| bucket::likely(bucket.leaf.as_deref()?, tag(self.hash)))
+        {
             prefetch::bytes(entry);
         }
     }
@@ -294,7 +316,11 @@ impl<'a> Probe<'a> {
     #[inline(always)]
     pub fn allocation(self, entry: bucket::Entry<'_>, counts: bool) -> Option<Marked<'a>> {
         let Bucket { used: marks, .. } = self.bucket?;
-        if entry.at() < MARKS { Some(Marked { marks, bits: u64::from(counts) << entry.at() }) } else { None }
+        if entry.at() < MARKS {
+            Some(Marked { marks, bits: u64::from(counts) << entry.at() })
+        } else {
+            None
+        }
     }
 }
 
@@ -337,12 +363,21 @@ impl Builder {
     }
 
     /// Adds a new store with its tills.
-    pub fn add<'a>(&mut self, key: Key<'_>, record: Option<Record>, tills: impl Iterator<Item = (&'a TillCode, bool)>) {
+    pub fn add<'a>(
+        &mut self,
+        key: Key<'_>,
+        record: Option<Record>,
+        tills: impl Iterator<Item = (&'a TillCode, bool)>,
+    ) {
         let mut bytes = Vec::new();
         for (code, active) in tills {
             bucket::write_till(&mut bytes, code.as_str().as_bytes(), active);
         }
-        let tills = if bytes.len() > TILL_BYTES_MAX { self.subjects.move_to_till_table(&bytes) } else { Tills::Here(&bytes) };
+        let tills = if bytes.len() > TILL_BYTES_MAX {
+            self.subjects.move_to_till_table(&bytes)
+        } else {
+            Tills::Here(&bytes)
+        };
         bucket::write(&mut self.bytes, key, record, tills);
         self.entries.push((hash(&self.subjects.seed, key), self.bytes.len()));
     }
@@ -363,13 +398,17 @@ impl Builder {
         sorted.sort_by_key(|(bucket, ..)| *bucket);
         let mut rest = &*sorted;
         let mut next_leaf = |at: usize| {
-            let (here, after) = rest.split_at(rest.iter().take_while(|(bucket, ..)| *bucket == at).count());
+            let (here, after) =
+                rest.split_at(rest.iter().take_while(|(bucket, ..)| *bucket == at).count());
             rest = after;
             bucket::pack(here.iter().map(|(_, tag, entry)| (*tag, *entry)))
         };
         let rows = subjects.buckets.div_ceil(BLOCK);
         subjects.rows = PersistentVec::new((0..rows).map(|row| {
-            let row: Row = Arc::new(std::array::from_fn(|at| Bucket { leaf: next_leaf(row * BLOCK + at), used: UsageBits::default() }));
+            let row: Row = Arc::new(std::array::from_fn(|at| Bucket {
+                leaf: next_leaf(row * BLOCK + at),
+                used: UsageBits::default(),
+            }));
             row
         }));
         subjects

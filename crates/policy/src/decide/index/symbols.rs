@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use foldhash::quality::FixedState;
 use hashbrown::HashMap;
 
+use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE};
 use crate::model::ids::{DomainId, EntityId, ModuleId, PrivilegeId, ScopeId};
 use crate::model::object::Audience;
 use crate::model::permission::{Action, Actions, Permission};
 use crate::model::platform::{Platform, PlatformScope, ScopeLevel};
-use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE};
 use crate::model::scopes;
 use crate::model::state::OrgState;
 
@@ -99,7 +99,10 @@ impl SymbolTable {
             levels.entry((&scope.domain, &scope.entity, scope.level)).or_insert(&scope.id);
         }
         let generated = |org: &OrgState| -> Vec<(EntityId, ScopeLevel, ScopeId)> {
-            let each = |entity: &EntityId| ScopeLevel::ALL.map(|level| Some((entity.clone(), level, scopes::generated(entity, level)?)));
+            let each = |entity: &EntityId| {
+                ScopeLevel::ALL
+                    .map(|level| Some((entity.clone(), level, scopes::generated(entity, level)?)))
+            };
             org.entities.keys().flat_map(each).flatten().collect()
         };
         let generated = org.map(generated).unwrap_or_default();
@@ -109,24 +112,65 @@ impl SymbolTable {
         // own, which win over generated ones.
         let mut facts: BTreeMap<u32, ScopeFacts> = BTreeMap::new();
         for (entity, level, id) in &generated {
-            let lower = level.implies().iter().filter_map(|lower| scopes::generated(entity, *lower));
+            let lower =
+                level.implies().iter().filter_map(|lower| scopes::generated(entity, *lower));
             let includes = lower.filter_map(|id| names.known_scope(id.as_str())).collect();
             let domain = names.number_domain(entity.as_str());
             let wide = level.wider().iter().filter_map(|wide| scopes::generated(entity, *wide));
             let wider = wide.filter_map(|id| names.known_scope(id.as_str())).collect();
-            names.note(&mut facts, id, ScopeFacts { own: level.is_own(), is_read: is_read(*level), domain, includes, wider });
+            names.note(
+                &mut facts,
+                id,
+                ScopeFacts {
+                    own: level.is_own(),
+                    is_read: is_read(*level),
+                    domain,
+                    includes,
+                    wider,
+                },
+            );
         }
         for (id, scope) in org.into_iter().flat_map(|org| &org.scopes) {
             let domain = names.number_domain(id.as_str().split('.').next().unwrap_or_default());
-            names.note(&mut facts, id, ScopeFacts { own: scope.own, is_read: false, domain, includes: Box::default(), wider: Box::default() });
+            names.note(
+                &mut facts,
+                id,
+                ScopeFacts {
+                    own: scope.own,
+                    is_read: false,
+                    domain,
+                    includes: Box::default(),
+                    wider: Box::default(),
+                },
+            );
         }
         for scope in platform.scopes.iter().rev() {
-            let lower = scope.level.implies().iter().filter_map(|lower| levels.get(&(&scope.domain, &scope.entity, *lower)).copied());
-            let includes = lower.chain(&scope.implies).filter_map(|id| names.known_scope(id.as_str())).collect();
+            let lower =
+                scope.level.implies().iter().filter_map(|lower| {
+                    levels.get(&(&scope.domain, &scope.entity, *lower)).copied()
+                });
+            let includes = lower
+                .chain(&scope.implies)
+                .filter_map(|id| names.known_scope(id.as_str()))
+                .collect();
             let domain = names.number_domain(scope.domain.as_str());
-            let wide = scope.level.wider().iter().filter_map(|wide| levels.get(&(&scope.domain, &scope.entity, *wide)).copied());
+            let wide = scope
+                .level
+                .wider()
+                .iter()
+                .filter_map(|wide| levels.get(&(&scope.domain, &scope.entity, *wide)).copied());
             let wider = wide.filter_map(|id| names.known_scope(id.as_str())).collect();
-            names.note(&mut facts, &scope.id, ScopeFacts { own: scope.level.is_own(), is_read: is_read(scope.level), domain, includes, wider });
+            names.note(
+                &mut facts,
+                &scope.id,
+                ScopeFacts {
+                    own: scope.level.is_own(),
+                    is_read: is_read(scope.level),
+                    domain,
+                    includes,
+                    wider,
+                },
+            );
         }
         names.facts = facts.into_values().collect();
         for (id, spelt) in generated.iter().filter_map(|(.., id)| Some((id, alias(id)?))) {
@@ -155,7 +199,12 @@ impl SymbolTable {
         }
     }
 
-    fn number_entities(&mut self, platform: &Platform, org: Option<&OrgState>, generated: &[(EntityId, ScopeLevel, ScopeId)]) {
+    fn number_entities(
+        &mut self,
+        platform: &Platform,
+        org: Option<&OrgState>,
+        generated: &[(EntityId, ScopeLevel, ScopeId)],
+    ) {
         let mut levels: BTreeMap<&str, Vec<(ScopeLevel, &ScopeId)>> = BTreeMap::new();
         for PlatformScope { id, entity, level, .. } in &platform.scopes {
             levels.entry(entity.as_str()).or_default().push((*level, id));
@@ -166,13 +215,20 @@ impl SymbolTable {
             levels.entry(entity.as_str()).or_default().push((*level, id));
         }
         let of = |levels: &[(ScopeLevel, &ScopeId)], wanted: [ScopeLevel; 2]| {
-            levels.iter().filter(|(level, _)| wanted.contains(level)).filter_map(|(_, id)| self.known_scope(id.as_str())).collect()
+            levels
+                .iter()
+                .filter(|(level, _)| wanted.contains(level))
+                .filter_map(|(_, id)| self.known_scope(id.as_str()))
+                .collect()
         };
         let mut entities: HashMap<Box<str>, EntityFacts, FixedState> = HashMap::default();
         for (entity, levels) in &levels {
             let read = of(levels, [ScopeLevel::Read, ScopeLevel::ReadOwn]);
             let manage = of(levels, [ScopeLevel::Manage, ScopeLevel::ManageOwn]);
-            entities.insert((*entity).into(), EntityFacts { scoped: true, read, manage, ..EntityFacts::default() });
+            entities.insert(
+                (*entity).into(),
+                EntityFacts { scoped: true, read, manage, ..EntityFacts::default() },
+            );
         }
         for entity in org.into_iter().flat_map(|org| org.entities.keys()) {
             let facts = entities.entry(entity.as_str().into()).or_default();
@@ -186,12 +242,15 @@ impl SymbolTable {
 
     fn number_rest(&mut self, platform: &Platform) {
         for (at, module) in platform.modules.iter().enumerate() {
-            self.modules.entry(module.id.clone()).or_insert(ModuleFacts { number: number(at), offered: module.offered });
+            self.modules
+                .entry(module.id.clone())
+                .or_insert(ModuleFacts { number: number(at), offered: module.offered });
         }
         for (at, privilege) in platform.privileges.iter().enumerate() {
             self.privileges.entry(privilege.id.clone()).or_insert(number(at));
         }
-        self.profile = [Action::View, Action::Edit].map(|action| self.permission(CUSTOMER_PROFILE, action));
+        self.profile =
+            [Action::View, Action::Edit].map(|action| self.permission(CUSTOMER_PROFILE, action));
         self.pii = self.permission(CUSTOMER_PII, Action::View);
         for audience in [Audience::Employee, Audience::Customer] {
             self.defaults.insert(audience, self.closure(platform.defaults_of(audience)).into());
@@ -261,7 +320,8 @@ impl SymbolTable {
 
     /// Returns the numbers of scopes and of all that they include, sorted. Unknown scopes are left out.
     pub fn closure<'a>(&self, held: impl IntoIterator<Item = &'a ScopeId>) -> Vec<u32> {
-        let mut fresh: Vec<u32> = held.into_iter().filter_map(|id| self.asked_scope(id.as_str())).collect();
+        let mut fresh: Vec<u32> =
+            held.into_iter().filter_map(|id| self.asked_scope(id.as_str())).collect();
         let mut seen = vec![false; self.facts.len()];
         let mut all = Vec::new();
         while let Some(next) = fresh.pop() {

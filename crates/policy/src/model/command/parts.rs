@@ -266,7 +266,8 @@ impl UserRow {
     /// Returns the type and the details that the user has after this row. An import adds places, other modes replace them
     /// (UM-18). An owner or a customer without places gets the whole org.
     pub fn applied_to(&self, present: Option<&User>, mode: PutMode) -> (UserType, UserMore) {
-        let user_type = self.user_type.or(present.map(|user| user.user_type)).unwrap_or(UserType::Standard);
+        let user_type =
+            self.user_type.or(present.map(|user| user.user_type)).unwrap_or(UserType::Standard);
         let mut more = present.map(|user| user.more().clone()).unwrap_or_default();
         more.audience = self.audience.unwrap_or(more.audience);
         self.email.clone().apply(&mut more.email);

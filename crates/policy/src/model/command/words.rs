@@ -13,12 +13,22 @@ impl Command {
             Self::SetDefault { .. } => "default",
             Self::Suspend { .. } => "suspend",
             Self::Resume { .. } => "resume",
-            Self::PutZones { mode, .. } => put_name(*mode, ["zone create", "zone edit", "import zones"]),
-            Self::PutConcepts { mode, .. } => put_name(*mode, ["concept create", "concept edit", "import concepts"]),
-            Self::PutStores { mode, .. } => put_name(*mode, ["store create", "store edit", "import stores"]),
-            Self::PutTills { mode, .. } => put_name(*mode, ["till create", "till edit", "import tills"]),
+            Self::PutZones { mode, .. } => {
+                put_name(*mode, ["zone create", "zone edit", "import zones"])
+            }
+            Self::PutConcepts { mode, .. } => {
+                put_name(*mode, ["concept create", "concept edit", "import concepts"])
+            }
+            Self::PutStores { mode, .. } => {
+                put_name(*mode, ["store create", "store edit", "import stores"])
+            }
+            Self::PutTills { mode, .. } => {
+                put_name(*mode, ["till create", "till edit", "import tills"])
+            }
             Self::CreateResource { .. } => "resource create",
-            Self::PutEndpoints { mode, .. } => put_name(*mode, ["endpoint create", "endpoint edit", "import endpoints"]),
+            Self::PutEndpoints { mode, .. } => {
+                put_name(*mode, ["endpoint create", "endpoint edit", "import endpoints"])
+            }
             Self::SetStoresActive { active: false, .. } => "suspend stores",
             Self::SetStoresActive { active: true, .. } => "resume stores",
             Self::MoveTill { .. } => "till move",
@@ -60,7 +70,9 @@ impl Command {
             Self::Apply { .. } => "apply",
             Self::RetireNode { .. } => "cluster remove",
             Self::RestoreCluster { .. } => "cluster restore",
-            Self::PutUsers { mode, .. } => put_name(*mode, ["user create", "user edit", "import users"]),
+            Self::PutUsers { mode, .. } => {
+                put_name(*mode, ["user create", "user edit", "import users"])
+            }
             Self::CreateScope { .. } => "scope create",
             Self::CreateEntity { .. } => "entity create",
             Self::CreateControl { .. } => "access-control create",
@@ -239,8 +251,12 @@ impl Command {
             | Self::PutIssuer { org, .. }
             | Self::RemoveIssuer { org, .. }
             | Self::Invite { org, .. } => Some(org),
-            Self::Suspend { target } | Self::Resume { target } | Self::Remove { target, .. } => target.org(),
-            Self::Revert { changes, .. } => changes.iter().find_map(crate::model::outcome::Change::org),
+            Self::Suspend { target } | Self::Resume { target } | Self::Remove { target, .. } => {
+                target.org()
+            }
+            Self::Revert { changes, .. } => {
+                changes.iter().find_map(crate::model::outcome::Change::org)
+            }
             Self::CreateCredential { kind, .. } => kind.org(),
         }
     }

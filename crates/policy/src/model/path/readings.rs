@@ -70,7 +70,11 @@ pub fn readings(path: RequestPath<'_>, by_suffix: bool) -> Option<Vec<String>> {
         }
     }
     if by_suffix {
-        let shorter: Vec<String> = all.iter().flat_map(|text| suffixes(text)).filter_map(|(at, text)| Some(text.get(..at)?.to_owned())).collect();
+        let shorter: Vec<String> = all
+            .iter()
+            .flat_map(|text| suffixes(text))
+            .filter_map(|(at, text)| Some(text.get(..at)?.to_owned()))
+            .collect();
         all.extend(shorter);
     }
     Some(all)
@@ -79,7 +83,10 @@ pub fn readings(path: RequestPath<'_>, by_suffix: bool) -> Option<Vec<String>> {
 /// Returns the positions of the dots in a path's last segment that have text before them, each with the path.
 pub fn suffixes(path: &str) -> impl Iterator<Item = (usize, &str)> {
     let last = path.rfind('/').map_or(0, |slash| slash + 1);
-    path.match_indices('.').map(move |(at, _)| (at, path)).filter(move |(at, _)| *at > last).take(DOTS_MAX)
+    path.match_indices('.')
+        .map(move |(at, _)| (at, path))
+        .filter(move |(at, _)| *at > last)
+        .take(DOTS_MAX)
 }
 
 impl Habits {
@@ -103,7 +110,11 @@ impl Habits {
             if matches!(segment, "." | "..") {
                 return None;
             }
-            let segment = if self.contains(Self::AS_WINDOWS) { segment.trim_end_matches(['.', ' ']) } else { segment };
+            let segment = if self.contains(Self::AS_WINDOWS) {
+                segment.trim_end_matches(['.', ' '])
+            } else {
+                segment
+            };
             if !segment.is_empty() {
                 read.push(segment);
             }
@@ -113,7 +124,8 @@ impl Habits {
 }
 
 fn without_parameters(path: &str) -> String {
-    let segments: Vec<&str> = path.split('/').filter_map(|segment| segment.split(';').next()).collect();
+    let segments: Vec<&str> =
+        path.split('/').filter_map(|segment| segment.split(';').next()).collect();
     segments.join("/")
 }
 
@@ -121,7 +133,10 @@ fn without_parameters(path: &str) -> String {
 fn decoded(text: &str, keeps: bool) -> String {
     let (mut bytes, mut rest) = (Vec::with_capacity(text.len()), text.as_bytes());
     while let [first, behind @ ..] = rest {
-        let escape = behind.first_chunk().filter(|_| *first == b'%').and_then(|[high, low]: &[u8; 2]| byte_of(*high, *low));
+        let escape = behind
+            .first_chunk()
+            .filter(|_| *first == b'%')
+            .and_then(|[high, low]: &[u8; 2]| byte_of(*high, *low));
         let escape = escape.filter(|byte| !(keeps && needs_no_escape(*byte)));
         bytes.push(escape.unwrap_or(*first));
         rest = if escape.is_some() { behind.get(2..).unwrap_or_default() } else { behind };
@@ -190,7 +205,14 @@ mod tests {
             let read = read(path).expect("readable");
             assert!(read.contains(&servers.to_owned()), "{path}: {read:?}");
         }
-        for path in ["/a/..;", "/a/..%3B/b", "/a/.;x", "/a/%252e%252e/b", "/a/b%5C..%5Cc", "/a/b%252F..%252Fc"] {
+        for path in [
+            "/a/..;",
+            "/a/..%3B/b",
+            "/a/.;x",
+            "/a/%252e%252e/b",
+            "/a/b%5C..%5Cc",
+            "/a/b%252F..%252Fc",
+        ] {
             assert_eq!(read(path), None, "{path}");
         }
     }

@@ -61,18 +61,35 @@ impl TemplateNote {
             Self::BracesDoubled => "doubled braces read as one parameter",
             Self::MixedSegment => "a parameter runs into what follows it: is a slash missing?",
             Self::DotSegment => "a segment `.` or `..`: kept, matches nothing",
-            Self::Optional => "a parameter that may be left out is read as one that is there: add the path without it as an endpoint of its own",
-            Self::TailInside => "only a whole segment at the end can take all that follows: kept, matches nothing",
-            Self::Escape => "an escape is broken, or hides a sign that no segment can have: kept, matches nothing",
-            Self::NotUnderstood => "a segment isn't understood: kept, matches nothing; write `{name}` for one segment, `{name+}` for all that follow",
+            Self::Optional => {
+                "a parameter that may be left out is read as one that is there: add the path without it as an endpoint of its own"
+            }
+            Self::TailInside => {
+                "only a whole segment at the end can take all that follows: kept, matches nothing"
+            }
+            Self::Escape => {
+                "an escape is broken, or hides a sign that no segment can have: kept, matches nothing"
+            }
+            Self::NotUnderstood => {
+                "a segment isn't understood: kept, matches nothing; write `{name}` for one segment, `{name+}` for all that follow"
+            }
         }
     }
 
     /// Whether a template with this note matches nothing.
     pub fn is_fatal(self) -> bool {
         match self {
-            Self::BracesUnbalanced | Self::DotSegment | Self::TailInside | Self::Escape | Self::NotUnderstood => true,
-            Self::LeadingSlashMissing | Self::EmptySegment | Self::Query | Self::BracesDoubled | Self::MixedSegment | Self::Optional => false,
+            Self::BracesUnbalanced
+            | Self::DotSegment
+            | Self::TailInside
+            | Self::Escape
+            | Self::NotUnderstood => true,
+            Self::LeadingSlashMissing
+            | Self::EmptySegment
+            | Self::Query
+            | Self::BracesDoubled
+            | Self::MixedSegment
+            | Self::Optional => false,
         }
     }
 }
@@ -118,15 +135,23 @@ impl<'a> Part<'a> {
     pub fn meet(self, other: Self) -> Option<Cow<'a, str>> {
         let filled = |pattern: &str| pattern.replace(PARAMETER, UNHEARD_OF);
         match (self, other) {
-            (Self::Literal(literal), part) | (part, Self::Literal(literal)) => part.takes(literal).then_some(literal.into()),
+            (Self::Literal(literal), part) | (part, Self::Literal(literal)) => {
+                part.takes(literal).then_some(literal.into())
+            }
             (Self::Text(_, one), Self::Text(_, another)) => {
-                let ((start, one), (other_start, another)) = (one.split_once(PARAMETER)?, another.split_once(PARAMETER)?);
+                let ((start, one), (other_start, another)) =
+                    (one.split_once(PARAMETER)?, another.split_once(PARAMETER)?);
                 let ((one, end), (another, other_end)) = (ending(one), ending(another));
-                let (start, end) = (start.max(other_start), if end.len() > other_end.len() { end } else { other_end });
+                let (start, end) = (
+                    start.max(other_start),
+                    if end.len() > other_end.len() { end } else { other_end },
+                );
                 let segment = [start, &filled(one), &filled(another), end].join(UNHEARD_OF);
                 [self, other].iter().all(|part| part.takes(&segment)).then_some(segment.into())
             }
-            (Self::Text(_, pattern), _any) | (_any, Self::Text(_, pattern)) => Some(filled(pattern).into()),
+            (Self::Text(_, pattern), _any) | (_any, Self::Text(_, pattern)) => {
+                Some(filled(pattern).into())
+            }
             (Self::Parameter | Self::Tail, Self::Parameter | Self::Tail) => Some(UNHEARD_OF.into()),
         }
     }
@@ -144,9 +169,13 @@ fn ending(pattern: &str) -> (&str, &str) {
 fn fits(pattern: &str, segment: &str) -> bool {
     let Some((start, pattern)) = pattern.split_once(PARAMETER) else { return pattern == segment };
     let (middle, end) = ending(pattern);
-    let Some(mut rest) = segment.strip_prefix(start).and_then(|rest| rest.strip_suffix(end)) else { return false };
+    let Some(mut rest) = segment.strip_prefix(start).and_then(|rest| rest.strip_suffix(end)) else {
+        return false;
+    };
     // Taking the first occurrence of each text leaves the most for the texts after it.
-    middle.split(PARAMETER).all(|text| rest.split_once(text).map(|(_, behind)| rest = behind).is_some())
+    middle
+        .split(PARAMETER)
+        .all(|text| rest.split_once(text).map(|(_, behind)| rest = behind).is_some())
 }
 
 /// The segments of a canonical template.
@@ -181,7 +210,10 @@ pub fn method_and_parts(id: &str) -> (&str, Vec<Part<'_>>) {
 
 /// Returns whether an org's endpoint gets some calls that an endpoint of the platform would get without it. Both are given as
 /// `method_and_parts`.
-pub fn takes_calls((method, own): &(&str, Vec<Part<'_>>), (other, theirs): &(&str, Vec<Part<'_>>)) -> bool {
+pub fn takes_calls(
+    (method, own): &(&str, Vec<Part<'_>>),
+    (other, theirs): &(&str, Vec<Part<'_>>),
+) -> bool {
     let wins = method == other && own <= theirs || *method == "HEAD" && *other == "GET";
     wins && parts_meet(own, theirs)
 }
@@ -255,8 +287,13 @@ pub fn template(raw: &str) -> Result<Template, &'static str> {
     if !body.is_empty() && body.split('/').any(str::is_empty) {
         note(TemplateNote::EmptySegment);
     }
-    let shown: String = body.split('/').filter(|segment| !segment.is_empty()).flat_map(|segment| ["/", segment]).collect();
-    let (mut canonical, mut parameters, mut count, mut ended) = (String::new(), Vec::new(), 0usize, false);
+    let shown: String = body
+        .split('/')
+        .filter(|segment| !segment.is_empty())
+        .flat_map(|segment| ["/", segment])
+        .collect();
+    let (mut canonical, mut parameters, mut count, mut ended) =
+        (String::new(), Vec::new(), 0usize, false);
     for segment in expanded(body).split('/').filter(|segment| !segment.is_empty()) {
         if ended {
             note(TemplateNote::TailInside);
@@ -274,13 +311,20 @@ pub fn template(raw: &str) -> Result<Template, &'static str> {
     }
     let or_root = |path: String| if path.is_empty() { "/".to_owned() } else { path };
     let matchable = !notes.iter().any(|note| note.is_fatal());
-    Ok(Template { shown: or_root(shown), canonical: or_root(canonical), parameters, matchable, notes })
+    Ok(Template {
+        shown: or_root(shown),
+        canonical: or_root(canonical),
+        parameters,
+        matchable,
+        notes,
+    })
 }
 
 /// Returns whether a text begins with a server: `https://host/orders`, or `{{baseUrl}}/orders` as in Postman. Templates that are
 /// stored begin with a slash.
 fn names_server(raw: &str) -> bool {
-    raw.starts_with("{{") || raw.split_once("://").is_some_and(|(scheme, _)| !scheme.contains(['/', '?']))
+    raw.starts_with("{{")
+        || raw.split_once("://").is_some_and(|(scheme, _)| !scheme.contains(['/', '?']))
 }
 
 /// Returns where the query begins. The `?` of an optional parameter, `{id?}` or `:id?`, begins none.
@@ -288,7 +332,8 @@ fn query_at(raw: &str) -> Option<usize> {
     let is_query = |at: &usize| {
         let (before, behind) = raw.split_at(*at);
         let behind = behind.get(1..).unwrap_or_default();
-        let named = before.rsplit('/').next().is_some_and(|segment| segment.starts_with(':')) && (behind.is_empty() || behind.starts_with('/'));
+        let named = before.rsplit('/').next().is_some_and(|segment| segment.starts_with(':'))
+            && (behind.is_empty() || behind.starts_with('/'));
         !behind.starts_with('}') && !named
     };
     let at = raw.match_indices('?').map(|(at, _)| at).find(is_query)?;
@@ -301,7 +346,9 @@ fn expanded(body: &str) -> String {
     let (mut expanded, mut rest) = (String::new(), body);
     while let Some((before, behind)) = rest.split_once('{') {
         expanded.push_str(before);
-        let parameter = behind.split_once('}').and_then(|(inner, after)| Some((inner.split_once('=')?.1, after)));
+        let parameter = behind
+            .split_once('}')
+            .and_then(|(inner, after)| Some((inner.split_once('=')?.1, after)));
         if let Some((segments, after)) = parameter.filter(|(segments, _)| segments.contains('*')) {
             expanded.push_str(segments);
             rest = after;
@@ -314,7 +361,11 @@ fn expanded(body: &str) -> String {
 }
 
 /// One segment in its canonical form.
-fn read_segment(segment: &str, parameters: &mut Vec<String>, note: &mut impl FnMut(TemplateNote)) -> Result<String, TemplateNote> {
+fn read_segment(
+    segment: &str,
+    parameters: &mut Vec<String>,
+    note: &mut impl FnMut(TemplateNote),
+) -> Result<String, TemplateNote> {
     if segment == "." || segment == ".." {
         return Err(TemplateNote::DotSegment);
     }
@@ -331,7 +382,8 @@ fn read_segment(segment: &str, parameters: &mut Vec<String>, note: &mut impl FnM
     let (mut canonical, mut rest) = (String::new(), segment);
     while let Some(sign) = rest.chars().next() {
         if begins_text(sign) {
-            let (text, behind) = rest.split_at(rest.find(|c| !begins_text(c)).unwrap_or(rest.len()));
+            let (text, behind) =
+                rest.split_at(rest.find(|c| !begins_text(c)).unwrap_or(rest.len()));
             canonical.push_str(&literal(text, canonical.is_empty())?);
             rest = behind;
             continue;
@@ -346,7 +398,11 @@ fn read_segment(segment: &str, parameters: &mut Vec<String>, note: &mut impl FnM
             '<' => enclosed(behind, '<', '>').ok_or(TemplateNote::NotUnderstood)?,
             ':' if behind.starts_with(is_of_name) && !canonical.ends_with(PARAMETER) => {
                 let end = behind.find(|c| !is_of_name(c)).unwrap_or(behind.len());
-                behind.split_at(if behind.get(end..).is_some_and(|after| after.starts_with('?')) { end + 1 } else { end })
+                behind.split_at(if behind.get(end..).is_some_and(|after| after.starts_with('?')) {
+                    end + 1
+                } else {
+                    end
+                })
             }
             '*' if !behind.starts_with('*') => ("", behind),
             _no_sign_of_ours => return Err(TemplateNote::NotUnderstood),
@@ -354,7 +410,11 @@ fn read_segment(segment: &str, parameters: &mut Vec<String>, note: &mut impl FnM
         rest = after;
         if is_tail(sign, name) {
             parameters.push(name.to_owned());
-            return if canonical.is_empty() && rest.is_empty() { Ok(TAIL.to_owned()) } else { Err(TemplateNote::TailInside) };
+            return if canonical.is_empty() && rest.is_empty() {
+                Ok(TAIL.to_owned())
+            } else {
+                Err(TemplateNote::TailInside)
+            };
         }
         if name.starts_with('{') {
             note(TemplateNote::BracesDoubled);
@@ -393,7 +453,10 @@ fn is_tail(sign: char, name: &str) -> bool {
     match sign {
         '{' => {
             let plain = !name.contains(':') && name.ends_with(['+', '*']);
-            plain || name.starts_with(['*', '+']) || name.ends_with("...") || name.ends_with(":path")
+            plain
+                || name.starts_with(['*', '+'])
+                || name.ends_with("...")
+                || name.ends_with(":path")
         }
         _other => name.starts_with("path:"),
     }
@@ -411,7 +474,10 @@ fn literal(text: &str, is_first: bool) -> Result<String, TemplateNote> {
     let decoded = decoded_once(text).ok_or(TemplateNote::Escape)?;
     // A decoded text that looks like a pattern would become another template when it is read again.
     let hides = |c: char| c == '/' || c.is_control() || NO_LITERAL.contains(c);
-    if decoded.contains(hides) || (is_first && decoded.starts_with(':')) || matches!(&*decoded, "." | "..") {
+    if decoded.contains(hides)
+        || (is_first && decoded.starts_with(':'))
+        || matches!(&*decoded, "." | "..")
+    {
         return Err(TemplateNote::Escape);
     }
     Ok(decoded)
@@ -424,7 +490,11 @@ mod tests {
     #[track_caller]
     fn read(raw: &str) -> (String, Vec<TemplateNote>) {
         let read = template(raw).expect("readable");
-        assert_eq!(template(&read.canonical).expect("readable").canonical, read.canonical, "{raw}: the id of an endpoint can be typed");
+        assert_eq!(
+            template(&read.canonical).expect("readable").canonical,
+            read.canonical,
+            "{raw}: the id of an endpoint can be typed"
+        );
         assert_eq!(read.matchable, !read.notes.iter().any(|note| note.is_fatal()), "{raw}");
         (read.canonical, read.notes)
     }
@@ -444,17 +514,27 @@ mod tests {
         ] {
             assert_eq!(read(raw), (canonical.to_owned(), notes.to_vec()), "{raw}");
         }
-        assert_eq!(template("v2//customers/{user id}/").expect("readable").shown, "/v2/customers/{user id}");
+        assert_eq!(
+            template("v2//customers/{user id}/").expect("readable").shown,
+            "/v2/customers/{user id}"
+        );
         assert!(template("").is_err());
     }
 
     #[test]
     fn ag_40_a_path_has_no_server() {
-        for whole in ["{{baseUrl}}/orders/{{id}}", "https://host/orders", "{scheme}://{host}/orders"] {
-            assert!(template(whole).is_err_and(|why| why.contains("without the server")), "{whole}");
+        for whole in
+            ["{{baseUrl}}/orders/{{id}}", "https://host/orders", "{scheme}://{host}/orders"]
+        {
+            assert!(
+                template(whole).is_err_and(|why| why.contains("without the server")),
+                "{whole}"
+            );
         }
         // What was stored of them before they were refused is read as then.
-        for (stored, canonical) in [("/{{baseUrl}}/orders", "/{}/orders"), ("/https:/host/orders", "/https:/host/orders")] {
+        for (stored, canonical) in
+            [("/{{baseUrl}}/orders", "/{}/orders"), ("/https:/host/orders", "/https:/host/orders")]
+        {
             assert_eq!(read(stored).0, canonical);
         }
         assert_eq!(read("orders?next=https://host/").0, "/orders");
@@ -520,12 +600,20 @@ mod tests {
         let parts = texts.map(|text| canonical_segments(text).next().expect("a part"));
         // Two parts meet if any short text matches both.
         let piece = |n: usize| ["", "a", "b", "c", ":x", ":y", "-"][n % 7];
-        let short: Vec<String> = (0..7usize.pow(4)).map(|n| [n, n / 7, n / 49, n / 343].map(piece).concat()).collect();
+        let short: Vec<String> =
+            (0..7usize.pow(4)).map(|n| [n, n / 7, n / 49, n / 343].map(piece).concat()).collect();
         for one in parts {
             for other in parts {
                 let meeting = one.meet(other);
-                assert!(meeting.iter().all(|segment| one.takes(segment) && other.takes(segment)), "{one:?} {other:?}");
-                assert!(meeting.is_some() || !short.iter().any(|text| one.takes(text) && other.takes(text)), "{one:?} {other:?}");
+                assert!(
+                    meeting.iter().all(|segment| one.takes(segment) && other.takes(segment)),
+                    "{one:?} {other:?}"
+                );
+                assert!(
+                    meeting.is_some()
+                        || !short.iter().any(|text| one.takes(text) && other.takes(text)),
+                    "{one:?} {other:?}"
+                );
             }
         }
     }

@@ -28,36 +28,64 @@ impl State {
     }
 
     /// Returns the credentials of a holder (see `CredentialKind::holder`), revoked ones too, in order of their ids.
-    pub fn credentials_of(&self, holder: ObjectId) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
+    pub fn credentials_of(
+        &self,
+        holder: ObjectId,
+    ) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
         let from = (holder.clone(), Arc::default());
         let theirs = self.by_holder.range(from..).take_while(move |(of, _)| *of == holder);
         theirs.filter_map(|(_, id)| self.credentials.get(&**id))
     }
 
     /// Returns the keys of an application, revoked ones too.
-    pub fn keys_of(&self, application: &Application) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
+    pub fn keys_of(
+        &self,
+        application: &Application,
+    ) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
         self.credentials_of(ObjectId::Application(application.org.clone(), application.id.clone()))
     }
 
     /// Returns the keys of an application that are in force now.
-    pub fn valid_keys_of(&self, application: &Application) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
-        self.valid_credentials_of(ObjectId::Application(application.org.clone(), application.id.clone()))
+    pub fn valid_keys_of(
+        &self,
+        application: &Application,
+    ) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
+        self.valid_credentials_of(ObjectId::Application(
+            application.org.clone(),
+            application.id.clone(),
+        ))
     }
 
     /// Returns the credentials that let a holder in now, if the holder is active. An invitation has to be redeemed first.
-    pub fn valid_credentials_of(&self, holder: ObjectId) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
+    pub fn valid_credentials_of(
+        &self,
+        holder: ObjectId,
+    ) -> impl Iterator<Item = &Arc<Credential>> + use<'_> {
         let in_force = |one: &&Arc<Credential>| !one.revoked && one.bounds.hold(self.clock);
-        self.credentials_of(holder).filter(in_force).filter(|one| !matches!(one.kind, CredentialKind::Invitation { .. }))
+        self.credentials_of(holder)
+            .filter(in_force)
+            .filter(|one| !matches!(one.kind, CredentialKind::Invitation { .. }))
     }
 
     /// Returns the owners of an org who can sign in now.
-    pub fn owners_who_sign_in<'a>(&'a self, org: &'a OrgState) -> impl Iterator<Item = &'a Arc<User>> {
-        let signs_in = move |user: &&Arc<User>| self.valid_credentials_of(ObjectId::User(user.org.clone(), user.id.clone())).next().is_some();
-        org.users.values().filter(|user| user.active && user.user_type == UserType::Owner).filter(signs_in)
+    pub fn owners_who_sign_in<'a>(
+        &'a self,
+        org: &'a OrgState,
+    ) -> impl Iterator<Item = &'a Arc<User>> {
+        let signs_in = move |user: &&Arc<User>| {
+            self.valid_credentials_of(ObjectId::User(user.org.clone(), user.id.clone()))
+                .next()
+                .is_some()
+        };
+        org.users
+            .values()
+            .filter(|user| user.active && user.user_type == UserType::Owner)
+            .filter(signs_in)
     }
 
     /// Returns whether an application has keys, and none of them is in force.
     pub fn is_locked_out(&self, application: &Application) -> bool {
-        self.valid_keys_of(application).next().is_none() && self.keys_of(application).next().is_some()
+        self.valid_keys_of(application).next().is_none()
+            && self.keys_of(application).next().is_some()
     }
 }

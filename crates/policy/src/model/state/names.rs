@@ -107,14 +107,18 @@ impl OrgState {
     pub fn named(&self, kind: &'static str, name: &str) -> Option<&Arc<str>> {
         let folded = fold(name);
         let same = || self.under(kind, &folded).filter(|entry| fold(&entry.name) == folded);
-        same().find(|entry| *entry.name == *name.trim()).or_else(|| same().next()).map(|entry| &entry.id)
+        same()
+            .find(|entry| *entry.name == *name.trim())
+            .or_else(|| same().next())
+            .map(|entry| &entry.id)
     }
 
     /// Returns the id of the one user with this e-mail address. The case of the letters A to Z is ignored, and nothing else:
     /// another provider may have given an address that only looks the same to somebody else.
     pub fn user_with_email(&self, address: &str) -> Option<&Arc<str>> {
         let folded = fold(address);
-        let mut same = self.under(EMAIL, &folded).filter(|entry| entry.name.eq_ignore_ascii_case(address));
+        let mut same =
+            self.under(EMAIL, &folded).filter(|entry| entry.name.eq_ignore_ascii_case(address));
         same.next().filter(|_| same.next().is_none()).map(|entry| &entry.id)
     }
 

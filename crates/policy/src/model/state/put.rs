@@ -13,9 +13,12 @@ use crate::model::place::{Bounds, Place};
 
 /// Returns whether objects of this kind are indexed by name, or can have time limits.
 fn is_noted(object: &Object) -> bool {
-    let named = matches!(object, Object::Group(_) | Object::Control(_) | Object::Set(_) | Object::Role(_));
+    let named =
+        matches!(object, Object::Group(_) | Object::Control(_) | Object::Set(_) | Object::Role(_));
     let both = matches!(object, Object::User(_) | Object::UserGroup(_) | Object::Application(_));
-    named || both || matches!(object, Object::Override(_) | Object::Credential(_) | Object::Proposal(_))
+    named
+        || both
+        || matches!(object, Object::Override(_) | Object::Credential(_) | Object::Proposal(_))
 }
 
 /// Returns the time limits in an object.
@@ -24,7 +27,10 @@ pub(crate) fn bounds_of(object: &Object) -> Vec<Bounds> {
         Object::User(o) => {
             let more = o.more();
             let groups = more.groups.iter().map(|membership| membership.bounds);
-            groups.chain(more.sets.iter().map(|grant| grant.bounds)).chain(more.roles.iter().map(|grant| grant.bounds)).collect()
+            groups
+                .chain(more.sets.iter().map(|grant| grant.bounds))
+                .chain(more.roles.iter().map(|grant| grant.bounds))
+                .collect()
         }
         Object::UserGroup(o) => o.controls.iter().map(|grant| grant.bounds).collect(),
         Object::Application(o) => o.roles.iter().map(|grant| grant.bounds).collect(),
@@ -240,7 +246,8 @@ impl OrgState {
     pub fn contribution(&self, store: &StoreCode) -> Option<(ClassKey, Members)> {
         let record = self.stores.get(store)?;
         let open = self.is_open(record);
-        let mut members = Members { stores: 1, stores_active: u64::from(open), ..Members::default() };
+        let mut members =
+            Members { stores: 1, stores_active: u64::from(open), ..Members::default() };
         for till in self.tills_of(store) {
             members.tills += 1;
             members.tills_live += u64::from(till.active && open);
@@ -249,8 +256,17 @@ impl OrgState {
     }
 
     /// Runs a change that affects the counts of some stores, and updates the counts.
-    fn recount<'a>(&mut self, stores: impl IntoIterator<Item = &'a StoreCode> + Clone, change: impl FnOnce(&mut Self)) {
-        for (class, members) in stores.clone().into_iter().filter_map(|store| self.contribution(store)).collect::<Vec<_>>() {
+    fn recount<'a>(
+        &mut self,
+        stores: impl IntoIterator<Item = &'a StoreCode> + Clone,
+        change: impl FnOnce(&mut Self),
+    ) {
+        for (class, members) in stores
+            .clone()
+            .into_iter()
+            .filter_map(|store| self.contribution(store))
+            .collect::<Vec<_>>()
+        {
             let rest = self.members.entry(class.clone()).or_default();
             rest.take(members);
             if *rest == Members::default() {
@@ -258,34 +274,53 @@ impl OrgState {
             }
         }
         change(self);
-        for (class, members) in stores.into_iter().filter_map(|store| self.contribution(store)).collect::<Vec<_>>() {
+        for (class, members) in
+            stores.into_iter().filter_map(|store| self.contribution(store)).collect::<Vec<_>>()
+        {
             self.members.entry(class).or_default().add(members);
         }
     }
 
     /// Adds, replaces or removes a zone.
     fn put_zone(&mut self, code: &ZoneCode, zone: Option<&Arc<Zone>>) {
-        let gate = |zone: Option<&Arc<Zone>>| zone.map_or((false, None), |zone| (zone.suspended, zone.parent.clone()));
+        let gate = |zone: Option<&Arc<Zone>>| {
+            zone.map_or((false, None), |zone| (zone.suspended, zone.parent.clone()))
+        };
         let (was, is) = (gate(self.zones.get(code)), gate(zone));
-        self.put_place(&Place::Zone(code.clone()), (was.0, is.0), was.1 != is.1, |org| match zone {
-            Some(zone) => org.zones.insert(code.clone(), zone.clone()),
-            None => org.zones.remove(code),
-        });
+        self.put_place(
+            &Place::Zone(code.clone()),
+            (was.0, is.0),
+            was.1 != is.1,
+            |org| match zone {
+                Some(zone) => org.zones.insert(code.clone(), zone.clone()),
+                None => org.zones.remove(code),
+            },
+        );
     }
 
     /// Adds, replaces or removes a concept.
     fn put_concept(&mut self, code: &ConceptCode, concept: Option<&Arc<Concept>>) {
-        let gate = |concept: Option<&Arc<Concept>>| concept.map_or((false, None), |concept| (concept.suspended, concept.parent.clone()));
+        let gate = |concept: Option<&Arc<Concept>>| {
+            concept.map_or((false, None), |concept| (concept.suspended, concept.parent.clone()))
+        };
         let (was, is) = (gate(self.concepts.get(code)), gate(concept));
-        self.put_place(&Place::Concept(code.clone()), (was.0, is.0), was.1 != is.1, |org| match concept {
-            Some(concept) => org.concepts.insert(code.clone(), concept.clone()),
-            None => org.concepts.remove(code),
+        self.put_place(&Place::Concept(code.clone()), (was.0, is.0), was.1 != is.1, |org| {
+            match concept {
+                Some(concept) => org.concepts.insert(code.clone(), concept.clone()),
+                None => org.concepts.remove(code),
+            }
         });
     }
 
     /// Changes a zone or a concept. Its stores are counted again only if the change may open or close them: the place was
     /// suspended or resumed, or moved while any place is suspended.
-    fn put_place<T>(&mut self, place: &Place, (was, is): (bool, bool), moves: bool, change: impl FnOnce(&mut Self) -> T) {
+    fn put_place<T>(
+        &mut self,
+        place: &Place,
+        (was, is): (bool, bool),
+        moves: bool,
+        change: impl FnOnce(&mut Self) -> T,
+    ) {
         let gates = !self.stores.is_empty() && (was != is || (moves && self.suspended_places > 0));
         let stores = if gates { self.stores_in(place) } else { BTreeSet::new() };
         self.recount(&stores, |org| {
@@ -333,7 +368,10 @@ impl OrgState {
     fn put_endpoint(&mut self, endpoint: &Arc<Endpoint>) {
         self.unlink_endpoint(&endpoint.id);
         if let Some(resource) = &endpoint.resource {
-            self.resource_endpoints.entry(resource.clone()).or_default().insert(endpoint.id.clone());
+            self.resource_endpoints
+                .entry(resource.clone())
+                .or_default()
+                .insert(endpoint.id.clone());
         }
         self.endpoints.insert(endpoint.id.clone(), endpoint.clone());
     }
@@ -341,7 +379,9 @@ impl OrgState {
     fn unlink_user(&mut self, id: &UserId) {
         let Some(old) = self.users.get(id).cloned() else { return };
         let more = old.more();
-        more.groups.iter().for_each(|membership| leave(&mut self.group_users, &membership.group, id));
+        more.groups
+            .iter()
+            .for_each(|membership| leave(&mut self.group_users, &membership.group, id));
         more.sets.iter().for_each(|grant| leave(&mut self.set_users, &grant.set, id));
         more.roles.iter().for_each(|grant| leave(&mut self.role_users, &grant.role, id));
     }
@@ -349,7 +389,9 @@ impl OrgState {
     fn put_user(&mut self, user: &Arc<User>) {
         self.unlink_user(&user.id);
         let more = user.more();
-        more.groups.iter().for_each(|membership| join(&mut self.group_users, &membership.group, &user.id));
+        more.groups
+            .iter()
+            .for_each(|membership| join(&mut self.group_users, &membership.group, &user.id));
         more.sets.iter().for_each(|grant| join(&mut self.set_users, &grant.set, &user.id));
         more.roles.iter().for_each(|grant| join(&mut self.role_users, &grant.role, &user.id));
         self.users.insert(user.id.clone(), user.clone());
@@ -362,7 +404,10 @@ impl OrgState {
 
     fn put_user_group(&mut self, group: &Arc<UserGroup>) {
         self.unlink_user_group(&group.id);
-        group.controls.iter().for_each(|grant| join(&mut self.control_groups, &grant.control, &group.id));
+        group
+            .controls
+            .iter()
+            .for_each(|grant| join(&mut self.control_groups, &grant.control, &group.id));
         self.user_groups.insert(group.id.clone(), group.clone());
     }
 
@@ -377,7 +422,10 @@ impl OrgState {
     fn put_application(&mut self, application: &Arc<Application>) {
         let id = &application.id;
         self.unlink_application(id);
-        application.roles.iter().for_each(|grant| join(&mut self.role_applications, &grant.role, id));
+        application
+            .roles
+            .iter()
+            .for_each(|grant| join(&mut self.role_applications, &grant.role, id));
         if let Some(group) = &application.group {
             join(&mut self.group_applications, group, id);
         }

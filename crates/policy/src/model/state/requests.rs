@@ -68,6 +68,9 @@ impl State {
 
     /// Whether the outcome of an actor's request could have been forgotten.
     pub fn is_forgotten(&self, actor: &Actor, id: RequestId) -> bool {
-        id <= self.requests_floor || self.least_of_full(actor, 0).is_some_and(|least| id < least && !self.is_of_the_future(least))
+        id <= self.requests_floor
+            || self
+                .least_of_full(actor, 0)
+                .is_some_and(|least| id < least && !self.is_of_the_future(least))
     }
 }

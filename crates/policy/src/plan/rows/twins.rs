@@ -24,12 +24,22 @@ const ZEROS_DROPPED: &str = "spreadsheets drop leading zeros unless the column h
 
 /// Adds a fault for each row of an import that would create such a twin, and a hint to faults about unknown stores.
 pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault>) {
-    let mut doubt = |row: usize, column: &'static str, what: &str, new: &str, present: Option<&str>| {
+    let mut doubt = |row: usize,
+                     column: &'static str,
+                     what: &str,
+                     new: &str,
+                     present: Option<&str>| {
         let Some(present) = present else { return };
         let is_number = new.bytes().all(|byte| byte.is_ascii_digit());
-        let why = if is_number { ZEROS_DROPPED } else { "they differ only in capitals, or in what can't be seen" };
+        let why = if is_number {
+            ZEROS_DROPPED
+        } else {
+            "they differ only in capitals, or in what can't be seen"
+        };
         let (new, present) = (shown(new), shown(present));
-        let cause = format!("there is no {what} `{new}`, but `{present}`: {why}; if both are meant, `bailiwick {what} create` makes the new one");
+        let cause = format!(
+            "there is no {what} `{new}`, but `{present}`: {why}; if both are meant, `bailiwick {what} create` makes the new one"
+        );
         faults.push(RowFault { row, column, code: RejectionCode::KeyRepeated, cause });
     };
     let store = |code: &StoreCode| twin(code.as_str(), &|from| first(&org.stores, from));
@@ -46,7 +56,9 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
             }
         }
         Command::PutStores { mode: PutMode::Import, rows, .. } => {
-            rows.iter().enumerate().for_each(|(at, row)| doubt(at, "code", "store", row.code.as_str(), store(&row.code)));
+            rows.iter().enumerate().for_each(|(at, row)| {
+                doubt(at, "code", "store", row.code.as_str(), store(&row.code))
+            });
         }
         Command::PutTills { mode: PutMode::Import, rows, .. } => {
             for (at, row) in rows.iter().enumerate() {
@@ -66,10 +78,22 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
         }
         Command::PutEndpoints { mode: PutMode::Import, rows, .. } => {
             // Names of resources are any text, and there are few of them.
-            let folded = LazyCell::new(|| org.resources.keys().map(|id| (fold(id.as_str()), id.as_str())).collect::<BTreeMap<_, _>>());
-            let given = rows.iter().enumerate().filter_map(|(at, row)| Some((at, row.resource.value()?)));
+            let folded = LazyCell::new(|| {
+                org.resources
+                    .keys()
+                    .map(|id| (fold(id.as_str()), id.as_str()))
+                    .collect::<BTreeMap<_, _>>()
+            });
+            let given =
+                rows.iter().enumerate().filter_map(|(at, row)| Some((at, row.resource.value()?)));
             for (at, new) in given.filter(|(_, id)| !org.resources.contains_key(*id)) {
-                doubt(at, "resource", "resource", new.as_str(), folded.get(&fold(new.as_str())).copied());
+                doubt(
+                    at,
+                    "resource",
+                    "resource",
+                    new.as_str(),
+                    folded.get(&fold(new.as_str())).copied(),
+                );
             }
         }
         Command::PutAllocations { rows, .. } => named.extend(rows.iter().map(|row| &row.store)),
@@ -83,8 +107,14 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
 }
 
 /// Returns the first code of a map that is `from` or comes after it.
-fn first<'a, K: Borrow<str> + AsRef<str> + Ord, V>(codes: &'a OrdMap<K, V>, from: &str) -> Option<&'a str> {
-    codes.range::<_, str>((Bound::Included(from), Bound::<&str>::Unbounded)).next().map(|(code, _)| code.as_ref())
+fn first<'a, K: Borrow<str> + AsRef<str> + Ord, V>(
+    codes: &'a OrdMap<K, V>,
+    from: &str,
+) -> Option<&'a str> {
+    codes
+        .range::<_, str>((Bound::Included(from), Bound::<&str>::Unbounded))
+        .next()
+        .map(|(code, _)| code.as_ref())
 }
 
 /// Returns the existing code that equals a new one but for capitals, or for zeros before a number. `first` gives the first existing code
@@ -101,8 +131,13 @@ fn twin<'a>(new: &str, first: &dyn Fn(&str) -> Option<&'a str>) -> Option<&'a st
     let mut starts = vec![String::new()];
     for letter in new.chars() {
         let either = BTreeSet::from([letter.to_ascii_lowercase(), letter.to_ascii_uppercase()]);
-        let longer = starts.iter().flat_map(|start| either.iter().map(move |letter| format!("{start}{letter}")));
-        starts = longer.filter(|start| first(start).is_some_and(|found| found.starts_with(start.as_str()))).take(SPELLINGS_MAX).collect();
+        let longer = starts
+            .iter()
+            .flat_map(|start| either.iter().map(move |letter| format!("{start}{letter}")));
+        starts = longer
+            .filter(|start| first(start).is_some_and(|found| found.starts_with(start.as_str())))
+            .take(SPELLINGS_MAX)
+            .collect();
     }
     starts.iter().find_map(|code| existing(code))
 }

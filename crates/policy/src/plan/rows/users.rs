@@ -14,8 +14,18 @@ use crate::plan::{names, users};
 /// Characters of an address, by RFC 5321.
 const EMAIL_CHARS_MAX: usize = 254;
 
-pub(super) fn faults(state: &State, org: &OrgState, mode: PutMode, rows: &[UserRow]) -> Vec<RowFault> {
-    let words = Words { noun: "user", column: "id", exists: RejectionCode::UserExists, unknown: RejectionCode::UserUnknown };
+pub(super) fn faults(
+    state: &State,
+    org: &OrgState,
+    mode: PutMode,
+    rows: &[UserRow],
+) -> Vec<RowFault> {
+    let words = Words {
+        noun: "user",
+        column: "id",
+        exists: RejectionCode::UserExists,
+        unknown: RejectionCode::UserUnknown,
+    };
     let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
     let addresses = addresses(org, rows);
     for (at, row) in rows.iter().enumerate() {
@@ -23,8 +33,19 @@ pub(super) fn faults(state: &State, org: &OrgState, mode: PutMode, rows: &[UserR
         if !faults.key((at, row, row.id.clone()), &mut seen, present.is_some(), mode, &words) {
             continue;
         }
-        faults.retired(at, "id", org, present.is_some(), &ObjectId::User(org.org.org.clone(), row.id.clone()));
-        faults.name(at, &format!("user `{}`", row.id), row.name.as_ref(), present.map(|user| &user.name));
+        faults.retired(
+            at,
+            "id",
+            org,
+            present.is_some(),
+            &ObjectId::User(org.org.org.clone(), row.id.clone()),
+        );
+        faults.name(
+            at,
+            &format!("user `{}`", row.id),
+            row.name.as_ref(),
+            present.map(|user| &user.name),
+        );
         address(org, rows, &addresses, (at, row), &mut faults);
         if let Some(profile) = &row.profile
             && let Err(why) = profile_fits(profile)
@@ -47,21 +68,37 @@ pub(super) fn faults(state: &State, org: &OrgState, mode: PutMode, rows: &[UserR
 }
 
 /// Checks the user as a whole, as it would be after the row.
-fn check_user(state: &State, org: &OrgState, present: Option<&User>, (at, row, mode): (usize, &UserRow, PutMode), faults: &mut Faults) {
+fn check_user(
+    state: &State,
+    org: &OrgState,
+    present: Option<&User>,
+    (at, row, mode): (usize, &UserRow, PutMode),
+    faults: &mut Faults,
+) {
     if let (Some(user), Some(audience)) = (present, row.audience)
         && user.audience() != audience
     {
-        let cause = format!("`user:{}` is of the {} audience, which never changes: make another user", row.id, user.audience());
+        let cause = format!(
+            "`user:{}` is of the {} audience, which never changes: make another user",
+            row.id,
+            user.audience()
+        );
         faults.add(at, "audience", RejectionCode::AudienceImmutable, cause);
         return;
     }
     let (user_type, more) = row.applied_to(present, mode);
     if more.audience == Audience::Customer && user_type != UserType::Standard {
-        let cause = format!("`user:{}` is a customer and can't be {user_type}: admins and owners are the org's own people", row.id);
+        let cause = format!(
+            "`user:{}` is a customer and can't be {user_type}: admins and owners are the org's own people",
+            row.id
+        );
         faults.add(at, "user_type", RejectionCode::AudienceMismatch, cause);
     }
     if more.places.is_empty() && user_type != UserType::Owner {
-        let cause = format!("`user:{}` is {user_type} and needs a place to act at: `org`, a zone, a concept or a store", row.id);
+        let cause = format!(
+            "`user:{}` is {user_type} and needs a place to act at: `org`, a zone, a concept or a store",
+            row.id
+        );
         faults.add(at, "places", RejectionCode::PlaceRequired, cause);
     }
     let assigned = more.sets.iter().flat_map(|grant| &grant.places);
@@ -91,18 +128,29 @@ fn addresses(org: &OrgState, rows: &[UserRow]) -> BTreeMap<String, Vec<UserId>> 
     all
 }
 
-fn address(org: &OrgState, rows: &[UserRow], all: &BTreeMap<String, Vec<UserId>>, (at, row): (usize, &UserRow), faults: &mut Faults) {
+fn address(
+    org: &OrgState,
+    rows: &[UserRow],
+    all: &BTreeMap<String, Vec<UserId>>,
+    (at, row): (usize, &UserRow),
+    faults: &mut Faults,
+) {
     let Some(email) = row.email.value() else { return };
     if let Err(why) = email_fits(email) {
         faults.add(at, "email", RejectionCode::EmailInvalid, why);
         return;
     }
     // A user who keeps an address may share it with another, if that was so before these rules.
-    let is_kept = org.users.get(&row.id).is_some_and(|user| user.more().email.as_ref() == Some(email));
+    let is_kept =
+        org.users.get(&row.id).is_some_and(|user| user.more().email.as_ref() == Some(email));
     // The user who has the address now may get another one in the same import.
     let in_rows = |id: &str| rows.iter().any(|row| row.id.as_str() == id);
     let other_row = all.get(&fold(email)).and_then(|ids| ids.iter().find(|id| **id != row.id));
-    let other = org.confusable(EMAIL, email).into_iter().map(|id| &**id).find(|id| *id != row.id.as_str() && !in_rows(id));
+    let other = org
+        .confusable(EMAIL, email)
+        .into_iter()
+        .map(|id| &**id)
+        .find(|id| *id != row.id.as_str() && !in_rows(id));
     if let Some(other) = other_row.map(UserId::as_str).or(other).filter(|_| !is_kept) {
         let no = names::taken(EMAIL, other, "name", email);
         faults.add(at, "email", no.code, no.message.to_string());
@@ -115,8 +163,14 @@ fn email_fits(email: &str) -> Result<(), String> {
     let no = |why: &str| Err(format!("`{}` is no address: {why}", shown(email)));
     match email.split_once('@') {
         _long if email.chars().count() > EMAIL_CHARS_MAX => no("it is longer than 254 characters"),
-        Some((local, domain)) if !local.is_empty() && !domain.is_empty() && !domain.contains('@') => {
-            let odd = |c: char| c.is_whitespace() || c.is_control() || crate::model::name::is_bidirectional_control(c);
+        Some((local, domain))
+            if !local.is_empty() && !domain.is_empty() && !domain.contains('@') =>
+        {
+            let odd = |c: char| {
+                c.is_whitespace()
+                    || c.is_control()
+                    || crate::model::name::is_bidirectional_control(c)
+            };
             if email.chars().any(odd) { no("it has blanks or control characters") } else { Ok(()) }
         }
         Some(_) | None => no("it is NAME@DOMAIN"),
@@ -124,7 +178,10 @@ fn email_fits(email: &str) -> Result<(), String> {
 }
 
 fn profile_fits(profile: &Profile) -> Result<(), String> {
-    [&profile.title, &profile.first, &profile.middle, &profile.last, &profile.mobile].into_iter().flatten().try_for_each(|text| short_text(text))
+    [&profile.title, &profile.first, &profile.middle, &profile.last, &profile.mobile]
+        .into_iter()
+        .flatten()
+        .try_for_each(|text| short_text(text))
 }
 
 /// Checks the texts of a user.

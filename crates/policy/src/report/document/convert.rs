@@ -29,11 +29,21 @@ pub(super) struct Difference<'a> {
 
 impl<'a> Difference<'a> {
     pub(super) fn new(before: &'a State, code: &OrgCode) -> Self {
-        Self { before, after: before.clone(), code: code.clone(), named: BTreeMap::new(), changes: Vec::new() }
+        Self {
+            before,
+            after: before.clone(),
+            code: code.clone(),
+            named: BTreeMap::new(),
+            changes: Vec::new(),
+        }
     }
 
     /// Adds an object. Creates a change only if the object differs from the present one.
-    pub(super) fn put<T>(&mut self, kind: fn(Arc<T>) -> Object, object: T) -> Result<(), BadDocument> {
+    pub(super) fn put<T>(
+        &mut self,
+        kind: fn(Arc<T>) -> Object,
+        object: T,
+    ) -> Result<(), BadDocument> {
         let mut object = kind(Arc::new(object));
         let id = object.id();
         if self.named.insert(id.clone(), self.named.len()).is_some() {
@@ -50,7 +60,8 @@ impl<'a> Difference<'a> {
             in_order(org, &mut object);
         }
         // Settings that all have their defaults aren't stored.
-        let after = Some(object).filter(|object| !matches!(object, Object::Settings(settings) if settings.is_blank()));
+        let after = Some(object)
+            .filter(|object| !matches!(object, Object::Settings(settings) if settings.is_blank()));
         if before != after {
             let change = Change { before, after };
             self.after.apply(&change);
@@ -61,14 +72,21 @@ impl<'a> Difference<'a> {
 
     /// The id of the access group that a document means by an id or a name.
     pub(super) fn group(&self, said: &Option<GroupId>) -> Option<GroupId> {
-        let known = |said: &GroupId| self.after.orgs.get(&self.code).and_then(|org| org.group(said.as_str())).map(|group| group.id.clone());
+        let known = |said: &GroupId| {
+            self.after
+                .orgs
+                .get(&self.code)
+                .and_then(|org| org.group(said.as_str()))
+                .map(|group| group.id.clone())
+        };
         said.as_ref().map(|said| known(said).unwrap_or_else(|| said.clone()))
     }
 }
 
 /// Brings an object's lists into the order and spelling that commands would give them.
 fn in_order(org: &OrgState, object: &mut Object) {
-    let in_order = |scopes: &[ScopeId]| sorted(scopes.iter().map(|id| canonical(org, id)).collect());
+    let in_order =
+        |scopes: &[ScopeId]| sorted(scopes.iter().map(|id| canonical(org, id)).collect());
     match object {
         Object::Control(control) => {
             let control = Arc::make_mut(control);
@@ -90,7 +108,11 @@ fn in_order(org: &OrgState, object: &mut Object) {
         Object::UserGroup(group) => {
             let controls = Arc::make_mut(&mut Arc::make_mut(group).controls);
             for grant in controls.iter_mut() {
-                grant.places = if grant.places.contains(&Place::Org) { Vec::new() } else { sorted(std::mem::take(&mut grant.places)) };
+                grant.places = if grant.places.contains(&Place::Org) {
+                    Vec::new()
+                } else {
+                    sorted(std::mem::take(&mut grant.places))
+                };
             }
             *controls = sorted(std::mem::take(controls));
         }
@@ -98,20 +120,30 @@ fn in_order(org: &OrgState, object: &mut Object) {
             let role = Arc::make_mut(role);
             role.rights = Arc::new(sorted((*role.rights).clone()));
         }
-        Object::Set(set) => Arc::make_mut(&mut Arc::make_mut(set).grants).retain(|grant| !grant.actions.is_empty()),
+        Object::Set(set) => {
+            Arc::make_mut(&mut Arc::make_mut(set).grants).retain(|grant| !grant.actions.is_empty())
+        }
         Object::Group(group) => {
             for cell in Arc::make_mut(&mut Arc::make_mut(group).grants) {
-                cell.narrow = cell.narrow.take().map(|narrow| match narrow {
-                    Narrow::Only(only) => Narrow::Only(only.iter().map(unnamed).collect()),
-                    Narrow::Except(except) => Narrow::Except(except.iter().map(unnamed).collect()),
-                }.in_order());
+                cell.narrow = cell.narrow.take().map(|narrow| {
+                    match narrow {
+                        Narrow::Only(only) => Narrow::Only(only.iter().map(unnamed).collect()),
+                        Narrow::Except(except) => {
+                            Narrow::Except(except.iter().map(unnamed).collect())
+                        }
+                    }
+                    .in_order()
+                });
             }
         }
         Object::User(user) => {
             let mut more = user.more().clone();
             more.places = sorted(more.places);
-            more.sets.iter_mut().for_each(|grant| grant.places = sorted(std::mem::take(&mut grant.places)));
-            (more.groups, more.sets, more.roles) = (sorted(more.groups), sorted(more.sets), sorted(more.roles));
+            more.sets
+                .iter_mut()
+                .for_each(|grant| grant.places = sorted(std::mem::take(&mut grant.places)));
+            (more.groups, more.sets, more.roles) =
+                (sorted(more.groups), sorted(more.sets), sorted(more.roles));
             *user = Arc::new(user.with_more(more));
         }
         Object::Settings(settings) => {
@@ -131,7 +163,8 @@ fn sorted<T: Ord>(mut all: Vec<T>) -> Vec<T> {
 
 /// Returns an endpoint's id, in which parameters have no names.
 pub(super) fn unnamed(id: &EndpointId) -> EndpointId {
-    let found = id.as_str().split_once(' ').and_then(|(method, path)| endpoint_id(method, path).ok());
+    let found =
+        id.as_str().split_once(' ').and_then(|(method, path)| endpoint_id(method, path).ok());
     found.map_or_else(|| id.clone(), |(id, _)| id)
 }
 
@@ -143,7 +176,8 @@ pub(super) fn org_part(org: &OrgState) -> OrgPart {
         default_group: org.org.default_group.clone(),
         default_observe: org.org.default_observe,
         contact: settings.and_then(|settings| settings.contact.clone()),
-        least_privilege_registration: settings.is_some_and(|settings| settings.least_privilege_registration),
+        least_privilege_registration: settings
+            .is_some_and(|settings| settings.least_privilege_registration),
         approval_required: org.approval_required(),
         issuers: org.issuers().to_vec(),
     }
@@ -154,7 +188,11 @@ pub(super) fn zone_part(zone: &Zone) -> ZonePart {
 }
 
 pub(super) fn concept_part(concept: &Concept) -> ConceptPart {
-    ConceptPart { name: concept.name.clone(), parent: concept.parent.clone(), suspended: concept.suspended }
+    ConceptPart {
+        name: concept.name.clone(),
+        parent: concept.parent.clone(),
+        suspended: concept.suspended,
+    }
 }
 
 /// How a document names an endpoint.
@@ -179,15 +217,26 @@ pub(super) fn endpoint_part(endpoint: &Endpoint) -> EndpointPart {
 }
 
 /// Creates an endpoint from a document. An existing endpoint keeps its id, even if its template would now give another one.
-pub(super) fn endpoint(org: &OrgCode, key: &str, part: &EndpointPart, present: Option<&Endpoint>) -> Result<Endpoint, BadDocument> {
+pub(super) fn endpoint(
+    org: &OrgCode,
+    key: &str,
+    part: &EndpointPart,
+    present: Option<&Endpoint>,
+) -> Result<Endpoint, BadDocument> {
     let at = || format!("endpoints.{key}");
-    let (method, path) = key.split_once(' ').ok_or_else(|| bad(at(), "it is a method, a blank and a path template"))?;
+    let (method, path) = key
+        .split_once(' ')
+        .ok_or_else(|| bad(at(), "it is a method, a blank and a path template"))?;
     let method: Arc<str> = method.to_ascii_uppercase().into();
     let (id, template, matchable) = match present {
         Some(present) => (present.id.clone(), present.template.clone(), present.matchable),
-        None => endpoint_id(&method, path).map(|(id, template)| (id, template.shown.into(), template.matchable)).map_err(|(_, why)| bad(at(), why))?,
+        None => endpoint_id(&method, path)
+            .map(|(id, template)| (id, template.shown.into(), template.matchable))
+            .map_err(|(_, why)| bad(at(), why))?,
     };
-    let permissions = part.permissions.iter().map(|text| text.parse::<Permission>().map_err(|why| bad(format!("{}.permissions", at()), why)));
+    let permissions = part.permissions.iter().map(|text| {
+        text.parse::<Permission>().map_err(|why| bad(format!("{}.permissions", at()), why))
+    });
     let by_template = Routes { instance: is_instance(&template), ..Routes::default() };
     let routes = Routes {
         open: part.open,
@@ -217,8 +266,14 @@ pub(super) fn group_part(group: &Group) -> GroupPart {
         let levels = grant.levels.to_string();
         let cell = match &grant.narrow {
             None => CellPart::Whole(levels),
-            Some(Narrow::Only(only)) => CellPart::Narrowed(NarrowedCell { levels, only: only.clone(), except: Vec::new() }),
-            Some(Narrow::Except(except)) => CellPart::Narrowed(NarrowedCell { levels, only: Vec::new(), except: except.clone() }),
+            Some(Narrow::Only(only)) => {
+                CellPart::Narrowed(NarrowedCell { levels, only: only.clone(), except: Vec::new() })
+            }
+            Some(Narrow::Except(except)) => CellPart::Narrowed(NarrowedCell {
+                levels,
+                only: Vec::new(),
+                except: except.clone(),
+            }),
         };
         let cells = grants.entry(grant.resource.clone()).or_default();
         match grant.class {
@@ -226,7 +281,12 @@ pub(super) fn group_part(group: &Group) -> GroupPart {
             Class::Config => cells.config = Some(cell),
         }
     }
-    GroupPart { name: group.name.clone(), description: group.description.clone(), inactive: !group.active, grants }
+    GroupPart {
+        name: group.name.clone(),
+        description: group.description.clone(),
+        inactive: !group.active,
+        grants,
+    }
 }
 
 pub(super) fn group(org: &OrgCode, id: &GroupId, part: &GroupPart) -> Result<Group, BadDocument> {
@@ -234,14 +294,29 @@ pub(super) fn group(org: &OrgCode, id: &GroupId, part: &GroupPart) -> Result<Gro
     for (resource, cells) in &part.grants {
         for (class, cell) in [(Class::Data, &cells.data), (Class::Config, &cells.config)] {
             let Some(cell) = cell else { continue };
-            let at = || format!("access-groups.{id}.grants.{resource}.{}", class.to_string().to_ascii_lowercase());
+            let at = || {
+                format!(
+                    "access-groups.{id}.grants.{resource}.{}",
+                    class.to_string().to_ascii_lowercase()
+                )
+            };
             let (levels, narrow) = match cell {
                 CellPart::Whole(levels) => (levels, None),
                 CellPart::Narrowed(cell) => match (cell.only.is_empty(), cell.except.is_empty()) {
                     (false, true) => (&cell.levels, Some(Narrow::Only(cell.only.clone()))),
                     (true, false) => (&cell.levels, Some(Narrow::Except(cell.except.clone()))),
-                    (true, true) => return Err(bad(at(), "it is narrowed to or around nothing: name endpoints, or write the levels alone for the whole cell")),
-                    (false, false) => return Err(bad(at(), "a cell is narrowed by `only` or by `except`, never by both")),
+                    (true, true) => {
+                        return Err(bad(
+                            at(),
+                            "it is narrowed to or around nothing: name endpoints, or write the levels alone for the whole cell",
+                        ));
+                    }
+                    (false, false) => {
+                        return Err(bad(
+                            at(),
+                            "a cell is narrowed by `only` or by `except`, never by both",
+                        ));
+                    }
                 },
             };
             let levels: Levels = levels.parse().map_err(|why| bad(at(), why))?;
@@ -275,18 +350,34 @@ pub(super) fn user_group_part(group: &UserGroup) -> UserGroupPart {
         AssignedPart { at: part.at.or_else(|| Some(vec![Place::Org])), ..part }
     };
     let controls = group.controls.iter().map(part).collect();
-    UserGroupPart { name: group.name.clone(), description: group.description.clone(), audience: group.audience, controls }
+    UserGroupPart {
+        name: group.name.clone(),
+        description: group.description.clone(),
+        audience: group.audience,
+        controls,
+    }
 }
 
 /// Converts the controls of a user group. `present` is the group as it is.
-pub(super) fn controls(id: &UserGroupId, part: &UserGroupPart, present: Option<&UserGroup>) -> Result<Vec<ControlGrant>, BadDocument> {
+pub(super) fn controls(
+    id: &UserGroupId,
+    part: &UserGroupPart,
+    present: Option<&UserGroup>,
+) -> Result<Vec<ControlGrant>, BadDocument> {
     let at = format!("user-groups.{id}.controls");
-    if let Some(nowhere) = part.controls.iter().find(|one| one.at.as_ref().is_some_and(Vec::is_empty)) {
-        return Err(bad(format!("{at}.{}", nowhere.id), "`at` is empty: name places, or `org` for the whole organisation"));
+    if let Some(nowhere) =
+        part.controls.iter().find(|one| one.at.as_ref().is_some_and(Vec::is_empty))
+    {
+        return Err(bad(
+            format!("{at}.{}", nowhere.id),
+            "`at` is empty: name places, or `org` for the whole organisation",
+        ));
     }
     let is_whole = |places: &[Place]| places.is_empty() || places.contains(&Place::Org);
     let grant = |control: ControlId, one: &AssignedPart| {
-        let had = present.and_then(|group| group.controls.iter().find(|had| had.control == control)).map(|had| &had.places);
+        let had = present
+            .and_then(|group| group.controls.iter().find(|had| had.control == control))
+            .map(|had| &had.places);
         let places = match (&one.at, had) {
             (None, had) => had.cloned().unwrap_or_default(),
             (Some(at), Some(had)) if is_whole(at) && is_whole(had) => had.clone(),
@@ -303,13 +394,20 @@ pub(super) fn set_part(set: &PermissionSet) -> SetPart {
 }
 
 pub(super) fn set_grants(part: &SetPart) -> Arc<Vec<ModuleGrant>> {
-    Arc::new(part.grants.iter().map(|(module, actions)| ModuleGrant { module: module.clone(), actions: *actions }).collect())
+    Arc::new(
+        part.grants
+            .iter()
+            .map(|(module, actions)| ModuleGrant { module: module.clone(), actions: *actions })
+            .collect(),
+    )
 }
 
 /// Converts a store with its tills. During break-glass, the store has the group that it gets back afterwards.
 pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
     let (group, observe) = org.group_after_break_glass(store);
-    let tills = org.tills_of(&store.code).map(|till| (till.code.clone(), TillPart { name: till.name.clone(), suspended: !till.active }));
+    let tills = org.tills_of(&store.code).map(|till| {
+        (till.code.clone(), TillPart { name: till.name.clone(), suspended: !till.active })
+    });
     StorePart {
         name: store.name.clone(),
         zone: store.zone.clone(),
@@ -327,13 +425,18 @@ pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
 /// that one, and break-glass ends. If it gives the very group from break-glass, the store doesn't change, so the end of
 /// break-glass is returned as a change of its own.
 pub(super) fn under_break_glass(org: &OrgState, said: Store) -> (Store, Option<Change>) {
-    let (Some(present), Some(running)) = (org.stores.get(&said.code), org.overrides.get(&said.code)) else { return (said, None) };
+    let (Some(present), Some(running)) =
+        (org.stores.get(&said.code), org.overrides.get(&said.code))
+    else {
+        return (said, None);
+    };
     let as_is = (present.group.clone(), present.observe);
     let as_said = (said.group.clone(), said.observe);
     if as_said == org.group_after_break_glass(present) {
         return (Store { group: as_is.0, observe: as_is.1, ..said }, None);
     }
-    let end = (as_said == as_is).then(|| Change { before: Some(Object::Override(running.clone())), after: None });
+    let end = (as_said == as_is)
+        .then(|| Change { before: Some(Object::Override(running.clone())), after: None });
     (said, end)
 }
 
@@ -347,52 +450,101 @@ pub(super) fn user_part(user: &User) -> UserPart {
         suspended: !user.active,
         places: more.places.clone(),
         designation: more.designation.clone(),
-        groups: more.groups.iter().map(|one| AssignedPart::new(one.group.as_str(), &[], one.bounds)).collect(),
-        permission_sets: more.sets.iter().map(|one| AssignedPart::new(one.set.as_str(), &one.places, one.bounds)).collect(),
-        roles: more.roles.iter().map(|one| AssignedPart::new(one.role.as_str(), &[], one.bounds)).collect(),
+        groups: more
+            .groups
+            .iter()
+            .map(|one| AssignedPart::new(one.group.as_str(), &[], one.bounds))
+            .collect(),
+        permission_sets: more
+            .sets
+            .iter()
+            .map(|one| AssignedPart::new(one.set.as_str(), &one.places, one.bounds))
+            .collect(),
+        roles: more
+            .roles
+            .iter()
+            .map(|one| AssignedPart::new(one.role.as_str(), &[], one.bounds))
+            .collect(),
         profile: more.profile.clone(),
     }
 }
 
 pub(super) fn user(org: &OrgCode, id: &UserId, part: &UserPart) -> Result<User, BadDocument> {
     let at = |field: &str| format!("users.{id}.{field}");
-    let set = |set, one: &AssignedPart| SetGrant { set, places: one.at.clone().unwrap_or_default(), bounds: one.bounds() };
+    let set = |set, one: &AssignedPart| SetGrant {
+        set,
+        places: one.at.clone().unwrap_or_default(),
+        bounds: one.bounds(),
+    };
     let more = UserMore {
         email: part.email.clone(),
         audience: part.audience,
         places: part.places.clone(),
         designation: part.designation.clone(),
-        groups: placeless(&part.groups, at("groups"), |group, one| Membership { group, bounds: one.bounds() })?,
+        groups: placeless(&part.groups, at("groups"), |group, one| Membership {
+            group,
+            bounds: one.bounds(),
+        })?,
         sets: assigned(&part.permission_sets, at("permission-sets"), set)?,
-        roles: placeless(&part.roles, at("roles"), |role, one| RoleGrant { role, bounds: one.bounds() })?,
+        roles: placeless(&part.roles, at("roles"), |role, one| RoleGrant {
+            role,
+            bounds: one.bounds(),
+        })?,
         profile: part.profile.clone(),
     };
     let (name, active) = (part.name.clone(), !part.suspended);
-    let blank = User { org: org.clone(), id: id.clone(), name, user_type: part.user_type, active, meta: Meta::default(), more: None };
+    let blank = User {
+        org: org.clone(),
+        id: id.clone(),
+        name,
+        user_type: part.user_type,
+        active,
+        meta: Meta::default(),
+        more: None,
+    };
     Ok(blank.with_more(more))
 }
 
 /// Converts a list of assignments, and parses their ids.
-pub(super) fn assigned<I, T>(parts: &[AssignedPart], at: String, one: impl Fn(I, &AssignedPart) -> T) -> Result<Vec<T>, BadDocument>
+pub(super) fn assigned<I, T>(
+    parts: &[AssignedPart],
+    at: String,
+    one: impl Fn(I, &AssignedPart) -> T,
+) -> Result<Vec<T>, BadDocument>
 where
     I: std::str::FromStr<Err = BadId>,
 {
-    parts.iter().map(|part| part.id.parse().map(|id| one(id, part))).collect::<Result<_, _>>().map_err(|why| bad(at, why))
+    parts
+        .iter()
+        .map(|part| part.id.parse().map(|id| one(id, part)))
+        .collect::<Result<_, _>>()
+        .map_err(|why| bad(at, why))
 }
 
 /// Like [`assigned`], for what holds at no places of its own.
-pub(super) fn placeless<I, T>(parts: &[AssignedPart], at: String, one: impl Fn(I, &AssignedPart) -> T) -> Result<Vec<T>, BadDocument>
+pub(super) fn placeless<I, T>(
+    parts: &[AssignedPart],
+    at: String,
+    one: impl Fn(I, &AssignedPart) -> T,
+) -> Result<Vec<T>, BadDocument>
 where
     I: std::str::FromStr<Err = BadId>,
 {
     match parts.iter().find(|part| part.at.as_ref().is_some_and(|at| !at.is_empty())) {
-        Some(part) => Err(bad(format!("{at}.{}", part.id), "it has no places of its own: leave out `at`; those of an access control stand with its user group")),
+        Some(part) => Err(bad(
+            format!("{at}.{}", part.id),
+            "it has no places of its own: leave out `at`; those of an access control stand with its user group",
+        )),
         None => assigned(parts, at, one),
     }
 }
 
 pub(super) fn role_part(role: &Role) -> RolePart {
-    RolePart { name: role.name.clone(), description: role.description.clone(), rights: (*role.rights).clone() }
+    RolePart {
+        name: role.name.clone(),
+        description: role.description.clone(),
+        rights: (*role.rights).clone(),
+    }
 }
 
 pub(super) fn application_part(application: &Application) -> ApplicationPart {
@@ -400,7 +552,11 @@ pub(super) fn application_part(application: &Application) -> ApplicationPart {
         name: application.name.clone(),
         kind: application.kind,
         suspended: !application.active,
-        roles: application.roles.iter().map(|one| AssignedPart::new(one.role.as_str(), &[], one.bounds)).collect(),
+        roles: application
+            .roles
+            .iter()
+            .map(|one| AssignedPart::new(one.role.as_str(), &[], one.bounds))
+            .collect(),
         inert_roles: (*application.inert_roles).clone(),
         scopes: (*application.scopes).clone(),
         access_group: application.group.clone(),

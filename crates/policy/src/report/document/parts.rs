@@ -28,16 +28,30 @@ pub trait Part: Clone {
 
     /// Completes a file's part from the present one. `null` as the whole part gives no fields. `prune` says that whatever the result
     /// lacks will be removed.
-    fn over(said: Option<Self::InFile>, present: Option<&Self>, prune: bool) -> Result<Self, BadDocument>;
+    fn over(
+        said: Option<Self::InFile>,
+        present: Option<&Self>,
+        prune: bool,
+    ) -> Result<Self, BadDocument>;
 }
 
 /// Parts by their ids. The result only has those that the file contains. If the file lacks the whole section, pruning keeps all of it.
 impl<K: Ord + Clone + fmt::Display, P: Part> Part for BTreeMap<K, P> {
     type InFile = BTreeMap<K, Option<P::InFile>>;
 
-    fn over(said: Option<Self::InFile>, present: Option<&Self>, prune: bool) -> Result<Self, BadDocument> {
-        let Some(said) = said else { return Ok(present.filter(|_| prune).cloned().unwrap_or_default()) };
-        let whole = |(key, said): (K, Option<P::InFile>)| match P::over(said, present.and_then(|present| present.get(&key)), prune) {
+    fn over(
+        said: Option<Self::InFile>,
+        present: Option<&Self>,
+        prune: bool,
+    ) -> Result<Self, BadDocument> {
+        let Some(said) = said else {
+            return Ok(present.filter(|_| prune).cloned().unwrap_or_default());
+        };
+        let whole = |(key, said): (K, Option<P::InFile>)| match P::over(
+            said,
+            present.and_then(|present| present.get(&key)),
+            prune,
+        ) {
             Ok(part) => Ok((key, part)),
             Err(fault) => Err(fault.within(&key)),
         };
@@ -48,7 +62,11 @@ impl<K: Ord + Clone + fmt::Display, P: Part> Part for BTreeMap<K, P> {
 impl<P: Part> Part for Option<P> {
     type InFile = P::InFile;
 
-    fn over(said: Option<P::InFile>, present: Option<&Self>, prune: bool) -> Result<Self, BadDocument> {
+    fn over(
+        said: Option<P::InFile>,
+        present: Option<&Self>,
+        prune: bool,
+    ) -> Result<Self, BadDocument> {
         said.map(|said| P::over(Some(said), present.and_then(Option::as_ref), prune)).transpose()
     }
 }
@@ -57,7 +75,11 @@ impl<P: Part> Part for Option<P> {
 impl Part for Arc<str> {
     type InFile = Self;
 
-    fn over(said: Option<Self>, _present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+    fn over(
+        said: Option<Self>,
+        _present: Option<&Self>,
+        _prune: bool,
+    ) -> Result<Self, BadDocument> {
         Ok(said.unwrap_or_default())
     }
 }
@@ -66,7 +88,11 @@ impl Part for Arc<str> {
 impl Part for Name {
     type InFile = Self;
 
-    fn over(said: Option<Self>, _present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+    fn over(
+        said: Option<Self>,
+        _present: Option<&Self>,
+        _prune: bool,
+    ) -> Result<Self, BadDocument> {
         said.ok_or_else(|| bad("", "it needs a name"))
     }
 }
@@ -126,7 +152,8 @@ macro_rules! parts {
 }
 
 /// The error for a section that is `null` when pruning: somebody may have deleted all that it had, or only cut the file off there.
-const NOTHING_FOLLOWS: &str = "nothing follows it: write `{}` to remove all that it had, or leave the line out to keep it";
+const NOTHING_FOLLOWS: &str =
+    "nothing follows it: write `{}` to remove all that it had, or leave the line out to keep it";
 
 /// Reads a field that can't be `null`, unless its type can.
 fn value<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
@@ -134,7 +161,9 @@ fn value<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Opti
 }
 
 /// Reads a field that may be `null`, which empties it.
-fn value_or_empty<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
+fn value_or_empty<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<T>, D::Error> {
     Ok(Some(Option::deserialize(from)?.unwrap_or_default()))
 }
 
@@ -361,7 +390,10 @@ pub struct Cells {
 
 /// One cell: `Read`, `Write` or `Read+Write`, alone or with the endpoints that it is narrowed to or excludes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(untagged, expecting = "a cell is `Read`, `Write` or `Read+Write`, or has the fields `levels` and `only` or `except`")]
+#[serde(
+    untagged,
+    expecting = "a cell is `Read`, `Write` or `Read+Write`, or has the fields `levels` and `only` or `except`"
+)]
 pub enum CellPart {
     Whole(String),
     Narrowed(NarrowedCell),
@@ -404,12 +436,18 @@ enum Written {
 
 /// Reads the moment at which an assignment begins.
 fn beginning<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
-    Option::deserialize(from)?.map(|written| read(written, parse_ahead)).transpose().map_err(D::Error::custom)
+    Option::deserialize(from)?
+        .map(|written| read(written, parse_ahead))
+        .transpose()
+        .map_err(D::Error::custom)
 }
 
 /// Reads the moment at which an assignment ends. A date includes that day.
 fn end<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
-    Option::deserialize(from)?.map(|written| read(written, parse_until)).transpose().map_err(D::Error::custom)
+    Option::deserialize(from)?
+        .map(|written| read(written, parse_until))
+        .transpose()
+        .map_err(D::Error::custom)
 }
 
 fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<Tick, String> {
@@ -420,9 +458,13 @@ fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<T
     let text = match written {
         Written::Ms(seconds) if SECONDS.contains(&seconds) => {
             let meant = moment(Tick(seconds * 1_000));
-            return Err(format!("`{seconds}` is a number of seconds, and milliseconds are read: write {seconds}000, or {meant}"));
+            return Err(format!(
+                "`{seconds}` is a number of seconds, and milliseconds are read: write {seconds}000, or {meant}"
+            ));
         }
-        Written::Ms(ms) if ms == 0 || (MILLISECONDS.contains(&ms) && !is_date(&ms.to_string())) => return Ok(Tick(ms)),
+        Written::Ms(ms) if ms == 0 || (MILLISECONDS.contains(&ms) && !is_date(&ms.to_string())) => {
+            return Ok(Tick(ms));
+        }
         Written::Ms(other) => other.to_string(),
         Written::Text(text) => match parse(&text) {
             Ok(Moment::At(at)) => return Ok(at),
@@ -430,7 +472,9 @@ fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<T
             Ok(Moment::Ahead(_) | Moment::Ago(_)) | Err(_) => text,
         },
     };
-    Err(format!("`{text}` is no moment: write a date such as 2031-05-01, a time such as 2031-05-01T08:30:00Z, or milliseconds since 1970"))
+    Err(format!(
+        "`{text}` is no moment: write a date such as 2031-05-01, a time such as 2031-05-01T08:30:00Z, or milliseconds since 1970"
+    ))
 }
 
 /// Whether a number is a year or a date without dashes, perhaps with a time: `2031`, `20310501`, `20310501083000`.
@@ -450,7 +494,12 @@ fn is_date(digits: &str) -> bool {
 
 impl AssignedPart {
     pub(super) fn new(id: &str, at: &[Place], bounds: Bounds) -> Self {
-        Self { id: id.into(), at: (!at.is_empty()).then(|| at.to_vec()), from: bounds.not_before, until: bounds.not_after }
+        Self {
+            id: id.into(),
+            at: (!at.is_empty()).then(|| at.to_vec()),
+            from: bounds.not_before,
+            until: bounds.not_after,
+        }
     }
 
     pub(super) fn bounds(&self) -> Bounds {

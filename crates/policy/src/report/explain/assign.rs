@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::remedy::{Fix, covers, instead_of};
-use crate::model::command::{Assign, Command, Field, Verb};
+use crate::decide::evaluate::people::{Principal, scopes_of_entity};
+use crate::decide::evaluate::{Cell, MatchedEndpoint, Trace, check_cell};
 use crate::decide::request::{Ask, Reason, Request};
+use crate::model::bundles::set_grants;
+use crate::model::command::{Assign, Command, Field, Verb};
 use crate::model::ids::*;
 use crate::model::object::*;
 use crate::model::permission::Permission;
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::PrivilegeKind;
-use crate::decide::evaluate::people::{Principal, scopes_of_entity};
-use crate::decide::evaluate::{Cell, MatchedEndpoint, Trace, check_cell};
-use crate::model::bundles::set_grants;
 use crate::model::reach::Reach;
 use crate::model::scopes;
 use crate::model::state::{OrgState, State, Via};
@@ -26,15 +26,30 @@ pub fn fixes(state: &State, org: &OrgState, request: &Request<'_>, trace: &Trace
     let at = trace.place.as_ref().and_then(|place| place.as_ref().ok()).unwrap_or(&Place::Org);
     match trace.principal {
         // What else is missing shows after the subject is resumed.
-        Some(Principal::User(user)) if !user.active => vec![resume(ObjectId::User(user.org.clone(), user.id.clone()))],
-        Some(Principal::Application(one)) if !one.active => vec![resume(ObjectId::Application(one.org.clone(), one.id.clone()))],
-        Some(Principal::User(user)) => of_user(state, org, user, request, trace.endpoint.as_ref(), at),
-        Some(Principal::Application(application)) => of_application(state, org, application, request, trace.endpoint.as_ref()),
+        Some(Principal::User(user)) if !user.active => {
+            vec![resume(ObjectId::User(user.org.clone(), user.id.clone()))]
+        }
+        Some(Principal::Application(one)) if !one.active => {
+            vec![resume(ObjectId::Application(one.org.clone(), one.id.clone()))]
+        }
+        Some(Principal::User(user)) => {
+            of_user(state, org, user, request, trace.endpoint.as_ref(), at)
+        }
+        Some(Principal::Application(application)) => {
+            of_application(state, org, application, request, trace.endpoint.as_ref())
+        }
         Some(Principal::Place) | None => Vec::new(),
     }
 }
 
-fn of_user(state: &State, org: &OrgState, user: &Arc<User>, request: &Request<'_>, called: Option<&MatchedEndpoint<'_>>, at: &Place) -> Vec<Fix> {
+fn of_user(
+    state: &State,
+    org: &OrgState,
+    user: &Arc<User>,
+    request: &Request<'_>,
+    called: Option<&MatchedEndpoint<'_>>,
+    at: &Place,
+) -> Vec<Fix> {
     let mut fixes = Vec::new();
     for permission in permissions(request.ask, called) {
         fixes.extend(set(state, org, user, &permission, at));
@@ -43,8 +58,10 @@ fn of_user(state: &State, org: &OrgState, user: &Arc<User>, request: &Request<'_
     fixes.extend(join(state, org, user, &wanted, at));
     fixes.extend(control(state, org, user, &wanted, at));
     if let Some(called) = called {
-        let reaches = |rights: &[PrivilegeId]| rights.iter().any(|right| called.privileges().contains(right));
-        let internal = state.platform.roles.iter().filter(|role| role.internal && reaches(&role.rights));
+        let reaches =
+            |rights: &[PrivilegeId]| rights.iter().any(|right| called.privileges().contains(right));
+        let internal =
+            state.platform.roles.iter().filter(|role| role.internal && reaches(&role.rights));
         fixes.extend(internal.take(OFFERED_MAX).map(|role| user_role(user, &role.id)));
     }
     fixes
@@ -59,39 +76,100 @@ fn of_application(
 ) -> Vec<Fix> {
     let mut fixes = Vec::new();
     if let Some(called) = called {
-        let reaches = |right: &PrivilegeId| called.endpoint_privilege() == Some(right) || called.privileges().contains(right);
-        let for_applications = |right: &PrivilegeId| state.platform.privilege(right.as_str()).is_some_and(|p| p.kind != PrivilegeKind::Internal);
-        let opens = |rights: &[PrivilegeId]| rights.iter().any(|right| reaches(right) && for_applications(right));
-        let own = org.roles.values().filter(|role| opens(&role.rights)).map(|role| (role.rights.len(), &role.id));
-        let predefined = state.platform.roles.iter().filter(|role| !role.internal && opens(&role.rights)).map(|role| (role.rights.len(), &role.id));
+        let reaches = |right: &PrivilegeId| {
+            called.endpoint_privilege() == Some(right) || called.privileges().contains(right)
+        };
+        let for_applications = |right: &PrivilegeId| {
+            state
+                .platform
+                .privilege(right.as_str())
+                .is_some_and(|p| p.kind != PrivilegeKind::Internal)
+        };
+        let opens = |rights: &[PrivilegeId]| {
+            rights.iter().any(|right| reaches(right) && for_applications(right))
+        };
+        let own = org
+            .roles
+            .values()
+            .filter(|role| opens(&role.rights))
+            .map(|role| (role.rights.len(), &role.id));
+        let predefined = state
+            .platform
+            .roles
+            .iter()
+            .filter(|role| !role.internal && opens(&role.rights))
+            .map(|role| (role.rights.len(), &role.id));
         let mut roles: Vec<(usize, &RoleId)> = own.chain(predefined).collect();
         roles.sort();
-        fixes.extend(roles.into_iter().take(OFFERED_MAX).map(|(_, role)| application_role(application, role)));
+        fixes.extend(
+            roles
+                .into_iter()
+                .take(OFFERED_MAX)
+                .map(|(_, role)| application_role(application, role)),
+        );
         if let Some(mapped) = called.mapped(org) {
-            let would_do = |group: &Arc<Group>| check_cell(Cell::of(group, mapped), Via::Explicit) == Reason::PermitGroup;
+            let would_do = |group: &Arc<Group>| {
+                check_cell(Cell::of(group, mapped), Via::Explicit) == Reason::PermitGroup
+            };
             let groups = org.groups.values().filter(|group| group.active && would_do(group));
-            let present = application.group.as_ref().and_then(|id| org.groups.get(id)).map(|group| &**group);
+            let present =
+                application.group.as_ref().and_then(|id| org.groups.get(id)).map(|group| &**group);
             let mut groups: Vec<_> = groups.collect();
-            groups.sort_by_key(|group| (group.wildcard, present.is_some_and(|present| !covers(group, present)), group.grants.len(), group.id.clone()));
-            fixes.extend(groups.into_iter().take(OFFERED_MAX).map(|group| application_group(application, group, present)));
+            groups.sort_by_key(|group| {
+                (
+                    group.wildcard,
+                    present.is_some_and(|present| !covers(group, present)),
+                    group.grants.len(),
+                    group.id.clone(),
+                )
+            });
+            fixes.extend(
+                groups
+                    .into_iter()
+                    .take(OFFERED_MAX)
+                    .map(|group| application_group(application, group, present)),
+            );
         }
     }
-    fixes.extend(wanted_scopes(state, org, request.ask, called).iter().take(OFFERED_MAX).map(|scope| application_scope(application, scope)));
+    fixes.extend(
+        wanted_scopes(state, org, request.ask, called)
+            .iter()
+            .take(OFFERED_MAX)
+            .map(|scope| application_scope(application, scope)),
+    );
     fixes
 }
 
 fn permissions(ask: Ask<'_>, called: Option<&MatchedEndpoint<'_>>) -> Vec<Permission> {
     match ask {
-        Ask::Module { module, action } => module.parse().ok().map(|module| Permission { module, action }).into_iter().collect(),
-        Ask::Endpoint { .. } => called.and_then(MatchedEndpoint::routes).map(|routes| routes.permissions.clone()).unwrap_or_default(),
+        Ask::Module { module, action } => {
+            module.parse().ok().map(|module| Permission { module, action }).into_iter().collect()
+        }
+        Ask::Endpoint { .. } => called
+            .and_then(MatchedEndpoint::routes)
+            .map(|routes| routes.permissions.clone())
+            .unwrap_or_default(),
         Ask::Scope { .. } | Ask::Entity { .. } => Vec::new(),
     }
 }
 
-fn wanted_scopes(state: &State, org: &OrgState, ask: Ask<'_>, called: Option<&MatchedEndpoint<'_>>) -> Vec<ScopeId> {
+fn wanted_scopes(
+    state: &State,
+    org: &OrgState,
+    ask: Ask<'_>,
+    called: Option<&MatchedEndpoint<'_>>,
+) -> Vec<ScopeId> {
     match ask {
-        Ask::Endpoint { .. } => called.and_then(MatchedEndpoint::routes).map(|routes| routes.scopes.clone()).unwrap_or_default(),
-        Ask::Scope { scope } => scope.parse::<ScopeId>().ok().map(|id| scopes::canonical(org, &id)).into_iter().collect(),
+        Ask::Endpoint { .. } => called
+            .and_then(MatchedEndpoint::routes)
+            .map(|routes| routes.scopes.clone())
+            .unwrap_or_default(),
+        Ask::Scope { scope } => scope
+            .parse::<ScopeId>()
+            .ok()
+            .map(|id| scopes::canonical(org, &id))
+            .into_iter()
+            .collect(),
         Ask::Entity { entity, action } => scopes_of_entity(state, org, entity, action),
         Ask::Module { .. } => Vec::new(),
     }
@@ -102,27 +180,46 @@ fn resume(target: ObjectId) -> Fix {
 }
 
 /// The smallest sets that grant the permission, at the place.
-fn set(state: &State, org: &OrgState, user: &Arc<User>, permission: &Permission, at: &Place) -> Vec<Fix> {
-    let grant = |set: &SetId| SetGrant { set: set.clone(), places: vec![at.clone()], bounds: Bounds::ALWAYS };
+fn set(
+    state: &State,
+    org: &OrgState,
+    user: &Arc<User>,
+    permission: &Permission,
+    at: &Place,
+) -> Vec<Fix> {
+    let grant = |set: &SetId| SetGrant {
+        set: set.clone(),
+        places: vec![at.clone()],
+        bounds: Bounds::ALWAYS,
+    };
     let own = org.sets.values().map(|set| (set.grants.len(), &set.id, &set.name));
-    let standard = state.platform.sets.iter().filter(|set| !org.sets.contains_key(&set.id)).map(|set| (set.grants.len(), &set.id, &set.name));
+    let standard = state
+        .platform
+        .sets
+        .iter()
+        .filter(|set| !org.sets.contains_key(&set.id))
+        .map(|set| (set.grants.len(), &set.id, &set.name));
     // Assigned once more, a set that is held there for a while would be held for ever.
     let ended = |bounds: Bounds| bounds.not_after.is_some_and(|until| until <= state.clock);
-    let limits = |held: &SetGrant| !held.bounds.is_always() && !ended(held.bounds) && held.places.contains(at);
-    let is_limited = |id: &SetId| user.more().sets.iter().any(|held| held.set == *id && limits(held));
-    let mut sets: Vec<_> = own.chain(standard).filter(|(_, id, _)| !is_limited(id) && set_grants(state, org, &grant(id), permission)).collect();
+    let limits = |held: &SetGrant| {
+        !held.bounds.is_always() && !ended(held.bounds) && held.places.contains(at)
+    };
+    let is_limited =
+        |id: &SetId| user.more().sets.iter().any(|held| held.set == *id && limits(held));
+    let mut sets: Vec<_> = own
+        .chain(standard)
+        .filter(|(_, id, _)| !is_limited(id) && set_grants(state, org, &grant(id), permission))
+        .collect();
     sets.sort_by(|a, b| (a.0, a.1).cmp(&(b.0, b.1)));
-    let fix = |(_, id, name): (usize, &SetId, &crate::model::name::Name)| {
-        Fix {
-            text: format!("assign permission set `{name}` to `user:{}` at {at}", user.id),
-            command: Command::AssignSets {
-                org: user.org.clone(),
-                user: user.id.clone(),
-                verb: Verb::Add,
-                sets: vec![Assign::new(id.as_str()).at(vec![at.clone()])],
-                permissions: Vec::new(),
-            },
-        }
+    let fix = |(_, id, name): (usize, &SetId, &crate::model::name::Name)| Fix {
+        text: format!("assign permission set `{name}` to `user:{}` at {at}", user.id),
+        command: Command::AssignSets {
+            org: user.org.clone(),
+            user: user.id.clone(),
+            verb: Verb::Add,
+            sets: vec![Assign::new(id.as_str()).at(vec![at.clone()])],
+            permissions: Vec::new(),
+        },
     };
     sets.into_iter().take(OFFERED_MAX).map(fix).collect()
 }
@@ -137,59 +234,95 @@ fn givers<'a>(state: &'a State, org: &'a OrgState, wanted: &[ScopeId]) -> BTreeS
         let all = scopes::closure(&state.platform, org, held);
         wanted.iter().any(|scope| all.contains_key(scope))
     };
-    org.controls.keys().chain(state.platform.controls.iter().map(|control| &control.id)).filter(gives).collect()
+    org.controls
+        .keys()
+        .chain(state.platform.controls.iter().map(|control| &control.id))
+        .filter(gives)
+        .collect()
 }
 
 /// Returns memberships of user groups that grant one of the scopes now, at the place.
-fn join(state: &State, org: &OrgState, user: &Arc<User>, wanted: &[ScopeId], at: &Place) -> Vec<Fix> {
+fn join(
+    state: &State,
+    org: &OrgState,
+    user: &Arc<User>,
+    wanted: &[ScopeId],
+    at: &Place,
+) -> Vec<Fix> {
     let givers = givers(state, org, wanted);
-    let is_member = |group: &UserGroup| user.more().groups.iter().any(|membership| membership.group == group.id);
-    let groups = org.user_groups.values().filter(|group| group.audience == user.audience() && !is_member(group));
-    let reaches = |grant: &ControlGrant| *at == Place::Org || Reach::of_grant(&grant.places).covers(org, at);
-    let gives = |grant: &ControlGrant| givers.contains(&grant.control) && grant.bounds.hold(state.clock) && reaches(grant);
+    let is_member = |group: &UserGroup| {
+        user.more().groups.iter().any(|membership| membership.group == group.id)
+    };
+    let groups = org
+        .user_groups
+        .values()
+        .filter(|group| group.audience == user.audience() && !is_member(group));
+    let reaches =
+        |grant: &ControlGrant| *at == Place::Org || Reach::of_grant(&grant.places).covers(org, at);
+    let gives = |grant: &ControlGrant| {
+        givers.contains(&grant.control) && grant.bounds.hold(state.clock) && reaches(grant)
+    };
     let mut groups: Vec<_> = groups.filter(|group| group.controls.iter().any(gives)).collect();
     groups.sort_by_key(|group| (group.controls.len(), group.id.clone()));
-    let fix = |group: &Arc<UserGroup>| {
-        Fix {
-            text: format!("add `user:{}` to user group `{}`", user.id, group.name),
-            command: Command::AssignMembers {
-                org: user.org.clone(),
-                group: group.id.as_str().into(),
-                verb: Verb::Add,
-                users: vec![user.id.clone()],
-                bounds: Bounds::ALWAYS,
-                applications: Vec::new(),
-            },
-        }
+    let fix = |group: &Arc<UserGroup>| Fix {
+        text: format!("add `user:{}` to user group `{}`", user.id, group.name),
+        command: Command::AssignMembers {
+            org: user.org.clone(),
+            group: group.id.as_str().into(),
+            verb: Verb::Add,
+            users: vec![user.id.clone()],
+            bounds: Bounds::ALWAYS,
+            applications: Vec::new(),
+        },
     };
     groups.into_iter().take(OFFERED_MAX).map(fix).collect()
 }
 
 /// Returns assignments of controls with one of the scopes, at the place, to a group of the user. All members of the group would get
 /// the control. One whose limits that would lift is left out.
-fn control(state: &State, org: &OrgState, user: &Arc<User>, wanted: &[ScopeId], at: &Place) -> Vec<Fix> {
-    let Some(group) = user.more().groups.iter().find_map(|membership| org.user_groups.get(&membership.group)) else { return Vec::new() };
+fn control(
+    state: &State,
+    org: &OrgState,
+    user: &Arc<User>,
+    wanted: &[ScopeId],
+    at: &Place,
+) -> Vec<Fix> {
+    let Some(group) =
+        user.more().groups.iter().find_map(|membership| org.user_groups.get(&membership.group))
+    else {
+        return Vec::new();
+    };
     let givers = givers(state, org, wanted);
-    let own = org.controls.values().map(|control| (&control.id, control.audience, control.scopes.len()));
-    let predefined = state.platform.controls.iter().filter(|control| !org.controls.contains_key(&control.id));
-    let predefined = predefined.map(|control| (&control.id, control.audience, control.scopes.len()));
-    let fits = |audience: Option<Audience>| audience.is_none_or(|audience| audience == group.audience);
+    let own =
+        org.controls.values().map(|control| (&control.id, control.audience, control.scopes.len()));
+    let predefined =
+        state.platform.controls.iter().filter(|control| !org.controls.contains_key(&control.id));
+    let predefined =
+        predefined.map(|control| (&control.id, control.audience, control.scopes.len()));
+    let fits =
+        |audience: Option<Audience>| audience.is_none_or(|audience| audience == group.audience);
     let stays = |grant: &ControlGrant| grant.bounds.is_always() && *at != Place::Org;
-    let is_new = |id: &ControlId| group.controls.iter().all(|grant| grant.control != *id || stays(grant));
-    let mut controls: Vec<_> = own.chain(predefined).filter(|(id, audience, _)| fits(*audience) && givers.contains(id) && is_new(id)).collect();
+    let is_new =
+        |id: &ControlId| group.controls.iter().all(|grant| grant.control != *id || stays(grant));
+    let mut controls: Vec<_> = own
+        .chain(predefined)
+        .filter(|(id, audience, _)| fits(*audience) && givers.contains(id) && is_new(id))
+        .collect();
     controls.sort_by_key(|(id, _, scopes)| (*scopes, (*id).clone()));
     let members = org.group_users.get(&group.id).map_or(0, |users| users.len() as u64);
-    let fix = |(id, _, _): (&ControlId, Option<Audience>, usize)| {
-        Fix {
-            text: format!("give access control `{id}` at {at} to user group `{}`, of {}", group.name, crate::report::impact::counted(members, "member")),
-            command: Command::AssignControls {
-                org: group.org.clone(),
-                group: group.id.as_str().into(),
-                verb: Verb::Add,
-                controls: vec![Assign::new(id.as_str()).at(vec![at.clone()])],
-                users: Vec::new(),
-            },
-        }
+    let fix = |(id, _, _): (&ControlId, Option<Audience>, usize)| Fix {
+        text: format!(
+            "give access control `{id}` at {at} to user group `{}`, of {}",
+            group.name,
+            crate::report::impact::counted(members, "member")
+        ),
+        command: Command::AssignControls {
+            org: group.org.clone(),
+            group: group.id.as_str().into(),
+            verb: Verb::Add,
+            controls: vec![Assign::new(id.as_str()).at(vec![at.clone()])],
+            users: Vec::new(),
+        },
     };
     controls.into_iter().take(OFFERED_MAX).map(fix).collect()
 }
@@ -218,9 +351,18 @@ fn application_role(application: &Arc<Application>, role: &RoleId) -> Fix {
     }
 }
 
-fn application_group(application: &Arc<Application>, group: &Arc<Group>, present: Option<&Group>) -> Fix {
+fn application_group(
+    application: &Arc<Application>,
+    group: &Arc<Group>,
+    present: Option<&Group>,
+) -> Fix {
     Fix {
-        text: format!("give access group `{}` to `application:{}`{}", group.name, application.id, instead_of(group, present)),
+        text: format!(
+            "give access group `{}` to `application:{}`{}",
+            group.name,
+            application.id,
+            instead_of(group, present)
+        ),
         command: edit(application, Field::To(group.id.clone().into()), None),
     }
 }
@@ -236,7 +378,11 @@ fn application_scope(application: &Arc<Application>, scope: &ScopeId) -> Fix {
     }
 }
 
-fn edit(application: &Application, group: Field<crate::model::command::GroupRef>, scopes: Option<Vec<ScopeId>>) -> Command {
+fn edit(
+    application: &Application,
+    group: Field<crate::model::command::GroupRef>,
+    scopes: Option<Vec<ScopeId>>,
+) -> Command {
     Command::EditApplication {
         org: application.org.clone(),
         application: application.id.clone(),

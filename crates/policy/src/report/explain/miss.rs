@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Explanation, Miss, Step};
+use crate::decide::evaluate::{endpoints, matched, nearness};
 use crate::decide::request::{Reason, Request, Verdict};
+use crate::limits::EXAMPLES_MAX;
 use crate::model::ids::{EndpointId, GroupId, ResourceId};
 use crate::model::path::{RequestPath, canonical_segments};
-use crate::limits::EXAMPLES_MAX;
 use crate::model::platform::Platform;
-use crate::decide::evaluate::{endpoints, matched, nearness};
 use crate::model::state::{OrgState, State};
 
 /// Returns what was missing for a deny; `None` for a permit.
@@ -21,19 +21,25 @@ pub fn nearest(state: &State, request: &Request<'_>, explanation: &Explanation) 
         Reason::EndpointUnknown => {
             let org = state.orgs.get(request.org)?;
             let path = RequestPath::parse(request.path())?;
-            Some(Miss::Endpoint { methods: methods(&state.platform, org, path), nearest: closest(&state.platform, org, request.method(), path) })
+            Some(Miss::Endpoint {
+                methods: methods(&state.platform, org, path),
+                nearest: closest(&state.platform, org, request.method(), path),
+            })
         }
         Reason::EndpointUnmapped => Some(Miss::Resource { named: named_resource(explanation) }),
         Reason::StoreUnknown | Reason::StoreInactive => ways(explanation).or(Some(Miss::Store)),
         Reason::TillUnknown | Reason::TillSuspended => Some(Miss::Till),
         Reason::NoAccessGroup => ways(explanation).or(Some(Miss::Group)),
-        Reason::SubjectUnknown | Reason::SubjectInactive | Reason::KeyExpired => Some(Miss::Subject),
+        Reason::SubjectUnknown | Reason::SubjectInactive | Reason::KeyExpired => {
+            Some(Miss::Subject)
+        }
         Reason::ForbiddenToApplications | Reason::PlaceUnknown | Reason::ModuleUnknown => None,
         Reason::ResourceNone | Reason::NeedsRead | Reason::NeedsWrite => {
             let Some(group) = group_of(explanation) else { return ways(explanation) };
             let cell = explanation.steps.iter().find_map(|step| {
                 if let Step::Cell { resource, class, held, needed, .. } = step {
-                    let (resource, class, held, needed) = (resource.clone(), *class, *held, *needed);
+                    let (resource, class, held, needed) =
+                        (resource.clone(), *class, *held, *needed);
                     Some(Miss::Cell { group: group.clone(), resource, class, held, needed })
                 } else {
                     None
@@ -59,12 +65,16 @@ pub fn nearest(state: &State, request: &Request<'_>, explanation: &Explanation) 
 
 /// Returns the resource that the endpoint refers to, whether or not it exists.
 fn named_resource(explanation: &Explanation) -> Option<ResourceId> {
-    explanation.steps.iter().find_map(|step| if let Step::Endpoint { resource, .. } = step { resource.clone() } else { None })
+    explanation.steps.iter().find_map(|step| {
+        if let Step::Endpoint { resource, .. } = step { resource.clone() } else { None }
+    })
 }
 
 /// For a user or an application: returns the grants that were tried, the nearest first.
 fn ways(explanation: &Explanation) -> Option<Miss> {
-    let tried = explanation.steps.iter().find_map(|step| if let Step::Ways { ways, .. } = step { Some(ways.clone()) } else { None });
+    let tried = explanation.steps.iter().find_map(|step| {
+        if let Step::Ways { ways, .. } = step { Some(ways.clone()) } else { None }
+    });
     let mut ways = tried?;
     ways.sort_by_key(|way| std::cmp::Reverse(nearness(way.reason)));
     ways.truncate(EXAMPLES_MAX);
@@ -72,17 +82,27 @@ fn ways(explanation: &Explanation) -> Option<Miss> {
 }
 
 fn group_of(explanation: &Explanation) -> Option<GroupId> {
-    explanation.steps.iter().find_map(|step| if let Step::Group { group, .. } = step { Some(group.clone()) } else { None })
+    explanation.steps.iter().find_map(|step| {
+        if let Step::Group { group, .. } = step { Some(group.clone()) } else { None }
+    })
 }
 
 /// Methods under which the path is known, in their order.
 fn methods(platform: &Platform, org: &OrgState, path: RequestPath<'_>) -> Vec<Arc<str>> {
     let all: BTreeSet<&str> = endpoints(platform, org).map(|endpoint| endpoint.method()).collect();
-    all.into_iter().filter(|method| matched(platform, org, method, path).is_some()).map(Arc::from).collect()
+    all.into_iter()
+        .filter(|method| matched(platform, org, method, path).is_some())
+        .map(Arc::from)
+        .collect()
 }
 
 /// The endpoint of the method that shares most segments from the left, at least one; of equals the org's own, and the first by id.
-fn closest(platform: &Platform, org: &OrgState, method: &str, path: RequestPath<'_>) -> Option<EndpointId> {
+fn closest(
+    platform: &Platform,
+    org: &OrgState,
+    method: &str,
+    path: RequestPath<'_>,
+) -> Option<EndpointId> {
     let shared = |id: &EndpointId| {
         let template = id.as_str().split_once(' ').map_or("", |(_, template)| template);
         canonical_segments(template)

@@ -20,12 +20,18 @@ pub fn asked(ask: Ask<'_>) -> String {
 pub fn sentence(explanation: &Explanation) -> String {
     let Explanation { org, subject, method, path, reason, .. } = explanation;
     // The place that the request names, or the subject itself if that is a store or a till.
-    let named = explanation.steps.iter().find_map(|step| if let Step::Place { place, .. } = step { Some(&**place) } else { None });
+    let named = explanation
+        .steps
+        .iter()
+        .find_map(|step| if let Step::Place { place, .. } = step { Some(&**place) } else { None });
     let place = named.unwrap_or(subject);
     let place = place.split_once(':').map_or(place, |(_, id)| id);
     let store = place.rsplit_once('/').map_or(place, |(store, _)| store);
     if let Some(denied) = explanation.would_deny {
-        return format!("observed only: {}; without observing it would be denied ({denied})", short_cell(explanation));
+        return format!(
+            "observed only: {}; without observing it would be denied ({denied})",
+            short_cell(explanation)
+        );
     }
     match reason {
         Reason::PermitGroup
@@ -53,15 +59,22 @@ pub fn sentence(explanation: &Explanation) -> String {
         Reason::PermitEndpointPrivilege => "the endpoint's privilege is held".to_owned(),
         Reason::PermitPrivilege => "a functional privilege that is held reaches it".to_owned(),
         Reason::ScopeMissing => "no scope that would do is held".to_owned(),
-        Reason::NotOwner => "only one's own would be permitted, and whose it is isn't known or another's".to_owned(),
+        Reason::NotOwner => {
+            "only one's own would be permitted, and whose it is isn't known or another's".to_owned()
+        }
         Reason::OutOfScope => "what would permit it is held at other places".to_owned(),
         Reason::PermissionMissing => "no permission set that is held grants it".to_owned(),
         Reason::PrivilegeMissing => "no privilege that reaches it is held".to_owned(),
-        Reason::ForbiddenToApplications => "applications reach this for extensions only, and the type isn't known to be one".to_owned(),
+        Reason::ForbiddenToApplications => {
+            "applications reach this for extensions only, and the type isn't known to be one"
+                .to_owned()
+        }
         Reason::SubjectUnknown => format!("there is no `{subject}` in org `{org}`"),
         Reason::SubjectInactive => format!("`{subject}` is suspended"),
         Reason::KeyExpired => format!("no key of `{subject}` lets in any more: rotate it"),
-        Reason::PlaceUnknown => format!("there is no place `{}` in org `{org}`", named.unwrap_or_default()),
+        Reason::PlaceUnknown => {
+            format!("there is no place `{}` in org `{org}`", named.unwrap_or_default())
+        }
         Reason::ModuleUnknown => {
             let module = explanation.asked.split_once(' ').map_or("", |(_, module)| module);
             format!("there is no sub-module `{module}` in the catalogue")
@@ -79,21 +92,39 @@ pub fn sentence(explanation: &Explanation) -> String {
         Reason::EndpointUnknown => unknown_endpoint(explanation),
         Reason::EndpointUnmapped => match &explanation.miss {
             Some(Miss::Resource { named: Some(resource) }) => {
-                format!("{method} {path} names resource `{resource}`, which the catalogue doesn't have")
+                format!(
+                    "{method} {path} names resource `{resource}`, which the catalogue doesn't have"
+                )
             }
-            Some(_) | None => format!("{method} {path} belongs to no resource, so no group can grant it"),
+            Some(_) | None => {
+                format!("{method} {path} belongs to no resource, so no group can grant it")
+            }
         },
         Reason::StoreUnknown => format!("there is no store `{store}` in org `{org}`"),
         Reason::StoreInactive => closed_store(explanation, store),
-        Reason::TillUnknown if place.contains('/') => format!("there is no till `{place}` in org `{org}`"),
+        Reason::TillUnknown if place.contains('/') => {
+            format!("there is no till `{place}` in org `{org}`")
+        }
         Reason::TillUnknown => format!("`{place}` names no till: a till's id is STORE/TILL"),
         Reason::TillSuspended => format!("till `{place}` is suspended"),
-        Reason::NoAccessGroup if subject.starts_with("application:") => format!("`{subject}` has no access group of its own"),
-        Reason::ResourceNone | Reason::NeedsRead | Reason::NeedsWrite | Reason::EndpointExcluded if deciding(explanation).is_some() => {
+        Reason::NoAccessGroup if subject.starts_with("application:") => {
+            format!("`{subject}` has no access group of its own")
+        }
+        Reason::ResourceNone
+        | Reason::NeedsRead
+        | Reason::NeedsWrite
+        | Reason::EndpointExcluded
+            if deciding(explanation).is_some() =>
+        {
             deciding(explanation).unwrap_or_default()
         }
-        Reason::NoAccessGroup => format!("store `{store}` has no access group, and org `{org}` has no default to inherit"),
-        Reason::ResourceNone | Reason::NeedsRead | Reason::NeedsWrite | Reason::EndpointExcluded => short_cell(explanation),
+        Reason::NoAccessGroup => format!(
+            "store `{store}` has no access group, and org `{org}` has no default to inherit"
+        ),
+        Reason::ResourceNone
+        | Reason::NeedsRead
+        | Reason::NeedsWrite
+        | Reason::EndpointExcluded => short_cell(explanation),
         Reason::StateUnavailable | Reason::Behind | Reason::Unavailable | Reason::Compacted => {
             format!("the node couldn't decide: {reason}")
         }
@@ -103,12 +134,18 @@ pub fn sentence(explanation: &Explanation) -> String {
 /// Describes the place that closes the store.
 fn closed_store(explanation: &Explanation, store: &str) -> String {
     let closed = explanation.steps.iter().find_map(|step| match step {
-        Step::Store { closed_by: Some(place), .. } | Step::Place { closed_by: Some(place), .. } => Some(place),
+        Step::Store { closed_by: Some(place), .. } | Step::Place { closed_by: Some(place), .. } => {
+            Some(place)
+        }
         _open => None,
     });
     match closed {
         Some(Place::Store(store)) => format!("store `{store}` is suspended"),
-        Some(place) => format!("{} `{}` is suspended, which closes all stores in it and below", place.level(), place.code()),
+        Some(place) => format!(
+            "{} `{}` is suspended, which closes all stores in it and below",
+            place.level(),
+            place.code()
+        ),
         None => format!("store `{store}` is suspended"),
     }
 }
@@ -123,7 +160,11 @@ fn way(way: &Way) -> String {
         text += &format!(" at {}", listed(&way.places));
     }
     let obligations: Vec<&str> = way.obligations.names().collect();
-    if obligations.is_empty() { format!("{text}: {}", way.reason) } else { format!("{text}: {}, obliging to {}", way.reason, obligations.join(", ")) }
+    if obligations.is_empty() {
+        format!("{text}: {}", way.reason)
+    } else {
+        format!("{text}: {}, obliging to {}", way.reason, obligations.join(", "))
+    }
 }
 
 fn listed(places: &[Place]) -> String {
@@ -133,11 +174,21 @@ fn listed(places: &[Place]) -> String {
 /// Describes the grant that gives the reason. If several do, prefers one that would permit if it weren't for the subject's
 /// own places.
 fn deciding(explanation: &Explanation) -> Option<String> {
-    let ways = explanation.steps.iter().find_map(|step| if let Step::Ways { ways, .. } = step { Some(ways) } else { None })?;
+    let ways = explanation
+        .steps
+        .iter()
+        .find_map(|step| if let Step::Ways { ways, .. } = step { Some(ways) } else { None })?;
     let mut giving = ways.iter().filter(|one| one.reason == explanation.reason);
-    let Some(beyond) = giving.clone().find(|one| one.beyond_own) else { return giving.next().map(way) };
-    let own = explanation.steps.iter().find_map(|step| if let Step::Subject { places, .. } = step { Some(places) } else { None });
-    let own = own.filter(|places| !places.is_empty()).map_or("nowhere".to_owned(), |places| format!("only at {}", listed(places)));
+    let Some(beyond) = giving.clone().find(|one| one.beyond_own) else {
+        return giving.next().map(way);
+    };
+    let own = explanation
+        .steps
+        .iter()
+        .find_map(|step| if let Step::Subject { places, .. } = step { Some(places) } else { None });
+    let own = own
+        .filter(|places| !places.is_empty())
+        .map_or("nowhere".to_owned(), |places| format!("only at {}", listed(places)));
     Some(format!("{}: `{}` may act {own}", way(beyond), explanation.subject))
 }
 
@@ -161,7 +212,10 @@ fn unknown_endpoint(explanation: &Explanation) -> String {
     let Explanation { method, path, .. } = explanation;
     match &explanation.miss {
         Some(Miss::Endpoint { methods, .. }) if !methods.is_empty() => {
-            format!("no endpoint has {method} {path}; the path is known with {}", methods.join(", "))
+            format!(
+                "no endpoint has {method} {path}; the path is known with {}",
+                methods.join(", ")
+            )
         }
         Some(Miss::Endpoint { nearest: Some(nearest), .. }) => {
             format!("no endpoint has {method} {path}; the nearest is `{nearest}`")
@@ -171,28 +225,41 @@ fn unknown_endpoint(explanation: &Explanation) -> String {
 }
 
 fn short_cell(explanation: &Explanation) -> String {
-    let name = explanation.steps.iter().find_map(|step| {
-        if let Step::Group { name, .. } = step { Some(&**name) } else { None }
-    });
+    let name = explanation
+        .steps
+        .iter()
+        .find_map(|step| if let Step::Group { name, .. } = step { Some(&**name) } else { None });
     if let Some(Miss::Narrowed { resource, class, endpoint, .. }) = &explanation.miss {
-        return format!("group `{}` narrows {resource} ({class}), and leaves out `{endpoint}`", name.unwrap_or_default());
+        return format!(
+            "group `{}` narrows {resource} ({class}), and leaves out `{endpoint}`",
+            name.unwrap_or_default()
+        );
     }
     let Some(Miss::Cell { resource, class, held, needed, .. }) = &explanation.miss else {
         return "the endpoint belongs to no resource: no group grants it, though users and applications may reach it".to_owned();
     };
     let needed = needed.to_string().replace('+', " or ");
-    format!("group `{}` grants {held} on {resource} ({class}), and {needed} is needed", name.unwrap_or_default())
+    format!(
+        "group `{}` grants {held} on {resource} ({class}), and {needed} is needed",
+        name.unwrap_or_default()
+    )
 }
 
 /// Returns the decision, the steps, and what would permit the request.
 pub fn lines(explanation: &Explanation) -> Vec<String> {
     let Explanation { subject, method, path, reason, .. } = explanation;
     // Nodes of earlier versions don't send `asked`, only a call's method and path.
-    let asked = if explanation.asked.is_empty() { format!("{method} {path}") } else { explanation.asked.to_string() };
+    let asked = if explanation.asked.is_empty() {
+        format!("{method} {path}")
+    } else {
+        explanation.asked.to_string()
+    };
     let mut lines = vec![
         match explanation.would_deny {
             None => format!("{}: {subject} {asked} ({reason})", reason.verdict()),
-            Some(denied) => format!("{}: {subject} {asked} ({reason}, would deny: {denied})", reason.verdict()),
+            Some(denied) => {
+                format!("{}: {subject} {asked} ({reason}, would deny: {denied})", reason.verdict())
+            }
         },
         format!("  {}", explanation.sentence),
     ];
@@ -219,17 +286,22 @@ pub fn lines(explanation: &Explanation) -> Vec<String> {
 fn step(step: &Step) -> Option<(&'static str, String)> {
     let state = |active: bool| if active { "active" } else { "suspended" };
     match step {
-        Step::Org { org, name, active } => Some(("org", format!("{org} ({name}), {}", state(*active)))),
+        Step::Org { org, name, active } => {
+            Some(("org", format!("{org} ({name}), {}", state(*active))))
+        }
         // The first line has the path already.
         Step::Path { .. } | Step::Unknown | Step::Ways { .. } => None,
         Step::Subject { name, kind, active, keyed_out, places } => {
             let keys = if *keyed_out { ", no key of which lets in" } else { "" };
-            let places = if places.is_empty() { String::new() } else { format!(", at {}", listed(places)) };
+            let places =
+                if places.is_empty() { String::new() } else { format!(", at {}", listed(places)) };
             Some(("subject", format!("{name} ({kind}), {}{keys}{places}", state(*active))))
         }
         Step::Forbidden {} => Some(("type", "not known to be an extension".to_owned())),
         Step::Place { place, closed: None, .. } => Some(("place", place.to_string())),
-        Step::Place { place, closed: Some(reason), .. } => Some(("place", format!("{place} ({reason})"))),
+        Step::Place { place, closed: Some(reason), .. } => {
+            Some(("place", format!("{place} ({reason})")))
+        }
         Step::Endpoint { endpoint, template, resource, mapped, class, needed, .. } => {
             let method = endpoint.as_str().split_once(' ').map_or("", |(method, _)| method);
             let resource = match resource {
@@ -247,7 +319,9 @@ fn step(step: &Step) -> Option<(&'static str, String)> {
                 (None, _) => "root zone".to_owned(),
             };
             let closed = match closed_by {
-                Some(place @ (Place::Zone(_) | Place::Concept(_))) => format!("closed, {place} is suspended"),
+                Some(place @ (Place::Zone(_) | Place::Concept(_))) => {
+                    format!("closed, {place} is suspended")
+                }
                 Some(Place::Org | Place::Store(_)) | None => state(*active).to_owned(),
             };
             Some(("store", format!("{store} ({name}), {zone}, {closed}")))

@@ -6,17 +6,19 @@
 use std::sync::Arc;
 
 use super::Remedy;
-use crate::model::access::{Class, Grant, Levels, Narrow};
-use crate::model::command::{Actor, Command, Envelope, GroupRef};
-use crate::decide::request::{Reason, Request, Subject, Verdict};
-use crate::model::ids::{ObjectId, RequestId, ResourceId};
-use crate::model::object::{Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Object, Secret, Store};
-use crate::model::place::{Bounds, Place};
-use crate::plan::plan;
-use crate::model::platform::Platform;
 use crate::decide::evaluate::people::named_place;
 use crate::decide::evaluate::{self, MatchedEndpoint, Trace, codes};
+use crate::decide::request::{Reason, Request, Subject, Verdict};
+use crate::model::access::{Class, Grant, Levels, Narrow};
+use crate::model::command::{Actor, Command, Envelope, GroupRef};
+use crate::model::ids::{ObjectId, RequestId, ResourceId};
+use crate::model::object::{
+    Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Object, Secret, Store,
+};
+use crate::model::place::{Bounds, Place};
+use crate::model::platform::Platform;
 use crate::model::state::{OrgState, State};
+use crate::plan::plan;
 
 /// Commands of a remedy at most: org, store, till, group and cell may each need one.
 const STEPS_MAX: usize = 5;
@@ -45,7 +47,9 @@ pub fn remedies(state: &State, request: &Request<'_>) -> Vec<Remedy> {
 fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<Remedy> {
     let mut start = with_an_operator(state)?;
     // Where a second person has to approve it, it helps all the same.
-    if let Some(settings) = start.orgs.get_mut(request.org).and_then(|org| Arc::make_mut(org).settings.as_mut()) {
+    if let Some(settings) =
+        start.orgs.get_mut(request.org).and_then(|org| Arc::make_mut(org).settings.as_mut())
+    {
         Arc::make_mut(settings).approval_required = false;
     }
     let (mut tried, mut steps, mut next) = (start.clone(), Vec::new(), Some(first));
@@ -56,7 +60,10 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<Remedy> {
         if permits(&tried, request) {
             let steps = needed(&start, request, steps);
             let texts: Vec<&str> = steps.iter().map(|fix| fix.text.as_str()).collect();
-            return Some(Remedy { text: texts.join(", then "), commands: steps.into_iter().map(|fix| fix.command).collect() });
+            return Some(Remedy {
+                text: texts.join(", then "),
+                commands: steps.into_iter().map(|fix| fix.command).collect(),
+            });
         }
         next = fixes(&tried, request).into_iter().next();
     }
@@ -92,7 +99,8 @@ fn needed(start: &State, request: &Request<'_>, mut steps: Vec<Fix>) -> Vec<Fix>
         }
         let left = steps.remove(at);
         let mut tried = start.clone();
-        let helps = steps.iter().all(|fix| step(&mut tried, fix).is_some()) && permits(&tried, request);
+        let helps =
+            steps.iter().all(|fix| step(&mut tried, fix).is_some()) && permits(&tried, request);
         if !helps {
             steps.insert(at, left);
         }
@@ -105,7 +113,13 @@ fn with_an_operator(state: &State) -> Option<State> {
     let mut tried = state.clone();
     if tried.cluster.is_none() {
         let id = TRIED_BY.into();
-        tried.put(&Object::Cluster(Arc::new(Cluster { id, incarnation: 1, catalogue: 1, meta: Meta::default(), retired_nodes: Vec::new() })));
+        tried.put(&Object::Cluster(Arc::new(Cluster {
+            id,
+            incarnation: 1,
+            catalogue: 1,
+            meta: Meta::default(),
+            retired_nodes: Vec::new(),
+        })));
     }
     tried.put(&Object::Credential(Arc::new(Credential {
         id: TRIED_BY.parse().ok()?,
@@ -127,28 +141,39 @@ fn fixes(state: &State, request: &Request<'_>) -> Vec<Fix> {
         // A suspended place must be resumed before any assignment can help.
         return match decision.reason {
             Reason::OrgSuspended => vec![resume_org(org)],
-            Reason::StoreInactive => closing(org, request, &trace).map(|place| reopen(org, &place)).into_iter().collect(),
+            Reason::StoreInactive => {
+                closing(org, request, &trace).map(|place| reopen(org, &place)).into_iter().collect()
+            }
             _assignable => super::assign::fixes(state, org, request, &trace),
         };
     }
     match decision.would_deny.unwrap_or(decision.reason) {
         Reason::OrgSuspended => vec![resume_org(org)],
-        Reason::StoreInactive => {
-            store_of(org, request).and_then(|store| org.closed_by(store)).map(|place| reopen(org, &place)).into_iter().collect()
-        }
+        Reason::StoreInactive => store_of(org, request)
+            .and_then(|store| org.closed_by(store))
+            .map(|place| reopen(org, &place))
+            .into_iter()
+            .collect(),
         Reason::TillSuspended => resume_till(org, request).into_iter().collect(),
-        Reason::NoAccessGroup => allocate(org, request).into_iter().chain(set_default(org, request)).collect(),
+        Reason::NoAccessGroup => {
+            allocate(org, request).into_iter().chain(set_default(org, request)).collect()
+        }
         Reason::ResourceNone | Reason::NeedsRead | Reason::NeedsWrite => {
             edit_cell(org, request).into_iter().chain(allocate(org, request)).collect()
         }
-        Reason::EndpointExcluded => admit(org, request).into_iter().chain(allocate(org, request)).collect(),
+        Reason::EndpointExcluded => {
+            admit(org, request).into_iter().chain(allocate(org, request)).collect()
+        }
         // The request is permitted, or no change to existing objects would permit it.
         _nothing_to_offer => Vec::new(),
     }
 }
 
 fn resume_org(org: &OrgState) -> Fix {
-    Fix { command: Command::Resume { target: ObjectId::Org(org.org.org.clone()) }, text: format!("resume org `{}`", org.org.org) }
+    Fix {
+        command: Command::Resume { target: ObjectId::Org(org.org.org.clone()) },
+        text: format!("resume org `{}`", org.org.org),
+    }
 }
 
 fn store_of<'a>(org: &'a OrgState, request: &Request<'_>) -> Option<&'a Arc<Store>> {
@@ -162,10 +187,15 @@ pub(super) fn closing(org: &OrgState, request: &Request<'_>, trace: &Trace<'_>) 
         Some(text) => named_place(org, text, true).into_iter().collect(),
         None => {
             let attempts = trace.outcomes.iter().flat_map(|outcomes| &outcomes.attempts);
-            attempts.filter(|attempt| attempt.reason == Reason::StoreInactive).flat_map(|attempt| attempt.reach.places(org)).collect()
+            attempts
+                .filter(|attempt| attempt.reason == Reason::StoreInactive)
+                .flat_map(|attempt| attempt.reach.places(org))
+                .collect()
         }
     };
-    let closed = places.iter().filter_map(|place| Some((closing_count(org, place), org.place_closed_by(place)?)));
+    let closed = places
+        .iter()
+        .filter_map(|place| Some((closing_count(org, place), org.place_closed_by(place)?)));
     closed.min_by_key(|(count, _)| *count).map(|(_, by)| by)
 }
 
@@ -175,15 +205,24 @@ fn closing_count(org: &OrgState, place: &Place) -> usize {
         Place::Org => (None, None, true),
         Place::Zone(code) => (Some(code), None, true),
         Place::Concept(code) => (None, Some(code), true),
-        Place::Store(code) => org.stores.get(code).map_or((None, None, true), |store| (store.zone.as_ref(), store.concept.as_ref(), store.active)),
+        Place::Store(code) => org.stores.get(code).map_or((None, None, true), |store| {
+            (store.zone.as_ref(), store.concept.as_ref(), store.active)
+        }),
     };
-    let zones = org.zones_above(zone).filter(|code| org.zones.get(*code).is_some_and(|zone| zone.suspended));
-    let concepts = org.concepts_above(concept).filter(|code| org.concepts.get(*code).is_some_and(|concept| concept.suspended));
+    let zones = org
+        .zones_above(zone)
+        .filter(|code| org.zones.get(*code).is_some_and(|zone| zone.suspended));
+    let concepts = org
+        .concepts_above(concept)
+        .filter(|code| org.concepts.get(*code).is_some_and(|concept| concept.suspended));
     zones.count() + concepts.count() + usize::from(!active)
 }
 
 fn reopen(org: &OrgState, place: &Place) -> Fix {
-    Fix { command: Command::Resume { target: place.id(&org.org.org) }, text: format!("resume {} `{}`", place.level(), place.code()) }
+    Fix {
+        command: Command::Resume { target: place.id(&org.org.org) },
+        text: format!("resume {} `{}`", place.level(), place.code()),
+    }
 }
 
 fn resume_till(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
@@ -191,7 +230,9 @@ fn resume_till(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     let till = codes(request.subject)?.1?.parse().ok()?;
     let till = org.tills.get(&(store.code.clone(), till))?;
     Some(Fix {
-        command: Command::Resume { target: ObjectId::Till(till.org.clone(), till.store.clone(), till.code.clone()) },
+        command: Command::Resume {
+            target: ObjectId::Till(till.org.clone(), till.store.clone(), till.code.clone()),
+        },
         text: format!("resume till `{}/{}`", till.store, till.code),
     })
 }
@@ -212,23 +253,28 @@ fn cell(org: &OrgState, request: &Request<'_>) -> Option<(ResourceId, Class, Lev
 
 /// The active group that would permit the request. One that also grants what the `present` group does comes first, then the one
 /// with the fewest grants, and a wildcard last of all.
-fn permitting<'a>(org: &'a OrgState, request: &Request<'_>, present: Option<&Group>) -> Option<&'a Arc<Group>> {
+fn permitting<'a>(
+    org: &'a OrgState,
+    request: &Request<'_>,
+    present: Option<&Group>,
+) -> Option<&'a Arc<Group>> {
     let endpoint = endpoint(org, request)?;
     let (resource, class, needed) = cell(org, request)?;
-    let permits = |group: &Group| group.levels(&resource, class).intersects(needed) && group.admits(&resource, class, &endpoint.id);
-    org.groups
-        .values()
-        .filter(|group| group.active && permits(group))
-        .min_by_key(|group| {
-            let levels: u32 = group.grants.iter().map(|grant| grant.levels.bits().count_ones()).sum();
-            (group.wildcard, present.is_some_and(|present| !covers(group, present)), levels, &group.id)
-        })
+    let permits = |group: &Group| {
+        group.levels(&resource, class).intersects(needed)
+            && group.admits(&resource, class, &endpoint.id)
+    };
+    org.groups.values().filter(|group| group.active && permits(group)).min_by_key(|group| {
+        let levels: u32 = group.grants.iter().map(|grant| grant.levels.bits().count_ones()).sum();
+        (group.wildcard, present.is_some_and(|present| !covers(group, present)), levels, &group.id)
+    })
 }
 
 /// Says which group is replaced, and whether something is lost by that.
 pub(super) fn instead_of(group: &Group, present: Option<&Group>) -> String {
     present.map_or_else(String::new, |present| {
-        let loses = if covers(group, present) { "" } else { ", which also grants what that one doesn't" };
+        let loses =
+            if covers(group, present) { "" } else { ", which also grants what that one doesn't" };
         format!(" in place of `{}`{loses}", present.name)
     })
 }
@@ -237,7 +283,10 @@ pub(super) fn instead_of(group: &Group, present: Option<&Group>) -> String {
 pub(super) fn covers(group: &Group, other: &Group) -> bool {
     let has = |grant: &Grant| {
         let cell = group.cell(&grant.resource, grant.class);
-        cell.is_some_and(|cell| cell.levels.contains(grant.levels) && (cell.narrow.is_none() || cell.narrow == grant.narrow))
+        cell.is_some_and(|cell| {
+            cell.levels.contains(grant.levels)
+                && (cell.narrow.is_none() || cell.narrow == grant.narrow)
+        })
     };
     group.wildcard || !other.wildcard && other.grants.iter().all(has)
 }
@@ -263,8 +312,16 @@ fn set_default(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     let group = permitting(org, request, None)?;
     let inheriting = org.members.get(&None).map_or(0, |members| members.stores);
     Some(Fix {
-        command: Command::SetDefault { org: org.org.org.clone(), group: Some(GroupRef::from(group.id.clone())), observe: false },
-        text: format!("make `{}` the default group, which {} would inherit", group.name, counted(inheriting)),
+        command: Command::SetDefault {
+            org: org.org.org.clone(),
+            group: Some(GroupRef::from(group.id.clone())),
+            observe: false,
+        },
+        text: format!(
+            "make `{}` the default group, which {} would inherit",
+            group.name,
+            counted(inheriting)
+        ),
     })
 }
 
@@ -310,7 +367,13 @@ fn editable<'a>(org: &'a OrgState, request: &Request<'_>) -> Option<&'a Arc<Grou
     (group.kind == GroupKind::Custom).then_some(group)
 }
 
-fn put_cell(org: &OrgState, group: &Arc<Group>, grant: Grant, widen: Vec<(ResourceId, Class)>, text: &str) -> Fix {
+fn put_cell(
+    org: &OrgState,
+    group: &Arc<Group>,
+    grant: Grant,
+    widen: Vec<(ResourceId, Class)>,
+    text: &str,
+) -> Fix {
     let reach = org.stores_explicit(&group.id) + org.stores_inherited(&group.id);
     Fix {
         text: format!("{text} in group `{}`, which {} would follow", group.name, counted(reach)),

@@ -43,23 +43,58 @@ impl From<&Attempt<'_>> for Way {
             Basis::Scope(held) => (format!("scope:{}", held.scope), through(held), &*held.places),
             Basis::ScopeNotHeld(scope) => (format!("scope:{scope}"), Vec::new(), &[][..]),
             Basis::EveryScope(scopes, each) => {
-                let through = each.iter().filter(|_| attempt.permits()).flat_map(|one| Self::from(one).through).collect();
-                (format!("scope:{}", joined(scopes.iter().map(ScopeId::as_str), "+")), through, &[][..])
+                let through = each
+                    .iter()
+                    .filter(|_| attempt.permits())
+                    .flat_map(|one| Self::from(one).through)
+                    .collect();
+                (
+                    format!("scope:{}", joined(scopes.iter().map(ScopeId::as_str), "+")),
+                    through,
+                    &[][..],
+                )
             }
             Basis::Permission(permission, grant) => {
-                let through = grant.iter().map(|grant| format!("permission-set:{}", grant.set).into()).collect();
-                (format!("permission:{permission}"), through, grant.map_or(&[][..], |grant| &grant.places))
+                let through = grant
+                    .iter()
+                    .map(|grant| format!("permission-set:{}", grant.set).into())
+                    .collect();
+                (
+                    format!("permission:{permission}"),
+                    through,
+                    grant.map_or(&[][..], |grant| &grant.places),
+                )
             }
             Basis::Privilege(rights, role) => {
-                let through = role.iter().map(|role| format!("role:{}", role.role).into()).collect();
-                (format!("privilege:{}", joined(rights.iter().map(|right| PrivilegeId::as_str(right)), "|")), through, &[][..])
+                let through =
+                    role.iter().map(|role| format!("role:{}", role.role).into()).collect();
+                (
+                    format!(
+                        "privilege:{}",
+                        joined(rights.iter().map(|right| PrivilegeId::as_str(right)), "|")
+                    ),
+                    through,
+                    &[][..],
+                )
             }
-            Basis::Group(Some(group)) => (format!("access-group:{}", group.name), Vec::new(), &[][..]),
+            Basis::Group(Some(group)) => {
+                (format!("access-group:{}", group.name), Vec::new(), &[][..])
+            }
             Basis::Group(None) => ("access-group".to_owned(), Vec::new(), &[][..]),
         };
-        let limits = if let Reach::At(places) = &attempt.reach { places.clone() } else { Vec::new() };
-        let (reason, obligations, beyond_own) = (attempt.reason, attempt.obligations, attempt.beyond_own);
-        Self { what: what.into(), through, places: places.to_vec(), reason, obligations, limits, beyond_own }
+        let limits =
+            if let Reach::At(places) = &attempt.reach { places.clone() } else { Vec::new() };
+        let (reason, obligations, beyond_own) =
+            (attempt.reason, attempt.obligations, attempt.beyond_own);
+        Self {
+            what: what.into(),
+            through,
+            places: places.to_vec(),
+            reason,
+            obligations,
+            limits,
+            beyond_own,
+        }
     }
 }
 

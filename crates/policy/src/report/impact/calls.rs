@@ -31,8 +31,12 @@ impl Call<'_> {
     /// catalogue.
     pub fn is_same(&self) -> bool {
         match (&self.before, &self.after) {
-            (Some(MatchedEndpoint::Own(before)), Some(MatchedEndpoint::Own(after))) => Arc::ptr_eq(before, after),
-            (Some(MatchedEndpoint::Platform(before)), Some(MatchedEndpoint::Platform(after))) => before.id == after.id,
+            (Some(MatchedEndpoint::Own(before)), Some(MatchedEndpoint::Own(after))) => {
+                Arc::ptr_eq(before, after)
+            }
+            (Some(MatchedEndpoint::Platform(before)), Some(MatchedEndpoint::Platform(after))) => {
+                before.id == after.id
+            }
             _one_is_none => false,
         }
     }
@@ -63,59 +67,96 @@ impl<'a> Template<'a> {
 
     /// Returns whether the template matches paths with this number of segments.
     fn has_length(&self, length: usize) -> bool {
-        self.parts.len() == length || (self.parts.last() == Some(&Part::Tail) && self.parts.len() < length)
+        self.parts.len() == length
+            || (self.parts.last() == Some(&Part::Tail) && self.parts.len() < length)
     }
 
     /// Returns a short path of this length that both templates match; `None` if there is none.
     fn meet(&self, other: &Self, length: usize) -> Option<String> {
-        let part = |template: &Self, at: usize| template.parts.get(at).copied().unwrap_or(Part::Tail);
+        let part =
+            |template: &Self, at: usize| template.parts.get(at).copied().unwrap_or(Part::Tail);
         if !self.has_length(length) || !other.has_length(length) {
             return None;
         }
-        let segments = (0..length).map(|at| part(self, at).meet(part(other, at))).collect::<Option<Vec<_>>>()?;
+        let segments = (0..length)
+            .map(|at| part(self, at).meet(part(other, at)))
+            .collect::<Option<Vec<_>>>()?;
         Some(example(&format!("/{}", segments.join("/")), ""))
     }
 }
 
 /// Builds the matcher of one side. Its targets are indexes into `templates`.
 fn matcher(templates: &[Template<'_>], side: usize) -> Matcher {
-    let there = (0..).zip(templates).filter(|(_, template)| template.sides.get(side).is_some_and(Option::is_some));
+    let there = (0..)
+        .zip(templates)
+        .filter(|(_, template)| template.sides.get(side).is_some_and(Option::is_some));
     Matcher::new(there.map(|(route, template)| {
         let (_method, canonical) = template.id.as_str().split_once(' ').unwrap_or_default();
-        Source { method: template.method, template: canonical, target: Target { cell: None, needed: Levels::empty(), route } }
+        Source {
+            method: template.method,
+            template: canonical,
+            target: Target { cell: None, needed: Levels::empty(), route },
+        }
     }))
 }
 
 /// Returns all groups of calls.
 pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
     let all = |side: &Side<'a>| endpoints(&side.state.platform, side.org);
-    if Arc::ptr_eq(&before.state.platform, &after.state.platform) && before.org.endpoints.ptr_eq(&after.org.endpoints) {
-        return all(after).map(|called| Call { id: called.id(), before: Some(called), after: Some(called) }).collect();
+    if Arc::ptr_eq(&before.state.platform, &after.state.platform)
+        && before.org.endpoints.ptr_eq(&after.org.endpoints)
+    {
+        return all(after)
+            .map(|called| Call { id: called.id(), before: Some(called), after: Some(called) })
+            .collect();
     }
-    let mut sides: BTreeMap<&EndpointId, [Option<MatchedEndpoint<'a>>; 2]> = all(before).map(|called| (called.id(), [Some(called), None])).collect();
+    let mut sides: BTreeMap<&EndpointId, [Option<MatchedEndpoint<'a>>; 2]> =
+        all(before).map(|called| (called.id(), [Some(called), None])).collect();
     all(after).for_each(|called| sides.entry(called.id()).or_default()[1] = Some(called));
-    let templates: Vec<Template<'a>> = sides.into_iter().map(|(id, sides)| Template::new(id, sides)).collect();
+    let templates: Vec<Template<'a>> =
+        sides.into_iter().map(|(id, sides)| Template::new(id, sides)).collect();
     let stays = templates.iter().filter(|template| !template.comes_or_goes());
-    let mut found: BTreeMap<[Option<&EndpointId>; 2], Call<'a>> =
-        stays.map(|template| ([Some(template.id); 2], Call { id: template.id, before: template.sides[0], after: template.sides[1] })).collect();
+    let mut found: BTreeMap<[Option<&EndpointId>; 2], Call<'a>> = stays
+        .map(|template| {
+            (
+                [Some(template.id); 2],
+                Call { id: template.id, before: template.sides[0], after: template.sides[1] },
+            )
+        })
+        .collect();
     let matchers = [0, 1].map(|side| matcher(&templates, side));
-    let reached = |side: usize, method: &str, path: &str| match matchers.get(side)?.find(method, path) {
-        Match::Endpoint(target) => templates.get(target.route as usize),
-        Match::Malformed | Match::Unknown => None,
-    };
+    let reached =
+        |side: usize, method: &str, path: &str| match matchers.get(side)?.find(method, path) {
+            Match::Endpoint(target) => templates.get(target.route as usize),
+            Match::Malformed | Match::Unknown => None,
+        };
     // A path longer than any template, which only tails match.
     let beyond = templates.iter().map(|template| template.parts.len()).max().unwrap_or(0) + 1;
     for changed in templates.iter().filter(|template| template.comes_or_goes()) {
-        let methods = if changed.method == "GET" { &["GET", "HEAD"][..] } else { std::slice::from_ref(&changed.method) };
+        let methods = if changed.method == "GET" {
+            &["GET", "HEAD"][..]
+        } else {
+            std::slice::from_ref(&changed.method)
+        };
         for method in methods {
             let others = templates.iter().filter(|other| other.is_for(method));
-            let meetings = others.flat_map(|other| [changed.parts.len().max(other.parts.len()), beyond].map(|length| changed.meet(other, length)));
+            let meetings = others.flat_map(|other| {
+                [changed.parts.len().max(other.parts.len()), beyond]
+                    .map(|length| changed.meet(other, length))
+            });
             for path in meetings.flatten() {
                 let both = [0, 1].map(|side| reached(side, method, &path));
-                let told = both.into_iter().rev().flatten().find(|template| template.comes_or_goes()).unwrap_or(changed);
+                let told = both
+                    .into_iter()
+                    .rev()
+                    .flatten()
+                    .find(|template| template.comes_or_goes())
+                    .unwrap_or(changed);
                 let before = both[0].and_then(|template| template.sides[0]);
                 let after = both[1].and_then(|template| template.sides[1]);
-                found.entry(both.map(|template| template.map(|template| template.id))).or_insert(Call { id: told.id, before, after });
+                found
+                    .entry(both.map(|template| template.map(|template| template.id)))
+                    .or_insert(Call { id: told.id, before, after });
             }
         }
     }

@@ -46,8 +46,16 @@ impl PeopleRow {
     /// Describes the changes in sentences.
     pub fn lines(&self) -> Vec<String> {
         let later = if self.later { "later, " } else { "" };
-        let mut lines = vec![format!("{}{later}{}: {} gained, {} lost", prefix(self.org.as_ref()), among(&self.examples, self.subjects), self.gained, self.lost)];
-        for (word, all, count) in [("lose", &self.lost_examples, self.lost), ("gain", &self.gained_examples, self.gained)] {
+        let mut lines = vec![format!(
+            "{}{later}{}: {} gained, {} lost",
+            prefix(self.org.as_ref()),
+            among(&self.examples, self.subjects),
+            self.gained,
+            self.lost
+        )];
+        for (word, all, count) in
+            [("lose", &self.lost_examples, self.lost), ("gain", &self.gained_examples, self.gained)]
+        {
             let s = if self.subjects == 1 { "s" } else { "" };
             lines.extend(all.iter().map(|entitlement| format!("  {word}{s} {entitlement}")));
             let rest = count.saturating_sub(all.len() as u64);
@@ -63,29 +71,55 @@ impl PeopleRow {
 type Difference = (BTreeSet<Entitlement>, BTreeSet<Entitlement>);
 
 /// Returns the rows of an org. Rows with the most subjects come first.
-pub fn rows(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], changes: &[&Change], omitted: &mut Omitted) -> Vec<PeopleRow> {
+pub fn rows(
+    before: &Side<'_>,
+    after: &Side<'_>,
+    calls: &[Call<'_>],
+    changes: &[&Change],
+    omitted: &mut Omitted,
+) -> Vec<PeopleRow> {
     let touched = Touched::by(before, after, calls, changes);
     let (old, new) = (before.org, after.org);
     let mut rows: BTreeMap<(bool, Difference), Vec<Arc<str>>> = BTreeMap::new();
     let mut note = |subject: Subject<'_>, differences: &[(bool, Difference)]| {
-        differences.iter().for_each(|one| rows.entry(one.clone()).or_default().push(subject.to_string().into()));
+        differences
+            .iter()
+            .for_each(|one| rows.entry(one.clone()).or_default().push(subject.to_string().into()));
     };
     let mut judged = BTreeMap::new();
     for id in &touched.users {
         let subject = Subject::User(id.as_str());
         let alike = [old, new].map(|org| org.users.get(id).map(|user| assignments(user)));
-        note(subject, judged.entry(alike).or_insert_with(|| touched.differences(before, after, calls, subject)));
+        note(
+            subject,
+            judged
+                .entry(alike)
+                .or_insert_with(|| touched.differences(before, after, calls, subject)),
+        );
     }
     for id in &touched.applications {
         let subject = Subject::Application(id.as_str());
         note(subject, &touched.differences(before, after, calls, subject));
     }
-    let mut rows: Vec<PeopleRow> = rows.into_iter().map(|((later, difference), subjects)| row(after.code, later, &difference, &subjects, omitted)).collect();
-    rows.sort_by(|a, b| (a.later, b.subjects, &a.examples).cmp(&(b.later, a.subjects, &b.examples)));
+    let mut rows: Vec<PeopleRow> = rows
+        .into_iter()
+        .map(|((later, difference), subjects)| {
+            row(after.code, later, &difference, &subjects, omitted)
+        })
+        .collect();
+    rows.sort_by(|a, b| {
+        (a.later, b.subjects, &a.examples).cmp(&(b.later, a.subjects, &b.examples))
+    });
     rows
 }
 
-fn row(org: Option<&OrgCode>, later: bool, (lost, gained): &Difference, subjects: &[Arc<str>], omitted: &mut Omitted) -> PeopleRow {
+fn row(
+    org: Option<&OrgCode>,
+    later: bool,
+    (lost, gained): &Difference,
+    subjects: &[Arc<str>],
+    omitted: &mut Omitted,
+) -> PeopleRow {
     PeopleRow {
         subjects: subjects.len() as u64,
         examples: omitted.examples(subjects),
@@ -101,7 +135,15 @@ fn row(org: Option<&OrgCode>, later: bool, (lost, gained): &Difference, subjects
 /// All that decisions read of a user.
 fn assignments(user: &User) -> impl Ord {
     let more = user.more();
-    (user.user_type, user.active, more.audience, &more.places, &more.groups, &more.sets, &more.roles)
+    (
+        user.user_type,
+        user.active,
+        more.audience,
+        &more.places,
+        &more.groups,
+        &more.sets,
+        &more.roles,
+    )
 }
 
 /// Users and applications that changes may affect.
@@ -114,7 +156,10 @@ struct Touched {
 }
 
 /// Returns the users, groups or other objects that refer to something, before or after the change.
-fn holders<'a, K: Ord, V: Ord + Clone>(sides: [&'a OrdMap<K, OrdSet<V>>; 2], of: &K) -> impl Iterator<Item = V> + use<'a, K, V> {
+fn holders<'a, K: Ord, V: Ord + Clone>(
+    sides: [&'a OrdMap<K, OrdSet<V>>; 2],
+    of: &K,
+) -> impl Iterator<Item = V> + use<'a, K, V> {
     sides.map(|side| side.get(of)).into_iter().flatten().flatten().cloned()
 }
 
@@ -123,65 +168,122 @@ impl Touched {
         let (old, new) = (before.org, after.org);
         let mut touched = Self::default();
         let (mut all, mut catalogue) = (false, false);
-        for object in changes.iter().filter_map(|change| change.after.as_ref().or(change.before.as_ref())) {
+        for object in
+            changes.iter().filter_map(|change| change.after.as_ref().or(change.before.as_ref()))
+        {
             match object {
                 Object::User(user) => touched.users.extend([user.id.clone()]),
-                Object::UserGroup(group) => touched.users.extend(holders([&old.group_users, &new.group_users], &group.id)),
+                Object::UserGroup(group) => {
+                    touched.users.extend(holders([&old.group_users, &new.group_users], &group.id))
+                }
                 Object::Control(control) => {
                     let groups = holders([&old.control_groups, &new.control_groups], &control.id);
-                    touched.users.extend(groups.flat_map(|group| holders([&old.group_users, &new.group_users], &group)));
+                    touched.users.extend(
+                        groups.flat_map(|group| {
+                            holders([&old.group_users, &new.group_users], &group)
+                        }),
+                    );
                 }
-                Object::Set(set) => touched.users.extend(holders([&old.set_users, &new.set_users], &set.id)),
+                Object::Set(set) => {
+                    touched.users.extend(holders([&old.set_users, &new.set_users], &set.id))
+                }
                 Object::Role(role) => {
                     touched.users.extend(holders([&old.role_users, &new.role_users], &role.id));
-                    touched.applications.extend(holders([&old.role_applications, &new.role_applications], &role.id));
+                    touched.applications.extend(holders(
+                        [&old.role_applications, &new.role_applications],
+                        &role.id,
+                    ));
                 }
-                Object::Application(application) => touched.applications.extend([application.id.clone()]),
+                Object::Application(application) => {
+                    touched.applications.extend([application.id.clone()])
+                }
                 Object::Credential(credential) => {
                     if let CredentialKind::Application { application, .. } = &credential.kind {
                         touched.applications.extend([application.clone()]);
                     }
                 }
-                Object::Group(group) => touched.applications.extend(holders([&old.group_applications, &new.group_applications], &group.id)),
+                Object::Group(group) => touched
+                    .applications
+                    .extend(holders([&old.group_applications, &new.group_applications], &group.id)),
                 Object::Store(store) => {
-                    let place = |org: &OrgState| org.stores.get(&store.code).map(|store| (store.zone.clone(), store.concept.clone()));
-                    touched.moved.extend((place(old) != place(new)).then(|| Place::Store(store.code.clone())));
+                    let place = |org: &OrgState| {
+                        org.stores
+                            .get(&store.code)
+                            .map(|store| (store.zone.clone(), store.concept.clone()))
+                    };
+                    touched.moved.extend(
+                        (place(old) != place(new)).then(|| Place::Store(store.code.clone())),
+                    );
                 }
                 Object::Zone(zone) => {
-                    let parent = |org: &OrgState| org.zones.get(&zone.code).map(|zone| zone.parent.clone());
+                    let parent =
+                        |org: &OrgState| org.zones.get(&zone.code).map(|zone| zone.parent.clone());
                     for org in [old, new].into_iter().filter(|_| parent(old) != parent(new)) {
-                        touched.moved.extend(org.zones_below(&zone.code).into_iter().map(Place::Zone));
-                        touched.moved.extend(org.stores_in(&Place::Zone(zone.code.clone())).into_iter().map(Place::Store));
+                        touched
+                            .moved
+                            .extend(org.zones_below(&zone.code).into_iter().map(Place::Zone));
+                        touched.moved.extend(
+                            org.stores_in(&Place::Zone(zone.code.clone()))
+                                .into_iter()
+                                .map(Place::Store),
+                        );
                     }
                 }
                 Object::Concept(concept) => {
-                    let parent = |org: &OrgState| org.concepts.get(&concept.code).map(|concept| concept.parent.clone());
+                    let parent = |org: &OrgState| {
+                        org.concepts.get(&concept.code).map(|concept| concept.parent.clone())
+                    };
                     for org in [old, new].into_iter().filter(|_| parent(old) != parent(new)) {
-                        touched.moved.extend(org.concepts_below(&concept.code).into_iter().map(Place::Concept));
-                        touched.moved.extend(org.stores_in(&Place::Concept(concept.code.clone())).into_iter().map(Place::Store));
+                        touched.moved.extend(
+                            org.concepts_below(&concept.code).into_iter().map(Place::Concept),
+                        );
+                        touched.moved.extend(
+                            org.stores_in(&Place::Concept(concept.code.clone()))
+                                .into_iter()
+                                .map(Place::Store),
+                        );
                     }
                 }
                 // With these, an application is let in without a key, or no longer.
-                Object::Settings(_) if old.tokens_name_applications() != new.tokens_name_applications() => {
-                    touched.applications.extend([old, new].into_iter().flat_map(|org| org.applications.keys().cloned()));
+                Object::Settings(_)
+                    if old.tokens_name_applications() != new.tokens_name_applications() =>
+                {
+                    touched.applications.extend(
+                        [old, new].into_iter().flat_map(|org| org.applications.keys().cloned()),
+                    );
                 }
                 Object::Org(_) => all |= old.org.active != new.org.active,
                 Object::Endpoint(_) | Object::Resource(_) => catalogue = true,
-                Object::Scope(_) | Object::Entity(_) | Object::Platform(_) | Object::Clock(_) => all = true,
-                Object::Cluster(_) | Object::Till(_) | Object::Retired(_) | Object::Override(_) | Object::Settings(_) | Object::Proposal(_) => {}
+                Object::Scope(_) | Object::Entity(_) | Object::Platform(_) | Object::Clock(_) => {
+                    all = true
+                }
+                Object::Cluster(_)
+                | Object::Till(_)
+                | Object::Retired(_)
+                | Object::Override(_)
+                | Object::Settings(_)
+                | Object::Proposal(_) => {}
             }
         }
         // A place that is created, removed, opened or closed is reported as a place instead.
-        let is_open = |org: &OrgState, place: &Place| place.is_known(org).then(|| org.is_place_open(place));
+        let is_open =
+            |org: &OrgState, place: &Place| place.is_known(org).then(|| org.is_place_open(place));
         touched.moved.retain(|place| is_open(old, place) == is_open(new, place));
         // If an endpoint has no other routes than its resource, only owners and holders of access groups can call it.
-        let for_people = |called: MatchedEndpoint<'_>| matches!(called, MatchedEndpoint::Platform(_)) || called.routes().is_some();
-        let changed = calls.iter().filter(|call| !call.is_same()).flat_map(|call| [call.before, call.after]);
+        let for_people = |called: MatchedEndpoint<'_>| {
+            matches!(called, MatchedEndpoint::Platform(_)) || called.routes().is_some()
+        };
+        let changed =
+            calls.iter().filter(|call| !call.is_same()).flat_map(|call| [call.before, call.after]);
         let everybody = all || !touched.moved.is_empty() || changed.flatten().any(for_people);
         for org in [old, new].into_iter().filter(|_| everybody || catalogue) {
-            let users = org.users.values().filter(|user| everybody || user.user_type == UserType::Owner);
+            let users =
+                org.users.values().filter(|user| everybody || user.user_type == UserType::Owner);
             touched.users.extend(users.map(|user| user.id.clone()));
-            let applications = org.applications.values().filter(|application| everybody || application.group.is_some());
+            let applications = org
+                .applications
+                .values()
+                .filter(|application| everybody || application.group.is_some());
             touched.applications.extend(applications.map(|application| application.id.clone()));
         }
         touched
@@ -189,15 +291,32 @@ impl Touched {
 
     /// Returns how a subject's access changes, now and at each moment when one of its time limits begins or ends. Each
     /// difference is reported once.
-    fn differences(&self, before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], subject: Subject<'_>) -> Vec<(bool, Difference)> {
+    fn differences(
+        &self,
+        before: &Side<'_>,
+        after: &Side<'_>,
+        calls: &[Call<'_>],
+        subject: Subject<'_>,
+    ) -> Vec<(bool, Difference)> {
         let clock = before.state.clock.max(after.state.clock);
         let bounds = [before, after].into_iter().flat_map(|side| bounds(side, subject));
-        let moments: BTreeSet<Tick> = bounds.flat_map(|bounds| bounds.moments().collect::<Vec<_>>()).filter(|moment| *moment > clock).collect();
+        let moments: BTreeSet<Tick> = bounds
+            .flat_map(|bounds| bounds.moments().collect::<Vec<_>>())
+            .filter(|moment| *moment > clock)
+            .collect();
         let mut told = Difference::default();
         let mut all = Vec::new();
         for moment in [None].into_iter().chain(moments.into_iter().map(Some)) {
-            let [was, is] = [before, after].map(|side| State { clock: moment.unwrap_or(side.state.clock), ..side.state.clone() });
-            let (lost, gained) = self.difference(&Side { state: &was, ..*before }, &Side { state: &is, ..*after }, calls, subject);
+            let [was, is] = [before, after].map(|side| State {
+                clock: moment.unwrap_or(side.state.clock),
+                ..side.state.clone()
+            });
+            let (lost, gained) = self.difference(
+                &Side { state: &was, ..*before },
+                &Side { state: &is, ..*after },
+                calls,
+                subject,
+            );
             let fresh = (&lost - &told.0, &gained - &told.1);
             if fresh != Difference::default() {
                 all.push((moment.is_some(), fresh));
@@ -208,21 +327,33 @@ impl Touched {
         all
     }
 
-    fn difference(&self, before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], subject: Subject<'_>) -> Difference {
+    fn difference(
+        &self,
+        before: &Side<'_>,
+        after: &Side<'_>,
+        calls: &[Call<'_>],
+        subject: Subject<'_>,
+    ) -> Difference {
         let [was, is] = [before, after].map(|side| Held::of(side.state, side.org, subject));
         let owned = [&was, &is].map(|held| held.as_ref().is_some_and(|held| held.is_owner));
         if let [true, false] | [false, true] = owned {
-            let [lost, gained] = owned.map(|owner| owner.then(Entitlement::everything).into_iter().collect());
+            let [lost, gained] =
+                owned.map(|owner| owner.then(Entitlement::everything).into_iter().collect());
             return (lost, gained);
         }
         let [facts_before, facts_after] = [&was, &is].map(|held| {
             let at = |held| self.moved.iter().flat_map(move |place| Held::facts_at(held, place));
-            held.iter().flat_map(|held| held.facts().into_iter().chain(at(held))).collect::<BTreeSet<_>>()
+            held.iter()
+                .flat_map(|held| held.facts().into_iter().chain(at(held)))
+                .collect::<BTreeSet<_>>()
         });
         let (mut lost, mut gained) = (&facts_before - &facts_after, &facts_after - &facts_before);
         for call in calls {
             let opens = |held: &Option<Held<'_>>, called: &Option<MatchedEndpoint<'_>>| {
-                held.as_ref().zip(called.as_ref()).map(|(held, called)| held.endpoint(call.id, called)).unwrap_or_default()
+                held.as_ref()
+                    .zip(called.as_ref())
+                    .map(|(held, called)| held.endpoint(call.id, called))
+                    .unwrap_or_default()
             };
             let (before, after) = (opens(&was, &call.before), opens(&is, &call.after));
             lost.extend(before.iter().filter(|one| !after.contains(one)).cloned());
@@ -231,7 +362,9 @@ impl Touched {
         // If something is now held at more places or with fewer obligations, nothing is lost.
         lost.retain(|one| !gained.iter().any(|now| now.covers(after.org, one)));
         // A scope that no longer gives access to its entity isn't a gain either.
-        gained.retain(|one| !lost.iter().any(|was| was.what != one.what && was.covers(after.org, one)));
+        gained.retain(|one| {
+            !lost.iter().any(|was| was.what != one.what && was.covers(after.org, one))
+        });
         (lost, gained)
     }
 }
@@ -241,14 +374,27 @@ fn bounds(side: &Side<'_>, subject: Subject<'_>) -> Vec<Bounds> {
     match subject {
         Subject::User(id) => side.org.users.get(id).map_or_else(Vec::new, |user| {
             let more = user.more();
-            let groups = more.groups.iter().filter_map(|membership| side.org.user_groups.get(&membership.group));
+            let groups = more
+                .groups
+                .iter()
+                .filter_map(|membership| side.org.user_groups.get(&membership.group));
             let controls = groups.flat_map(|group| group.controls.iter().map(|grant| grant.bounds));
-            let own = more.groups.iter().map(|membership| membership.bounds).chain(more.sets.iter().map(|grant| grant.bounds));
+            let own = more
+                .groups
+                .iter()
+                .map(|membership| membership.bounds)
+                .chain(more.sets.iter().map(|grant| grant.bounds));
             controls.chain(own).chain(more.roles.iter().map(|grant| grant.bounds)).collect()
         }),
-        Subject::Application(id) => side.org.applications.get(id).map_or_else(Vec::new, |application| {
-            side.state.keys_of(application).map(|key| key.bounds).chain(application.roles.iter().map(|grant| grant.bounds)).collect()
-        }),
+        Subject::Application(id) => {
+            side.org.applications.get(id).map_or_else(Vec::new, |application| {
+                side.state
+                    .keys_of(application)
+                    .map(|key| key.bounds)
+                    .chain(application.roles.iter().map(|grant| grant.bounds))
+                    .collect()
+            })
+        }
         Subject::Store(_) | Subject::Till(_) => Vec::new(),
     }
 }

@@ -32,7 +32,13 @@ struct Moving<'a> {
 }
 
 /// The rows of an org.
-pub fn rows(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], named: &BTreeSet<StoreCode>, omitted: &mut Omitted) -> Vec<ImpactRow> {
+pub fn rows(
+    before: &Side<'_>,
+    after: &Side<'_>,
+    calls: &[Call<'_>],
+    named: &BTreeSet<StoreCode>,
+    omitted: &mut Omitted,
+) -> Vec<ImpactRow> {
     let (old, new) = (before.org, after.org);
     // Stores that the changes name are examined one by one, all others by class.
     let mut rest = old.members.clone();
@@ -45,10 +51,14 @@ pub fn rows(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], named: &BTr
     let ending = old.overrides.keys().chain(new.overrides.keys());
     for code in named.iter().chain(ending).collect::<BTreeSet<_>>() {
         // Break-glass ends by itself, so the allocation after its end is compared too.
-        let ends = [old, new].into_iter().filter_map(|org| org.overrides.get(code)).map(|running| running.until);
+        let ends = [old, new]
+            .into_iter()
+            .filter_map(|org| org.overrides.get(code))
+            .map(|running| running.until);
         let later = ends.filter(|end| *end > before.state.clock.max(after.state.clock));
         let moments: BTreeSet<Tick> = later.chain([Tick(0)]).collect();
-        let tills: BTreeSet<&TillCode> = old.tills_of(code).chain(new.tills_of(code)).map(|till| &till.code).collect();
+        let tills: BTreeSet<&TillCode> =
+            old.tills_of(code).chain(new.tills_of(code)).map(|till| &till.code).collect();
         for till in tills.into_iter().map(Some).chain([None]) {
             let mut told = BTreeSet::new();
             for moment in &moments {
@@ -66,9 +76,10 @@ pub fn rows(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], named: &BTr
     for (class, members) in &rest {
         let stands = |org: &OrgState| class.clone().or_else(|| default_of(org));
         let closed = (members.stores - members.stores_active, members.tills - members.tills_live);
-        for (key, (stores, tills), open) in
-            [((false, stands(old), stands(new)), (members.stores_active, members.tills_live), true), ((false, None, None), closed, false)]
-        {
+        for (key, (stores, tills), open) in [
+            ((false, stands(old), stands(new)), (members.stores_active, members.tills_live), true),
+            ((false, None, None), closed, false),
+        ] {
             if stores + tills > 0 {
                 let moving = moves.entry(key).or_default();
                 moving.stores += stores;
@@ -77,7 +88,12 @@ pub fn rows(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], named: &BTr
             }
         }
     }
-    moves.into_iter().filter_map(|((later, from, to), moving)| row(before, after, calls, (later, &from, &to), moving, named, omitted)).collect()
+    moves
+        .into_iter()
+        .filter_map(|((later, from, to), moving)| {
+            row(before, after, calls, (later, &from, &to), moving, named, omitted)
+        })
+        .collect()
 }
 
 /// The standing of a store, or of a till of it, at a moment.
@@ -87,7 +103,11 @@ fn standing(org: &OrgState, code: &StoreCode, till: Option<&TillCode>, at: Tick)
         org.tills.get(&(code.clone(), till.clone())).filter(|till| till.active)?;
     }
     let ended = org.overrides.get(code).is_some_and(|running| running.until <= at);
-    let (group, observe) = if ended { org.group_after_break_glass(store) } else { (store.group.clone(), store.observe) };
+    let (group, observe) = if ended {
+        org.group_after_break_glass(store)
+    } else {
+        (store.group.clone(), store.observe)
+    };
     group.map(|group| (group, observe)).or_else(|| default_of(org))
 }
 
@@ -111,7 +131,9 @@ fn row(
     if same_catalogue && old.is_same(&new) {
         return None;
     }
-    let permitted = calls.iter().map(|call| (call.id, old.permits(call.before.as_ref()), new.permits(call.after.as_ref())));
+    let permitted = calls
+        .iter()
+        .map(|call| (call.id, old.permits(call.before.as_ref()), new.permits(call.after.as_ref())));
     let (mut gained, mut lost): (Vec<EndpointId>, Vec<EndpointId>) = (Vec::new(), Vec::new());
     permitted.for_each(|(id, was, is)| match (was, is) {
         (false, true) => gained.push(id.clone()),
@@ -126,18 +148,26 @@ fn row(
         let org = after.org;
         let of_class = |store: &StoreCode| {
             let store = org.stores.get(store).filter(|store| org.is_open(store) == open);
-            store.is_some_and(|store| store.group.clone().map(|group| (group, store.observe)) == *class)
+            store.is_some_and(|store| {
+                store.group.clone().map(|group| (group, store.observe)) == *class
+            })
         };
         let stores: Box<dyn Iterator<Item = &StoreCode>> = match class {
             Some((group, _)) => Box::new(org.allocated.get(group).into_iter().flatten()),
             None => Box::new(org.stores.keys()),
         };
         let room = EXAMPLES_MAX - examples.len();
-        examples.extend(stores.filter(|code| !named.contains(*code) && of_class(code)).take(room).cloned());
+        examples.extend(
+            stores.filter(|code| !named.contains(*code) && of_class(code)).take(room).cloned(),
+        );
     }
     // What a group permits while it observes doesn't depend on its cells.
     let observes = old.observes || new.observes;
-    let (cells_gained, cells_lost) = if observes { Default::default() } else { cells(before.org, after.org, old.group, new.group) };
+    let (cells_gained, cells_lost) = if observes {
+        Default::default()
+    } else {
+        cells(before.org, after.org, old.group, new.group)
+    };
     Some(ImpactRow {
         from: old.name(),
         to: new.name(),
@@ -164,8 +194,13 @@ struct Access<'a> {
 
 impl<'a> Access<'a> {
     fn of(org: &'a OrgState, standing: &Standing) -> Self {
-        let group = standing.as_ref().and_then(|(id, _)| org.groups.get(id)).filter(|_| org.org.active);
-        Self { org, group, observes: group.is_some() && standing.as_ref().is_some_and(|(_, observes)| *observes) }
+        let group =
+            standing.as_ref().and_then(|(id, _)| org.groups.get(id)).filter(|_| org.org.active);
+        Self {
+            org,
+            group,
+            observes: group.is_some() && standing.as_ref().is_some_and(|(_, observes)| *observes),
+        }
     }
 
     fn name(&self) -> Option<Arc<str>> {
@@ -174,16 +209,23 @@ impl<'a> Access<'a> {
     }
 
     fn is_same(&self, other: &Self) -> bool {
-        let grants = |access: &Self| access.group.map(|group| (group.wildcard, group.grants.clone()));
-        self.org.org.active == other.org.org.active && self.observes == other.observes && grants(self) == grants(other)
+        let grants =
+            |access: &Self| access.group.map(|group| (group.wildcard, group.grants.clone()));
+        self.org.org.active == other.org.org.active
+            && self.observes == other.observes
+            && grants(self) == grants(other)
     }
 
     /// Returns whether a call is permitted. An open endpoint is permitted to everybody, even in closed stores. A group that
     /// observes permits every call that anybody could get permitted.
     fn permits(&self, called: Option<&crate::decide::evaluate::MatchedEndpoint<'_>>) -> bool {
         called.filter(|_| self.org.org.active).is_some_and(|called| {
-            let by_group = |group: &Arc<Group>| self.observes || called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint));
-            called.routes().is_some_and(|routes| routes.open) || (!called.is_unmapped(self.org) && self.group.is_some_and(by_group))
+            let by_group = |group: &Arc<Group>| {
+                self.observes
+                    || called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint))
+            };
+            called.routes().is_some_and(|routes| routes.open)
+                || (!called.is_unmapped(self.org) && self.group.is_some_and(by_group))
         })
     }
 }
@@ -191,19 +233,34 @@ impl<'a> Access<'a> {
 type Cells = Vec<(ResourceId, Class, Levels)>;
 
 /// Returns the cells that are gained and lost. Only resources with endpoints count: other cells have no effect.
-fn cells(old: &OrgState, new: &OrgState, before: Option<&Arc<Group>>, after: Option<&Arc<Group>>) -> (Cells, Cells) {
-    let levels = |org: &OrgState, group: Option<&Arc<Group>>, resource: &ResourceId, class: Class| {
-        let mut endpoints = org.resource_endpoints.get(resource).into_iter().flatten().filter_map(|id| org.endpoints.get(id));
-        group.filter(|_| endpoints.any(|endpoint| endpoint.class == class)).map_or(Levels::empty(), |group| group.levels(resource, class))
-    };
+fn cells(
+    old: &OrgState,
+    new: &OrgState,
+    before: Option<&Arc<Group>>,
+    after: Option<&Arc<Group>>,
+) -> (Cells, Cells) {
+    let levels =
+        |org: &OrgState, group: Option<&Arc<Group>>, resource: &ResourceId, class: Class| {
+            let mut endpoints = org
+                .resource_endpoints
+                .get(resource)
+                .into_iter()
+                .flatten()
+                .filter_map(|id| org.endpoints.get(id));
+            group
+                .filter(|_| endpoints.any(|endpoint| endpoint.class == class))
+                .map_or(Levels::empty(), |group| group.levels(resource, class))
+        };
     let (mut gained, mut lost) = (Vec::new(), Vec::new());
     for resource in old.resources.keys().chain(new.resources.keys()).collect::<BTreeSet<_>>() {
         for class in Class::ALL {
-            let (was, is) = (levels(old, before, resource, class), levels(new, after, resource, class));
+            let (was, is) =
+                (levels(old, before, resource, class), levels(new, after, resource, class));
             gained.push((resource.clone(), class, is - was));
             lost.push((resource.clone(), class, was - is));
         }
     }
-    let some = |cells: Cells| cells.into_iter().filter(|(_, _, levels)| !levels.is_empty()).collect();
+    let some =
+        |cells: Cells| cells.into_iter().filter(|(_, _, levels)| !levels.is_empty()).collect();
     (some(gained), some(lost))
 }

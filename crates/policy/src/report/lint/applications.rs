@@ -9,54 +9,115 @@ use crate::model::state::{OrgState, State};
 /// Everything odd about the roles and applications of an org.
 pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
-    for endpoint in state.platform.endpoints.iter().filter(|endpoint| org.endpoints.contains_key(&endpoint.id)) {
-        if let Some(named) = listed(endpoint.endpoint_privilege.iter().chain(&endpoint.privileges).map(|right| right.as_str())) {
-            let text = format!("it replaces the platform's endpoint, whose privileges do nothing here: {named}");
-            found.push(finding(LintCode::EndpointReplaces, format!("endpoint:{}", endpoint.id), text));
+    for endpoint in
+        state.platform.endpoints.iter().filter(|endpoint| org.endpoints.contains_key(&endpoint.id))
+    {
+        if let Some(named) = listed(
+            endpoint
+                .endpoint_privilege
+                .iter()
+                .chain(&endpoint.privileges)
+                .map(|right| right.as_str()),
+        ) {
+            let text = format!(
+                "it replaces the platform's endpoint, whose privileges do nothing here: {named}"
+            );
+            found.push(finding(
+                LintCode::EndpointReplaces,
+                format!("endpoint:{}", endpoint.id),
+                text,
+            ));
         }
     }
     for role in org.roles.values() {
         let place = format!("role:{}", role.id);
         if !org.role_applications.contains_key(&role.id) {
-            found.push(finding(LintCode::RoleUnused, place.clone(), "no application has it: assign it, or remove it"));
+            found.push(finding(
+                LintCode::RoleUnused,
+                place.clone(),
+                "no application has it: assign it, or remove it",
+            ));
         }
-        let gone = role.rights.iter().filter(|right| state.platform.privilege(right.as_str()).is_none());
+        let gone =
+            role.rights.iter().filter(|right| state.platform.privilege(right.as_str()).is_none());
         if let Some(named) = listed(gone.map(|right| right.as_str())) {
-            found.push(finding(LintCode::RoleTombstone, place, format!("it names rights that the catalogue no longer has, and that do nothing: {named}")));
+            found.push(finding(
+                LintCode::RoleTombstone,
+                place,
+                format!(
+                    "it names rights that the catalogue no longer has, and that do nothing: {named}"
+                ),
+            ));
         }
     }
-    org.applications.values().for_each(|application| of_application(state, org, application, &mut found));
+    org.applications
+        .values()
+        .for_each(|application| of_application(state, org, application, &mut found));
     for user in org.users.values() {
-        let gone = user.more().roles.iter().map(|grant| &grant.role).filter(|role| state.platform.role(role.as_str()).is_none());
+        let gone = user
+            .more()
+            .roles
+            .iter()
+            .map(|grant| &grant.role)
+            .filter(|role| state.platform.role(role.as_str()).is_none());
         if let Some(named) = listed(gone.map(RoleId::as_str)) {
-            let text = format!("it has roles that the catalogue no longer has, and that do nothing: {named}");
+            let text = format!(
+                "it has roles that the catalogue no longer has, and that do nothing: {named}"
+            );
             found.push(finding(LintCode::RoleTombstone, format!("user:{}", user.id), text));
         }
     }
     found
 }
 
-fn of_application(state: &State, org: &OrgState, application: &Application, found: &mut Vec<Finding>) {
+fn of_application(
+    state: &State,
+    org: &OrgState,
+    application: &Application,
+    found: &mut Vec<Finding>,
+) {
     let place = format!("application:{}", application.id);
     let mut note = |code: LintCode, text: String| found.push(finding(code, place.clone(), text));
-    let known = |role: &RoleId| org.roles.contains_key(role) || state.platform.role(role.as_str()).is_some();
+    let known = |role: &RoleId| {
+        org.roles.contains_key(role) || state.platform.role(role.as_str()).is_some()
+    };
     let roles = || application.roles.iter().map(|grant| &grant.role);
     if let Some(named) = listed(roles().filter(|role| !known(role)).map(RoleId::as_str)) {
-        note(LintCode::RoleTombstone, format!("it has roles that nobody knows any more, and that do nothing: {named}"));
+        note(
+            LintCode::RoleTombstone,
+            format!("it has roles that nobody knows any more, and that do nothing: {named}"),
+        );
     }
-    if let Some(default) = state.platform.default_role.as_ref().filter(|default| roles().any(|role| role == *default))
-        && let Some(named) = listed(roles().filter(|role| org.roles.contains_key(*role)).map(RoleId::as_str))
+    if let Some(default) =
+        state.platform.default_role.as_ref().filter(|default| roles().any(|role| role == *default))
+        && let Some(named) =
+            listed(roles().filter(|role| org.roles.contains_key(*role)).map(RoleId::as_str))
     {
-        note(LintCode::RoleNarrowsNothing, format!("{named} beside `{default}`, which reaches most of the API: remove that one to narrow it"));
+        note(
+            LintCode::RoleNarrowsNothing,
+            format!(
+                "{named} beside `{default}`, which reaches most of the API: remove that one to narrow it"
+            ),
+        );
     }
     if let Some(named) = listed(application.inert_roles.iter().map(RoleId::as_str)) {
-        note(LintCode::RoleInert, format!("these came with its registration and grant it nothing: {named}"));
+        note(
+            LintCode::RoleInert,
+            format!("these came with its registration and grant it nothing: {named}"),
+        );
     }
-    if application.roles.is_empty() && application.scopes.is_empty() && application.group.is_none() {
-        note(LintCode::ApplicationPowerless, "it has no role, no scope and no access group: every call of it is denied".to_owned());
+    if application.roles.is_empty() && application.scopes.is_empty() && application.group.is_none()
+    {
+        note(
+            LintCode::ApplicationPowerless,
+            "it has no role, no scope and no access group: every call of it is denied".to_owned(),
+        );
     }
     // One that never had a key is known by an identity provider or a gateway.
     if state.is_locked_out(application) && !org.tokens_name_applications() {
-        note(LintCode::ApplicationKeyless, "no key of it is in force: issue one, or suspend it".to_owned());
+        note(
+            LintCode::ApplicationKeyless,
+            "no key of it is in force: issue one, or suspend it".to_owned(),
+        );
     }
 }

@@ -7,15 +7,28 @@ use crate::model::state::{EMAIL, NameEntry, OrgState, shown_name};
 /// Returns findings about names without visible characters, and about names that can't be told apart.
 pub fn names(org: &OrgState) -> Vec<Finding> {
     let blank = |object: &_| shown_name(object).is_some_and(|name| !is_visible(name.as_str()));
-    let blank = org.objects().filter(blank).map(|object| finding(LintCode::NameBlank, object.id().to_string(), "its name shows nothing: give it another"));
+    let blank = org.objects().filter(blank).map(|object| {
+        finding(
+            LintCode::NameBlank,
+            object.id().to_string(),
+            "its name shows nothing: give it another",
+        )
+    });
     let entries: Vec<&NameEntry> = org.names.iter().collect();
     // Names are sorted by their lookup keys, so names that look alike are next to each other.
     let mut alike: Vec<Finding> = entries
         .windows(2)
         .filter_map(|pair| match pair {
-            [one, two] if (one.kind, &one.key) == (two.kind, &two.key) && one.id != two.id && confusable(&one.name, &two.name) => {
+            [one, two]
+                if (one.kind, &one.key) == (two.kind, &two.key)
+                    && one.id != two.id
+                    && confusable(&one.name, &two.name) =>
+            {
                 let kind = if one.kind == EMAIL { "user" } else { one.kind };
-                let text = format!("its name `{}` can't be told from that of `{kind}:{}`: rename one of them", two.name, one.id);
+                let text = format!(
+                    "its name `{}` can't be told from that of `{kind}:{}`: rename one of them",
+                    two.name, one.id
+                );
                 Some(finding(LintCode::NamesAlike, format!("{kind}:{}", two.id), text))
             }
             _others => None,

@@ -2,13 +2,13 @@
 //! dropped, and assignments that couldn't be made now (UM-4).
 
 use super::{Finding, LintCode, dropped, finding, first_of};
+use crate::authority::delegation::exceeds_now;
+use crate::authority::rights::{AdminRights, reserved};
 use crate::model::bundles::grants_of_set;
 use crate::model::name::fold;
 use crate::model::object::{Audience, PermissionSet, Platform, UserType};
 use crate::model::permission::{Action, Actions, ModuleGrant};
-use crate::authority::delegation::exceeds_now;
 use crate::model::platform::StandardSet;
-use crate::authority::rights::{AdminRights, reserved};
 use crate::model::state::{OrgState, State};
 
 /// Words in a name that suggest that the set only lets its users view data.
@@ -23,12 +23,18 @@ const EDITING: &[&str] = &["edit", "editor"];
 
 /// Everything odd about the users and permission sets of an org.
 pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
-    let mut found: Vec<Finding> = org.sets.values().flat_map(|set| of_set(state, org, set)).collect();
+    let mut found: Vec<Finding> =
+        org.sets.values().flat_map(|set| of_set(state, org, set)).collect();
     for user in org.users.values() {
         let sets = user.more().sets.iter().map(|grant| &grant.set);
-        let gone = sets.filter(|set| !org.sets.contains_key(*set) && state.platform.set(set.as_str()).is_none());
+        let gone = sets.filter(|set| {
+            !org.sets.contains_key(*set) && state.platform.set(set.as_str()).is_none()
+        });
         let gone: Vec<&str> = gone.map(|set| set.as_str()).collect();
-        found.extend(dropped(&gone, "permission sets").map(|text| finding(LintCode::SetTombstone, format!("user:{}", user.id), text)));
+        found.extend(
+            dropped(&gone, "permission sets")
+                .map(|text| finding(LintCode::SetTombstone, format!("user:{}", user.id), text)),
+        );
     }
     found.extend(unmakeable(state, org));
     found
@@ -40,23 +46,45 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
     if let Some(text) = lie(set.name.as_str(), &set.grants, CHANGING) {
         found.push(finding(LintCode::NameLies, place(), text));
     }
-    let offered = |module: &crate::model::ids::ModuleId| state.platform.module(module.as_str()).map(|module| module.offered);
-    let blind = set.grants.iter().filter(|grant| grant.actions.contains(Actions::C) && !grant.actions.contains(Actions::V));
-    for grant in blind.filter(|grant| offered(&grant.module).is_some_and(|offered| offered.contains(Actions::V))) {
-        found.push(finding(LintCode::CreateWithoutView, place(), format!("it grants C on `{}` without V: what is made can't be looked at", grant.module)));
+    let offered = |module: &crate::model::ids::ModuleId| {
+        state.platform.module(module.as_str()).map(|module| module.offered)
+    };
+    let blind = set
+        .grants
+        .iter()
+        .filter(|grant| grant.actions.contains(Actions::C) && !grant.actions.contains(Actions::V));
+    for grant in blind
+        .filter(|grant| offered(&grant.module).is_some_and(|offered| offered.contains(Actions::V)))
+    {
+        found.push(finding(
+            LintCode::CreateWithoutView,
+            place(),
+            format!("it grants C on `{}` without V: what is made can't be looked at", grant.module),
+        ));
     }
     for grant in set.grants.iter() {
         let dropped = grant.actions - offered(&grant.module).unwrap_or_default();
         if !dropped.is_empty() {
-            let text = format!("it holds `{}` {dropped}, which the catalogue no longer offers: it grants nothing", grant.module);
+            let text = format!(
+                "it holds `{}` {dropped}, which the catalogue no longer offers: it grants nothing",
+                grant.module
+            );
             found.push(finding(LintCode::SetTombstone, place(), text));
         }
     }
     if set.grants.is_empty() {
-        found.push(finding(LintCode::SetEmpty, place(), "it grants nothing: pick modules, or remove it"));
+        found.push(finding(
+            LintCode::SetEmpty,
+            place(),
+            "it grants nothing: pick modules, or remove it",
+        ));
     }
     if !org.set_users.contains_key(&set.id) {
-        found.push(finding(LintCode::SetUnused, place(), "no user has it: assign it, or remove it"));
+        found.push(finding(
+            LintCode::SetUnused,
+            place(),
+            "no user has it: assign it, or remove it",
+        ));
     }
     found
 }
@@ -65,14 +93,19 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
 pub fn standard_sets(platform: &Platform) -> Vec<Finding> {
     let of = |set: &StandardSet| {
         let text = lie(set.name.as_str(), &set.grants, EDITING)?;
-        Some(finding(LintCode::NameLies, format!("permission-set:{}", set.id), format!("a standard set: {text}")))
+        Some(finding(
+            LintCode::NameLies,
+            format!("permission-set:{}", set.id),
+            format!("a standard set: {text}"),
+        ))
     };
     platform.sets.iter().filter_map(of).collect()
 }
 
 /// Returns a finding about unknown sub-modules in a permission set of a file. They are probably other names of known ones.
 pub fn unknown_modules(platform: &Platform, set: &StandardSet) -> Option<Finding> {
-    let missing = set.grants.iter().filter(|grant| platform.module(grant.module.as_str()).is_none());
+    let missing =
+        set.grants.iter().filter(|grant| platform.module(grant.module.as_str()).is_none());
     let named: Vec<String> = missing.map(|grant| format!("`{}`", grant.module)).collect();
     let count = named.len();
     (count > 0).then(|| {
@@ -89,14 +122,22 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
     let all = grants.iter().fold(Actions::empty(), |all, grant| all | grant.actions);
     let where_it_grants = |actions: Actions| {
         let named = grants.iter().filter(|grant| grant.actions.intersects(actions));
-        first_of(named.map(|grant| format!("{} {}", grant.module, grant.actions & actions)).collect())
+        first_of(
+            named.map(|grant| format!("{} {}", grant.module, grant.actions & actions)).collect(),
+        )
     };
     let beyond = all - Actions::V;
     if says(LOOKING) && !says(CHANGING) && !beyond.is_empty() {
-        return Some(format!("its name says that it only looks, and it grants {}: rename it, or take them away", where_it_grants(beyond)));
+        return Some(format!(
+            "its name says that it only looks, and it grants {}: rename it, or take them away",
+            where_it_grants(beyond)
+        ));
     }
     if says(MOVING) && !says(CHANGING) && all.has(Action::Approval) {
-        return Some(format!("its name says that it moves data, and it approves: {}: rename it, or take that away", where_it_grants(Actions::A)));
+        return Some(format!(
+            "its name says that it moves data, and it approves: {}: rename it, or take that away",
+            where_it_grants(Actions::A)
+        ));
     }
     if says(editing) && !all.is_empty() && !all.has(Action::Edit) {
         return Some(format!("its name says that it edits, and it grants {all} only"));
@@ -111,21 +152,36 @@ fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
         let place = || format!("user:{}", user.id);
         let more = user.more();
         if more.audience == Audience::Customer && !more.sets.is_empty() {
-            found.push(finding(LintCode::GrantUnmakeable, place(), "a customer with permission sets: nobody could assign them now"));
+            found.push(finding(
+                LintCode::GrantUnmakeable,
+                place(),
+                "a customer with permission sets: nobody could assign them now",
+            ));
         }
         for grant in &more.sets {
             if user.user_type == UserType::Standard
                 && let Some(reserved) = reserved(grants_of_set(state, org, &grant.set))
             {
-                let text = format!("permission set `{}` holds `{reserved}`, which a standard user couldn't be given now", grant.set);
+                let text = format!(
+                    "permission set `{}` holds `{reserved}`, which a standard user couldn't be given now",
+                    grant.set
+                );
                 found.push(finding(LintCode::GrantUnmakeable, place(), text));
             }
         }
         let maker = user.meta.updated_by.strip_prefix("user:").and_then(|id| org.users.get(id));
-        let Some(maker) = maker.filter(|maker| maker.id != user.id && maker.user_type != UserType::Owner) else { continue };
+        let Some(maker) =
+            maker.filter(|maker| maker.id != user.id && maker.user_type != UserType::Owner)
+        else {
+            continue;
+        };
         let exceeds = exceeds_now(&AdminRights { state, org, user: maker }, user);
         if !exceeds.is_empty() {
-            let text = format!("`user:{}`, who changed it last, could not give this now: {}", maker.id, first_of(exceeds));
+            let text = format!(
+                "`user:{}`, who changed it last, could not give this now: {}",
+                maker.id,
+                first_of(exceeds)
+            );
             found.push(finding(LintCode::GrantUnmakeable, place(), text));
         }
     }

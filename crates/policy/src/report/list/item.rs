@@ -205,7 +205,9 @@ impl Item {
     pub fn is_active(&self) -> Option<bool> {
         Some(match self {
             Self::Org { org, .. } => org.active,
-            Self::Zone { closed_by, .. } | Self::Concept { closed_by, .. } | Self::Store { closed_by, .. } => closed_by.is_none(),
+            Self::Zone { closed_by, .. }
+            | Self::Concept { closed_by, .. }
+            | Self::Store { closed_by, .. } => closed_by.is_none(),
             Self::Till { till, closed_by } => till.active && closed_by.is_none(),
             Self::Group { group, .. } => group.active,
             Self::User { user } => user.active,
@@ -217,15 +219,25 @@ impl Item {
 
     /// Returns whether a case-folded word is the beginning of one of the row's kinds.
     pub(super) fn is_of_kind(&self, word: &str) -> bool {
-        let made = |by_platform: bool| if by_platform { "predefined standard" } else { "custom" }.to_owned();
+        let made = |by_platform: bool| {
+            if by_platform { "predefined standard" } else { "custom" }.to_owned()
+        };
         let kinds = match self {
             Self::Group { group, .. } => group.kind.to_string(),
             Self::User { user } => format!("{} {}", user.user_type, user.audience()),
             Self::Control { predefined, .. } => made(*predefined),
             Self::Set { standard, .. } => made(*standard),
-            Self::Role { predefined, internal, .. } => format!("{}{}", made(*predefined), if *internal { " internal" } else { "" }),
-            Self::Application { application, .. } => format!("{}{}", application.kind, if application.external { " external" } else { "" }),
-            Self::Endpoint { endpoint } => format!("{} {}", endpoint.class, endpoint.level).to_lowercase(),
+            Self::Role { predefined, internal, .. } => {
+                format!("{}{}", made(*predefined), if *internal { " internal" } else { "" })
+            }
+            Self::Application { application, .. } => format!(
+                "{}{}",
+                application.kind,
+                if application.external { " external" } else { "" }
+            ),
+            Self::Endpoint { endpoint } => {
+                format!("{} {}", endpoint.class, endpoint.level).to_lowercase()
+            }
             Self::Scope { tier, own, .. } => {
                 let tier = match tier {
                     Tier::Platform => "platform",
@@ -252,7 +264,8 @@ pub(super) fn org_item(sight: &Sight<'_>, o: &OrgState) -> Item {
     let (stores, tills) = match sight.store_sets() {
         None => (o.stores.len(), o.tills.len()),
         Some(sets) => {
-            let seen: BTreeSet<&StoreCode> = sets.iter().flatten().filter(|code| sight.sees_store(code)).collect();
+            let seen: BTreeSet<&StoreCode> =
+                sets.iter().flatten().filter(|code| sight.sees_store(code)).collect();
             (seen.len(), seen.iter().map(|code| o.tills_of(code).count()).sum())
         }
     };
@@ -263,14 +276,24 @@ pub(super) fn zone_item(sight: &Sight<'_>, org: &OrgState, zone: &Arc<Zone>) -> 
     let below = OrgState::stores_of(&org.zones_below(&zone.code), &org.zone_stores);
     let below = below.into_iter().map(|stores| sight.stores(Some(stores))).sum();
     let closed_by = sight.place_closed_by(org, Place::Zone(zone.code.clone()));
-    Item::Zone { zone: zone.clone(), stores: sight.stores(org.zone_stores.get(&zone.code)), below, closed_by }
+    Item::Zone {
+        zone: zone.clone(),
+        stores: sight.stores(org.zone_stores.get(&zone.code)),
+        below,
+        closed_by,
+    }
 }
 
 pub(super) fn concept_item(sight: &Sight<'_>, org: &OrgState, concept: &Arc<Concept>) -> Item {
     let below = OrgState::stores_of(&org.concepts_below(&concept.code), &org.concept_stores);
     let below = below.into_iter().map(|stores| sight.stores(Some(stores))).sum();
     let closed_by = sight.place_closed_by(org, Place::Concept(concept.code.clone()));
-    Item::Concept { concept: concept.clone(), stores: sight.stores(org.concept_stores.get(&concept.code)), below, closed_by }
+    Item::Concept {
+        concept: concept.clone(),
+        stores: sight.stores(org.concept_stores.get(&concept.code)),
+        below,
+        closed_by,
+    }
 }
 
 pub(super) fn store_item(sight: &Sight<'_>, org: &OrgState, store: &Arc<Store>) -> Item {
@@ -286,23 +309,39 @@ pub(super) fn store_item(sight: &Sight<'_>, org: &OrgState, store: &Arc<Store>) 
 }
 
 pub(super) fn till_item(sight: &Sight<'_>, org: &OrgState, till: &Arc<Till>) -> Item {
-    Item::Till { till: till.clone(), closed_by: sight.place_closed_by(org, Place::Store(till.store.clone())) }
+    Item::Till {
+        till: till.clone(),
+        closed_by: sight.place_closed_by(org, Place::Store(till.store.clone())),
+    }
 }
 
 pub(super) fn resource_item(org: &OrgState, resource: &Arc<Resource>) -> Item {
     let count = |class: Class| {
         org.resource_endpoints.get(&resource.id).map_or(0, |ids| {
-            ids.iter().filter(|id| org.endpoints.get(*id).is_some_and(|e| e.class == class)).count() as u64
+            ids.iter().filter(|id| org.endpoints.get(*id).is_some_and(|e| e.class == class)).count()
+                as u64
         })
     };
-    Item::Resource { resource: resource.clone(), data: count(Class::Data), config: count(Class::Config) }
+    Item::Resource {
+        resource: resource.clone(),
+        data: count(Class::Data),
+        config: count(Class::Config),
+    }
 }
 
 pub(super) fn group_item(sight: &Sight<'_>, org: &OrgState, group: &Arc<Group>) -> Item {
     let default = org.org.default_group.as_ref() == Some(&group.id);
-    let inherits = |code: &StoreCode| sight.sees_store(code) && org.stores.get(code).is_some_and(|store| store.group.is_none());
+    let inherits = |code: &StoreCode| {
+        sight.sees_store(code) && org.stores.get(code).is_some_and(|store| store.group.is_none())
+    };
     let inherited = match sight.store_sets().filter(|_| default) {
-        Some(sets) => sets.iter().flatten().collect::<BTreeSet<_>>().into_iter().filter(|code| inherits(code)).count() as u64,
+        Some(sets) => sets
+            .iter()
+            .flatten()
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .filter(|code| inherits(code))
+            .count() as u64,
         None => org.stores_inherited(&group.id),
     };
     Item::Group {

@@ -11,23 +11,38 @@ use crate::model::scopes;
 use crate::model::state::{OrgState, State};
 
 /// A window of one of these lists; none of any other.
-pub(super) fn list(sight: &Sight<'_>, org: &OrgState, query: &ListQuery, text: &str, limit: usize) -> Option<Window> {
+pub(super) fn list(
+    sight: &Sight<'_>,
+    org: &OrgState,
+    query: &ListQuery,
+    text: &str,
+    limit: usize,
+) -> Option<Window> {
     let state = &*sight.state;
     let platform = &state.platform;
     let all: Vec<Item> = match &query.list {
-        List::Scopes => scopes::all(platform, org).iter().filter_map(|id| scope(state, org, id)).collect(),
+        List::Scopes => {
+            scopes::all(platform, org).iter().filter_map(|id| scope(state, org, id)).collect()
+        }
         List::Entities => org.entities.values().map(entity_item).collect(),
         List::Controls => {
-            let predefined = platform.controls.iter().filter(|control| !org.controls.contains_key(&control.id));
+            let predefined =
+                platform.controls.iter().filter(|control| !org.controls.contains_key(&control.id));
             let ids = org.controls.keys().chain(predefined.map(|control| &control.id));
             ids.filter_map(|id| control(state, org, id)).collect()
         }
-        List::Proposals => org.proposals.values().map(|proposal| Item::Proposal { proposal: Arc::new(proposal.shown()) }).collect(),
+        List::Proposals => org
+            .proposals
+            .values()
+            .map(|proposal| Item::Proposal { proposal: Arc::new(proposal.shown()) })
+            .collect(),
         List::Overrides => {
             let seen = org.overrides.values().filter(|over| sight.sees_store(&over.store));
             seen.map(|over| Item::Override { over: over.clone() }).collect()
         }
-        List::UserGroups => org.user_groups.values().map(|group| user_group_item(sight, org, group)).collect(),
+        List::UserGroups => {
+            org.user_groups.values().map(|group| user_group_item(sight, org, group)).collect()
+        }
         List::Sets => {
             let standard = platform.sets.iter().filter(|set| !org.sets.contains_key(&set.id));
             let ids = org.sets.keys().chain(standard.map(|set| &set.id));
@@ -38,15 +53,29 @@ pub(super) fn list(sight: &Sight<'_>, org: &OrgState, query: &ListQuery, text: &
             let ids = org.roles.keys().chain(predefined.map(|role| &role.id));
             ids.filter_map(|id| role(sight, org, id)).collect()
         }
-        List::Modules => platform.modules.iter().map(|module| Item::Module { module: module.clone() }).collect(),
-        List::Privileges => platform.privileges.iter().map(|privilege| Item::Privilege { privilege: privilege.clone() }).collect(),
+        List::Modules => {
+            platform.modules.iter().map(|module| Item::Module { module: module.clone() }).collect()
+        }
+        List::Privileges => platform
+            .privileges
+            .iter()
+            .map(|privilege| Item::Privilege { privilege: privilege.clone() })
+            .collect(),
         List::Members { group } => {
-            let members = org.group_users.get(group).into_iter().flatten().filter(|id| sight.sees_user(id));
-            members.filter_map(|id| org.users.get(id)).map(|user| Item::User { user: user.clone() }).collect()
+            let members =
+                org.group_users.get(group).into_iter().flatten().filter(|id| sight.sees_user(id));
+            members
+                .filter_map(|id| org.users.get(id))
+                .map(|user| Item::User { user: user.clone() })
+                .collect()
         }
         List::Applications => {
-            let rows = Rows { walk: |from, back| walk(&org.applications, from, back), key: |a: &Arc<Application>| a.id.to_string() };
-            let keep = |a: &Arc<Application>| hit(text, a.id.as_str()) || hit(text, a.name.as_str());
+            let rows = Rows {
+                walk: |from, back| walk(&org.applications, from, back),
+                key: |a: &Arc<Application>| a.id.to_string(),
+            };
+            let keep =
+                |a: &Arc<Application>| hit(text, a.id.as_str()) || hit(text, a.name.as_str());
             let total = text.is_empty().then_some(org.applications.len() as u64);
             return Some(rows.window(query, limit, keep, |a| application_item(state, a), total));
         }
@@ -63,7 +92,11 @@ fn page(mut all: Vec<Item>, query: &ListQuery, text: &str, limit: usize) -> Wind
     let rows = Rows {
         walk: |from: Bound, back: bool| -> Walk<'_, Item> {
             let inside = move |item: &&Item| from.reaches(&item.key(), back);
-            if back { Box::new(all.iter().rev().filter(inside).cloned()) } else { Box::new(all.iter().filter(inside).cloned()) }
+            if back {
+                Box::new(all.iter().rev().filter(inside).cloned())
+            } else {
+                Box::new(all.iter().filter(inside).cloned())
+            }
         },
         key: Item::key,
     };
@@ -78,7 +111,9 @@ fn name(item: &Item) -> String {
         Item::Set { set, .. } => set.name.to_string(),
         Item::Role { role, .. } => role.name.to_string(),
         Item::User { user } => user.name.to_string(),
-        Item::Proposal { proposal } => format!("{} {}", proposal.meta.created_by, proposal.command.name()),
+        Item::Proposal { proposal } => {
+            format!("{} {}", proposal.meta.created_by, proposal.command.name())
+        }
         _by_their_key => String::new(),
     }
 }
@@ -91,12 +126,26 @@ pub fn scope(state: &State, org: &OrgState, id: &ScopeId) -> Option<Item> {
         (None, Some(scope)) => scope.description.clone(),
         (None, None) => Arc::from(""),
     };
-    let implies = scopes::closure(&state.platform, org, [id]).into_iter().filter(|(scope, _)| scope != id).map(|(scope, _)| scope).collect();
-    Some(Item::Scope { scope: id.clone(), tier: info.tier, domain: info.domain.into(), own: info.own, description, implies })
+    let implies = scopes::closure(&state.platform, org, [id])
+        .into_iter()
+        .filter(|(scope, _)| scope != id)
+        .map(|(scope, _)| scope)
+        .collect();
+    Some(Item::Scope {
+        scope: id.clone(),
+        tier: info.tier,
+        domain: info.domain.into(),
+        own: info.own,
+        description,
+        implies,
+    })
 }
 
 fn entity_item(entity: &Arc<Entity>) -> Item {
-    let scopes = crate::model::platform::ScopeLevel::ALL.into_iter().filter_map(|level| scopes::generated(&entity.id, level)).collect();
+    let scopes = crate::model::platform::ScopeLevel::ALL
+        .into_iter()
+        .filter_map(|level| scopes::generated(&entity.id, level))
+        .collect();
     Item::Entity { entity: entity.clone(), scopes }
 }
 
@@ -154,9 +203,16 @@ pub(super) fn set(sight: &Sight<'_>, org: &OrgState, id: &SetId) -> Option<Item>
 /// A role, the org's own or a predefined one.
 pub(super) fn role(sight: &Sight<'_>, org: &OrgState, id: &RoleId) -> Option<Item> {
     let (state, users) = (&*sight.state, sight.users(org.role_users.get(id)));
-    let applications = org.role_applications.get(id).map_or(0, |applications| applications.len() as u64);
+    let applications =
+        org.role_applications.get(id).map_or(0, |applications| applications.len() as u64);
     if let Some(role) = org.roles.get(id) {
-        return Some(Item::Role { role: role.clone(), predefined: false, internal: false, users, applications });
+        return Some(Item::Role {
+            role: role.clone(),
+            predefined: false,
+            internal: false,
+            users,
+            applications,
+        });
     }
     let predefined = state.platform.role(id.as_str())?;
     let role = Arc::new(Role {
@@ -171,7 +227,10 @@ pub(super) fn role(sight: &Sight<'_>, org: &OrgState, id: &RoleId) -> Option<Ite
 }
 
 fn application_item(state: &State, application: &Arc<Application>) -> Item {
-    Item::Application { application: application.clone(), keys: state.valid_keys_of(application).count() as u64 }
+    Item::Application {
+        application: application.clone(),
+        keys: state.valid_keys_of(application).count() as u64,
+    }
 }
 
 /// An application.

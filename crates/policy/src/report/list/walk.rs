@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::{Anchor, ListQuery, Window};
 use super::item::Item;
+use super::{Anchor, ListQuery, Window};
 use crate::model::ids::*;
 use crate::model::object::Till;
 use crate::model::state::OrgState;
@@ -42,7 +42,8 @@ where
             Anchor::Before(key) => (Bound::Beyond(key.clone()), true),
             Anchor::End => (Bound::Open, true),
         };
-        let mut rows: Vec<T> = (self.walk)(from, back).filter(|row| keep(row)).take(limit + 1).collect();
+        let mut rows: Vec<T> =
+            (self.walk)(from, back).filter(|row| keep(row)).take(limit + 1).collect();
         let more_ahead = rows.len() > limit;
         rows.truncate(limit);
         let first = rows.first().map(&self.key);
@@ -56,7 +57,8 @@ where
         if back {
             rows.reverse();
         }
-        let (more_before, more_after) = if back { (more_ahead, more_behind) } else { (more_behind, more_ahead) };
+        let (more_before, more_after) =
+            if back { (more_ahead, more_behind) } else { (more_behind, more_ahead) };
         Window { items: rows.iter().map(shown).collect(), more_before, more_after, total }
     }
 }
@@ -85,7 +87,11 @@ where
     V: Clone,
 {
     let rows = map.range::<Ends<'_>, str>(from.ends(back));
-    if back { Box::new(rows.rev().map(|(_, v)| v.clone())) } else { Box::new(rows.map(|(_, v)| v.clone())) }
+    if back {
+        Box::new(rows.rev().map(|(_, v)| v.clone()))
+    } else {
+        Box::new(rows.map(|(_, v)| v.clone()))
+    }
 }
 
 /// Walks tills in order of their store and code. So `a/t1` comes before `a-b/t1`, although their texts sort the other way.
@@ -116,7 +122,8 @@ pub(super) fn walk_tills(org: &OrgState, from: Bound, back: bool) -> Walk<'_, Ar
 
 /// The tills of one store: few, and sorted by code.
 pub(super) fn walk_vec(all: &[Arc<Till>], from: Bound, back: bool) -> Walk<'static, Arc<Till>> {
-    let mut rows: Vec<Arc<Till>> = all.iter().filter(|till| from.admits(till, back)).cloned().collect();
+    let mut rows: Vec<Arc<Till>> =
+        all.iter().filter(|till| from.admits(till, back)).cloned().collect();
     if back {
         rows.reverse();
     }
@@ -128,7 +135,9 @@ impl Bound {
     pub(super) fn of_store(&self) -> Self {
         match self {
             Self::Open => Self::Open,
-            Self::Beyond(key) | Self::At(key) => Self::At(key.split_once('/').map_or(&**key, |(store, _)| store).to_owned()),
+            Self::Beyond(key) | Self::At(key) => {
+                Self::At(key.split_once('/').map_or(&**key, |(store, _)| store).to_owned())
+            }
         }
     }
 
@@ -145,7 +154,9 @@ impl Bound {
 
     /// Returns whether a till is part of a walk from here. Compares by store first, then by code.
     pub(super) fn admits(&self, till: &Till, back: bool) -> bool {
-        let place = |key: &str| (till.store.as_str(), till.code.as_str()).cmp(&key.split_once('/').unwrap_or((key, "")));
+        let place = |key: &str| {
+            (till.store.as_str(), till.code.as_str()).cmp(&key.split_once('/').unwrap_or((key, "")))
+        };
         match (self, back) {
             (Self::Open, _) => true,
             (Self::Beyond(key), false) => place(key).is_gt(),

@@ -8,8 +8,8 @@ use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE, Principal,
 use crate::decide::evaluate::{Attempt, Basis, Cell, MatchedEndpoint, Trace, evaluate};
 use crate::decide::request::{Ask, Obligations, Reason, Request, Verdict};
 use crate::model::access::{Level, Levels};
-use crate::model::ids::*;
 use crate::model::bundles::grants_of_set;
+use crate::model::ids::*;
 use crate::model::object::{CredentialKind, Group, SetGrant, User, UserType};
 use crate::model::permission::{Action, Permission};
 use crate::model::place::Place;
@@ -21,7 +21,9 @@ use crate::model::state::{OrgState, State, Via};
 pub fn of(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
     let mut used = BTreeSet::new();
     let (decision, trace) = evaluate(state, request);
-    let Some(org) = trace.org.filter(|_| decision.verdict() == Verdict::Permit) else { return used };
+    let Some(org) = trace.org.filter(|_| decision.verdict() == Verdict::Permit) else {
+        return used;
+    };
     if decision.reason == Reason::PermitOpen {
         used.extend(trace.endpoint.map(|endpoint| Used::Open(endpoint.id().clone())));
     }
@@ -35,14 +37,19 @@ pub fn of(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
         }));
     }
     let collector = Collector { state, org, request, trace: &trace };
-    trace.outcomes.iter().flat_map(|outcomes| &outcomes.attempts).for_each(|attempt| collector.attempt(attempt, &mut used));
+    trace
+        .outcomes
+        .iter()
+        .flat_map(|outcomes| &outcomes.attempts)
+        .for_each(|attempt| collector.attempt(attempt, &mut used));
     // A user or an application is used whenever anything of theirs is.
     match trace.principal {
         Some(Principal::User(user)) => used.insert(Used::User(user.id.clone())),
         Some(Principal::Application(application)) => {
             // Without a key in force its calls are denied, also if it shows that key to nobody. Only an identity provider's token
             // needs no key.
-            let mut in_force = state.valid_keys_of(application).filter(|_| !request.context.by_token);
+            let mut in_force =
+                state.valid_keys_of(application).filter(|_| !request.context.by_token);
             if let (Some(only), None) = (in_force.next(), in_force.next()) {
                 used.insert(Used::Credential(only.id.clone()));
             }
@@ -57,19 +64,40 @@ pub fn of(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
 /// for administration counts.
 pub fn of_credential(state: &State, id: &CredentialId) -> BTreeSet<Used> {
     let mut used = BTreeSet::from([Used::Credential(id.clone())]);
-    let Some(CredentialKind::User { org, user }) = state.credentials.get(id).map(|credential| &credential.kind) else { return used };
-    let Some((org, user)) = state.orgs.get(org).and_then(|org| Some((org, org.users.get(user)?))) else { return used };
+    let Some(CredentialKind::User { org, user }) =
+        state.credentials.get(id).map(|credential| &credential.kind)
+    else {
+        return used;
+    };
+    let Some((org, user)) = state.orgs.get(org).and_then(|org| Some((org, org.users.get(user)?)))
+    else {
+        return used;
+    };
     used.insert(Used::User(user.id.clone()));
     if user.user_type == UserType::Owner {
         used.insert(Used::Owner(user.id.clone()));
     }
-    let administers = |module: &ModuleId| AdminModule::ALL.iter().any(|sub| sub.module() == module.as_str());
+    let administers =
+        |module: &ModuleId| AdminModule::ALL.iter().any(|sub| sub.module() == module.as_str());
     for grant in user.more().sets.iter().filter(|grant| grant.bounds.hold(state.clock)) {
-        let granted = grants_of_set(state, org, &grant.set).iter().filter(|granted| administers(&granted.module));
-        let permissions = granted.flat_map(|granted| granted.actions.each().map(|action| Permission { module: granted.module.clone(), action }));
-        let permissions: Vec<Used> = permissions.map(|permission| Used::Permission(grant.set.clone(), permission)).collect();
+        let granted = grants_of_set(state, org, &grant.set)
+            .iter()
+            .filter(|granted| administers(&granted.module));
+        let permissions = granted.flat_map(|granted| {
+            granted
+                .actions
+                .each()
+                .map(|action| Permission { module: granted.module.clone(), action })
+        });
+        let permissions: Vec<Used> =
+            permissions.map(|permission| Used::Permission(grant.set.clone(), permission)).collect();
         if !permissions.is_empty() {
-            used.extend(grant.places.iter().map(|place| Used::Set(user.id.clone(), grant.set.clone(), place.clone())));
+            used.extend(
+                grant
+                    .places
+                    .iter()
+                    .map(|place| Used::Set(user.id.clone(), grant.set.clone(), place.clone())),
+            );
             used.extend(permissions);
         }
     }
@@ -89,7 +117,8 @@ fn cells(org: &OrgState, group: &Group, endpoint: MatchedEndpoint<'_>) -> Vec<Us
     let (endpoint, resource) = mapped;
     let both = [(Levels::R, Level::Read), (Levels::W, Level::Write)];
     let does = both.into_iter().filter(|(bit, _)| (held & needed).contains(*bit));
-    does.map(|(_, level)| Used::Cell(group.id.clone(), resource.clone(), endpoint.class, level)).collect()
+    does.map(|(_, level)| Used::Cell(group.id.clone(), resource.clone(), endpoint.class, level))
+        .collect()
 }
 
 /// Names the grants of a user or an application.
@@ -108,71 +137,124 @@ impl Collector<'_> {
                 used.insert(Used::Owner(user.id.clone()));
             }
             (Basis::EveryScope(_, each), _) => each.iter().for_each(|one| self.attempt(one, used)),
-            (Basis::Scope(held), Principal::User(user)) => self.scope(user, held, attempt.obligations.contains(Obligations::EMPTY), used),
+            (Basis::Scope(held), Principal::User(user)) => {
+                self.scope(user, held, attempt.obligations.contains(Obligations::EMPTY), used)
+            }
             (Basis::Scope(held), Principal::Application(application)) => {
                 let id = &application.id;
-                used.extend(self.including(&application.scopes, held).map(|scope| Used::ApplicationScope(id.clone(), scope)));
+                used.extend(
+                    self.including(&application.scopes, held)
+                        .map(|scope| Used::ApplicationScope(id.clone(), scope)),
+                );
             }
             (Basis::Permission(permission, Some(grant)), Principal::User(user)) => {
                 self.set(user, grant, permission, used);
-                let profile = permission.module.as_str() == CUSTOMER_PROFILE && matches!(permission.action, Action::View | Action::Edit);
+                let profile = permission.module.as_str() == CUSTOMER_PROFILE
+                    && matches!(permission.action, Action::View | Action::Edit);
                 if profile && !attempt.obligations.contains(Obligations::MASK) {
                     self.unmasking(used);
                 }
             }
             (Basis::Privilege(rights, Some(role)), principal) => {
-                used.extend(rights.iter().map(|right| Used::Right(role.role.clone(), (*right).clone())));
+                used.extend(
+                    rights.iter().map(|right| Used::Right(role.role.clone(), (*right).clone())),
+                );
                 match principal {
-                    Principal::User(user) => used.insert(Used::UserRole(user.id.clone(), role.role.clone())),
-                    Principal::Application(application) => used.insert(Used::ApplicationRole(application.id.clone(), role.role.clone())),
+                    Principal::User(user) => {
+                        used.insert(Used::UserRole(user.id.clone(), role.role.clone()))
+                    }
+                    Principal::Application(application) => used
+                        .insert(Used::ApplicationRole(application.id.clone(), role.role.clone())),
                     Principal::Place => false,
                 };
             }
             (Basis::Group(Some(group)), Principal::Application(application)) => {
                 used.insert(Used::ApplicationGroup(application.id.clone(), group.id.clone()));
-                used.extend(self.trace.endpoint.iter().flat_map(|endpoint| cells(self.org, group, *endpoint)));
+                used.extend(
+                    self.trace
+                        .endpoint
+                        .iter()
+                        .flat_map(|endpoint| cells(self.org, group, *endpoint)),
+                );
             }
             // A grant that isn't held permits nothing, and no other subjects hold these.
-            (Basis::Owner | Basis::Scope(_) | Basis::ScopeNotHeld(_) | Basis::Permission(..) | Basis::Privilege(..) | Basis::Group(_), _) => {}
+            (
+                Basis::Owner
+                | Basis::Scope(_)
+                | Basis::ScopeNotHeld(_)
+                | Basis::Permission(..)
+                | Basis::Privilege(..)
+                | Basis::Group(_),
+                _,
+            ) => {}
         }
     }
 
     /// Adds the membership, the control and the scope by which a scope is held. The platform's default scopes come with any
     /// control, so for these all controls of the group are added (AC-4).
     fn scope(&self, user: &User, held: &HeldScope, opens_empty: bool, used: &mut BTreeSet<Used>) {
-        let Some(group) = held.group.as_ref().and_then(|id| self.org.user_groups.get(id)) else { return };
+        let Some(group) = held.group.as_ref().and_then(|id| self.org.user_groups.get(id)) else {
+            return;
+        };
         used.insert(Used::Membership(user.id.clone(), group.id.clone()));
         let listed = |id: &ControlId| scopes::of_control(&self.state.platform, self.org, id);
         let Some(named) = &held.control else {
-            let in_force = group.controls.iter().filter(|grant| grant.bounds.hold(self.state.clock) && listed(&grant.control).is_some());
-            used.extend(in_force.map(|grant| Used::Control(group.id.clone(), grant.control.clone())));
+            let in_force = group.controls.iter().filter(|grant| {
+                grant.bounds.hold(self.state.clock) && listed(&grant.control).is_some()
+            });
+            used.extend(
+                in_force.map(|grant| Used::Control(group.id.clone(), grant.control.clone())),
+            );
             return;
         };
         used.insert(Used::Control(group.id.clone(), named.clone()));
         // With any control, a custom entity's node opens empty. No scope is used for that (AC-14).
         if !opens_empty {
-            used.extend(self.including(listed(named).unwrap_or_default(), held).map(|scope| Used::Scope(named.clone(), scope)));
+            used.extend(
+                self.including(listed(named).unwrap_or_default(), held)
+                    .map(|scope| Used::Scope(named.clone(), scope)),
+            );
         }
     }
 
     /// Returns those of the listed scopes that include a held one, by their canonical names.
-    fn including<'s>(&'s self, listed: &'s [ScopeId], held: &'s HeldScope) -> impl Iterator<Item = ScopeId> + 's {
-        let includes = |scope: &&ScopeId| scopes::closure(&self.state.platform, self.org, [*scope]).contains_key(&held.scope);
+    fn including<'s>(
+        &'s self,
+        listed: &'s [ScopeId],
+        held: &'s HeldScope,
+    ) -> impl Iterator<Item = ScopeId> + 's {
+        let includes = |scope: &&ScopeId| {
+            scopes::closure(&self.state.platform, self.org, [*scope]).contains_key(&held.scope)
+        };
         listed.iter().filter(includes).map(|scope| scopes::canonical(self.org, scope))
     }
 
     /// Adds the permission set at those of its places that count for this request, and its permission.
-    fn set(&self, user: &User, grant: &SetGrant, permission: &Permission, used: &mut BTreeSet<Used>) {
+    fn set(
+        &self,
+        user: &User,
+        grant: &SetGrant,
+        permission: &Permission,
+        used: &mut BTreeSet<Used>,
+    ) {
         let at = self.trace.place.as_ref().and_then(|place| place.as_ref().ok());
-        let open = |reach: Reach| if administers(self.request.ask) { reach } else { reach.open(self.org) };
+        let open =
+            |reach: Reach| if administers(self.request.ask) { reach } else { reach.open(self.org) };
         let own = open(Reach::of_user(user));
         let counts = |place: &&Place| match at {
             Some(at) => place.covers(self.org, at),
-            None if permission.action == Action::View => open(Reach::of_places(std::slice::from_ref(*place))).may_meet(self.org, &own),
+            None if permission.action == Action::View => {
+                open(Reach::of_places(std::slice::from_ref(*place))).may_meet(self.org, &own)
+            }
             None => **place == Place::Org,
         };
         let places = if grant.places.is_empty() { &[Place::Org][..] } else { &grant.places };
-        used.extend(places.iter().filter(counts).map(|place| Used::Set(user.id.clone(), grant.set.clone(), place.clone())));
+        used.extend(
+            places
+                .iter()
+                .filter(counts)
+                .map(|place| Used::Set(user.id.clone(), grant.set.clone(), place.clone())),
+        );
         used.insert(Used::Permission(grant.set.clone(), permission.clone()));
     }
 

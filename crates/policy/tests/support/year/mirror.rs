@@ -62,7 +62,10 @@ impl Mirror {
     pub fn content(&self) -> Vec<Object> {
         let counts = |object: &Object| match object {
             Object::Retired(_) | Object::Clock(_) => false,
-            Object::Credential(one) => !matches!(one.kind, CredentialKind::Application { .. } | CredentialKind::Invitation { .. }),
+            Object::Credential(one) => !matches!(
+                one.kind,
+                CredentialKind::Application { .. } | CredentialKind::Invitation { .. }
+            ),
             _other => true,
         };
         let blank = |mut object: Object| {

@@ -64,7 +64,15 @@ impl Year {
     /// Creates a new cluster in memory. Break-glass will last between these two numbers of milliseconds.
     pub fn new(cluster: &str, seed: u64, now: u64, break_glass_ms: (u64, u64)) -> Self {
         let mirror = Mirror::new(cluster, now);
-        Self { mirror, done: Vec::new(), refused: 0, dice: Dice::new(seed), number: 0, break_glass_ms, burnt: BTreeSet::new() }
+        Self {
+            mirror,
+            done: Vec::new(),
+            refused: 0,
+            dice: Dice::new(seed),
+            number: 0,
+            break_glass_ms,
+            burnt: BTreeSet::new(),
+        }
     }
 
     /// Creates the org. Returns the commands, each of which must have been accepted.
@@ -73,7 +81,12 @@ impl Year {
         let commands = retailer::commands(size, &stores, &self.mirror.state, &mut self.dice);
         for command in &commands {
             let executed = self.mirror.operate(command.clone());
-            assert!(matches!(executed.outcome, Outcome::Committed { .. }), "{}: {:?}", command.name(), executed.outcome);
+            assert!(
+                matches!(executed.outcome, Outcome::Committed { .. }),
+                "{}: {:?}",
+                command.name(),
+                executed.outcome
+            );
         }
         commands
     }
@@ -94,12 +107,25 @@ impl Year {
         // One step in fifty undoes one of the last ten changes.
         if self.dice.one_in(50) {
             let back = 1 + self.dice.below(10);
-            return self.done.len().checked_sub(back).filter(|at| self.may_take_back(*at)).map(Step::Undo);
+            return self
+                .done
+                .len()
+                .checked_sub(back)
+                .filter(|at| self.may_take_back(*at))
+                .map(Step::Undo);
         }
         let state = self.mirror.state.clone();
         let org = state.orgs.get(ORG)?;
         let (now, break_glass_ms, number) = (self.mirror.now, self.break_glass_ms, self.number);
-        let mut draw = Draw { dice: &mut self.dice, state: &state, org, now, break_glass_ms, number, burnt: &self.burnt };
+        let mut draw = Draw {
+            dice: &mut self.dice,
+            state: &state,
+            org,
+            now,
+            break_glass_ms,
+            number,
+            burnt: &self.burnt,
+        };
         changes::draw(&mut draw).map(Box::new).map(Step::Command)
     }
 
@@ -115,7 +141,11 @@ impl Year {
         };
         let before = self.mirror.state.revision;
         let executed = self.mirror.operate(command.clone());
-        assert_eq!(executed.row.is_some(), self.mirror.state.revision != before, "a change has an entry, and nothing else has");
+        assert_eq!(
+            executed.row.is_some(),
+            self.mirror.state.revision != before,
+            "a change has an entry, and nothing else has"
+        );
         let row = executed.row?;
         assert_eq!(row.revision.0, before.0 + 1, "one entry, one revision");
         if let Command::BreakGlass { stores, .. } = command {
@@ -146,7 +176,9 @@ impl Year {
     pub fn excuse(&self, at: usize) -> Option<Excuse> {
         let done = self.done.get(at)?;
         let undid = done.undid.and_then(|at| self.done.get(at));
-        let secret = |change: &Change| matches!(change.after.as_ref().or(change.before.as_ref()), Some(Object::Credential(_)));
+        let secret = |change: &Change| {
+            matches!(change.after.as_ref().or(change.before.as_ref()), Some(Object::Credential(_)))
+        };
         if done.row.changes.iter().any(secret) {
             return Some(Excuse::Secret);
         }
@@ -177,7 +209,9 @@ impl Excuse {
     pub fn codes(self) -> &'static [RejectionCode] {
         match self {
             Self::Secret => &[RejectionCode::NotUndoable],
-            Self::WentBack | Self::UserTakenBack => &[RejectionCode::NotUndoable, RejectionCode::Conflict],
+            Self::WentBack | Self::UserTakenBack => {
+                &[RejectionCode::NotUndoable, RejectionCode::Conflict]
+            }
         }
     }
 
@@ -192,5 +226,7 @@ impl Excuse {
 }
 
 fn makes_a_user(row: &AuditRow) -> bool {
-    row.changes.iter().any(|change| matches!((&change.before, &change.after), (None, Some(Object::User(_)))))
+    row.changes
+        .iter()
+        .any(|change| matches!((&change.before, &change.after), (None, Some(Object::User(_)))))
 }

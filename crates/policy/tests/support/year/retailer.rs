@@ -62,17 +62,35 @@ pub fn listed(given: &[(String, String)], count: usize) -> Vec<(StoreCode, Name)
 }
 
 /// Returns the commands that create the org. `state` provides the platform's catalogue.
-pub fn commands(size: Size, stores: &[(StoreCode, Name)], state: &State, dice: &mut Dice) -> Vec<Command> {
-    let mut all = vec![Command::CreateOrg { org: org(), name: id("Retailer"), owner: id("owner"), owner_name: id("Owner") }];
+pub fn commands(
+    size: Size,
+    stores: &[(StoreCode, Name)],
+    state: &State,
+    dice: &mut Dice,
+) -> Vec<Command> {
+    let mut all = vec![Command::CreateOrg {
+        org: org(),
+        name: id("Retailer"),
+        owner: id("owner"),
+        owner_name: id("Owner"),
+    }];
     all.push(endpoints());
     all.extend(bundles(size.bundles, state, dice));
     all.push(Command::SetDefault { org: org(), group: Some("group-1".into()), observe: false });
     all.extend(places(stores, size, dice));
     all.extend(people(size, stores, dice));
     all.extend(applications(size, dice));
-    let given = stores.iter().step_by(3).map(|(store, _)| AllocationRow { store: store.clone(), group: group(size, dice) });
+    let given = stores
+        .iter()
+        .step_by(3)
+        .map(|(store, _)| AllocationRow { store: store.clone(), group: group(size, dice) });
     all.extend(batches(given, |rows| Command::PutAllocations { org: org(), rows }));
-    all.push(Command::EditSettings { org: org(), contact: Field::To("desk@retailer.example".into()), least_privilege_registration: None, approval_required: None });
+    all.push(Command::EditSettings {
+        org: org(),
+        contact: Field::To("desk@retailer.example".into()),
+        least_privilege_registration: None,
+        approval_required: None,
+    });
     all
 }
 
@@ -103,52 +121,105 @@ fn places(stores: &[(StoreCode, Name)], size: Size, dice: &mut Dice) -> Vec<Comm
         code: id(&code),
     };
     let regions = (0..10).map(|r| zone(format!("region-{r}"), None));
-    let districts = (0..40).map(|d| zone(format!("district-{d}"), Some(format!("region-{}", d % 10))));
-    let concept = |code: &&str| ConceptRow { code: id(code), name: Some(id(code)), parent: Field::Keep };
+    let districts =
+        (0..40).map(|d| zone(format!("district-{d}"), Some(format!("region-{}", d % 10))));
+    let concept =
+        |code: &&str| ConceptRow { code: id(code), name: Some(id(code)), parent: Field::Keep };
     let mut all = vec![
-        Command::PutZones { org: org(), mode: PutMode::Create, rows: regions.chain(districts).collect() },
-        Command::PutConcepts { org: org(), mode: PutMode::Create, rows: ["supercenter", "market", "outlet"].iter().map(concept).collect() },
+        Command::PutZones {
+            org: org(),
+            mode: PutMode::Create,
+            rows: regions.chain(districts).collect(),
+        },
+        Command::PutConcepts {
+            org: org(),
+            mode: PutMode::Create,
+            rows: ["supercenter", "market", "outlet"].iter().map(concept).collect(),
+        },
     ];
     let rows: Vec<StoreRow> = stores
         .iter()
         .map(|(code, name)| StoreRow {
             name: Some(name.clone()),
             zone: Field::To(id(&format!("district-{}", dice.below(40)))),
-            concept: if dice.one_in(4) { Field::Keep } else { Field::To(id(["supercenter", "market", "outlet"][dice.below(3)])) },
-            time_zone: if dice.one_in(5) { Field::To("America/Chicago".into()) } else { Field::Keep },
+            concept: if dice.one_in(4) {
+                Field::Keep
+            } else {
+                Field::To(id(["supercenter", "market", "outlet"][dice.below(3)]))
+            },
+            time_zone: if dice.one_in(5) {
+                Field::To("America/Chicago".into())
+            } else {
+                Field::Keep
+            },
             ..StoreRow::new(code.clone())
         })
         .collect();
-    all.extend(batches(rows.into_iter(), |rows| Command::PutStores { org: org(), mode: PutMode::Create, rows }));
-    let tills = stores.iter().cycle().take(if stores.is_empty() { 0 } else { size.tills }).enumerate();
-    let tills = tills.map(|(n, (store, _))| TillRow { store: store.clone(), code: id(&format!("t{}", 1 + n / stores.len())), name: Field::Keep });
-    all.extend(batches(tills, |rows| Command::PutTills { org: org(), mode: PutMode::Create, rows }));
+    all.extend(batches(rows.into_iter(), |rows| Command::PutStores {
+        org: org(),
+        mode: PutMode::Create,
+        rows,
+    }));
+    let tills =
+        stores.iter().cycle().take(if stores.is_empty() { 0 } else { size.tills }).enumerate();
+    let tills = tills.map(|(n, (store, _))| TillRow {
+        store: store.clone(),
+        code: id(&format!("t{}", 1 + n / stores.len())),
+        name: Field::Keep,
+    });
+    all.extend(batches(tills, |rows| Command::PutTills {
+        org: org(),
+        mode: PutMode::Create,
+        rows,
+    }));
     all
 }
 
 /// Twenty resources with four endpoints each, a quarter of them configuration.
 fn endpoints() -> Command {
     let rows = (0..20).flat_map(|r| {
-        let (resource, class) = (format!("Resource {r}"), if r % 4 == 3 { Class::Config } else { Class::Data });
-        [("GET", format!("/v2/r{r}")), ("GET", format!("/v2/r{r}/{{id}}")), ("POST", format!("/v2/r{r}")), ("PUT", format!("/v2/r{r}/{{id}}"))]
-            .map(|(method, path)| EndpointRow { resource: Field::To(id(&resource)), class: Some(class), ..EndpointRow::new(method, path) })
+        let (resource, class) =
+            (format!("Resource {r}"), if r % 4 == 3 { Class::Config } else { Class::Data });
+        [
+            ("GET", format!("/v2/r{r}")),
+            ("GET", format!("/v2/r{r}/{{id}}")),
+            ("POST", format!("/v2/r{r}")),
+            ("PUT", format!("/v2/r{r}/{{id}}")),
+        ]
+        .map(|(method, path)| EndpointRow {
+            resource: Field::To(id(&resource)),
+            class: Some(class),
+            ..EndpointRow::new(method, path)
+        })
     });
     Command::PutEndpoints { org: org(), mode: PutMode::Import, rows: rows.collect() }
 }
 
 /// Draws cells of an access group, over some of the resources.
 pub fn cells(dice: &mut Dice) -> Vec<Grant> {
-    let resources: std::collections::BTreeSet<usize> = (0..1 + dice.below(5)).map(|_| dice.below(20)).collect();
+    let resources: std::collections::BTreeSet<usize> =
+        (0..1 + dice.below(5)).map(|_| dice.below(20)).collect();
     let cell = |r: usize, dice: &mut Dice| {
         let class = if r % 4 == 3 { Class::Config } else { Class::Data };
-        Grant::whole(id(&format!("Resource {r}")), class, Levels::from_bits_truncate(1 + dice.below(3) as u8))
+        Grant::whole(
+            id(&format!("Resource {r}")),
+            class,
+            Levels::from_bits_truncate(1 + dice.below(3) as u8),
+        )
     };
     resources.into_iter().map(|r| cell(r, dice)).collect()
 }
 
 /// Draws modules that custom permission sets may grant. Modules for admins only are left out.
 pub fn modules(state: &State, dice: &mut Dice) -> Vec<ModuleGrant> {
-    let offered: Vec<_> = state.platform.modules.iter().filter(|module| !module.id.as_str().starts_with("Administration") && !module.offered.is_empty()).collect();
+    let offered: Vec<_> = state
+        .platform
+        .modules
+        .iter()
+        .filter(|module| {
+            !module.id.as_str().starts_with("Administration") && !module.offered.is_empty()
+        })
+        .collect();
     let one = |dice: &mut Dice| {
         let module = dice.of(&offered)?;
         let actions = Actions::from_bits_truncate(1 + dice.below(31) as u8) & module.offered;
@@ -159,32 +230,78 @@ pub fn modules(state: &State, dice: &mut Dice) -> Vec<ModuleGrant> {
 
 /// Some scopes of the platform.
 pub fn scopes(state: &State, dice: &mut Dice) -> Vec<ScopeId> {
-    (0..1 + dice.below(3)).filter_map(|_| dice.of(&state.platform.scopes).map(|scope| scope.id.clone())).collect()
+    (0..1 + dice.below(3))
+        .filter_map(|_| dice.of(&state.platform.scopes).map(|scope| scope.id.clone()))
+        .collect()
 }
 
 /// Draws privileges that applications may have.
 pub fn rights(state: &State, dice: &mut Dice) -> Vec<PrivilegeId> {
-    let all: Vec<_> = state.platform.privileges.iter().filter(|one| one.kind != bailiwick_policy::platform::PrivilegeKind::Internal).collect();
+    let all: Vec<_> = state
+        .platform
+        .privileges
+        .iter()
+        .filter(|one| one.kind != bailiwick_policy::platform::PrivilegeKind::Internal)
+        .collect();
     (0..1 + dice.below(3)).filter_map(|_| dice.of(&all).map(|one| one.id.clone())).collect()
 }
 
 fn bundles(count: usize, state: &State, dice: &mut Dice) -> Vec<Command> {
     let mut all = vec![
-        Command::CreateScope { org: org(), id: id("retailer.stock"), description: "".into(), own: false },
+        Command::CreateScope {
+            org: org(),
+            id: id("retailer.stock"),
+            description: "".into(),
+            own: false,
+        },
         Command::CreateEntity { org: org(), id: id("wish"), name: id("Wish") },
     ];
     for n in 1..=count.div_ceil(4).max(1) {
-        all.push(Command::CreateGroup { org: org(), name: id(&format!("Group {n}")), description: "".into(), grants: cells(dice) });
-        all.push(Command::CreateSet { org: org(), name: id(&format!("Set {n}")), description: "".into(), grants: modules(state, dice), clone_of: None });
+        all.push(Command::CreateGroup {
+            org: org(),
+            name: id(&format!("Group {n}")),
+            description: "".into(),
+            grants: cells(dice),
+        });
+        all.push(Command::CreateSet {
+            org: org(),
+            name: id(&format!("Set {n}")),
+            description: "".into(),
+            grants: modules(state, dice),
+            clone_of: None,
+        });
         let scopes = scopes(state, dice);
-        all.push(Command::CreateControl { org: org(), name: id(&format!("Control {n}")), description: "".into(), audience: None, scopes });
+        all.push(Command::CreateControl {
+            org: org(),
+            name: id(&format!("Control {n}")),
+            description: "".into(),
+            audience: None,
+            scopes,
+        });
         let (role, name) = (id(&format!("role-{n}")), id(&format!("Role {n}")));
-        all.push(Command::CreateRole { org: org(), id: role, name, description: "".into(), rights: rights(state, dice) });
+        all.push(Command::CreateRole {
+            org: org(),
+            id: role,
+            name,
+            description: "".into(),
+            rights: rights(state, dice),
+        });
         // The audience of a user group is that of its members: one in five is for customers.
         let audience = if n % 5 == 0 { Audience::Customer } else { Audience::Employee };
-        all.push(Command::CreateUserGroup { org: org(), name: id(&format!("People {n}")), description: "".into(), audience });
+        all.push(Command::CreateUserGroup {
+            org: org(),
+            name: id(&format!("People {n}")),
+            description: "".into(),
+            audience,
+        });
         let controls = vec![Assign::new(format!("control-{n}"))];
-        all.push(Command::AssignControls { org: org(), group: (&*format!("people-{n}")).into(), verb: Verb::Add, controls, users: Vec::new() });
+        all.push(Command::AssignControls {
+            org: org(),
+            group: (&*format!("people-{n}")).into(),
+            verb: Verb::Add,
+            controls,
+            users: Vec::new(),
+        });
     }
     all
 }
@@ -194,32 +311,71 @@ fn people(size: Size, stores: &[(StoreCode, Name)], dice: &mut Dice) -> Vec<Comm
     let customer = |n: usize| n.is_multiple_of(5);
     let rows: Vec<UserRow> = (1..=size.users)
         .map(|n| {
-            let store = dice.of(stores).map_or(Place::Org, |(store, _)| Place::Store(store.clone()));
-            let places = [Place::Org, Place::Zone(id(&format!("region-{}", dice.below(10)))), store.clone(), store];
+            let store =
+                dice.of(stores).map_or(Place::Org, |(store, _)| Place::Store(store.clone()));
+            let places = [
+                Place::Org,
+                Place::Zone(id(&format!("region-{}", dice.below(10)))),
+                store.clone(),
+                store,
+            ];
             UserRow {
                 name: Some(id(&format!("User {n}"))),
                 user_type: Some(if n % 97 == 1 { UserType::Admin } else { UserType::Standard }),
-                audience: Some(if customer(n) && n % 97 != 1 { Audience::Customer } else { Audience::Employee }),
+                audience: Some(if customer(n) && n % 97 != 1 {
+                    Audience::Customer
+                } else {
+                    Audience::Employee
+                }),
                 email: Field::To(format!("user-{n}@retailer.example").into()),
-                places: dice.of(&places).map_or(Field::Keep, |place| Field::To(vec![place.clone()])),
+                places: dice
+                    .of(&places)
+                    .map_or(Field::Keep, |place| Field::To(vec![place.clone()])),
                 ..UserRow::new(id(&format!("user-{n}")))
             }
         })
         .collect();
-    let employees: Vec<UserId> = rows.iter().filter(|row| row.audience == Some(Audience::Employee)).map(|row| row.id.clone()).collect();
-    let customers: Vec<UserId> = rows.iter().filter(|row| row.audience == Some(Audience::Customer)).map(|row| row.id.clone()).collect();
-    let mut all = batches(rows.into_iter(), |rows| Command::PutUsers { org: org(), mode: PutMode::Create, rows });
+    let employees: Vec<UserId> = rows
+        .iter()
+        .filter(|row| row.audience == Some(Audience::Employee))
+        .map(|row| row.id.clone())
+        .collect();
+    let customers: Vec<UserId> = rows
+        .iter()
+        .filter(|row| row.audience == Some(Audience::Customer))
+        .map(|row| row.id.clone())
+        .collect();
+    let mut all = batches(rows.into_iter(), |rows| Command::PutUsers {
+        org: org(),
+        mode: PutMode::Create,
+        rows,
+    });
     for n in 1..=bundles {
         let of = if n % 5 == 0 { &customers } else { &employees };
-        let users: Vec<UserId> = of.iter().skip(n % 7).step_by(1 + bundles / 4).take(200).cloned().collect();
+        let users: Vec<UserId> =
+            of.iter().skip(n % 7).step_by(1 + bundles / 4).take(200).cloned().collect();
         if !users.is_empty() {
             let group = (&*format!("people-{n}")).into();
-            all.push(Command::AssignMembers { org: org(), group, verb: Verb::Add, users, bounds: Default::default(), applications: Vec::new() });
+            all.push(Command::AssignMembers {
+                org: org(),
+                group,
+                verb: Verb::Add,
+                users,
+                bounds: Default::default(),
+                applications: Vec::new(),
+            });
         }
     }
     for user in employees.iter().step_by(5) {
-        let set = Assign::new(format!("set-{}", 1 + dice.below(bundles))).at(vec![Place::Zone(id(&format!("region-{}", dice.below(10))))]);
-        all.push(Command::AssignSets { org: org(), user: user.clone(), verb: Verb::Add, sets: vec![set], permissions: Vec::new() });
+        let set = Assign::new(format!("set-{}", 1 + dice.below(bundles)))
+            .at(vec![Place::Zone(id(&format!("region-{}", dice.below(10))))]);
+        all.push(Command::AssignSets {
+            org: org(),
+            user: user.clone(),
+            verb: Verb::Add,
+            sets: vec![set],
+            permissions: Vec::new(),
+        });
     }
     all
 }
@@ -231,13 +387,22 @@ fn applications(size: Size, dice: &mut Dice) -> Vec<Command> {
             org: org(),
             id: id(&format!("app-{n}")),
             name: id(&format!("Application {n}")),
-            kind: if n.is_multiple_of(7) { ApplicationType::Extension } else { ApplicationType::Application },
-            roles: (!n.is_multiple_of(3)).then(|| vec![Assign::new(format!("role-{}", 1 + dice.below(bundles)))]),
+            kind: if n.is_multiple_of(7) {
+                ApplicationType::Extension
+            } else {
+                ApplicationType::Application
+            },
+            roles: (!n.is_multiple_of(3))
+                .then(|| vec![Assign::new(format!("role-{}", 1 + dice.below(bundles)))]),
             scopes: Vec::new(),
             group: if n.is_multiple_of(4) { group(size, dice) } else { None },
             source: None,
             external: n.is_multiple_of(6),
-            key: (!n.is_multiple_of(2)).then(|| NewKey { id: id(&format!("app-{n}-key")), secret: secret(n as u64), lasts_ms: None }),
+            key: (!n.is_multiple_of(2)).then(|| NewKey {
+                id: id(&format!("app-{n}-key")),
+                secret: secret(n as u64),
+                lasts_ms: None,
+            }),
         })
         .collect()
 }

@@ -40,7 +40,13 @@ pub struct UserImport {
 impl UserImport {
     /// The profile after the import: the parts that the file has replace the present ones.
     pub fn profile(&self, mut present: Profile) -> Profile {
-        let parts = [&mut present.title, &mut present.first, &mut present.middle, &mut present.last, &mut present.mobile];
+        let parts = [
+            &mut present.title,
+            &mut present.first,
+            &mut present.middle,
+            &mut present.last,
+            &mut present.mobile,
+        ];
         for (part, given) in parts.into_iter().zip(&self.parts) {
             given.clone().apply(part);
         }
@@ -51,18 +57,29 @@ impl UserImport {
     /// first one or is a new user's.
     pub fn name_of_parts(&self, profile: &Profile, is_new: bool) -> Option<Name> {
         let is_given = self.parts.iter().skip(1).take(3).any(|part| *part != Field::Keep);
-        let words: Vec<&str> = [&profile.first, &profile.middle, &profile.last].into_iter().flatten().map(|text| &**text).collect();
-        (is_given && (is_new || profile.first.is_some())).then(|| words.join(" ").parse().ok()).flatten()
+        let words: Vec<&str> = [&profile.first, &profile.middle, &profile.last]
+            .into_iter()
+            .flatten()
+            .map(|text| &**text)
+            .collect();
+        (is_given && (is_new || profile.first.is_some()))
+            .then(|| words.join(" ").parse().ok())
+            .flatten()
     }
 }
 
 /// Makes an id from an address, with `-` for characters that an id can't have.
 pub fn id_of(email: &str) -> Option<UserId> {
-    let code = |c: char| if c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-') { c } else { '-' };
+    let code =
+        |c: char| if c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-') { c } else { '-' };
     let mut id: String = fold(email).chars().map(code).collect();
     id = id.trim_start_matches(['-', '.', '_']).to_owned();
     if id.len() > CODE_CHARS_MAX {
-        let end: String = Sha256::digest(fold(email).as_bytes()).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+        let end: String = Sha256::digest(fold(email).as_bytes())
+            .iter()
+            .take(4)
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
         id.truncate(CODE_CHARS_MAX - end.len() - 1);
         id = format!("{id}-{end}");
     }
@@ -109,7 +126,9 @@ impl Row for UserImport {
         let by_email = given.is_none();
         let Some(id) = given.or_else(|| id_of(address.as_deref()?)) else {
             let cause = match &address {
-                Some(address) => format!("no id can be made of `{}`: give one in a column `id`", shown(address)),
+                Some(address) => {
+                    format!("no id can be made of `{}`: give one in a column `id`", shown(address))
+                }
                 None => "the cell is blank: a user needs an address, or an `id`".to_owned(),
             };
             cells.fault("email", cause);
@@ -129,10 +148,19 @@ impl Row for UserImport {
             Field::Clear | Field::Keep => Field::Keep,
             Field::To(places) => Field::To(places),
         };
-        let [Some(title), Some(first), Some(middle), Some(last), Some(mobile)] = parts else { return None };
-        let groups = groups?.value().into_iter().flatten().map(|group| Arc::from(group.as_str())).collect();
+        let [Some(title), Some(first), Some(middle), Some(last), Some(mobile)] = parts else {
+            return None;
+        };
+        let groups =
+            groups?.value().into_iter().flatten().map(|group| Arc::from(group.as_str())).collect();
         row.name = name?;
-        Some(Self { row, by_email, email: address, parts: [title, first, middle, last, mobile], groups })
+        Some(Self {
+            row,
+            by_email,
+            email: address,
+            parts: [title, first, middle, last, mobile],
+            groups,
+        })
     }
 
     fn key(cells: &Cells<'_>) -> Option<String> {
@@ -166,7 +194,9 @@ struct Address(Arc<str>);
 impl std::str::FromStr for Address {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        let whole = text.split_once('@').is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
+        let whole = text
+            .split_once('@')
+            .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
         if !whole || text.contains(char::is_whitespace) {
             return Err(format!("`{}` is no address: it is NAME@DOMAIN", shown(text)));
         }
@@ -185,7 +215,13 @@ mod tests {
         assert_eq!(id("_x+y@a.b"), Some("x-y-a.b".to_owned()));
         let long = format!("{}@harbour.example", "n".repeat(60));
         let made = id(&long).expect("an id");
-        assert_eq!((made.len(), made == id(&format!("{}@harbour.example", "n".repeat(61))).unwrap_or_default()), (50, false));
+        assert_eq!(
+            (
+                made.len(),
+                made == id(&format!("{}@harbour.example", "n".repeat(61))).unwrap_or_default()
+            ),
+            (50, false)
+        );
         assert_eq!(id("@"), None);
     }
 }

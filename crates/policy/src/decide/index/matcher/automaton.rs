@@ -42,14 +42,27 @@ pub fn build<'a>(sources: impl Iterator<Item = Source<'a>>, budget: Budget) -> M
         .zip(0u32..)
         .filter_map(|(source, endpoint)| {
             let target = source.target;
-            let by_suffix = !matches!(canonical_segments(source.template).last(), Some(Part::Literal(_)));
+            let by_suffix =
+                !matches!(canonical_segments(source.template).last(), Some(Part::Literal(_)));
             let method = number(source.method, &mut methods)?;
-            Some((source.template, Accept { cell: target.cell, route: target.route, endpoint, method, needed: target.needed, by_suffix }))
+            Some((
+                source.template,
+                Accept {
+                    cell: target.cell,
+                    route: target.route,
+                    endpoint,
+                    method,
+                    needed: target.needed,
+                    by_suffix,
+                },
+            ))
         })
         .collect();
     let folded: Vec<String> = endpoints.iter().map(|(template, _)| fold(template)).collect();
     let trie = trie(endpoints.iter().copied());
-    let folded = self::trie(folded.iter().zip(&endpoints).map(|(template, (_, accept))| (&**template, *accept)));
+    let folded = self::trie(
+        folded.iter().zip(&endpoints).map(|(template, (_, accept))| (&**template, *accept)),
+    );
     let mut partial = false;
     let determined = determine(&trie, budget, &mut partial).unwrap_or_else(|| {
         partial = true;
@@ -137,10 +150,21 @@ fn determine<'a>(trie: &[Node<'a>], budget: Budget, partial: &mut bool) -> Optio
         }
         // A literal that other parts match when case is ignored is left to the general rules, as is one that is ASCII only then:
         // a path in ASCII, which has another length, may mean it.
-        let texts: Vec<(&Part<'a>, String)> = nodes.iter().flat_map(|node| node.texts.keys()).map(|text| (text, fold(text.as_str()))).collect();
+        let texts: Vec<(&Part<'a>, String)> = nodes
+            .iter()
+            .flat_map(|node| node.texts.keys())
+            .map(|text| (text, fold(text.as_str())))
+            .collect();
         let is_alone = |folded: &str, alike: &BTreeSet<&str>| {
-            let same = |literal: &&str| texts.iter().all(|(text, ignoring)| text.takes(literal) == Part::text(ignoring).takes(folded));
-            alike.len() == 1 && alike.iter().all(|literal| literal.is_ascii() == folded.is_ascii() && same(literal))
+            let same = |literal: &&str| {
+                texts.iter().all(|(text, ignoring)| {
+                    text.takes(literal) == Part::text(ignoring).takes(folded)
+                })
+            };
+            alike.len() == 1
+                && alike
+                    .iter()
+                    .all(|literal| literal.is_ascii() == folded.is_ascii() && same(literal))
         };
         let all = literals.len();
         literals.retain(|folded, alike| is_alone(folded, alike));
@@ -148,12 +172,20 @@ fn determine<'a>(trie: &[Node<'a>], budget: Budget, partial: &mut bool) -> Optio
         *partial |= !is_plain;
         for literal in literals.into_values().flatten() {
             let next = nodes.iter().flat_map(|node| {
-                let texts = node.texts.iter().filter(|(text, _)| text.takes(literal)).map(|(_, to)| *to);
-                node.literals.get(literal).copied().into_iter().chain(texts).chain(node.parameter).chain(node.tail)
+                let texts =
+                    node.texts.iter().filter(|(text, _)| text.takes(literal)).map(|(_, to)| *to);
+                node.literals
+                    .get(literal)
+                    .copied()
+                    .into_iter()
+                    .chain(texts)
+                    .chain(node.parameter)
+                    .chain(node.tail)
             });
             state.literals.insert(literal, reach(next.collect())?);
         }
-        let next: Vec<usize> = nodes.iter().flat_map(|node| node.parameter.into_iter().chain(node.tail)).collect();
+        let next: Vec<usize> =
+            nodes.iter().flat_map(|node| node.parameter.into_iter().chain(node.tail)).collect();
         if is_plain && !next.is_empty() {
             state.parameter = Some(reach(next)?);
         }
@@ -174,8 +206,12 @@ fn numbered(state: usize) -> u32 {
 
 fn lay_out_trie(nodes: &[Node<'_>]) -> Trie {
     let text = |(text, to): (&Part<'_>, &usize)| (text.as_str().into(), numbered(*to));
-    let branch = |node: &Node<'_>| Branch { texts: node.texts.iter().map(text).collect(), tail: node.tail.map_or(0, numbered) };
-    let branches: Vec<Branch> = std::iter::once(Branch::default()).chain(nodes.iter().map(branch)).collect();
+    let branch = |node: &Node<'_>| Branch {
+        texts: node.texts.iter().map(text).collect(),
+        tail: node.tail.map_or(0, numbered),
+    };
+    let branches: Vec<Branch> =
+        std::iter::once(Branch::default()).chain(nodes.iter().map(branch)).collect();
     let none = branches.iter().all(|branch| branch.texts.is_empty() && branch.tail == 0);
     Trie { table: lay_out(nodes), branches: if none { Arc::default() } else { branches.into() } }
 }
@@ -217,7 +253,13 @@ fn lay_out(nodes: &[Node<'_>]) -> Table {
             }
         }
     }
-    Table { states: states.into(), accepts: accepts.into(), edges: edges.into(), shift, text: text.into() }
+    Table {
+        states: states.into(),
+        accepts: accepts.into(),
+        edges: edges.into(),
+        shift,
+        text: text.into(),
+    }
 }
 
 /// Returns the slot in which the search for a literal of a state begins.

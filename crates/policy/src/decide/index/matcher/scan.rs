@@ -34,9 +34,12 @@ pub const CASE: u64 = ONES * 0x20;
 pub fn signs(path: &[u8]) -> Signs {
     let (eights, _rest) = path.as_chunks();
     let end = path.last_chunk().map_or_else(|| load(path, 0), |last| u64::from_le_bytes(*last));
-    let (odd, joined) = eights.iter().map(|eight| u64::from_le_bytes(*eight)).fold((oddities(end), joints(end)), |(odd, joined), word| {
-        (odd | oddities(word), joined | joints(word))
-    });
+    let (odd, joined) = eights
+        .iter()
+        .map(|eight| u64::from_le_bytes(*eight))
+        .fold((oddities(end), joints(end)), |(odd, joined), word| {
+            (odd | oddities(word), joined | joints(word))
+        });
     Signs { odd: odd & HIGHS, joined: joined & HIGHS }
 }
 

@@ -11,9 +11,21 @@ use crate::model::path::{Part, RequestPath, canonical_segments, fold, readings};
 /// A budget of zero states, so that only the trie is used.
 const TRIE: Budget = Budget { states_per_node: 0, states_free: 0 };
 
-const WORDS: [&str; 10] = ["a", "b", "customers", "aaaaaaaa", "aaaaaaaab", "aaaaaaaac", "12345678901234567", "A", "a.b", "12345678Customers"];
+const WORDS: [&str; 10] = [
+    "a",
+    "b",
+    "customers",
+    "aaaaaaaa",
+    "aaaaaaaab",
+    "aaaaaaaac",
+    "12345678901234567",
+    "A",
+    "a.b",
+    "12345678Customers",
+];
 /// Literals that differ by more than case.
-const APART: [&str; 7] = ["a", "b", "customers", "aaaaaaaa", "aaaaaaaab", "aaaaaaaac", "12345678901234567"];
+const APART: [&str; 7] =
+    ["a", "b", "customers", "aaaaaaaa", "aaaaaaaab", "aaaaaaaac", "12345678901234567"];
 
 #[derive(Clone, Debug)]
 struct Row {
@@ -24,31 +36,66 @@ struct Row {
 fn rows() -> impl Strategy<Value = Vec<Row>> {
     let segment = prop_oneof![8 => select(&WORDS[..]), 8 => Just("{}"), 1 => select(&["{}:b", "{}:B", "{}:b:b", "{}-{}", "a{}"][..])];
     let tail = prop_oneof![8 => Just(""), 1 => Just("/{+}")];
-    let template = (vec(segment, 0..5), tail).prop_map(|(segments, tail)| format!("/{}{tail}", segments.join("/")));
+    let template = (vec(segment, 0..5), tail)
+        .prop_map(|(segments, tail)| format!("/{}{tail}", segments.join("/")));
     let method = select(&["GET", "POST", "HEAD", "PURGE", "BREW"][..]);
-    vec((method, template).prop_map(|(method, template)| Row { method, template }), 0..40).prop_map(|mut rows| {
-        rows.sort_by(|left, right| (left.method, &left.template).cmp(&(right.method, &right.template)));
-        rows.dedup_by(|left, right| (left.method, &left.template) == (right.method, &right.template));
-        rows
-    })
+    vec((method, template).prop_map(|(method, template)| Row { method, template }), 0..40).prop_map(
+        |mut rows| {
+            rows.sort_by(|left, right| {
+                (left.method, &left.template).cmp(&(right.method, &right.template))
+            });
+            rows.dedup_by(|left, right| {
+                (left.method, &left.template) == (right.method, &right.template)
+            });
+            rows
+        },
+    )
 }
 
 fn path() -> impl Strategy<Value = String> {
     let odd = [
-        "other", "%61", "%2561", "", "..", "a?", "%2f", "B", "b;x", "b%3Bx", "b.", "b.c", "b%5Ca", "x:b", "x:B", "x%3Ab", "x-a", "ab", "Customers",
+        "other",
+        "%61",
+        "%2561",
+        "",
+        "..",
+        "a?",
+        "%2f",
+        "B",
+        "b;x",
+        "b%3Bx",
+        "b.",
+        "b.c",
+        "b%5Ca",
+        "x:b",
+        "x:B",
+        "x%3Ab",
+        "x-a",
+        "ab",
+        "Customers",
         "12345678CUSTOMERS",
     ];
     let segment = prop_oneof![4 => select(&WORDS[..]), 1 => select(odd.to_vec())];
-    (vec(segment, 0..6), prop::bool::weighted(0.2)).prop_map(|(segments, slash)| format!("/{}{}", segments.join("/"), if slash { "/" } else { "" }))
+    (vec(segment, 0..6), prop::bool::weighted(0.2)).prop_map(|(segments, slash)| {
+        format!("/{}{}", segments.join("/"), if slash { "/" } else { "" })
+    })
 }
 
 /// Returns a target whose cell identifies the row.
 fn target(at: usize) -> Target {
-    Target { cell: u32::try_from(at + 1).ok().and_then(NonZeroU32::new), needed: Levels::R, route: 0 }
+    Target {
+        cell: u32::try_from(at + 1).ok().and_then(NonZeroU32::new),
+        needed: Levels::R,
+        route: 0,
+    }
 }
 
 fn sources(rows: &[Row]) -> impl Iterator<Item = Source<'_>> {
-    rows.iter().enumerate().map(|(at, row)| Source { method: row.method, template: &row.template, target: target(at) })
+    rows.iter().enumerate().map(|(at, row)| Source {
+        method: row.method,
+        template: &row.template,
+        target: target(at),
+    })
 }
 
 /// Returns the best rows for a decoded path.
@@ -57,12 +104,17 @@ fn winners(rows: &[Row], method: &str, path: &str, folds: bool) -> Vec<usize> {
     let path = spelt(path);
     let given: Vec<&str> = if path.is_empty() { Vec::new() } else { path.split('/').collect() };
     let of_method = rows.iter().enumerate().filter(|(_, row)| row.method == method);
-    let templates: Vec<(usize, String)> = of_method.map(|(at, row)| (at, spelt(&row.template))).collect();
+    let templates: Vec<(usize, String)> =
+        of_method.map(|(at, row)| (at, spelt(&row.template))).collect();
     let ranked = templates.iter().filter_map(|(at, template)| {
         let parts: Vec<Part<'_>> = canonical_segments(template).collect();
         let tail = parts.last() == Some(&Part::Tail);
-        let long_enough = if tail { given.len() >= parts.len() } else { given.len() == parts.len() };
-        let fits = parts.iter().zip(&given).all(|(part, given)| *part == Part::Tail || (!given.is_empty() && part.takes(given)));
+        let long_enough =
+            if tail { given.len() >= parts.len() } else { given.len() == parts.len() };
+        let fits = parts
+            .iter()
+            .zip(&given)
+            .all(|(part, given)| *part == Part::Tail || (!given.is_empty() && part.takes(given)));
         (long_enough && fits).then_some((parts, *at))
     });
     let ranked: Vec<_> = ranked.collect();
@@ -75,16 +127,27 @@ fn expected(rows: &[Row], method: &str, path: &str) -> Match {
     let Some(request) = RequestPath::parse(path) else { return Match::Malformed };
     let winners = |path: &str, folds: bool| {
         let own = winners(rows, method, path, folds);
-        if own.is_empty() && method == "HEAD" { self::winners(rows, "GET", path, folds) } else { own }
+        if own.is_empty() && method == "HEAD" {
+            self::winners(rows, "GET", path, folds)
+        } else {
+            own
+        }
     };
-    let Some(ours) = winners(&request.decoded(), false).first().copied() else { return Match::Unknown };
-    let by_suffix = !matches!(canonical_segments(&rows[ours].template).last(), Some(Part::Literal(_)));
+    let Some(ours) = winners(&request.decoded(), false).first().copied() else {
+        return Match::Unknown;
+    };
+    let by_suffix =
+        !matches!(canonical_segments(&rows[ours].template).last(), Some(Part::Literal(_)));
     let others = readings(request, by_suffix);
     let is_other = |text: &String| {
         let mut found = [false, true].iter().map(|folds| winners(text, *folds));
         found.any(|theirs| !theirs.is_empty() && !theirs.contains(&ours))
     };
-    if others.is_none_or(|all| all.iter().any(is_other)) { Match::Malformed } else { Match::Endpoint(target(ours)) }
+    if others.is_none_or(|all| all.iter().any(is_other)) {
+        Match::Malformed
+    } else {
+        Match::Endpoint(target(ours))
+    }
 }
 
 proptest! {
@@ -147,14 +210,16 @@ fn a_catalogue_made_to_explode_has_its_trie_alone() {
     // of the positions.
     let rows: Vec<Row> = (0..24)
         .map(|at| {
-            let segments: Vec<&str> = (0..24).map(|place| if place == at { "a" } else { "{}" }).collect();
+            let segments: Vec<&str> =
+                (0..24).map(|place| if place == at { "a" } else { "{}" }).collect();
             Row { method: "GET", template: format!("/{}", segments.join("/")) }
         })
         .collect();
     let matcher = Matcher::new(sources(&rows));
     assert!(matcher.partial);
     let path = |literal: usize| {
-        let segments: Vec<&str> = (0..24).map(|place| if place == literal { "a" } else { "b" }).collect();
+        let segments: Vec<&str> =
+            (0..24).map(|place| if place == literal { "a" } else { "b" }).collect();
         format!("/{}", segments.join("/"))
     };
     for at in 0..24 {
@@ -184,21 +249,36 @@ fn literals_hide_no_parameter_behind_them() {
 #[test]
 fn a_literal_is_no_text_of_another_case() {
     // A server that ignores case matches the text with a parameter.
-    let rows: Vec<Row> = ["/A/a", "/a{}", "/{}"].into_iter().map(|template| Row { method: "GET", template: template.to_owned() }).collect();
+    let rows: Vec<Row> = ["/A/a", "/a{}", "/{}"]
+        .into_iter()
+        .map(|template| Row { method: "GET", template: template.to_owned() })
+        .collect();
     let matcher = Matcher::new(sources(&rows));
-    assert_eq!(["/A", "/a", "/b"].map(|path| matcher.find("GET", path)), [Match::Malformed, Match::Endpoint(target(1)), Match::Endpoint(target(2))]);
+    assert_eq!(
+        ["/A", "/a", "/b"].map(|path| matcher.find("GET", path)),
+        [Match::Malformed, Match::Endpoint(target(1)), Match::Endpoint(target(2))]
+    );
 }
 
 #[test]
 fn ordinary_paths_need_the_automaton_alone() {
     // Verbs, tails and literals with capitals don't make the automaton partial; literals that differ only by case do.
-    let of = |templates: &[&str]| -> Vec<Row> { templates.iter().map(|template| Row { method: "GET", template: (*template).to_owned() }).collect() };
+    let of = |templates: &[&str]| -> Vec<Row> {
+        templates
+            .iter()
+            .map(|template| Row { method: "GET", template: (*template).to_owned() })
+            .collect()
+    };
     let common = of(&["/a/{}", "/a/{}:cancel", "/a/exportAll", "/files/{+}", "/a/{}/b.json"]);
     let matcher = Matcher::new(sources(&common));
     assert!(!matcher.partial);
     for path in ["/a/7", "/a/C-7_X~", "/a/exportAll", "/files/a/b", "/a/7/b.json"] {
         // If there are verbs, a path with a dot isn't ordinary.
-        assert_eq!(matcher.walk("GET", path.as_bytes()).map(|found| found.is_some()), (!path.contains('.')).then_some(true), "{path}");
+        assert_eq!(
+            matcher.walk("GET", path.as_bytes()).map(|found| found.is_some()),
+            (!path.contains('.')).then_some(true),
+            "{path}"
+        );
         assert_eq!(matcher.find("GET", path), expected(&common, "GET", path), "{path}");
     }
     assert!(Matcher::new(sources(&of(&["/a", "/A"]))).partial);
@@ -206,12 +286,27 @@ fn ordinary_paths_need_the_automaton_alone() {
 
 #[test]
 fn limits_of_a_path() {
-    let rows = [Row { method: "GET", template: "/{}".repeat(PATH_SEGMENTS_MAX) }, Row { method: "GET", template: "/{}".to_owned() }];
+    let rows = [
+        Row { method: "GET", template: "/{}".repeat(PATH_SEGMENTS_MAX) },
+        Row { method: "GET", template: "/{}".to_owned() },
+    ];
     for matcher in [Matcher::new(sources(&rows)), build(sources(&rows), TRIE)] {
-        assert_eq!(matcher.find("GET", &"/a".repeat(PATH_SEGMENTS_MAX)), Match::Endpoint(target(0)));
+        assert_eq!(
+            matcher.find("GET", &"/a".repeat(PATH_SEGMENTS_MAX)),
+            Match::Endpoint(target(0))
+        );
         assert_eq!(matcher.find("GET", &"/a".repeat(PATH_SEGMENTS_MAX + 1)), Match::Malformed);
-        assert_eq!(matcher.find("GET", &format!("/{}", "a".repeat(PATH_BYTES_MAX - 1))), Match::Endpoint(target(1)));
-        assert_eq!(matcher.find("GET", &format!("/{}", "a".repeat(PATH_BYTES_MAX))), Match::Malformed);
-        assert_eq!(matcher.find("GET", &format!("/{}", "%61".repeat(1_365))), Match::Endpoint(target(1)));
+        assert_eq!(
+            matcher.find("GET", &format!("/{}", "a".repeat(PATH_BYTES_MAX - 1))),
+            Match::Endpoint(target(1))
+        );
+        assert_eq!(
+            matcher.find("GET", &format!("/{}", "a".repeat(PATH_BYTES_MAX))),
+            Match::Malformed
+        );
+        assert_eq!(
+            matcher.find("GET", &format!("/{}", "%61".repeat(1_365))),
+            Match::Endpoint(target(1))
+        );
     }
 }

@@ -35,13 +35,21 @@ impl Tries {
     /// Matches a path without its query. One that a server may take for another endpoint is malformed.
     pub fn find(&self, method: Option<u16>, path: &str) -> Match {
         let Some(path) = RequestPath::parse(path) else { return Match::Malformed };
-        let Some(ours) = self.exact.winners(method, &path.decoded()).next() else { return Match::Unknown };
+        let Some(ours) = self.exact.winners(method, &path.decoded()).next() else {
+            return Match::Unknown;
+        };
         let is_other = |trie: &Trie, path: &str| {
             let mut theirs = trie.winners(method, path).peekable();
             theirs.peek().is_some() && theirs.all(|accept| accept.endpoint != ours.endpoint)
         };
         match readings(path, ours.by_suffix) {
-            Some(all) if !all.iter().any(|text| is_other(&self.exact, text) || is_other(&self.folded, &fold(text))) => Match::Endpoint(ours.target()),
+            Some(all)
+                if !all.iter().any(|text| {
+                    is_other(&self.exact, text) || is_other(&self.folded, &fold(text))
+                }) =>
+            {
+                Match::Endpoint(ours.target())
+            }
             Some(_) | None => Match::Malformed,
         }
     }
@@ -51,25 +59,39 @@ impl Trie {
     /// Returns the best endpoints for a decoded path. There can be several only if case is ignored.
     fn winners(&self, method: Option<u16>, path: &str) -> impl Iterator<Item = &Accept> {
         let of = |method: u16| Some((self.climb(method, path, ROOT, 0)?, method));
-        let found = method.and_then(of).or_else(|| if method == Some(HEAD) { of(GET) } else { None });
-        found.into_iter().flat_map(|(accepts, method)| accepts.iter().filter(move |accept| accept.method == method))
+        let found =
+            method.and_then(of).or_else(|| if method == Some(HEAD) { of(GET) } else { None });
+        found.into_iter().flat_map(|(accepts, method)| {
+            accepts.iter().filter(move |accept| accept.method == method)
+        })
     }
 
     /// Matches the rest of a path from a state on. Tries the steps in order of precedence, and goes back if one leads to no
     /// endpoint. No state is visited twice.
     fn climb(&self, method: u16, path: &str, state: u32, at: usize) -> Option<&[Accept]> {
-        let ends = |state: u32| Some(self.table.accepts_of(state)).filter(|accepts| accepts.iter().any(|accept| accept.method == method));
+        let ends = |state: u32| {
+            Some(self.table.accepts_of(state))
+                .filter(|accepts| accepts.iter().any(|accept| accept.method == method))
+        };
         if at > path.len() || path.is_empty() {
             return ends(state);
         }
         let segment = next_segment(path.as_bytes(), at);
         let text = path.get(at..segment.end)?;
-        let on = |state: u32| if state == 0 { None } else { self.climb(method, path, state, segment.end + 1) };
+        let on = |state: u32| {
+            if state == 0 { None } else { self.climb(method, path, state, segment.end + 1) }
+        };
         let branch = self.branches.get(state as usize);
         // Only a tail matches an empty segment.
         let taken = (!text.is_empty()).then_some(()).and_then(|()| {
             on(self.table.literal::<0>(state, &segment, path.as_bytes(), at, &mut 0))
-                .or_else(|| branch?.texts.iter().filter(|(pattern, _)| Part::text(pattern).takes(text)).find_map(|(_, to)| on(*to)))
+                .or_else(|| {
+                    branch?
+                        .texts
+                        .iter()
+                        .filter(|(pattern, _)| Part::text(pattern).takes(text))
+                        .find_map(|(_, to)| on(*to))
+                })
                 .or_else(|| on(self.table.states.get(state as usize)?.other))
         });
         taken.or_else(|| ends(branch?.tail))

@@ -5,8 +5,8 @@ use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::ApplicationType;
 
-use super::Draw;
 use super::super::retailer::{scopes, secret};
+use super::Draw;
 
 fn some(draw: &mut Draw<'_>) -> Option<ApplicationId> {
     draw.dice.nth(draw.org.applications.len(), draw.org.applications.keys()).cloned()
@@ -14,21 +14,37 @@ fn some(draw: &mut Draw<'_>) -> Option<ApplicationId> {
 
 /// Draws a role for applications: one of the org's own, or a predefined one.
 fn role(draw: &mut Draw<'_>) -> Option<String> {
-    let own = draw.dice.nth(draw.org.roles.len(), draw.org.roles.keys()).map(|role| role.to_string());
-    let predefined: Vec<&RoleId> = draw.state.platform.roles.iter().filter(|role| !role.internal).map(|role| &role.id).collect();
+    let own =
+        draw.dice.nth(draw.org.roles.len(), draw.org.roles.keys()).map(|role| role.to_string());
+    let predefined: Vec<&RoleId> = draw
+        .state
+        .platform
+        .roles
+        .iter()
+        .filter(|role| !role.internal)
+        .map(|role| &role.id)
+        .collect();
     let predefined = draw.dice.of(&predefined).map(|role| role.to_string());
     if draw.dice.one_in(2) { own } else { predefined }
 }
 
 /// Registers an application without a key, since registering a key can't be undone.
 pub fn register(draw: &mut Draw<'_>) -> Option<Command> {
-    let roles = if draw.dice.one_in(3) { None } else { Some(role(draw).into_iter().map(Assign::new).collect()) };
+    let roles = if draw.dice.one_in(3) {
+        None
+    } else {
+        Some(role(draw).into_iter().map(Assign::new).collect())
+    };
     let scopes = if draw.dice.one_in(3) { scopes(draw.state, draw.dice) } else { Vec::new() };
     Some(Command::RegisterApplication {
         org: draw.org(),
         id: draw.fresh("new-app"),
         name: draw.name("New application"),
-        kind: if draw.dice.one_in(5) { ApplicationType::Extension } else { ApplicationType::Application },
+        kind: if draw.dice.one_in(5) {
+            ApplicationType::Extension
+        } else {
+            ApplicationType::Application
+        },
         roles,
         scopes,
         group: None,
@@ -46,10 +62,24 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
         1 if draw.dice.one_in(3) => group = Field::Clear,
         1 => group = Field::To(draw.group().filter(|group| group.active)?.id.clone().into()),
         2 => granted = Some(scopes(draw.state, draw.dice)),
-        _source => source = if draw.dice.one_in(3) { Field::Clear } else { Field::To(format!("vendor {}", draw.number).into()) },
+        _source => {
+            source = if draw.dice.one_in(3) {
+                Field::Clear
+            } else {
+                Field::To(format!("vendor {}", draw.number).into())
+            }
+        }
     }
     let external = draw.dice.one_in(4).then(|| draw.dice.one_in(2));
-    Some(Command::EditApplication { org: draw.org(), application, name, group, scopes: granted, source, external })
+    Some(Command::EditApplication {
+        org: draw.org(),
+        application,
+        name,
+        group,
+        scopes: granted,
+        source,
+        external,
+    })
 }
 
 pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
@@ -66,7 +96,8 @@ pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
 /// has got a key since can't be undone.
 pub fn rotate_key(draw: &mut Draw<'_>) -> Option<Command> {
     let application = some(draw).filter(|id| id.as_str().starts_with("app-"))?;
-    let key = NewKey { id: draw.fresh("key"), secret: secret((1 << 41) + draw.number), lasts_ms: None };
+    let key =
+        NewKey { id: draw.fresh("key"), secret: secret((1 << 41) + draw.number), lasts_ms: None };
     let overlap_ms = draw.dice.one_in(2).then_some(60 * 60 * 1_000);
     Some(Command::RotateKey { org: draw.org(), application, key, overlap_ms })
 }
@@ -76,8 +107,17 @@ pub fn settings(draw: &mut Draw<'_>) -> Option<Command> {
     if draw.dice.one_in(3) {
         return Some(Command::EditOrg { org: draw.org(), name: draw.name("Retailer") });
     }
-    let contact = if draw.dice.one_in(2) { Field::Clear } else { Field::To(format!("desk-{}@retailer.example", draw.number).into()) };
-    Some(Command::EditSettings { org: draw.org(), contact, least_privilege_registration: Some(draw.dice.one_in(2)), approval_required: None })
+    let contact = if draw.dice.one_in(2) {
+        Field::Clear
+    } else {
+        Field::To(format!("desk-{}@retailer.example", draw.number).into())
+    };
+    Some(Command::EditSettings {
+        org: draw.org(),
+        contact,
+        least_privilege_registration: Some(draw.dice.one_in(2)),
+        approval_required: None,
+    })
 }
 
 /// Applies a file of the org in which a zone, a permission set and an application have new names.
@@ -88,7 +128,8 @@ pub fn file(draw: &mut Draw<'_>) -> Option<Command> {
     let sets = document.permission_sets.len();
     draw.dice.nth(sets, document.permission_sets.values_mut())?.name = draw.name("Set");
     let applications = document.applications.len();
-    draw.dice.nth(applications, document.applications.values_mut())?.name = draw.name("Application");
+    draw.dice.nth(applications, document.applications.values_mut())?.name =
+        draw.name("Application");
     let changes = document.changes(draw.state, draw.org, false).ok()?;
     Some(Command::Apply { org: draw.org(), changes })
 }

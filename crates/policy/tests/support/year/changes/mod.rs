@@ -120,7 +120,8 @@ impl<'a> Draw<'a> {
     }
 
     fn stores(&mut self, most: usize) -> Vec<StoreCode> {
-        let all: BTreeSet<StoreCode> = (0..1 + self.dice.below(most)).filter_map(|_| self.store()).collect();
+        let all: BTreeSet<StoreCode> =
+            (0..1 + self.dice.below(most)).filter_map(|_| self.store()).collect();
         all.into_iter().collect()
     }
 
@@ -135,9 +136,19 @@ impl<'a> Draw<'a> {
     fn place(&mut self) -> Place {
         let place = match self.dice.below(5) {
             0 => Some(Place::Org),
-            1 => self.dice.nth(self.org.concepts.len(), self.org.concepts.keys()).cloned().map(Place::Concept),
-            2 | 3 => self.dice.nth(self.org.zones.len(), self.org.zones.keys()).cloned().map(Place::Zone),
-            _store => self.dice.nth(self.org.stores.len(), self.org.stores.keys()).cloned().map(Place::Store),
+            1 => self
+                .dice
+                .nth(self.org.concepts.len(), self.org.concepts.keys())
+                .cloned()
+                .map(Place::Concept),
+            2 | 3 => {
+                self.dice.nth(self.org.zones.len(), self.org.zones.keys()).cloned().map(Place::Zone)
+            }
+            _store => self
+                .dice
+                .nth(self.org.stores.len(), self.org.stores.keys())
+                .cloned()
+                .map(Place::Store),
         };
         place.unwrap_or(Place::Org)
     }

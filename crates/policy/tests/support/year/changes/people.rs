@@ -5,8 +5,8 @@ use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{Audience, CredentialKind, Designation, Profile, UserType};
 use bailiwick_policy::place::{Bounds, PlaceLevel};
 
-use super::Draw;
 use super::super::retailer::secret;
+use super::Draw;
 
 fn put(draw: &Draw<'_>, mode: PutMode, row: UserRow) -> Option<Command> {
     Some(Command::PutUsers { org: draw.org(), mode, rows: vec![row] })
@@ -16,7 +16,11 @@ pub fn create(draw: &mut Draw<'_>) -> Option<Command> {
     let customer = draw.dice.one_in(4);
     let row = UserRow {
         name: Some(draw.name("New user")),
-        user_type: Some(if !customer && draw.dice.one_in(9) { UserType::Admin } else { UserType::Standard }),
+        user_type: Some(if !customer && draw.dice.one_in(9) {
+            UserType::Admin
+        } else {
+            UserType::Standard
+        }),
         audience: Some(if customer { Audience::Customer } else { Audience::Employee }),
         email: Field::To(format!("new-{}@retailer.example", draw.number).into()),
         places: Field::To(draw.places()),
@@ -31,15 +35,36 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
     let mut mode = PutMode::Edit;
     match draw.dice.below(7) {
         0 => row.name = Some(draw.name("User")),
-        1 => row.email = if draw.dice.one_in(3) { Field::Clear } else { Field::To(format!("renamed-{}@retailer.example", draw.number).into()) },
+        1 => {
+            row.email = if draw.dice.one_in(3) {
+                Field::Clear
+            } else {
+                Field::To(format!("renamed-{}@retailer.example", draw.number).into())
+            }
+        }
         2 => row.places = Field::To(draw.places()),
         3 => {
             // An import adds places.
             (row.places, mode) = (Field::To(draw.places()), PutMode::Import);
         }
-        4 => row.designation = if draw.dice.one_in(3) { Field::Clear } else { Field::To(Designation { name: "Store manager".into(), level: PlaceLevel::Store }) },
-        5 => row.profile = Some(Profile { first: Some("Robin".into()), mobile: Some(format!("+1 {}", draw.number).into()), ..Profile::default() }),
-        _type => row.user_type = Some([UserType::Standard, UserType::Admin, UserType::Owner][draw.dice.below(3)]),
+        4 => {
+            row.designation = if draw.dice.one_in(3) {
+                Field::Clear
+            } else {
+                Field::To(Designation { name: "Store manager".into(), level: PlaceLevel::Store })
+            }
+        }
+        5 => {
+            row.profile = Some(Profile {
+                first: Some("Robin".into()),
+                mobile: Some(format!("+1 {}", draw.number).into()),
+                ..Profile::default()
+            })
+        }
+        _type => {
+            row.user_type =
+                Some([UserType::Standard, UserType::Admin, UserType::Owner][draw.dice.below(3)])
+        }
     }
     put(draw, mode, row)
 }
@@ -60,11 +85,23 @@ pub fn sets(draw: &mut Draw<'_>) -> Option<Command> {
 /// Assigns internal roles.
 pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
     let user = draw.user()?;
-    let internal: Vec<&RoleId> = draw.state.platform.roles.iter().filter(|role| role.internal).map(|role| &role.id).collect();
+    let internal: Vec<&RoleId> = draw
+        .state
+        .platform
+        .roles
+        .iter()
+        .filter(|role| role.internal)
+        .map(|role| &role.id)
+        .collect();
     let role = (*draw.dice.of(&internal)?).clone();
     let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(3)];
     let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { draw.bounds() };
-    Some(Command::AssignUserRoles { org: draw.org(), user, verb, roles: vec![Assign { bounds, ..Assign::new(role.as_str()) }] })
+    Some(Command::AssignUserRoles {
+        org: draw.org(),
+        user,
+        verb,
+        roles: vec![Assign { bounds, ..Assign::new(role.as_str()) }],
+    })
 }
 
 pub fn members(draw: &mut Draw<'_>) -> Option<Command> {
@@ -76,7 +113,14 @@ pub fn members(draw: &mut Draw<'_>) -> Option<Command> {
     let mut users: Vec<UserId> = (0..6).filter_map(|_| draw.user()).filter(fits).collect();
     users.truncate(3);
     let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { draw.bounds() };
-    Some(Command::AssignMembers { org: draw.org(), group: group.as_str().into(), verb, users, bounds, applications: Vec::new() })
+    Some(Command::AssignMembers {
+        org: draw.org(),
+        group: group.as_str().into(),
+        verb,
+        users,
+        bounds,
+        applications: Vec::new(),
+    })
 }
 
 /// Invites a user. Only users from the beginning of the year are invited: while an invitation lasts, the creation of
@@ -89,7 +133,11 @@ pub fn invite(draw: &mut Draw<'_>) -> Option<Command> {
 
 /// Revokes an invitation that nobody has accepted.
 pub fn revoke(draw: &mut Draw<'_>) -> Option<Command> {
-    let open = draw.state.credentials.values().filter(|one| !one.revoked && matches!(one.kind, CredentialKind::Invitation { .. }));
+    let open = draw
+        .state
+        .credentials
+        .values()
+        .filter(|one| !one.revoked && matches!(one.kind, CredentialKind::Invitation { .. }));
     let ids: Vec<CredentialId> = open.map(|one| one.id.clone()).collect();
     Some(Command::RevokeCredential { id: draw.dice.of(&ids)?.clone() })
 }

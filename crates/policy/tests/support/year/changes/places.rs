@@ -5,16 +5,24 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::permission::{Action, Permission};
 
-use super::Draw;
 use super::super::retailer::id;
+use super::Draw;
 
 pub fn zone(draw: &mut Draw<'_>) -> Option<Command> {
     let other = draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys()).cloned();
     let (mode, row) = if draw.dice.one_in(2) {
-        (PutMode::Create, ZoneRow { code: draw.fresh("zone"), name: Some(draw.name("Zone")), parent: other.map_or(Field::Keep, Field::To) })
+        (
+            PutMode::Create,
+            ZoneRow {
+                code: draw.fresh("zone"),
+                name: Some(draw.name("Zone")),
+                parent: other.map_or(Field::Keep, Field::To),
+            },
+        )
     } else {
         let code = draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys())?.clone();
-        let parent = if draw.dice.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
+        let parent =
+            if draw.dice.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
         (PutMode::Edit, ZoneRow { code, name: Some(draw.name("Zone")), parent })
     };
     Some(Command::PutZones { org: draw.org(), mode, rows: vec![row] })
@@ -23,10 +31,18 @@ pub fn zone(draw: &mut Draw<'_>) -> Option<Command> {
 pub fn concept(draw: &mut Draw<'_>) -> Option<Command> {
     let other = draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys()).cloned();
     let (mode, row) = if draw.dice.one_in(2) {
-        (PutMode::Create, ConceptRow { code: draw.fresh("concept"), name: Some(draw.name("Concept")), parent: other.map_or(Field::Keep, Field::To) })
+        (
+            PutMode::Create,
+            ConceptRow {
+                code: draw.fresh("concept"),
+                name: Some(draw.name("Concept")),
+                parent: other.map_or(Field::Keep, Field::To),
+            },
+        )
     } else {
         let code = draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone();
-        let parent = if draw.dice.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
+        let parent =
+            if draw.dice.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
         (PutMode::Edit, ConceptRow { code, name: Some(draw.name("Concept")), parent })
     };
     Some(Command::PutConcepts { org: draw.org(), mode, rows: vec![row] })
@@ -37,13 +53,30 @@ pub fn store(draw: &mut Draw<'_>) -> Option<Command> {
     let mut row = StoreRow::new(draw.store()?);
     match draw.dice.below(4) {
         0 => row.name = Some(draw.name("Store")),
-        1 => row.zone = draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys()).cloned().map_or(Field::Clear, Field::To),
-        2 => row.concept = if draw.dice.one_in(3) { Field::Clear } else { Field::To(draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone()) },
+        1 => {
+            row.zone = draw
+                .dice
+                .nth(draw.org.zones.len(), draw.org.zones.keys())
+                .cloned()
+                .map_or(Field::Clear, Field::To)
+        }
+        2 => {
+            row.concept = if draw.dice.one_in(3) {
+                Field::Clear
+            } else {
+                Field::To(draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone())
+            }
+        }
         _rest => {
             row.latitude_e7 = Field::To(300_000_000 + draw.dice.below(100_000_000) as i32);
-            row.longitude_e7 = if draw.dice.one_in(3) { Field::Clear } else { Field::To(-900_000_000 - draw.dice.below(100_000_000) as i32) };
+            row.longitude_e7 = if draw.dice.one_in(3) {
+                Field::Clear
+            } else {
+                Field::To(-900_000_000 - draw.dice.below(100_000_000) as i32)
+            };
             row.external_ids = Field::To(vec![format!("erp:{}", draw.number).into()]);
-            row.language = if draw.dice.one_in(2) { Field::To("en-US".into()) } else { Field::Clear };
+            row.language =
+                if draw.dice.one_in(2) { Field::To("en-US".into()) } else { Field::Clear };
             row.currency = Field::To("USD".into());
         }
     }
@@ -51,8 +84,13 @@ pub fn store(draw: &mut Draw<'_>) -> Option<Command> {
 }
 
 pub fn new_store(draw: &mut Draw<'_>) -> Option<Command> {
-    let zone = draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys()).cloned().map_or(Field::Keep, Field::To);
-    let row = StoreRow { name: Some(draw.name("New store")), zone, ..StoreRow::new(draw.fresh("new")) };
+    let zone = draw
+        .dice
+        .nth(draw.org.zones.len(), draw.org.zones.keys())
+        .cloned()
+        .map_or(Field::Keep, Field::To);
+    let row =
+        StoreRow { name: Some(draw.name("New store")), zone, ..StoreRow::new(draw.fresh("new")) };
     Some(Command::PutStores { org: draw.org(), mode: PutMode::Import, rows: vec![row] })
 }
 
@@ -61,10 +99,20 @@ pub fn till(draw: &mut Draw<'_>) -> Option<Command> {
     let name = Field::To(draw.name("Till"));
     let (mode, row) = if draw.dice.one_in(2) {
         let store = draw.dice.nth(draw.org.stores.len(), draw.org.stores.keys())?.clone();
-        (PutMode::Create, TillRow { store, code: draw.fresh("till"), name: if draw.dice.one_in(2) { name } else { Field::Keep } })
+        (
+            PutMode::Create,
+            TillRow {
+                store,
+                code: draw.fresh("till"),
+                name: if draw.dice.one_in(2) { name } else { Field::Keep },
+            },
+        )
     } else {
         let (store, code) = draw.dice.nth(draw.org.tills.len(), draw.org.tills.keys())?.clone();
-        (PutMode::Edit, TillRow { store, code, name: if draw.dice.one_in(4) { Field::Clear } else { name } })
+        (
+            PutMode::Edit,
+            TillRow { store, code, name: if draw.dice.one_in(4) { Field::Clear } else { name } },
+        )
     };
     Some(Command::PutTills { org: draw.org(), mode, rows: vec![row] })
 }
@@ -94,7 +142,8 @@ pub fn suspend(draw: &mut Draw<'_>) -> Option<Command> {
             (ObjectId::User(org, user.id.clone()), user.active)
         }
         _application => {
-            let application = draw.dice.nth(draw.org.applications.len(), draw.org.applications.values())?;
+            let application =
+                draw.dice.nth(draw.org.applications.len(), draw.org.applications.values())?;
             (ObjectId::Application(org, application.id.clone()), application.active)
         }
     };
@@ -102,17 +151,32 @@ pub fn suspend(draw: &mut Draw<'_>) -> Option<Command> {
 }
 
 pub fn suspend_stores(draw: &mut Draw<'_>) -> Option<Command> {
-    Some(Command::SetStoresActive { org: draw.org(), stores: draw.stores(20), active: draw.dice.one_in(2) })
+    Some(Command::SetStoresActive {
+        org: draw.org(),
+        stores: draw.stores(20),
+        active: draw.dice.one_in(2),
+    })
 }
 
 /// Removes a zone, a concept, an endpoint or a resource. It is refused if something needs the object.
 pub fn remove(draw: &mut Draw<'_>) -> Option<Command> {
     let org = draw.org();
     let target = match draw.dice.below(4) {
-        0 => ObjectId::Zone(org, draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys())?.clone()),
-        1 => ObjectId::Concept(org, draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone()),
-        2 => ObjectId::Endpoint(org, draw.dice.nth(draw.org.endpoints.len(), draw.org.endpoints.keys())?.clone()),
-        _resource => ObjectId::Resource(org, draw.dice.nth(draw.org.resources.len(), draw.org.resources.keys())?.clone()),
+        0 => {
+            ObjectId::Zone(org, draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys())?.clone())
+        }
+        1 => ObjectId::Concept(
+            org,
+            draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone(),
+        ),
+        2 => ObjectId::Endpoint(
+            org,
+            draw.dice.nth(draw.org.endpoints.len(), draw.org.endpoints.keys())?.clone(),
+        ),
+        _resource => ObjectId::Resource(
+            org,
+            draw.dice.nth(draw.org.resources.len(), draw.org.resources.keys())?.clone(),
+        ),
     };
     // With `force`, a zone or a concept is also removed from the assignments that name it.
     Some(Command::Remove { target, force: draw.dice.one_in(2) })
@@ -123,16 +187,27 @@ pub fn endpoint(draw: &mut Draw<'_>) -> Option<Command> {
     let endpoint = draw.dice.nth(draw.org.endpoints.len(), draw.org.endpoints.values())?;
     let mut row = EndpointRow::new(endpoint.method.clone(), endpoint.template.clone());
     match draw.dice.below(6) {
-        0 => row.level = Some(if endpoint.level == Level::Read { Level::Write } else { Level::Read }),
-        1 => row.class = Some(if endpoint.class == Class::Data { Class::Config } else { Class::Data }),
+        0 => {
+            row.level = Some(if endpoint.level == Level::Read { Level::Write } else { Level::Read })
+        }
+        1 => {
+            row.class =
+                Some(if endpoint.class == Class::Data { Class::Config } else { Class::Data })
+        }
         2 => row.name = Field::To(draw.name("Endpoint")),
         3 => {
-            row.scopes = draw.dice.of(&draw.state.platform.scopes).map_or(Field::Clear, |scope| Field::To(vec![scope.id.clone(), id("retailer.stock")]));
+            row.scopes = draw.dice.of(&draw.state.platform.scopes).map_or(Field::Clear, |scope| {
+                Field::To(vec![scope.id.clone(), id("retailer.stock")])
+            });
             row.all_scopes = Some(draw.dice.one_in(2));
         }
         4 => {
             let module = draw.dice.of(&draw.state.platform.modules)?;
-            row.permissions = if draw.dice.one_in(3) { Field::Clear } else { Field::To(vec![Permission { module: module.id.clone(), action: Action::View }]) };
+            row.permissions = if draw.dice.one_in(3) {
+                Field::Clear
+            } else {
+                Field::To(vec![Permission { module: module.id.clone(), action: Action::View }])
+            };
             row.open = Some(draw.dice.one_in(3));
         }
         _instance => row.instance = Some(draw.dice.one_in(2)),
@@ -144,10 +219,22 @@ pub fn endpoint(draw: &mut Draw<'_>) -> Option<Command> {
 pub fn new_endpoint(draw: &mut Draw<'_>) -> Option<Command> {
     let resource: ResourceId = draw.name("Resource of");
     if draw.dice.one_in(3) {
-        return Some(Command::CreateResource { org: draw.org(), id: resource, description: "made by hand".into() });
+        return Some(Command::CreateResource {
+            org: draw.org(),
+            id: resource,
+            description: "made by hand".into(),
+        });
     }
-    let paths = [("GET", format!("/v3/n{}", draw.number)), ("DELETE", format!("/v3/n{}/{{id}}", draw.number))];
-    let scopes = if draw.dice.one_in(3) { Field::To(vec![draw.fresh("retailer.new")]) } else { Field::Keep };
-    let rows = paths.map(|(method, path)| EndpointRow { resource: Field::To(resource.clone()), scopes: scopes.clone(), ..EndpointRow::new(method, path) });
+    let paths = [
+        ("GET", format!("/v3/n{}", draw.number)),
+        ("DELETE", format!("/v3/n{}/{{id}}", draw.number)),
+    ];
+    let scopes =
+        if draw.dice.one_in(3) { Field::To(vec![draw.fresh("retailer.new")]) } else { Field::Keep };
+    let rows = paths.map(|(method, path)| EndpointRow {
+        resource: Field::To(resource.clone()),
+        scopes: scopes.clone(),
+        ..EndpointRow::new(method, path)
+    });
     Some(Command::PutEndpoints { org: draw.org(), mode: PutMode::Import, rows: rows.to_vec() })
 }
