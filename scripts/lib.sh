@@ -1,4 +1,5 @@
-# Sourced by the other scripts: where things are built, and what must be there first. Does nothing by itself.
+# shellcheck shell=bash
+# Sourced by the other scripts: build locations, and functions that install prerequisites.
 
 set -euo pipefail
 
@@ -7,9 +8,19 @@ cd "$top"
 
 # One target folder outside the checkout, so that a fresh clone doesn't compile everything again.
 export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/bailiwick/target}"
-# `release` is what runs for real. Tests use `dev`, which takes a fraction of the time to compile.
-profile=${profile:-release}
-case "$profile" in dev) bin="$CARGO_TARGET_DIR/debug" ;; *) bin="$CARGO_TARGET_DIR/$profile" ;; esac
+
+# Selects the Cargo profile, and sets `bin` to its output directory. Benchmarks use `release`. The
+# demo and the tests use `dev`, which compiles much faster.
+# shellcheck disable=SC2034 # `bin` is read by the scripts that source this file.
+use_profile() {
+    profile=$1
+    case "$profile" in
+    dev) bin="$CARGO_TARGET_DIR/debug" ;;
+    *) bin="$CARGO_TARGET_DIR/$profile" ;;
+    esac
+}
+use_profile "${profile:-release}"
+
 # What is built once gains nothing from notes for the next time.
 [ -z "${CI:-}" ] || export CARGO_INCREMENTAL=0
 state="${BAILIWICK_DEV_STATE:-${XDG_STATE_HOME:-$HOME/.local/state}/bailiwick}"
@@ -76,6 +87,7 @@ own_the_target() {
 
 # What building needs: Rust, a C++ compiler, libclang (bindgen reads RocksDB's headers with it).
 need_build_tools() {
+    # shellcheck source=/dev/null
     [ -f "$HOME/.cargo/env" ] && . "$HOME/.cargo/env"
     command -v cargo >/dev/null || fail "Rust is needed${SUDO_USER:+, by root too}: see https://rustup.rs"
     local missing=() wanted have
@@ -89,29 +101,120 @@ need_build_tools() {
     need_rocksdb
 }
 
-# RocksDB is compiled once, by itself. Cargo would do it again for each profile, and after each `cargo clean`.
-need_rocksdb() {
-    [ -z "${ROCKSDB_LIB_DIR:-}" ] || return 0
-    local version apart="$CARGO_TARGET_DIR/rocksdb/build"
-    version=$(sed -n '/^name = "librocksdb-sys"$/{n;s/^version = "\(.*\)"$/\1/p}' Cargo.lock)
-    export ROCKSDB_LIB_DIR="$CARGO_TARGET_DIR/rocksdb/$version" ROCKSDB_STATIC=1
-    [ ! -f "$ROCKSDB_LIB_DIR/librocksdb.a" ] || return 0
-    # Another script may be at it already.
-    local lock
-    mkdir -p "$CARGO_TARGET_DIR/rocksdb"
-    exec {lock}>"$CARGO_TARGET_DIR/rocksdb/lock"
-    flock --nonblock "$lock" || { say "another script is compiling RocksDB: waiting for it, up to half an hour"; flock "$lock"; }
-    if [ ! -f "$ROCKSDB_LIB_DIR/librocksdb.a" ]; then compile_rocksdb "$apart"; fi
-    exec {lock}>&-
+# Prints the first conda-compatible package manager that is installed, or fails. A shell that was
+# set up by conda or mamba may have only a function of that name, and the path in a variable.
+conda_tool() {
+    local tool
+    for tool in micromamba mamba conda "${MAMBA_EXE:-}" "${CONDA_EXE:-}"; do
+        if type -P "$tool"; then return 0; fi
+    done
+    return 1
 }
 
+# conda_install PREFIX SPEC: installs a conda-forge package, replacing whatever is in PREFIX.
+conda_install() {
+    local prefix=$1 spec=$2 tool
+    tool=$(conda_tool) || return 1
+    say "installing $spec from conda-forge"
+    rm -rf "$prefix"
+    "$tool" create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge \
+        "$spec" </dev/null >&2 9>&-
+}
+
+# with_lock FILE COMMAND...: runs a command while holding an exclusive lock.
+with_lock() {
+    local file=$1
+    shift
+    mkdir -p "$(dirname "$file")"
+    (
+        flock --nonblock 7 || { say "waiting for another script, which holds $file"; flock 7; }
+        "$@"
+    ) 7>"$file"
+}
+
+# Provides RocksDB and tells Cargo where it is, unless ROCKSDB_LIB_DIR is already set. Left to
+# itself, Cargo would compile it for each profile and again after each `cargo clean`.
+#
+# BAILIWICK_ROCKSDB selects the build: `conda` (the default for the dev profile) is conda-forge's
+# shared library, with `source` as the fallback; `source` is a static library compiled here.
+need_rocksdb() {
+    [ -z "${ROCKSDB_LIB_DIR:-}" ] || return 0
+    local dir="$CARGO_TARGET_DIR/rocksdb" origin=source version
+    [ "$profile" != dev ] || origin=conda
+    origin=${BAILIWICK_ROCKSDB:-$origin}
+    # The crate's version ends with that of RocksDB: 0.19.0+11.8.1.
+    version=$(sed -n '/^name = "librocksdb-sys"$/{n;s/^version = "\(.*\)"$/\1/p}' Cargo.lock)
+    local prefix="$dir/conda-${version#*+}" static="$dir/$version"
+
+    case "$origin" in
+    conda)
+        # An existing source build is used rather than retrying a failed download on every run,
+        # unless conda's was asked for by name.
+        if [ -n "${BAILIWICK_ROCKSDB:-}" ] || [ ! -f "$static/librocksdb.a" ]; then
+            with_lock "$dir/conda.lock" install_conda_rocksdb "$prefix" "${version#*+}"
+        fi
+        if conda_rocksdb_works "$prefix"; then
+            export ROCKSDB_LIB_DIR="$prefix/lib"
+            unset ROCKSDB_STATIC
+            add_rustflag "-Clink-arg=-Wl,-rpath,$ROCKSDB_LIB_DIR"
+            return
+        fi
+        ;;
+    source) ;;
+    *) fail "invalid BAILIWICK_ROCKSDB \`$origin\`: use \`conda\` or \`source\`" ;;
+    esac
+    export ROCKSDB_LIB_DIR=$static ROCKSDB_STATIC=1
+    [ -f "$static/librocksdb.a" ] || with_lock "$dir/lock" compile_rocksdb "$dir/build"
+}
+
+# Succeeds if a conda prefix holds a complete RocksDB that this machine can link and load. Conda
+# writes a package's record after its files, so an interrupted installation fails here.
+conda_rocksdb_works() {
+    local prefix=$1 probe status=0
+    compgen -G "$prefix/conda-meta/rocksdb-*.json" >/dev/null || return 1
+    probe=$(mktemp "$CARGO_TARGET_DIR/rocksdb/probe.XXXXXX")
+    cc -x c - -o "$probe" -L"$prefix/lib" -Wl,-rpath,"$prefix/lib" -lrocksdb <<'END' && "$probe" || status=1
+void *rocksdb_options_create(void);
+int main(void) { return !rocksdb_options_create(); }
+END
+    rm -f "$probe"
+    return $status
+}
+
+# install_conda_rocksdb PREFIX VERSION: leaves either a working installation or none.
+install_conda_rocksdb() {
+    local prefix=$1 version=$2
+    if conda_rocksdb_works "$prefix" || ! conda_tool >/dev/null; then return 0; fi
+    if ! { conda_install "$prefix" "rocksdb=$version=*default*" && conda_rocksdb_works "$prefix"; }; then
+        say "RocksDB $version from conda-forge is unavailable or unusable: using a source build"
+        rm -rf "$prefix"
+    fi
+}
+
+# Appends a flag for rustc. Cargo ignores the other two variables once CARGO_ENCODED_RUSTFLAGS is
+# set, so their flags are carried over. Only the encoded form allows spaces in a path.
+add_rustflag() {
+    local separator=$'\x1f' flags=()
+    if [ -n "${CARGO_ENCODED_RUSTFLAGS+set}" ]; then
+        [ -z "$CARGO_ENCODED_RUSTFLAGS" ] || flags=("$CARGO_ENCODED_RUSTFLAGS")
+    else
+        read -ra flags <<<"${RUSTFLAGS-${CARGO_BUILD_RUSTFLAGS:-}}"
+    fi
+    flags+=("$1")
+    CARGO_ENCODED_RUSTFLAGS=$(IFS=$separator; printf '%s' "${flags[*]}")
+    export CARGO_ENCODED_RUSTFLAGS
+}
+
+# compile_rocksdb BUILD_DIR: builds the static library into ROCKSDB_LIB_DIR.
 compile_rocksdb() {
-    local apart=$1
+    local build_dir=$1
+    # Another script may have built it while this one waited for the lock.
+    [ ! -f "$ROCKSDB_LIB_DIR/librocksdb.a" ] || return 0
     say "compiling RocksDB, once: 15 to 30 minutes on two cores"
-    env -u ROCKSDB_LIB_DIR -u ROCKSDB_STATIC cargo build --release --quiet --package librocksdb-sys --target-dir "$apart" 9>&-
+    env -u ROCKSDB_LIB_DIR -u ROCKSDB_STATIC cargo build --release --quiet --package librocksdb-sys --target-dir "$build_dir" 9>&-
     mkdir -p "$ROCKSDB_LIB_DIR"
-    mv "$apart"/release/build/librocksdb-sys-*/out/librocksdb.a "$ROCKSDB_LIB_DIR/librocksdb.a"
-    rm -r "$apart"
+    mv "$build_dir"/release/build/librocksdb-sys-*/out/librocksdb.a "$ROCKSDB_LIB_DIR/librocksdb.a"
+    rm -r "$build_dir"
 }
 
 # Builds programs: `--bin NAME …` or `--example NAME`. Libraries are built with the features that the chosen packages ask of
@@ -151,4 +254,4 @@ need_gateways() {
 is_node() { [ -r "/proc/$1/cmdline" ] && tr '\0' ' ' <"/proc/$1/cmdline" | grep -q 'bailiwick-node'; }
 
 # The process ids in dev.json: the parent's first, then its nodes'.
-dev_pids() { [ -f "$dev_json" ] && sed -n 's/.*"pid": *\([0-9]\+\).*/\1/p' "$dev_json" || true; }
+dev_pids() { [ ! -f "$dev_json" ] || sed -n 's/.*"pid": *\([0-9]\+\).*/\1/p' "$dev_json" || true; }
