@@ -1,0 +1,137 @@
+//! Compares the rights of two holders, by place and by time.
+//!
+//! A recipient can use a right where the place of the grant overlaps one of the recipient's own
+//! places, now or after a store is moved. A holder *covers* the grant if, for every such overlap,
+//! the holder both acts there and holds the right there for the whole period of the grant. An
+//! overlap lies within both of its places, so each of the two conditions may be met at either.
+
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::holder::{Grant, Holder, ListId, PlaceList, Right};
+use crate::model::ids::Tick;
+use crate::model::place::Place;
+use crate::model::place_set::PlaceSet;
+
+/// The search stops after this much excess for one recipient. One item already rejects the plan;
+/// the rest only adds to the rejection's examples and count.
+const EXCESS_MAX: usize = 100;
+
+/// Describes the rights of `recipient` that are covered neither by `giver` nor by the recipient's
+/// earlier rights. `previous` builds those, and is called only if the giver's rights fall short.
+pub(super) fn find_excess<'p>(
+    giver: &Holder<'_>,
+    recipient: &Holder<'_>,
+    previous: impl FnOnce() -> Option<Holder<'p>>,
+    now: Tick,
+) -> Vec<String> {
+    let mut excess = Vec::new();
+    let mut by_giver = Coverage::new(giver, recipient, now);
+    let mut grants = recipient.unexpired_grants(now);
+    if grants.all(|(right, grant)| by_giver.uncovered(right, grant).is_empty()) {
+        return excess;
+    }
+
+    let previous = previous();
+    let mut by_previous = previous.as_ref().map(|holder| Coverage::new(holder, recipient, now));
+    for (right, grant) in recipient.unexpired_grants(now) {
+        let uncovered = by_giver.uncovered(right, grant);
+        if uncovered.is_empty() {
+            continue;
+        }
+        let gained: Vec<&usize> = match &mut by_previous {
+            Some(previous) => uncovered.intersection(previous.uncovered(right, grant)).collect(),
+            None => uncovered.iter().collect(),
+        };
+        for place in gained.into_iter().filter_map(|index| grant.list.places.get(*index)) {
+            for overlap in overlaps(recipient, place) {
+                excess.push(right.describe_at(overlap));
+                if excess.len() == EXCESS_MAX {
+                    return excess;
+                }
+            }
+        }
+    }
+    excess
+}
+
+/// Names each overlap of `granted` with one of the recipient's own places: by the own place if it
+/// lies within `granted`, and otherwise by `granted`.
+fn overlaps<'a>(recipient: &Holder<'a>, granted: &'a Place) -> impl Iterator<Item = &'a Place> {
+    let area = PlaceSet::new(recipient.org(), [granted]);
+    recipient.own_places.iter().filter_map(move |own| {
+        if area.covers(own) {
+            Some(own)
+        } else if area.may_come_to_meet(own) {
+            Some(granted)
+        } else {
+            None
+        }
+    })
+}
+
+/// Determines which grants of one recipient a holder covers.
+struct Coverage<'a> {
+    holder: &'a Holder<'a>,
+    /// The holder's own places.
+    reach: PlaceSet<'a>,
+    recipient: &'a Holder<'a>,
+    now: Tick,
+    /// Results of [`uncovered_places`]. The rights of a bundle mostly have the same key.
+    cache: BTreeMap<CacheKey, BTreeSet<usize>>,
+}
+
+/// The arguments of [`uncovered_places`] that vary within one [`Coverage`].
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct CacheKey {
+    /// Lists of the holder.
+    held: Vec<ListId>,
+    /// A list of the recipient.
+    granted: ListId,
+}
+
+impl<'a> Coverage<'a> {
+    fn new(holder: &'a Holder<'a>, recipient: &'a Holder<'a>, now: Tick) -> Self {
+        let reach = PlaceSet::new(holder.org(), holder.own_places);
+        Self { holder, reach, recipient, now, cache: BTreeMap::new() }
+    }
+
+    /// Returns the indexes of the places of `grant`, one of the recipient's, that are not covered.
+    fn uncovered(&mut self, right: &Right, grant: Grant<'_>) -> &BTreeSet<usize> {
+        let lists = self.holder.lists_lasting(right, grant.bounds, self.now);
+        let key =
+            CacheKey { held: lists.iter().map(|list| list.id).collect(), granted: grant.list.id };
+        self.cache.entry(key).or_insert_with(|| {
+            let held = PlaceSet::new(self.holder.org(), lists.iter().flat_map(|list| list.places));
+            uncovered_places(&self.reach, &held, self.recipient, grant.list)
+        })
+    }
+}
+
+/// Returns the indexes of the `granted` places that are not covered by a holder who acts in
+/// `reach` and holds the right in `held`.
+fn uncovered_places(
+    reach: &PlaceSet<'_>,
+    held: &PlaceSet<'_>,
+    recipient: &Holder<'_>,
+    granted: PlaceList<'_>,
+) -> BTreeSet<usize> {
+    let not_reached = LazyCell::new(|| own_places_where(recipient, |own| !reach.covers(own)));
+    let not_held = LazyCell::new(|| own_places_where(recipient, |own| !held.covers(own)));
+
+    let mut uncovered = BTreeSet::new();
+    for (index, place) in granted.places.iter().enumerate() {
+        // A condition fails if it is met neither at the granted place nor at an own place of the
+        // recipient that overlaps it.
+        let lacks_reach = !reach.covers(place) && not_reached.may_come_to_meet(place);
+        let lacks_right = !held.covers(place) && not_held.may_come_to_meet(place);
+        if lacks_reach || lacks_right {
+            uncovered.insert(index);
+        }
+    }
+    uncovered
+}
+
+fn own_places_where<'a>(holder: &Holder<'a>, condition: impl Fn(&Place) -> bool) -> PlaceSet<'a> {
+    PlaceSet::new(holder.org(), holder.own_places.iter().filter(|place| condition(place)))
+}

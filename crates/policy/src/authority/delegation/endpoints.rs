@@ -1,0 +1,233 @@
+//! The delegation rule for endpoints.
+//!
+//! Changing an endpoint changes who may make its calls. In addition, a new endpoint takes calls
+//! from less specific ones, and a removed endpoint leaves its calls to them. Every check here
+//! therefore compares `old`, the endpoint that matched some calls before the plan (if any), with
+//! `new`, the endpoint that matches them after it.
+
+use std::collections::BTreeSet;
+
+use super::holder::Right;
+use super::{Delegation, Snapshot};
+use crate::decide::evaluate::{Cell, MatchedEndpoint, OwnReach, Templates};
+use crate::model::ids::{EndpointId, GroupId, ObjectId, ScopeId};
+use crate::model::object::{Group, Routes};
+use crate::model::outcome::Change;
+use crate::model::place::Place;
+use crate::model::platform::ScopeLevel;
+use crate::model::scopes;
+use crate::model::state::OrgState;
+
+impl Delegation<'_> {
+    /// Describes the changed endpoints that open calls which the giver may not open.
+    pub(super) fn endpoints_excess(&self, changes: &[Change]) -> Vec<String> {
+        let mut ids = BTreeSet::new();
+        for change in changes {
+            if let Some(ObjectId::Endpoint(_, id)) = change.id() {
+                ids.insert(id);
+            }
+        }
+        if ids.is_empty() {
+            return Vec::new();
+        }
+        let check = EndpointCheck {
+            before: self.before,
+            after: self.after,
+            old_templates: Templates::of(&self.before.state.platform, self.before.org),
+            new_templates: Templates::of(&self.after.state.platform, self.after.org),
+            giver_rights: self.giver_rights().unrestricted_rights(self.after.state.clock),
+            protected_groups: if self.giver_edits_access_groups(&Place::Org) {
+                Vec::new()
+            } else {
+                groups_in_use(self.before.org)
+            },
+        };
+        ids.iter().filter_map(|id| Some(check.find_opening(id)?.describe(id))).collect()
+    }
+}
+
+/// How a plan opens calls that the giver may not open.
+#[derive(Clone, Copy)]
+enum Opening {
+    /// By `open`, a scope, a permission or a privilege.
+    Direct,
+    /// By a cell of an access group.
+    ThroughAccessGroup,
+}
+
+impl Opening {
+    fn describe(self, id: &EndpointId) -> String {
+        match self {
+            Self::Direct => format!("endpoint {id}"),
+            Self::ThroughAccessGroup => {
+                format!("endpoint {id} through access groups that you may not edit")
+            }
+        }
+    }
+}
+
+struct EndpointCheck<'a> {
+    before: Snapshot<'a>,
+    after: Snapshot<'a>,
+    old_templates: Templates<'a>,
+    new_templates: Templates<'a>,
+    /// An endpoint has no place or period, so only the giver's unrestricted rights count.
+    giver_rights: BTreeSet<&'a Right>,
+    /// The access groups that must not gain calls, because the giver may not edit them.
+    protected_groups: Vec<&'a Group>,
+}
+
+impl EndpointCheck<'_> {
+    /// Checks all calls that are affected when an endpoint is changed, created or removed.
+    fn find_opening(&self, id: &EndpointId) -> Option<Opening> {
+        match (self.old_templates.get(id), self.new_templates.get(id)) {
+            (Some(old), Some(new)) => self.compare(Some(old), new),
+            (None, Some(new)) => {
+                // A new endpoint that is open to nobody needs no further comparison.
+                self.compare(None, new)?;
+                let shadowed = self.old_templates.behind(id);
+                shadowed.into_iter().find_map(|old| self.compare(old, new))
+            }
+            (Some(old), None) => {
+                let exposed = self.new_templates.behind(id);
+                exposed.into_iter().flatten().find_map(|new| self.compare(Some(old), new))
+            }
+            (None, None) => None,
+        }
+    }
+
+    fn compare(
+        &self,
+        old: Option<MatchedEndpoint<'_>>,
+        new: MatchedEndpoint<'_>,
+    ) -> Option<Opening> {
+        // Calls that were open to everybody cannot be opened any further.
+        if old.and_then(|old| old.routes()).is_some_and(|routes| routes.open) {
+            None
+        } else if self.opens_directly(old, new) {
+            Some(Opening::Direct)
+        } else if self.opens_through_access_group(old, new) {
+            Some(Opening::ThroughAccessGroup)
+        } else {
+            None
+        }
+    }
+
+    /// Returns whether `new` admits more callers than `old`, although the giver could not make the
+    /// calls before.
+    fn opens_directly(&self, old: Option<MatchedEndpoint<'_>>, new: MatchedEndpoint<'_>) -> bool {
+        // A platform endpoint admits the holders of its privileges, which only owners may grant.
+        if matches!(new, MatchedEndpoint::Platform(_)) {
+            return matches!(old, Some(MatchedEndpoint::Own(_)));
+        }
+        let Some(new_routes) = new.routes() else { return false };
+        let closed = Routes::default();
+        let old_routes = old.and_then(|old| old.routes()).unwrap_or(&closed);
+
+        let widens = admits_more_callers(old_routes, new_routes)
+            || new_routes.scopes.iter().any(|scope| self.widens_own_scope(old, new, scope));
+        widens && !old.is_some_and(|old| self.giver_could_call(old))
+    }
+
+    /// Returns whether a scope that is limited to the caller's own instances reaches further at
+    /// `new` than it did at `old`.
+    fn widens_own_scope(
+        &self,
+        old: Option<MatchedEndpoint<'_>>,
+        new: MatchedEndpoint<'_>,
+        scope: &ScopeId,
+    ) -> bool {
+        let old_reach = old.map_or(OwnReach::Instance, |old| self.own_reach(old, scope));
+        self.is_own_scope(scope) && self.own_reach(new, scope) > old_reach
+    }
+
+    /// Returns whether the giver could make every call of `old`.
+    fn giver_could_call(&self, old: MatchedEndpoint<'_>) -> bool {
+        let Some(routes) = old.routes() else { return false };
+        let mut permissions = routes.permissions.iter().cloned().map(Right::Permission);
+        scopes_admit(routes, |scope| self.giver_satisfies_scope(old, scope))
+            || permissions.any(|permission| self.giver_rights.contains(&permission))
+    }
+
+    /// Returns whether the giver meets the requirement of `old` for `scope` in every call.
+    fn giver_satisfies_scope(&self, old: MatchedEndpoint<'_>, scope: &ScopeId) -> bool {
+        // An own scope gives no access to the instances of others (AC-16). That is no limit at an
+        // endpoint that creates an instance.
+        let is_limited = self.is_own_scope(scope) && self.own_reach(old, scope) != OwnReach::New;
+        if !is_limited && self.giver_rights.contains(&Right::Scope(scope.clone())) {
+            return true;
+        }
+        let wider = scopes::wider(&self.after.state.platform, self.after.org, scope);
+        wider.into_iter().any(|wider| self.giver_rights.contains(&Right::Scope(wider)))
+    }
+
+    fn is_own_scope(&self, scope: &ScopeId) -> bool {
+        scopes::find(&self.after.state.platform, self.after.org, scope).is_some_and(|info| info.own)
+    }
+
+    /// Returns how far an own scope reaches at an endpoint.
+    fn own_reach(&self, endpoint: MatchedEndpoint<'_>, scope: &ScopeId) -> OwnReach {
+        let is_read_only = scopes::find(&self.after.state.platform, self.after.org, scope)
+            .is_some_and(|info| info.level == Some(ScopeLevel::ReadOwn));
+        match endpoint.own_reach() {
+            // A read scope creates nothing: a POST that it permits is a search.
+            OwnReach::New if is_read_only => OwnReach::List,
+            reach => reach,
+        }
+    }
+
+    /// Returns whether a protected access group permits the calls now and did not before.
+    fn opens_through_access_group(
+        &self,
+        old: Option<MatchedEndpoint<'_>>,
+        new: MatchedEndpoint<'_>,
+    ) -> bool {
+        self.protected_groups.iter().any(|group| {
+            group_permits(self.after.org, group, new)
+                && !old.is_some_and(|old| group_permits(self.before.org, group, old))
+        })
+    }
+}
+
+/// Returns whether `new` admits a caller whose scopes and permissions `old` refuses.
+fn admits_more_callers(old: &Routes, new: &Routes) -> bool {
+    if new.open || new.permissions.iter().any(|permission| !old.permissions.contains(permission)) {
+        return true;
+    }
+    // It is enough to try the callers who have the fewest scopes that `new` admits.
+    if new.all_scopes {
+        !new.scopes.is_empty() && !scopes_admit(old, |scope| new.scopes.contains(scope))
+    } else {
+        new.scopes.iter().any(|only| !scopes_admit(old, |scope| scope == only))
+    }
+}
+
+/// Returns whether the scopes of `routes` admit a caller who has those for which `holds` is true.
+fn scopes_admit(routes: &Routes, holds: impl Fn(&ScopeId) -> bool) -> bool {
+    if routes.all_scopes {
+        !routes.scopes.is_empty() && routes.scopes.iter().all(holds)
+    } else {
+        routes.scopes.iter().any(holds)
+    }
+}
+
+fn group_permits(org: &OrgState, group: &Group, endpoint: MatchedEndpoint<'_>) -> bool {
+    let Some(mapped) = endpoint.mapped(org) else { return false };
+    let cell = Cell::of(group, mapped);
+    cell.admitted && cell.held.intersects(cell.needed)
+}
+
+/// Returns the access groups that a store or an application has, or that a store gets back when
+/// break-glass access ends. Admin is omitted: assigning it already granted every future endpoint.
+fn groups_in_use(org: &OrgState) -> Vec<&Group> {
+    let awaited: BTreeSet<&GroupId> = org.groups_awaited().map(|(group, _)| group).collect();
+    let mut groups = Vec::new();
+    for group in org.groups.values().filter(|group| !group.wildcard) {
+        let id = &group.id;
+        let store_count = org.stores_explicit(id) + org.stores_inherited(id);
+        if store_count > 0 || awaited.contains(id) || org.group_applications.contains_key(id) {
+            groups.push(&**group);
+        }
+    }
+    groups
+}

@@ -1,0 +1,212 @@
+//! Expands the assignments of a user, user group or application into individual rights.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Snapshot;
+use crate::model::bundles::{grants_of_set, rights_of_role, set_grants};
+use crate::model::ids::{PrivilegeId, ScopeId, Tick};
+use crate::model::object::{Application, RoleGrant, SetGrant, User, UserGroup};
+use crate::model::permission::Permission;
+use crate::model::place::{Bounds, Place};
+use crate::model::scopes::{self, tighter};
+use crate::model::state::OrgState;
+
+/// All rights of a user, user group or application, including those that start later.
+pub(super) struct Holder<'a> {
+    snapshot: Snapshot<'a>,
+    /// Where the holder acts. A right is usable only where these and its grant's places overlap.
+    pub own_places: &'a [Place],
+    rights: BTreeMap<Right, Vec<Grant<'a>>>,
+    /// The number of place lists so far, not counting [`PlaceList::EVERYWHERE`].
+    list_count: usize,
+}
+
+/// The smallest unit of access that a bundle grants.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Right {
+    Scope(ScopeId),
+    Permission(Permission),
+    Privilege(PrivilegeId),
+}
+
+/// Where and when one assignment grants a right.
+#[derive(Clone, Copy)]
+pub(super) struct Grant<'a> {
+    pub list: PlaceList<'a>,
+    pub bounds: Bounds,
+}
+
+/// The places of one assignment. An access control can grant a thousand scopes at thousands of
+/// places, so all rights of an assignment share one list, and comparisons are cached by its id.
+#[derive(Clone, Copy)]
+pub(super) struct PlaceList<'a> {
+    pub id: ListId,
+    pub places: &'a [Place],
+}
+
+/// Identifies a [`PlaceList`] within one [`Holder`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ListId(usize);
+
+impl PlaceList<'_> {
+    /// The list of every assignment that has no places of its own.
+    const EVERYWHERE: PlaceList<'static> = PlaceList { id: ListId(0), places: &[Place::Org] };
+}
+
+impl<'a> Holder<'a> {
+    /// Collects what a user holds through permission sets, user groups and roles.
+    pub fn from_user(snapshot: Snapshot<'a>, user: &'a User) -> Self {
+        let assigned = user.more();
+        let mut holder = Self::new(snapshot, &assigned.places);
+        for assignment in &assigned.sets {
+            holder.add_set(assignment);
+        }
+        for membership in &assigned.groups {
+            if let Some(group) = snapshot.org.user_groups.get(&membership.group) {
+                holder.add_controls(group, membership.bounds);
+            }
+        }
+        for assignment in &assigned.roles {
+            holder.add_role(assignment);
+        }
+        holder
+    }
+
+    /// Collects what a user group grants to a permanent member who acts everywhere.
+    pub fn from_user_group(snapshot: Snapshot<'a>, group: &'a UserGroup) -> Self {
+        let mut holder = Self::new(snapshot, PlaceList::EVERYWHERE.places);
+        holder.add_controls(group, Bounds::ALWAYS);
+        holder
+    }
+
+    /// Collects the scopes and privileges of an application, but not its access group.
+    pub fn from_application(snapshot: Snapshot<'a>, application: &'a Application) -> Self {
+        let Snapshot { state, org } = snapshot;
+        let mut holder = Self::new(snapshot, PlaceList::EVERYWHERE.places);
+        let grant = Grant { list: PlaceList::EVERYWHERE, bounds: Bounds::ALWAYS };
+        for scope in scopes::closure(&state.platform, org, application.scopes.iter()).into_keys() {
+            holder.add(Right::Scope(scope), grant);
+        }
+        for assignment in application.roles.iter() {
+            holder.add_role(assignment);
+        }
+        holder
+    }
+
+    /// The organisation whose zones and concepts give this holder's places their meaning.
+    pub fn org(&self) -> &'a OrgState {
+        self.snapshot.org
+    }
+
+    /// Returns every grant that is in force or starts later, ordered by right.
+    pub fn unexpired_grants(&self, now: Tick) -> impl Iterator<Item = (&Right, Grant<'a>)> {
+        self.rights
+            .iter()
+            .flat_map(|(right, grants)| grants.iter().map(move |grant| (right, *grant)))
+            .filter(move |(_, grant)| grant.bounds.not_after.is_none_or(|end| now < end))
+    }
+
+    /// Returns the places at which a single grant of `right` lasts for the rest of `period`.
+    pub fn lists_lasting(&self, right: &Right, period: Bounds, now: Tick) -> Vec<PlaceList<'a>> {
+        let grants = self.rights.get(right).into_iter().flatten();
+        grants.filter(|grant| grant.lasts(period, now)).map(|grant| grant.list).collect()
+    }
+
+    /// Returns the rights that the holder can use in the whole organisation, from now on and
+    /// without expiry.
+    pub fn unrestricted_rights(&self, now: Tick) -> BTreeSet<&Right> {
+        let mut rights = BTreeSet::new();
+        if !self.own_places.contains(&Place::Org) {
+            return rights;
+        }
+        let mut org_wide_lists = BTreeMap::new();
+        for (right, grant) in self.unexpired_grants(now) {
+            let is_org_wide = *org_wide_lists
+                .entry(grant.list.id)
+                .or_insert_with(|| grant.list.places.contains(&Place::Org));
+            if is_org_wide && grant.lasts(Bounds::ALWAYS, now) {
+                rights.insert(right);
+            }
+        }
+        rights
+    }
+
+    fn new(snapshot: Snapshot<'a>, own_places: &'a [Place]) -> Self {
+        Self { snapshot, own_places, rights: BTreeMap::new(), list_count: 0 }
+    }
+
+    fn new_list(&mut self, places: &'a [Place]) -> PlaceList<'a> {
+        self.list_count += 1;
+        PlaceList { id: ListId(self.list_count), places }
+    }
+
+    fn add(&mut self, right: Right, grant: Grant<'a>) {
+        self.rights.entry(right).or_default().push(grant);
+    }
+
+    fn add_set(&mut self, assignment: &'a SetGrant) {
+        let Snapshot { state, org } = self.snapshot;
+        let grant = Grant { list: self.new_list(&assignment.places), bounds: assignment.bounds };
+        for entry in grants_of_set(state, org, &assignment.set) {
+            for action in entry.actions.each() {
+                let permission = Permission { module: entry.module.clone(), action };
+                if set_grants(state, org, assignment, &permission) {
+                    self.add(Right::Permission(permission), grant);
+                }
+            }
+        }
+    }
+
+    /// Adds the scopes of a group's access controls, and the scopes that those imply, for the
+    /// period of a membership.
+    fn add_controls(&mut self, group: &'a UserGroup, membership: Bounds) {
+        let Snapshot { state, org } = self.snapshot;
+        for assignment in group.controls.iter() {
+            let list = if assignment.places.is_empty() {
+                PlaceList::EVERYWHERE
+            } else {
+                self.new_list(&assignment.places)
+            };
+            let grant = Grant { list, bounds: tighter(assignment.bounds, membership) };
+            let listed =
+                scopes::of_control(&state.platform, org, &assignment.control).unwrap_or_default();
+            for scope in scopes::closure(&state.platform, org, listed).into_keys() {
+                self.add(Right::Scope(scope), grant);
+            }
+        }
+    }
+
+    /// Adds the privileges of a role. A role has no places: it applies wherever its holder acts.
+    fn add_role(&mut self, assignment: &RoleGrant) {
+        let Snapshot { state, org } = self.snapshot;
+        let grant = Grant { list: PlaceList::EVERYWHERE, bounds: assignment.bounds };
+        for privilege in rights_of_role(state, org, &assignment.role) {
+            self.add(Right::Privilege(privilege.clone()), grant);
+        }
+    }
+}
+
+impl Grant<'_> {
+    /// Returns whether this grant is in force for all of `period` that is not yet past.
+    fn lasts(&self, period: Bounds, now: Tick) -> bool {
+        let period_start = period.not_before.unwrap_or(now).max(now);
+        let starts_in_time = self.bounds.not_before.is_none_or(|start| start <= period_start);
+        let ends_late_enough = match (self.bounds.not_after, period.not_after) {
+            (None, _) => true,
+            (Some(_), None) => false,
+            (Some(end), Some(period_end)) => period_end <= end,
+        };
+        starts_in_time && ends_late_enough
+    }
+}
+
+impl Right {
+    /// Describes this right at a place, as an example in a rejection.
+    pub fn describe_at(&self, place: &Place) -> String {
+        match self {
+            Self::Scope(scope) => format!("{scope} at {place}"),
+            Self::Permission(permission) => format!("{permission} at {place}"),
+            Self::Privilege(privilege) => format!("privilege {privilege}"),
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The delegation rule for one user: their rights, their places and their type.
+
+use super::Delegation;
+use super::holder::Holder;
+use crate::model::ids::ObjectId;
+use crate::model::object::{SetGrant, User, UserMore, UserType};
+use crate::model::place::Place;
+use crate::model::place_set::PlaceSet;
+use crate::model::scopes::tighter;
+
+impl Delegation<'_> {
+    /// Checks what `user` has gained since `old`. Without `old`, all of the user's access counts.
+    pub(super) fn user_excess(&self, old: Option<&User>, user: &User) -> Vec<String> {
+        let nothing = UserMore::default();
+        let before = old.map_or(&nothing, User::more);
+        let changed = user.with_more(self.changed_assignments(before, user));
+
+        let mut excess = self.sets_out_of_reach(before, &changed.more().sets);
+        excess.extend(self.dormant_sets_excess(before, user));
+        excess.extend(self.rights_excess(&Holder::from_user(self.after, &changed), || {
+            old.map(|old| Holder::from_user(self.before, old))
+        }));
+        for place in &user.more().places {
+            if !self.giver_reaches(place) && !before.places.contains(place) {
+                excess.push(place.to_string());
+            }
+        }
+        // Only owners appoint admins and owners.
+        if user.user_type != UserType::Standard
+            && old.is_none_or(|old| old.user_type != user.user_type)
+        {
+            excess.push(user.user_type.to_string());
+        }
+        excess
+    }
+
+    /// Returns the user's assignments without those that grant the same as before. When many users
+    /// change at once, this leaves very little to check.
+    fn changed_assignments(&self, before: &UserMore, user: &User) -> UserMore {
+        let mut changed = user.more().clone();
+        // With different own places, any assignment may apply somewhere new.
+        if before.places != changed.places {
+            return changed;
+        }
+        changed.sets.retain(|assignment| {
+            !before.sets.contains(assignment) || self.changes_set(user, assignment)
+        });
+        changed.roles.retain(|assignment| {
+            let role = ObjectId::Role(user.org.clone(), assignment.role.clone());
+            !before.roles.contains(assignment) || self.changed.contains(&role)
+        });
+        // A change of a user group is checked once, with the group as the recipient.
+        changed.groups.retain(|membership| !before.groups.contains(membership));
+        changed
+    }
+
+    /// Describes permission sets that are newly assigned at places where the giver does not act.
+    fn sets_out_of_reach(&self, before: &UserMore, assignments: &[SetGrant]) -> Vec<String> {
+        let mut excess = Vec::new();
+        for assignment in assignments {
+            for place in &assignment.places {
+                if !self.giver_reaches(place)
+                    && assignments_at(before, assignment, place).next().is_none()
+                {
+                    excess.push(format!("{} at {place}", assignment.set));
+                }
+            }
+        }
+        excess
+    }
+
+    /// Checks permission sets at places where the user does not act, as if the user did. Such an
+    /// assignment takes effect as soon as a store or zone is moved, which needs different rights.
+    fn dormant_sets_excess(&self, before: &UserMore, user: &User) -> Vec<String> {
+        let own_places = PlaceSet::new(self.after.org, &user.more().places);
+        let mut dormant = UserMore::default();
+        for assignment in &user.more().sets {
+            let set_changed = self.changes_set(user, assignment);
+            let mut places = assignment.places.clone();
+            places.retain(|place| {
+                !own_places.may_meet(place)
+                    && (set_changed || !was_assigned_as_long(before, assignment, place))
+            });
+            if !places.is_empty() {
+                dormant.places.extend(places.iter().cloned());
+                dormant.sets.push(SetGrant { places, ..assignment.clone() });
+            }
+        }
+        if dormant.sets.is_empty() {
+            return Vec::new();
+        }
+        self.rights_excess(&Holder::from_user(self.after, &user.with_more(dormant)), || None)
+    }
+
+    /// Returns whether the plan changes the permission set that `assignment` refers to.
+    fn changes_set(&self, user: &User, assignment: &SetGrant) -> bool {
+        self.changed.contains(&ObjectId::Set(user.org.clone(), assignment.set.clone()))
+    }
+}
+
+/// Returns whether the set of `new` was already assigned at `place` for the whole period of `new`.
+fn was_assigned_as_long(before: &UserMore, new: &SetGrant, place: &Place) -> bool {
+    assignments_at(before, new, place).any(|old| tighter(old.bounds, new.bounds) == new.bounds)
+}
+
+/// Returns the earlier assignments of the same set as `new` that list `place` itself.
+fn assignments_at<'a>(
+    before: &'a UserMore,
+    new: &SetGrant,
+    place: &Place,
+) -> impl Iterator<Item = &'a SetGrant> {
+    before.sets.iter().filter(move |old| old.set == new.set && old.places.contains(place))
+}
