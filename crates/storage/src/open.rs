@@ -102,7 +102,7 @@ impl Storage {
         Self::open_disk(&MemoryDisk::new()?, Driver::Thread)
     }
 
-    /// Opens a pretended disk: for simulations that lose power and start again.
+    /// Opens an in-memory disk, for tests that cut the power and restart.
     pub fn open_disk(disk: &MemoryDisk, driver: Driver) -> Result<Opened<MemoryEngine>, Fault> {
         let expected = IdentityExpectation { cluster: "memory".to_owned(), node: 1 };
         let parts = Parts {

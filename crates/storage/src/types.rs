@@ -36,7 +36,7 @@ pub type SnapshotMeta = openraft::SnapshotMeta<LeaderId, u64, PeerNode>;
 /// A snapshot as Raft passes it around.
 pub type Snapshot = openraft::Snapshot<LeaderId, u64, PeerNode, crate::snapshot::SnapshotFile>;
 
-/// Any configuration with these types: [`TypeConfig`], or the same on another runtime for a simulation. The stores
+/// Any configuration with these types: [`TypeConfig`], or the same on another async runtime. The stores
 /// of this crate serve them all.
 pub trait Types:
     RaftTypeConfig<

@@ -1,5 +1,5 @@
-//! A step that drains a queue, and its two drivers: a thread of its own, which is how a node runs, and inline in
-//! the caller, which is how a simulation runs: one thread, the same order every time.
+//! A step that drains a queue, and its two drivers. A node runs each step on its own thread. Tests
+//! can run it inline in the caller, which makes the order of events deterministic.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;

@@ -1,4 +1,4 @@
-//! The engine in memory: for simulations, fuzzing and tests. It remembers what would have survived the loss of
+//! The engine in memory: for tests. It remembers what would have survived the loss of
 //! power, and it fails when it is told to.
 
 use std::collections::BTreeMap;

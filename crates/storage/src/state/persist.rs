@@ -166,7 +166,7 @@ impl<E: Engine> Persister<E> {
         mark: Watermark,
         driver: Driver,
     ) -> Self {
-        // A simulation does the same each time.
+        // The inline driver is deterministic, so it must not depend on the clock.
         let synced = (driver == Driver::Thread).then(Instant::now);
         Self { present, pending, marks, health, views, mark, synced }
     }
