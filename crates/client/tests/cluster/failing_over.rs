@@ -19,6 +19,9 @@ use tokio::time::{sleep, timeout};
 
 use crate::fake::*;
 
+/// A read timeout far beyond [`PATIENCE`]: a call that waits for it fails its test.
+const NEVER: Duration = Duration::from_secs(3_600);
+
 #[tokio::test]
 async fn reads_stay_with_one_node_and_go_on_with_another_when_it_dies() {
     let mut fakes = Fakes::start(3).await;
@@ -66,12 +69,10 @@ async fn reads_return_to_a_restarted_node_and_calls_under_way_are_answered() {
 #[tokio::test]
 async fn a_node_that_hangs_is_left_after_its_time() {
     let fakes = Fakes::start(2).await;
-    let client = fakes.client();
+    let client = Client::connect(ClientConfig { read_timeout: NEVER, ..fakes.config() }).unwrap();
     let first = client.whoami().await.unwrap().node;
     fakes.nodes[first as usize - 1].set(Mood::Hangs);
-    let asked = Instant::now();
-    assert_ne!(client.whoami().await.unwrap().node, first);
-    assert!(asked.elapsed() < Duration::from_secs(3), "{:?}", asked.elapsed());
+    assert_ne!(within("the attempt times out", client.whoami()).await.unwrap().node, first);
 }
 
 #[tokio::test]
@@ -149,12 +150,20 @@ async fn a_service_leaves_a_node_that_answers_slowly() {
 #[tokio::test]
 async fn a_check_with_a_receipt_is_not_held_for_long_by_a_node_that_is_behind() {
     let fakes = Fakes::start(2).await;
-    let client = fakes.client();
-    let first = client.check(CheckRequest::default()).await.unwrap().revision;
-    fakes.nodes[first.0 as usize - 1].set(Mood::Behind);
-    let (asked, at) = (Instant::now(), At::AtLeast(Receipt::new("demo", 1, Revision(1))));
-    client.check(CheckRequest { at, ..CheckRequest::default() }).await.unwrap();
-    assert!(asked.elapsed() < Duration::from_secs(1), "{:?}", asked.elapsed());
+    // Shorter than the two seconds that other reads allow a node for catching up.
+    let attempt_timeout = Duration::from_secs(1);
+    let client = Client::connect(ClientConfig { attempt_timeout, ..fakes.config() }).unwrap();
+    let behind = client.check(CheckRequest::default()).await.unwrap().revision;
+    fakes.nodes[behind.0 as usize - 1].set(Mood::Behind);
+    fakes.truth.send_modify(|truth| truth.check_timeouts.clear());
+
+    let at = At::AtLeast(Receipt::new("demo", 1, Revision(1)));
+    let reply = client.check(CheckRequest { at, ..CheckRequest::default() }).await.unwrap();
+
+    assert_eq!(reply.decision, "permit");
+    assert_ne!(reply.revision, behind);
+    let timeouts = fakes.truth().check_timeouts[&behind.0].clone();
+    assert!(matches!(timeouts[..], [only] if only <= attempt_timeout), "{timeouts:?}");
 }
 
 #[tokio::test]
@@ -171,8 +180,9 @@ async fn a_node_that_cannot_say_is_not_dead_and_another_is_asked() {
 #[tokio::test]
 async fn a_check_is_decided_by_a_node_that_can_tell() {
     let fakes = Fakes::start(3).await;
-    let client = fakes.client();
-    let check = || client.check(CheckRequest::default());
+    let config = ClientConfig { read_timeout: NEVER, attempt_timeout: NEVER, ..fakes.config() };
+    let client = Client::connect(config).unwrap();
+    let check = || within("a check is answered", client.check(CheckRequest::default()));
     let first = check().await.unwrap().revision;
     fakes.nodes[first.0 as usize - 1].set(Mood::CutOff);
     let other = check().await.unwrap();
@@ -182,9 +192,12 @@ async fn a_check_is_decided_by_a_node_that_can_tell() {
     assert_eq!(check().await.unwrap().revision, other.revision, "the client stays with it");
 
     fakes.nodes.iter().for_each(|node| node.set(Mood::CutOff));
-    let asked = Instant::now();
+    fakes.truth.send_modify(|truth| truth.check_timeouts.clear());
     assert_eq!(check().await.unwrap().decision, "indeterminate");
-    assert!(asked.elapsed() < Duration::from_secs(1), "each is asked once: {:?}", asked.elapsed());
+    // The first node may still be in its backoff.
+    let asked = fakes.truth().check_timeouts.clone();
+    assert!(asked.len() >= 2, "the other nodes are asked: {asked:?}");
+    assert!(asked.values().all(|checks| checks.len() == 1), "none is asked twice: {asked:?}");
 }
 
 #[tokio::test]
@@ -236,15 +249,14 @@ async fn when_nobody_can_be_reached_each_is_named_with_its_cause() {
 async fn a_refused_credential_is_told_at_once_and_not_tried_for_long() {
     let fakes = Fakes::start(3).await;
     let bad = Credential::Token(Token::parse("bw_bad").unwrap());
-    let client = Client::connect(ClientConfig { credential: bad, ..fakes.config() }).unwrap();
-    let asked = Instant::now();
-    match client.whoami().await.unwrap_err() {
+    let config = ClientConfig { credential: bad, read_timeout: NEVER, ..fakes.config() };
+    let client = Client::connect(config).unwrap();
+    match within("the client stops retrying", client.whoami()).await.unwrap_err() {
         ClientError::Refused { tried } => {
             assert!(tried.len() == 3 && tried[0].contains("unknown or revoked"), "{tried:?}")
         }
         other => panic!("{other:?}"),
     }
-    assert!(asked.elapsed() < Duration::from_secs(5));
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bailiwick_client::{Client, ClientConfig, Credential};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
@@ -63,6 +63,8 @@ pub struct Truth {
     /// How often each request reached a node.
     pub sent: BTreeMap<RequestId, u32>,
     pub revision: u64,
+    /// For each node id, the time until the deadline of each check that it received.
+    pub check_timeouts: BTreeMap<u64, Vec<Duration>>,
 }
 
 impl Truth {
@@ -270,6 +272,9 @@ fn unasked<T>() -> Result<T, ApiError> {
 
 impl Check for Mind {
     async fn check(self, context: Context, _: CheckRequest) -> Result<CheckReply, ApiError> {
+        let timeout = context.deadline.saturating_duration_since(Instant::now());
+        self.truth
+            .send_modify(|truth| truth.check_timeouts.entry(self.id).or_default().push(timeout));
         let mood = self.mood().await?;
         if mood == Mood::Behind {
             tokio::time::sleep_until((context.deadline - Duration::from_millis(100)).into()).await;
