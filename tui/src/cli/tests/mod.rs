@@ -13,6 +13,7 @@ mod people;
 mod proposing;
 mod questions;
 mod reports;
+mod request_ids;
 mod terminal;
 mod usage;
 mod users;

@@ -1,0 +1,3 @@
+zones:
+  north: {name: The North}
+  east: {name: East}
