@@ -1,241 +1,46 @@
-//! Formats objects for people and scripts: as flat JSON with plain words, as tables, and as the difference between two
-//! states. The fields contain no secret, and no hash of one.
+//! Formats records as text: table cells, cards, and the differences between two states. Records are
+//! defined in `bailiwick_admin::results`, and their JSON field names serve as column names.
 
 pub mod people;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::access::{Grant, Levels, Narrow};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
+use bailiwick_admin::results::item::ItemRecord;
+pub use bailiwick_admin::results::item::object_of;
+use bailiwick_admin::results::object::{GrantRecord, ObjectRecord};
+use bailiwick_policy::access::Grant;
 use bailiwick_policy::impact::{Impact, PeopleRow, counted};
-use bailiwick_policy::object::{CredentialKind, Meta, Object};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::query::Item;
-use bailiwick_policy::state::Via;
 use bailiwick_rpc::api::MemberSets;
 use indicatif::HumanCount;
-use serde_json::{Map, Value, json};
+use serde::Serialize;
+use serde_json::{Map, Value};
 
-/// The fields of an object, including who changed it last and when.
-pub fn object(object: &Object) -> Value {
-    let mut value = match object {
-        Object::Cluster(o) => {
-            json!({"id": o.id, "incarnation": o.incarnation, "catalogue": o.catalogue, "retired_nodes": o.retired_nodes})
-        }
-        Object::Org(o) => {
-            json!({"org": o.org, "name": o.name, "active": o.active, "default_group": o.default_group, "default_observe": o.default_observe})
-        }
-        Object::Zone(o) => {
-            json!({"code": o.code, "name": o.name, "parent": o.parent, "active": !o.suspended})
-        }
-        Object::Concept(o) => {
-            json!({"code": o.code, "name": o.name, "parent": o.parent, "active": !o.suspended})
-        }
-        Object::Store(o) => {
-            let details = o.details.as_deref().cloned().unwrap_or_default();
-            json!({
-                "code": o.code, "name": o.name, "zone": o.zone, "concept": o.concept, "active": o.active,
-                "group": o.group, "observe": o.observe, "external_ids": details.external_ids,
-                "latitude": details.latitude_e7.map(degrees_text), "longitude": details.longitude_e7.map(degrees_text),
-                "time_zone": details.time_zone, "language": details.language, "currency": details.currency,
-            })
-        }
-        Object::Till(o) => {
-            json!({"id": format!("{}/{}", o.store, o.code), "store": o.store, "code": o.code, "name": o.name, "active": o.active})
-        }
-        Object::Resource(o) => json!({"name": o.id, "description": o.description}),
-        Object::Endpoint(o) => {
-            let mut value = json!({
-                "id": o.id, "method": o.method, "path": o.template, "name": o.name, "resource": o.resource,
-                "class": o.class.to_string(), "level": o.level.to_string(), "matchable": o.matchable,
-            });
-            if let Value::Object(fields) = &mut value {
-                fields.extend(people::routes(o));
-            }
-            value
-        }
-        Object::Group(o) => json!({
-            "id": o.id, "name": o.name, "description": o.description, "kind": o.kind,
-            "status": status(o.active), "wildcard": o.wildcard, "grants": o.grants.iter().map(grant).collect::<Vec<_>>(),
-        }),
-        Object::User(o) => people::user(o),
-        Object::Credential(o) => people::bounded(
-            json!({
-                "id": o.id, "label": o.label, "kind": kind(&o.kind), "org": o.kind.org(), "user": user(&o.kind),
-                "application": application(&o.kind), "revoked": o.revoked,
-            }),
-            o.bounds,
-        ),
-        Object::Retired(o) => json!({"id": o.what}),
-        Object::Scope(o) => people::scope(o),
-        Object::Entity(o) => people::entity(o),
-        Object::Control(o) => people::control(o),
-        Object::UserGroup(o) => people::user_group(o),
-        Object::Set(o) => people::set(o),
-        Object::Role(o) => people::role(o),
-        Object::Application(o) => people::application(o),
-        Object::Override(o) => people::over(o),
-        Object::Settings(o) => people::settings(o),
-        Object::Platform(o) => people::platform(o),
-        Object::Clock(o) => json!({"tick": o.tick}),
-        Object::Proposal(o) => people::proposal(o),
-    };
-    put_meta(&mut value, object.meta());
-    value
+/// The fields of a record, by name.
+pub fn fields(record: &impl Serialize) -> Value {
+    // Only maps with keys that aren't strings fail to convert, and no record has one.
+    serde_json::to_value(record).unwrap_or_default()
 }
 
-/// A row of a list: the fields of its object, and the numbers that the list adds.
+fn object(object: &Object) -> Value {
+    fields(&ObjectRecord::from(object))
+}
+
+/// The fields of a row of a list.
 pub fn item(item: &Item) -> Value {
-    // A place or a till is active only if all places above it are: `closed_by` names the one that closes it.
-    let active = item.is_active();
-    match item {
-        Item::Org { org, stores, tills } => {
-            with(Object::Org(org.clone()), json!({"stores": stores, "tills": tills}))
-        }
-        Item::Zone { zone, stores, below, closed_by } => with(
-            Object::Zone(zone.clone()),
-            json!({"active": active, "stores": stores, "below": below, "closed_by": closed_by}),
-        ),
-        Item::Concept { concept, stores, below, closed_by } => with(
-            Object::Concept(concept.clone()),
-            json!({"active": active, "stores": stores, "below": below, "closed_by": closed_by}),
-        ),
-        Item::Store { store, group, via, tills, over, closed_by } => {
-            let mut beside = json!({
-                "active": active, "closed_by": closed_by,
-                "group": store.group, "effective_group": group.as_ref().map(|(id, _)| id),
-                "access_group": group.as_ref().map(|(_, name)| name), "via": via.map(via_word), "tills": tills,
-            });
-            if let (Some(over), Value::Object(fields)) = (over, &mut beside) {
-                fields.insert("break_glass".to_owned(), people::over(over));
-            }
-            with(Object::Store(store.clone()), beside)
-        }
-        Item::Till { till, closed_by } => {
-            with(Object::Till(till.clone()), json!({"active": active, "closed_by": closed_by}))
-        }
-        Item::Resource { resource, data, config } => with(
-            Object::Resource(resource.clone()),
-            json!({"data_endpoints": data, "config_endpoints": config}),
-        ),
-        Item::Endpoint { endpoint } => object(&Object::Endpoint(endpoint.clone())),
-        Item::Group { group, explicit, inherited, default } => with(
-            Object::Group(group.clone()),
-            json!({"stores_explicit": explicit, "stores_inherited": inherited, "default": default}),
-        ),
-        Item::User { user } => object(&Object::User(user.clone())),
-        Item::Scope { scope, tier, domain, own, description, implies } => json!({
-            "id": scope, "tier": tier, "domain": domain, "own": own, "description": description, "includes": implies,
-        }),
-        Item::Entity { entity, scopes } => {
-            with(Object::Entity(entity.clone()), json!({"scopes": scopes}))
-        }
-        Item::Control { control, predefined, groups } => with(
-            Object::Control(control.clone()),
-            json!({"predefined": predefined, "groups": groups}),
-        ),
-        Item::UserGroup { group, members } => {
-            with(Object::UserGroup(group.clone()), json!({"members_total": members}))
-        }
-        Item::Set { set, standard, users } => {
-            with(Object::Set(set.clone()), json!({"standard": standard, "users": users}))
-        }
-        Item::Role { role, predefined, internal, users, applications } => with(
-            Object::Role(role.clone()),
-            json!({"predefined": predefined, "internal": internal, "users": users, "applications": applications}),
-        ),
-        Item::Application { application, keys } => {
-            with(Object::Application(application.clone()), json!({"keys": keys}))
-        }
-        Item::Module { module } => json!({"id": module.id, "offered": module.offered.to_string()}),
-        Item::Privilege { privilege } => {
-            json!({"id": privilege.id, "kind": privilege.kind, "description": privilege.description})
-        }
-        Item::Settings { settings } => object(&Object::Settings(settings.clone())),
-        Item::Override { over } => object(&Object::Override(over.clone())),
-        Item::Proposal { proposal } => object(&Object::Proposal(proposal.clone())),
-        Item::Platform { platform } => object(&Object::Platform(platform.clone())),
-        Item::Credential { credential } => object(&Object::Credential(credential.clone())),
-    }
-}
-
-fn with(of: Object, more: Value) -> Value {
-    let (mut value, meta) = (object(&of), of.meta().clone());
-    if let (Value::Object(fields), Value::Object(more)) = (&mut value, more) {
-        fields.extend(more);
-    }
-    put_meta(&mut value, &meta);
-    value
-}
-
-fn put_meta(value: &mut Value, meta: &Meta) {
-    if let Value::Object(fields) = value {
-        fields.insert("created_by".to_owned(), json!(meta.created_by));
-        fields.insert("created_at".to_owned(), json!(meta.created_at.0));
-        fields.insert("updated_by".to_owned(), json!(meta.updated_by));
-        fields.insert("updated_at".to_owned(), json!(meta.updated_at.0));
-        fields.insert("revision".to_owned(), json!(meta.revision));
-    }
+    fields(&ItemRecord::from(item))
 }
 
 fn is_meta(field: &str) -> bool {
     matches!(field, "created_by" | "created_at" | "updated_by" | "updated_at" | "revision")
 }
 
-/// A cell of a matrix. It has the field `only` or `except` if it is narrowed (AG-6).
+/// The fields of a cell of an access group's matrix.
 pub fn grant(grant: &Grant) -> Value {
-    let mut value = json!({"resource": grant.resource, "class": grant.class.to_string(), "levels": grant.levels.to_string()});
-    if let (Value::Object(fields), Some(narrow)) = (&mut value, &grant.narrow) {
-        let word = match narrow {
-            Narrow::Only(_) => "only",
-            Narrow::Except(_) => "except",
-        };
-        fields.insert(word.to_owned(), json!(narrow.endpoints()));
-    }
-    value
-}
-
-/// `active` or `inactive`.
-pub fn status(active: bool) -> &'static str {
-    if active { "active" } else { "inactive" }
-}
-
-/// `explicit` or `default` (AG-31).
-pub fn via_word(via: Via) -> &'static str {
-    match via {
-        Via::Explicit => "explicit",
-        Via::Default => "default",
-    }
-}
-
-fn kind(kind: &CredentialKind) -> &'static str {
-    match kind {
-        CredentialKind::Operator => "operator",
-        CredentialKind::User { .. } => "user",
-        CredentialKind::EnforcementPoint { .. } => "enforcement-point",
-        CredentialKind::Application { .. } => "application",
-        CredentialKind::Invitation { .. } => "invitation",
-    }
-}
-
-fn user(kind: &CredentialKind) -> Option<String> {
-    match kind {
-        CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => {
-            Some(user.to_string())
-        }
-        CredentialKind::Operator
-        | CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Application { .. } => None,
-    }
-}
-
-fn application(kind: &CredentialKind) -> Option<String> {
-    match kind {
-        CredentialKind::Application { application, .. } => Some(application.to_string()),
-        CredentialKind::Operator
-        | CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::User { .. }
-        | CredentialKind::Invitation { .. } => None,
-    }
+    fields(&GrantRecord::from(grant))
 }
 
 /// The cluster's members.
@@ -247,16 +52,6 @@ pub fn members(sets: &MemberSets) -> String {
     } else {
         format!("{voters}; learners {}", list(&sets.learners))
     }
-}
-
-/// Converts degrees × 10⁷ to a decimal without trailing zeros.
-pub fn degrees_text(e7: i32) -> String {
-    let sign = if e7 < 0 { "-" } else { "" };
-    let all = e7.unsigned_abs();
-    let fraction = format!("{:07}", all % 10_000_000);
-    let fraction = fraction.trim_end_matches('0');
-    let whole = all / 10_000_000;
-    if fraction.is_empty() { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
 }
 
 /// The columns of a table with rows like `first`.
@@ -373,11 +168,7 @@ pub fn card(row: &Value) -> Vec<String> {
 
 /// A change for `--json`.
 pub fn change(change: &Change) -> Value {
-    json!({
-        "id": change.id().map(|id| id.to_string()),
-        "before": change.before.as_ref().map(object),
-        "after": change.after.as_ref().map(object),
-    })
+    fields(&ChangeRecord::from(change))
 }
 
 /// Describes the first of `total` changes that were made or would be made, until there are `lines_max` lines. The last line counts
@@ -393,33 +184,6 @@ pub fn changes_lines(changes: &[Change], total: u64, lines_max: usize) -> Vec<St
     }
     lines.extend((rest > 0).then(|| format!("and {rest} more")));
     lines
-}
-
-/// The object in a row of a list; none if only the platform's catalogue has it.
-pub fn object_of(item: Item) -> Option<Object> {
-    Some(match item {
-        Item::Org { org, .. } => Object::Org(org),
-        Item::Zone { zone, .. } => Object::Zone(zone),
-        Item::Concept { concept, .. } => Object::Concept(concept),
-        Item::Store { store, .. } => Object::Store(store),
-        Item::Till { till, .. } => Object::Till(till),
-        Item::Resource { resource, .. } => Object::Resource(resource),
-        Item::Endpoint { endpoint } => Object::Endpoint(endpoint),
-        Item::Group { group, .. } => Object::Group(group),
-        Item::User { user } => Object::User(user),
-        Item::Entity { entity, .. } => Object::Entity(entity),
-        Item::Control { control, .. } => Object::Control(control),
-        Item::UserGroup { group, .. } => Object::UserGroup(group),
-        Item::Set { set, .. } => Object::Set(set),
-        Item::Role { role, .. } => Object::Role(role),
-        Item::Application { application, .. } => Object::Application(application),
-        Item::Settings { settings } => Object::Settings(settings),
-        Item::Override { over } => Object::Override(over),
-        Item::Proposal { proposal } => Object::Proposal(proposal),
-        Item::Platform { platform } => Object::Platform(platform),
-        Item::Credential { credential } => Object::Credential(credential),
-        Item::Scope { .. } | Item::Module { .. } | Item::Privilege { .. } => return None,
-    })
 }
 
 /// Describes a change: `+` for a new object, `-` for a removed one, `~` for a changed one with its differences.
@@ -586,51 +350,14 @@ pub fn total(impact: &Impact) -> String {
 
 /// An impact for `--json`.
 pub fn impact(impact: &Impact) -> Value {
-    let cells = |cells: &[(
-        bailiwick_policy::ids::ResourceId,
-        bailiwick_policy::access::Class,
-        Levels,
-    )]|
-     -> Vec<Value> {
-        cells
-            .iter()
-            .map(|(resource, class, held)| json!({"resource": resource, "class": class.to_string(), "levels": held.to_string()}))
-            .collect()
-    };
-    let rows: Vec<Value> = impact
-        .rows
-        .iter()
-        .map(|row| {
-            json!({
-                "from": row.from, "to": row.to, "stores": row.stores, "tills": row.tills, "examples": row.examples,
-                "cells_gained": cells(&row.cells_gained), "cells_lost": cells(&row.cells_lost),
-                "endpoints_gained": row.endpoints_gained, "endpoints_lost": row.endpoints_lost,
-                "gained_examples": row.gained_examples, "lost_examples": row.lost_examples, "later": row.later, "org": row.org,
-            })
-        })
-        .collect();
-    let people: Vec<Value> = impact
-        .people
-        .iter()
-        .map(|row| {
-            let words = |all: &[bailiwick_policy::holdings::Holding]| all.iter().map(ToString::to_string).collect::<Vec<_>>();
-            json!({
-                "subjects": row.subjects, "examples": row.examples, "gained": row.gained, "lost": row.lost,
-                "gained_examples": words(&row.gained_examples), "lost_examples": words(&row.lost_examples), "later": row.later,
-                "org": row.org,
-            })
-        })
-        .collect();
-    json!({
-        "stores": impact.stores, "tills": impact.tills, "gained": impact.gained, "lost": impact.lost,
-        "rows": rows, "people": people, "places": impact.places, "lines": impact.lines(),
-    })
+    fields(&ImpactReport::from(impact))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bailiwick_policy::object::{Credential, Secret, Store};
+    use bailiwick_admin::results::object::format_degrees;
+    use bailiwick_policy::object::{Credential, CredentialKind, Meta, Secret, Store};
     use std::sync::Arc;
 
     fn store(name: &str, group: Option<&str>) -> Object {
@@ -700,7 +427,7 @@ mod tests {
         for (e7, text) in
             [(544_850_000, "54.485"), (-6_141_000, "-0.6141"), (0, "0"), (-1, "-0.0000001")]
         {
-            assert_eq!(degrees_text(e7), text);
+            assert_eq!(format_degrees(e7), text);
             assert_eq!(
                 crate::cli::import::degrees::parse(text, crate::cli::import::degrees::LONGITUDE),
                 Ok(e7)

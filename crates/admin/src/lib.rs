@@ -1,2 +1,4 @@
 //! Management logic that the command line, the console and the node's APIs share: policy files,
 //! imports, exports and typed results. This crate has no terminal, file system or argument parser.
+
+pub mod results;

@@ -1,0 +1,267 @@
+//! Access reports: who may do something, what a subject may do, and how two subjects differ.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bailiwick_policy::compare::{Comparison, Kind, Terms};
+use bailiwick_policy::ids::{
+    ControlId, EndpointId, ModuleId, PrivilegeId, Revision, RoleId, ScopeId, SetId, UserGroupId,
+};
+use bailiwick_policy::place::Place;
+use bailiwick_policy::report::what_can::EndpointCan;
+use bailiwick_policy::scopes::HeldScope;
+use bailiwick_policy::whoami::WhoAmI as Holdings;
+use bailiwick_rpc::api::{AbleRow, WhatCanReply, WhoAmI, WhoCanReply};
+use serde::{Serialize, Serializer};
+
+use super::time::Validity;
+
+/// The caller's credential and, for a user or an application, its rights (APP-17).
+#[derive(Clone, Debug, Serialize)]
+pub struct Identity {
+    #[serde(flatten)]
+    pub caller: WhoAmI,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub holds: Option<Holdings>,
+}
+
+/// The subjects that may do something.
+#[derive(Clone, Debug, Serialize)]
+pub struct WhoCanReport {
+    pub rows: Vec<PermittedSubject>,
+    /// The number of subjects of each kind, including those beyond the limit.
+    pub totals: BTreeMap<String, u64>,
+    /// Whether the limit cut the list short.
+    pub more: bool,
+    pub revision: Revision,
+    pub staleness_ms: u64,
+}
+
+impl From<WhoCanReply> for WhoCanReport {
+    fn from(reply: WhoCanReply) -> Self {
+        Self {
+            rows: reply.rows.into_iter().map(Into::into).collect(),
+            totals: reply.totals.into_iter().collect(),
+            more: reply.next.is_some(),
+            revision: reply.revision,
+            staleness_ms: reply.staleness_ms,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct PermittedSubject {
+    pub subject: String,
+    pub reason: String,
+    pub obligations: Vec<String>,
+    pub places: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub would_deny: Option<String>,
+}
+
+impl From<AbleRow> for PermittedSubject {
+    fn from(AbleRow { subject, reason, obligations, places, would_deny }: AbleRow) -> Self {
+        Self { subject, reason, obligations, places, would_deny }
+    }
+}
+
+/// What a subject may do.
+#[derive(Clone, Debug, Serialize)]
+pub struct WhatCanReport {
+    /// The reason for which the subject may do nothing at all.
+    pub closed: Option<&'static str>,
+    pub endpoints: Vec<PermittedEndpoint>,
+    pub permissions: Vec<HeldPermission>,
+    pub scopes: Vec<ScopeGrant>,
+    pub nodes: Vec<NavigationNode>,
+    pub privileges: Vec<HeldPrivilege>,
+    /// The number of rows, including those beyond the limit.
+    pub total: u64,
+    /// Whether the limit cut the lists short.
+    pub more: bool,
+    pub revision: Revision,
+    pub staleness_ms: u64,
+}
+
+impl From<WhatCanReply> for WhatCanReport {
+    fn from(WhatCanReply { can, total, next, revision, staleness_ms }: WhatCanReply) -> Self {
+        let permissions = can.permissions.into_iter().map(|row| HeldPermission {
+            module: row.module,
+            actions: row.actions.to_string(),
+            set: row.set,
+            places: row.places,
+            validity: row.bounds.into(),
+        });
+        let nodes = can.nodes.into_iter().map(|row| NavigationNode {
+            node: row.node,
+            content: if row.full { "full" } else { "empty" },
+            only_at_places: row.limited,
+        });
+        let privileges = can.privileges.into_iter().map(|row| HeldPrivilege {
+            privilege: row.privilege,
+            role: row.role,
+            validity: row.bounds.into(),
+        });
+        Self {
+            closed: can.closed.map(|reason| reason.as_str()),
+            endpoints: can.endpoints.into_iter().map(Into::into).collect(),
+            permissions: permissions.collect(),
+            scopes: can.scopes.iter().map(Into::into).collect(),
+            nodes: nodes.collect(),
+            privileges: privileges.collect(),
+            total,
+            more: next.is_some(),
+            revision,
+            staleness_ms,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct PermittedEndpoint {
+    pub endpoint: EndpointId,
+    pub method: String,
+    pub path: Arc<str>,
+    pub reason: &'static str,
+    pub obligations: Vec<&'static str>,
+    pub would_deny: Option<&'static str>,
+}
+
+impl From<EndpointCan> for PermittedEndpoint {
+    fn from(row: EndpointCan) -> Self {
+        let mut obligations: Vec<&str> = row.decision.obligations.names().collect();
+        if row.extensions_only {
+            obligations.push("extensions_only");
+        }
+        Self {
+            method: row.endpoint.as_str().split(' ').next().unwrap_or_default().to_owned(),
+            endpoint: row.endpoint,
+            path: row.template,
+            reason: row.decision.reason.as_str(),
+            obligations,
+            would_deny: row.decision.would_deny.map(|reason| reason.as_str()),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct HeldPermission {
+    pub module: ModuleId,
+    pub actions: String,
+    pub set: Option<SetId>,
+    pub places: Vec<Place>,
+    #[serde(flatten)]
+    pub validity: Validity,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct NavigationNode {
+    pub node: Arc<str>,
+    /// `full` or `empty`.
+    pub content: &'static str,
+    pub only_at_places: bool,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct HeldPrivilege {
+    pub privilege: PrivilegeId,
+    pub role: RoleId,
+    #[serde(flatten)]
+    pub validity: Validity,
+}
+
+/// The scopes of a subject, with one row for each way in which it holds one (AC-23).
+#[derive(Clone, Debug, Serialize)]
+pub struct EffectiveScopes {
+    pub subject: String,
+    pub scopes: Vec<ScopeGrant>,
+    pub revision: Revision,
+    pub staleness_ms: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct ScopeGrant {
+    pub scope: ScopeId,
+    pub included_by: Option<ScopeId>,
+    pub group: Option<UserGroupId>,
+    pub control: Option<ControlId>,
+    pub places: Vec<Place>,
+    #[serde(flatten)]
+    pub validity: Validity,
+}
+
+impl From<&HeldScope> for ScopeGrant {
+    fn from(held: &HeldScope) -> Self {
+        Self {
+            scope: held.scope.clone(),
+            included_by: held.implied_by.clone(),
+            group: held.group.clone(),
+            control: held.control.clone(),
+            places: held.places.to_vec(),
+            validity: held.bounds.into(),
+        }
+    }
+}
+
+/// The differences between the rights of two subjects.
+#[derive(Clone, Debug, Serialize)]
+pub struct SubjectComparison {
+    pub subjects: [String; 2],
+    /// For each subject, the reason for which it may do nothing at all.
+    pub closed: [Option<&'static str>; 2],
+    pub differences: Vec<RightDifference>,
+    /// The number of rights that both hold under the same conditions.
+    pub alike: usize,
+    pub revision: Revision,
+}
+
+/// A right that two subjects hold under different conditions. `None` means that it is not held.
+#[derive(Clone, Debug, Serialize)]
+pub struct RightDifference {
+    #[serde(serialize_with = "kind_name")]
+    pub kind: Kind,
+    pub name: Arc<str>,
+    pub first: Option<Vec<Conditions>>,
+    pub second: Option<Vec<Conditions>>,
+}
+
+/// The conditions of one way in which a right is held.
+#[derive(Clone, Debug, Serialize)]
+pub struct Conditions {
+    /// Obligations and other qualifiers.
+    pub words: BTreeSet<&'static str>,
+    pub places: BTreeSet<Place>,
+    #[serde(flatten)]
+    pub validity: Validity,
+}
+
+impl SubjectComparison {
+    pub fn new(subjects: [String; 2], comparison: Comparison, revision: Revision) -> Self {
+        let differences = comparison.differences.into_iter().map(|difference| RightDifference {
+            kind: difference.kind,
+            name: difference.name,
+            first: conditions(difference.first),
+            second: conditions(difference.second),
+        });
+        Self {
+            subjects,
+            closed: comparison.closed.map(|closed| closed.map(|reason| reason.as_str())),
+            differences: differences.collect(),
+            alike: comparison.alike,
+            revision,
+        }
+    }
+}
+
+fn conditions(terms: BTreeSet<Terms>) -> Option<Vec<Conditions>> {
+    if terms.is_empty() {
+        return None;
+    }
+    let convert =
+        |Terms { places, bounds, words }| Conditions { words, places, validity: bounds.into() };
+    Some(terms.into_iter().map(convert).collect())
+}
+
+fn kind_name<S: Serializer>(kind: &Kind, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(kind.as_str())
+}

@@ -1,0 +1,111 @@
+//! The audit log, differences between revisions, and the stream of changes.
+
+use bailiwick_policy::ids::{OrgCode, RequestId, Revision, Tick};
+use bailiwick_rpc::api::{AuditEntry, DiffReply, Event, Proposed, Receipt};
+use serde::Serialize;
+
+use super::change::{ChangeRecord, ImpactReport};
+use super::time::Timestamp;
+
+/// Entries of the audit log.
+#[derive(Clone, Debug, Serialize)]
+pub struct AuditPage {
+    pub entries: Vec<AuditRecord>,
+    /// The cursor of the next page, if there is one.
+    pub next: Option<Revision>,
+    /// The oldest revision that the answering node retains.
+    pub floor: Revision,
+    pub revision: Revision,
+    /// The revision that was in effect at the end of the requested period.
+    pub in_force: Option<Revision>,
+}
+
+/// One entry of the audit log. `changes` may hold fewer than `changes_total`.
+#[derive(Clone, Debug, Serialize)]
+pub struct AuditRecord {
+    pub revision: Revision,
+    pub at: Tick,
+    pub time: Timestamp,
+    pub org: Option<OrgCode>,
+    pub actor: Option<String>,
+    pub actor_label: String,
+    pub user: Option<String>,
+    pub undone_by: Option<Revision>,
+    pub request_id: RequestId,
+    pub job: Option<RequestId>,
+    pub reason: Option<String>,
+    pub command: String,
+    pub proposed: Option<Proposed>,
+    pub changes: Vec<ChangeRecord>,
+    pub changes_total: u64,
+}
+
+impl From<&AuditEntry> for AuditRecord {
+    fn from(entry: &AuditEntry) -> Self {
+        Self {
+            revision: entry.revision,
+            at: entry.at,
+            time: entry.at.into(),
+            org: entry.org.clone(),
+            actor: entry.actor.clone(),
+            actor_label: entry.actor_label.clone(),
+            user: entry.user.clone(),
+            undone_by: entry.undone_by,
+            request_id: entry.request_id,
+            job: entry.job,
+            reason: entry.reason.clone(),
+            command: entry.command.clone(),
+            proposed: entry.proposed.clone(),
+            changes: entry.changes.iter().map(Into::into).collect(),
+            changes_total: entry.changes_total,
+        }
+    }
+}
+
+/// What changed in an organisation between two revisions.
+#[derive(Clone, Debug, Serialize)]
+pub struct RevisionDiff {
+    pub from: Revision,
+    pub to: Revision,
+    pub changes: Vec<ChangeRecord>,
+    pub changes_total: u64,
+    pub impact: ImpactReport,
+}
+
+impl From<&DiffReply> for RevisionDiff {
+    fn from(reply: &DiffReply) -> Self {
+        Self {
+            from: reply.from,
+            to: reply.to,
+            changes: reply.changes.iter().map(Into::into).collect(),
+            changes_total: reply.changes_total,
+            impact: (&reply.impact).into(),
+        }
+    }
+}
+
+/// A committed change, as a watch reports it.
+#[derive(Clone, Debug, Serialize)]
+pub struct WatchEvent {
+    pub revision: Revision,
+    /// Resumes a watch after this event.
+    pub receipt: Option<Receipt>,
+    pub at: Tick,
+    pub org: Option<OrgCode>,
+    pub actor: String,
+    pub command: String,
+    pub reason: Option<String>,
+    pub objects: Vec<String>,
+    pub objects_total: u64,
+}
+
+impl WatchEvent {
+    /// Converts an event, given the receipt of the reply that contained it.
+    pub fn new(event: Event, reply_receipt: Option<&Receipt>) -> Self {
+        let Event { revision, at, org, actor, command, reason, objects, objects_total } = event;
+        let receipt = reply_receipt
+            .and_then(Receipt::parts)
+            .map(|(cluster, incarnation, _)| Receipt::new(cluster, incarnation, revision));
+        Self { revision, receipt, at, org, actor, command, reason, objects, objects_total }
+    }
+}

@@ -1,0 +1,130 @@
+//! Changes to objects, and their impact on access.
+
+use std::sync::Arc;
+
+use bailiwick_policy::access::{Class, Grant, Levels};
+use bailiwick_policy::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
+use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
+use bailiwick_policy::outcome::Change;
+use serde::Serialize;
+
+use super::object::{GrantRecord, ObjectRecord};
+
+/// One object before and after a change. `before` is `None` for a new object, `after` for a
+/// removed one.
+#[derive(Clone, Debug, Serialize)]
+pub struct ChangeRecord {
+    pub id: Option<String>,
+    pub before: Option<ObjectRecord>,
+    pub after: Option<ObjectRecord>,
+}
+
+impl From<&Change> for ChangeRecord {
+    fn from(change: &Change) -> Self {
+        Self {
+            id: change.id().map(|id| id.to_string()),
+            before: change.before.as_ref().map(Into::into),
+            after: change.after.as_ref().map(Into::into),
+        }
+    }
+}
+
+/// Whose access a change affects.
+#[derive(Clone, Debug, Serialize)]
+pub struct ImpactReport {
+    pub stores: u64,
+    pub tills: u64,
+    pub gained: u64,
+    pub lost: u64,
+    pub rows: Vec<StoreImpact>,
+    pub people: Vec<PeopleImpact>,
+    pub places: Vec<PlacesRow>,
+    /// A summary in sentences.
+    pub lines: Vec<String>,
+}
+
+impl From<&Impact> for ImpactReport {
+    fn from(impact: &Impact) -> Self {
+        Self {
+            stores: impact.stores,
+            tills: impact.tills,
+            gained: impact.gained,
+            lost: impact.lost,
+            rows: impact.rows.iter().map(Into::into).collect(),
+            people: impact.people.iter().map(Into::into).collect(),
+            places: impact.places.clone(),
+            lines: impact.lines(),
+        }
+    }
+}
+
+/// Stores and tills whose access changes in the same way.
+#[derive(Clone, Debug, Serialize)]
+pub struct StoreImpact {
+    pub from: Option<Arc<str>>,
+    pub to: Option<Arc<str>>,
+    pub stores: u64,
+    pub tills: u64,
+    pub examples: Vec<StoreCode>,
+    pub cells_gained: Vec<GrantRecord>,
+    pub cells_lost: Vec<GrantRecord>,
+    pub endpoints_gained: u64,
+    pub endpoints_lost: u64,
+    pub gained_examples: Vec<EndpointId>,
+    pub lost_examples: Vec<EndpointId>,
+    /// Whether the effect starts in the future.
+    pub later: bool,
+    pub org: Option<OrgCode>,
+}
+
+impl From<&ImpactRow> for StoreImpact {
+    fn from(row: &ImpactRow) -> Self {
+        let cell = |(resource, class, levels): &(ResourceId, Class, Levels)| {
+            GrantRecord::from(&Grant::whole(resource.clone(), *class, *levels))
+        };
+        Self {
+            from: row.from.clone(),
+            to: row.to.clone(),
+            stores: row.stores,
+            tills: row.tills,
+            examples: row.examples.clone(),
+            cells_gained: row.cells_gained.iter().map(cell).collect(),
+            cells_lost: row.cells_lost.iter().map(cell).collect(),
+            endpoints_gained: row.endpoints_gained,
+            endpoints_lost: row.endpoints_lost,
+            gained_examples: row.gained_examples.clone(),
+            lost_examples: row.lost_examples.clone(),
+            later: row.later,
+            org: row.org.clone(),
+        }
+    }
+}
+
+/// Users and applications whose rights change in the same way.
+#[derive(Clone, Debug, Serialize)]
+pub struct PeopleImpact {
+    pub subjects: u64,
+    pub examples: Vec<Arc<str>>,
+    pub gained: u64,
+    pub lost: u64,
+    pub gained_examples: Vec<String>,
+    pub lost_examples: Vec<String>,
+    /// Whether the effect starts in the future.
+    pub later: bool,
+    pub org: Option<OrgCode>,
+}
+
+impl From<&PeopleRow> for PeopleImpact {
+    fn from(row: &PeopleRow) -> Self {
+        Self {
+            subjects: row.subjects,
+            examples: row.examples.clone(),
+            gained: row.gained,
+            lost: row.lost,
+            gained_examples: row.gained_examples.iter().map(ToString::to_string).collect(),
+            lost_examples: row.lost_examples.iter().map(ToString::to_string).collect(),
+            later: row.later,
+            org: row.org.clone(),
+        }
+    }
+}

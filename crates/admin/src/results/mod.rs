@@ -1,0 +1,17 @@
+//! The results of management operations. Their `Serialize` form is the JSON that `bailiwick --json`
+//! prints, so field names are part of the release contract: add fields, never rename or remove one.
+//!
+//! Fields marked `#[serde(skip)]` carry context that only the text form shows.
+
+pub mod access;
+pub mod audit;
+pub mod change;
+pub mod cluster;
+pub mod denies;
+pub mod item;
+pub mod lint;
+pub mod object;
+pub mod people;
+pub mod suggest;
+pub mod time;
+pub mod usage;
