@@ -13,18 +13,13 @@ use super::context::Context;
 use super::exit::CliError;
 use crate::api::Api;
 
-/// Whether the stores are chosen by conditions, so that others may meet them later.
-pub(crate) fn chooses(args: &Allocate) -> bool {
-    args.zone.is_some() || args.concept.is_some() || args.from_group.is_some()
-}
-
 /// The commands of an allocation.
 pub(crate) async fn commands<A: Api>(
     context: &Context<'_, A>,
     args: &Allocate,
 ) -> Result<Vec<Command>, CliError> {
     let (named, tills) = build::named(args)?;
-    let chooses = chooses(args);
+    let chooses = args.zone.is_some() || args.concept.is_some() || args.from_group.is_some();
     if named.is_empty() && tills.is_empty() && !chooses {
         return Err(CliError::Usage(
             "no store is named: give stores, or choose them by --zone, --concept or --from-group"

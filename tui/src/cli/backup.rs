@@ -4,14 +4,15 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use bailiwick_admin::results::cluster::Backup;
 use bailiwick_rpc::api::{BackupReply, BackupRequest};
-use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use super::context::Context;
-use super::exit::{CliError, Exit};
+use super::exit::CliError;
 use super::new_file::NewFile;
 use super::out::Out;
+use super::render::{Render, Text};
 use crate::api::Api;
 
 /// How often a backup is tried, since the node that takes it may fail in the middle.
@@ -19,32 +20,39 @@ const TRIES: usize = 3;
 /// How long a node may take to write its state to disk.
 const WRITTEN_WITHIN: Duration = Duration::from_secs(30 * 60);
 
-/// Takes a backup and writes it to a file.
+/// Takes a backup and writes it to a file. Retries are reported to `out`.
 pub(crate) async fn backup<A: Api>(
     context: &Context<'_, A>,
     file: &Path,
     out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+) -> Result<Backup, CliError> {
     let shown = file.display();
     if file.as_os_str() == "-" {
-        return Err(CliError::Usage("a backup isn't written to standard output, since it only counts when it is complete: name a file".to_owned()));
+        return Err(CliError::Usage(
+            "a backup isn't written to standard output, since it only counts when it is complete: \
+             name a file"
+                .to_owned(),
+        ));
     }
     if file.exists() {
         return Err(CliError::Local(format!(
             "`{shown}` is there already, and backups are never overwritten: name another file"
         )));
     }
-    let BackupReply { node, id, bytes, revision, .. } = fetch_again(context, file, out).await?;
-    if out.json {
-        out.value(&json!({"file": shown.to_string(), "revision": revision, "bytes": bytes, "sha256": id, "node": node}))?;
-    } else {
-        out.line(&format!("revision {revision} in `{shown}`: {bytes} bytes, by node {node}"))?;
-        out.line(&format!("sha256 {id}"))?;
-    }
-    Ok(Exit::Done)
+    let BackupReply { node, id, bytes, revision, .. } =
+        fetch_with_retries(context, file, out).await?;
+    Ok(Backup { file: shown.to_string(), revision, bytes, sha256: id, node })
 }
 
-async fn fetch_again<A: Api>(
+impl Render for Backup {
+    fn render(&self, text: &mut Text) {
+        let Self { file, revision, bytes, sha256, node } = self;
+        text.line(format!("revision {revision} in `{file}`: {bytes} bytes, by node {node}"));
+        text.line(format!("sha256 {sha256}"));
+    }
+}
+
+async fn fetch_with_retries<A: Api>(
     context: &Context<'_, A>,
     path: &Path,
     out: &mut Out<'_>,

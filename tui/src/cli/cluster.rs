@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
 use indicatif::HumanCount;
-use serde_json::json;
+use serde::Serialize;
 
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::out::Out;
+use super::render::{Render, Text};
 use crate::api::Api;
 
 /// Number of entries behind the others from which a node counts as lagging.
@@ -55,40 +55,53 @@ pub fn faults(status: &ClusterStatus) -> Vec<(bool, String)> {
     faults
 }
 
-/// Prints the status of every node. Fails without a quorum.
+/// The status of every node. Its exit code is 1 without a quorum.
+#[derive(Serialize)]
+pub(crate) struct StatusView {
+    #[serde(flatten)]
+    status: ClusterStatus,
+    #[serde(skip)]
+    show_hashes: bool,
+}
+
+/// Reads the status of every node.
 pub(crate) async fn status<A: Api>(
     context: &Context<'_, A>,
     hashes: bool,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let status = match context.api.cluster_status(hashes).await {
-        Err(fault) if fault.is_temporary() => {
-            return Err(CliError::Local(format!(
-                "{fault}: see whether the nodes run, and whether they are where --nodes or the profile says"
-            )));
-        }
-        answer => answer?,
-    };
-    out.verdict = if quorum(&status).0 { Exit::Failed } else { Exit::Done };
-    if out.json {
-        out.value(&json!(status))?;
-    } else {
-        let header = [
-            "node",
-            "address",
-            "state",
-            "role",
-            "term",
-            "leader",
-            "applied",
-            "revision",
-            "staleness",
-            "version",
-        ];
-        out.table(&header, &status.nodes.iter().map(row).collect::<Vec<_>>())?;
-        out.lines(lines(&status, hashes))?;
+) -> Result<StatusView, CliError> {
+    match context.api.cluster_status(hashes).await {
+        Ok(status) => Ok(StatusView { status, show_hashes: hashes }),
+        Err(error) if error.is_temporary() => Err(CliError::Local(format!(
+            "{error}: see whether the nodes run, and whether they are where --nodes or the \
+             profile says"
+        ))),
+        Err(error) => Err(error.into()),
     }
-    Ok(out.verdict)
+}
+
+const COLUMNS: [&str; 10] = [
+    "node",
+    "address",
+    "state",
+    "role",
+    "term",
+    "leader",
+    "applied",
+    "revision",
+    "staleness",
+    "version",
+];
+
+impl Render for StatusView {
+    fn render(&self, text: &mut Text) {
+        text.table(&COLUMNS, self.status.nodes.iter().map(row));
+        text.lines(lines(&self.status, self.show_hashes));
+    }
+
+    fn exit(&self) -> Exit {
+        let (is_lost, _) = quorum(&self.status);
+        if is_lost { Exit::Failed } else { Exit::Done }
+    }
 }
 
 fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {

@@ -10,6 +10,7 @@ mod context;
 pub(crate) mod exit;
 mod narrow;
 mod out;
+mod render;
 
 mod allocate;
 pub(crate) mod answer;
@@ -42,6 +43,7 @@ mod who_can;
 mod whoami;
 mod write;
 
+mod retry_key;
 mod run;
 mod settings;
 mod start;

@@ -12,6 +12,7 @@ use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
 use super::exit::{CliError, Exit};
+use super::render::{Block, Report, Text};
 
 /// Where output goes.
 pub struct Out<'a> {
@@ -32,6 +33,35 @@ pub struct Out<'a> {
 }
 
 impl Out<'_> {
+    /// Prints a result as text or as JSON, and returns its exit code.
+    pub(crate) fn report(&mut self, result: &dyn Report) -> Result<Exit, CliError> {
+        self.verdict = result.exit();
+        if self.json {
+            self.value(&result.to_json()?)?;
+        } else {
+            let mut text = Text::default();
+            result.render(&mut text);
+            self.text(&text)?;
+        }
+        for remark in result.remarks() {
+            self.note(&remark)?;
+        }
+        Ok(self.verdict)
+    }
+
+    fn text(&mut self, text: &Text) -> Result<(), CliError> {
+        for block in &text.blocks {
+            match block {
+                Block::Line(line) => self.line(line)?,
+                Block::Table { header, rows } => {
+                    self.table(&header.iter().map(String::as_str).collect::<Vec<_>>(), rows)?
+                }
+                Block::Note(note) => self.note(note)?,
+            }
+        }
+        Ok(())
+    }
+
     /// A line of a result.
     pub fn line(&mut self, text: &str) -> Result<(), CliError> {
         Ok(writeln!(self.stdout, "{}", shown(text, self.columns.is_some()))?)

@@ -10,6 +10,7 @@ use super::args::*;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
+use super::retry_key::retry_key;
 use super::{
     allocate, audit, backup, build, check, cluster, commands, compare, credential, denies, export,
     files, import, jobs, lint, members, narrow, policy_tests, proposals, read, suggest, suspend,
@@ -23,7 +24,7 @@ pub(crate) async fn subcommand<A: Api>(
     subcommand: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    let asked = asked(context, subcommand);
+    let asked = retry_key(context.org.as_ref(), context.proposing, subcommand);
     // On a retry, the same words may come to another change by now, or to none.
     if let Some(exit) =
         write::earlier(context, asked.as_deref(), matches!(subcommand, Subcommand::Apply(_)), out)
@@ -45,17 +46,18 @@ pub(crate) async fn subcommand<A: Api>(
         Subcommand::Compare(args) => compare::compare(context, args, out).await,
         Subcommand::Watch(args) => watch::watch(context, args, out).await,
         Subcommand::Cluster(ClusterVerb::Status { hashes }) => {
-            cluster::status(context, *hashes, out).await
+            out.report(&cluster::status(context, *hashes).await?)
         }
         Subcommand::Cluster(ClusterVerb::Backup { file }) => {
-            backup::backup(context, file, out).await
+            let backup = backup::backup(context, file, out).await?;
+            out.report(&backup)
         }
         Subcommand::Cluster(verb) => members::run(context, verb, out).await,
         Subcommand::Whoami => whoami::whoami(context, out).await,
         Subcommand::Audit(verb) => audit::audit(context, verb, out).await,
         Subcommand::Diff(args) => audit::diff(context, args, out).await,
         Subcommand::Denies(args) => denies::denies(context, args, out).await,
-        Subcommand::Usage(args) => usage::usage(context, args, out).await,
+        Subcommand::Usage(args) => out.report(&usage::usage(context, args).await?),
         Subcommand::Lint(Lint { what: None, all }) => lint::org(context, *all, out).await,
         Subcommand::Lint(Lint { what: Some(verb), all }) => lint::file(verb, *all, out),
         Subcommand::AccessGroup(GroupVerb::Stores { group, out: file }) => {
@@ -126,34 +128,6 @@ pub(crate) async fn subcommand<A: Api>(
             }
         }
     }
-}
-
-/// What a subcommand asks for, if its arguments and its file say all of it but its commands also depend on the time or on what there
-/// is. A retry with the same id then finds the first outcome by these words, whatever the commands are by now.
-fn asked<A>(context: &Context<'_, A>, subcommand: &Subcommand) -> Option<String> {
-    let file = match subcommand {
-        Subcommand::AccessGroup(_)
-        | Subcommand::AccessControl(_)
-        | Subcommand::UserGroup(_)
-        | Subcommand::User(_)
-        | Subcommand::PermissionSet(_)
-        | Subcommand::Role(_)
-        | Subcommand::Application(_)
-        | Subcommand::Catalogue(CatalogueVerb::AllowHost { .. }) => None,
-        Subcommand::Allocate(args) if allocate::chooses(args) => None,
-        // A pipe can be read only once: that is left to the command itself.
-        Subcommand::Catalogue(
-            CatalogueVerb::Apply { file } | CatalogueVerb::ImportSets { file, .. },
-        )
-        | Subcommand::Suggest(SuggestVerb::AccessGroup { log: file, .. })
-        | Subcommand::Apply(Apply { file, .. })
-            if file.is_file() =>
-        {
-            Some(import::digest(&std::fs::read(file).ok()?))
-        }
-        _ => return None,
-    };
-    Some(format!("{:?} {:?} {subcommand:?} {file:?}", context.org, context.proposing))
 }
 
 fn warn(warnings: &[String], out: &mut Out<'_>) -> Result<(), CliError> {
