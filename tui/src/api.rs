@@ -1,105 +1,20 @@
-//! The calls that the console and the command line make to a cluster, as a trait, so that tests can implement it in memory;
-//! and the errors of these calls.
+//! The calls that the console and the command line make to a cluster, as a trait, so that tests can implement it in memory.
 
-use std::fmt;
 use std::path::PathBuf;
 
+pub use bailiwick_admin::backend::{CallError, SubmitOutcome as Written};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    ApiError, At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply,
-    CheckRequest, ClusterStatus, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply,
-    HoldingsReply, HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest,
-    OutcomeReply, PreviewReply, PreviewRequest, Receipt, RejectionBody, RowFault, ScopesReply,
-    ScopesRequest, SubmitReply, SubmitRequest, SuggestReply, SuggestRequest, UsageReply,
-    UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
-    WhoCanRequest,
+    At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply, CheckRequest,
+    ClusterStatus, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldingsReply,
+    HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest, OutcomeReply,
+    PreviewReply, PreviewRequest, RowFault, ScopesReply, ScopesRequest, SubmitRequest,
+    SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
+    WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use tokio::sync::watch;
-
-/// Why a call has no answer.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum CallError {
-    /// A node answered that it can't or won't.
-    Api(ApiError),
-    /// No node answered in time.
-    NoNode(String),
-    /// Every node refuses the caller, or the caller's settings are wrong: trying again won't help.
-    Refused(String),
-}
-
-impl CallError {
-    /// Creates an error with one of the API's codes.
-    pub fn new(code: &str, message: impl Into<String>) -> Self {
-        Self::Api(ApiError::new(code, message))
-    }
-
-    /// The API's code for this error, or `refused`.
-    pub fn code(&self) -> &str {
-        match self {
-            Self::Api(error) => &error.code,
-            Self::NoNode(_) => ApiError::UNAVAILABLE,
-            Self::Refused(_) => "refused",
-        }
-    }
-
-    /// Whether the error is temporary, so that the same call may succeed soon.
-    pub fn is_temporary(&self) -> bool {
-        match self {
-            Self::Api(error) => {
-                matches!(
-                    error.code.as_str(),
-                    ApiError::UNAVAILABLE | ApiError::BEHIND | ApiError::OVERLOADED
-                )
-            }
-            Self::NoNode(_) => true,
-            Self::Refused(_) => false,
-        }
-    }
-}
-
-impl fmt::Display for CallError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Api(error) => error.fmt(f),
-            Self::NoNode(message) | Self::Refused(message) => f.write_str(message),
-        }
-    }
-}
-
-/// The outcome of a write.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Written {
-    /// In force from this revision on.
-    Committed {
-        /// Identifies the state with this change in it, for later reads with `--at at_least=`.
-        receipt: Receipt,
-        revision: Revision,
-        /// Whether anything changed.
-        changed: bool,
-        /// Notes for the caller; the change was made nevertheless.
-        warnings: Vec<String>,
-    },
-    /// A rule forbids the change; nothing was changed.
-    Rejected(RejectionBody),
-    /// It may or may not have been applied.
-    Unknown(String),
-    /// The command wasn't proposed, so it has no effect.
-    Failed(CallError),
-}
-
-impl From<SubmitReply> for Written {
-    fn from(reply: SubmitReply) -> Self {
-        match reply {
-            SubmitReply::Committed { receipt, revision, changed, warnings } => {
-                Self::Committed { receipt, revision, changed, warnings }
-            }
-            SubmitReply::Rejected(body) => Self::Rejected(body),
-            SubmitReply::Unknown { message } => Self::Unknown(message),
-        }
-    }
-}
 
 /// The state of the connection to the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -3,11 +3,10 @@
 //! Both use the same modules: `api` and `remote` for calls to a cluster, `show` for objects as text, and `parse`, `time` and
 //! `cell` for values as people write them.
 
+use bailiwick_admin::{cell, parse};
 use bailiwick_policy::moment as time;
 
 mod api;
-mod cell;
-mod parse;
 mod remote;
 mod show;
 #[cfg(test)]

@@ -57,25 +57,23 @@ fn health_of(cluster: &ClusterHealth) -> Health {
     }
 }
 
-impl From<ClientError> for CallError {
-    fn from(error: ClientError) -> Self {
-        match error {
-            ClientError::Api(error) => Self::Api(error),
-            ClientError::NoNode { .. } => Self::NoNode(error.to_string()),
-            ClientError::Refused { .. } | ClientError::Message(_) | ClientError::Setup(_) => {
-                Self::Refused(error.to_string())
-            }
+pub(crate) fn call_error(error: ClientError) -> CallError {
+    match error {
+        ClientError::Api(error) => CallError::Api(error),
+        ClientError::NoNode { .. } => CallError::NoNode(error.to_string()),
+        ClientError::Refused { .. } | ClientError::Message(_) | ClientError::Setup(_) => {
+            CallError::Refused(error.to_string())
         }
     }
 }
 
 impl Api for Remote {
     async fn check(&self, request: CheckRequest) -> Result<CheckReply, CallError> {
-        Ok(self.client.check(request).await?)
+        self.client.check(request).await.map_err(call_error)
     }
 
     async fn explain(&self, request: CheckRequest) -> Result<ExplainReply, CallError> {
-        Ok(self.client.explain(request).await?)
+        self.client.explain(request).await.map_err(call_error)
     }
 
     async fn submit(&self, request: SubmitRequest) -> Written {
@@ -85,24 +83,24 @@ impl Api for Remote {
             })) => Written::Committed { receipt, revision, changed, warnings },
             Ok(WriteOutcome::Rejected(body)) => Written::Rejected(body),
             Ok(WriteOutcome::Unknown { message, .. }) => Written::Unknown(message),
-            Err(error) => Written::Failed(error.into()),
+            Err(error) => Written::Failed(call_error(error)),
         }
     }
 
     async fn preview(&self, request: PreviewRequest) -> Result<PreviewReply, CallError> {
-        Ok(self.client.preview(request).await?)
+        self.client.preview(request).await.map_err(call_error)
     }
 
     async fn faults(&self, command: &Command) -> Result<(Revision, Vec<RowFault>), CallError> {
-        Ok(self.client.faults(command).await?)
+        self.client.faults(command).await.map_err(call_error)
     }
 
     async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallError> {
-        Ok(self.client.outcome(id).await?)
+        self.client.outcome(id).await.map_err(call_error)
     }
 
     async fn whoami(&self) -> Result<WhoAmI, CallError> {
-        let who = self.client.whoami().await?;
+        let who = self.client.whoami().await.map_err(call_error)?;
         if let Some(now) = who.now {
             self.ahead_ms.store(
                 now.0.wrapping_sub(new_request_id().made_at().0).cast_signed(),
@@ -113,15 +111,15 @@ impl Api for Remote {
     }
 
     async fn list(&self, query: ListQuery, at: At) -> Result<ListReply, CallError> {
-        Ok(self.client.list(query, at).await?)
+        self.client.list(query, at).await.map_err(call_error)
     }
 
     async fn get(&self, id: ObjectId, at: At) -> Result<GetReply, CallError> {
-        Ok(self.client.get(id, at).await?)
+        self.client.get(id, at).await.map_err(call_error)
     }
 
     async fn watch(&self, request: WatchRequest) -> Result<WatchReply, CallError> {
-        Ok(self.client.watch(request).await?)
+        self.client.watch(request).await.map_err(call_error)
     }
 
     async fn inverse(&self, of: Revision) -> Result<Command, CallError> {
@@ -131,15 +129,15 @@ impl Api for Remote {
                 format!("this program can't read what undoes r{of}: update it ({error})"),
             ))
         };
-        decode_command(&self.client.inverse(of).await?).map_err(older)
+        decode_command(&self.client.inverse(of).await.map_err(call_error)?).map_err(older)
     }
 
     async fn audit(&self, query: AuditQuery) -> Result<AuditReply, CallError> {
-        Ok(self.client.audit(query).await?)
+        self.client.audit(query).await.map_err(call_error)
     }
 
     async fn audit_entry(&self, revision: Revision) -> Result<AuditEntry, CallError> {
-        Ok(self.client.audit_entry(revision).await?)
+        self.client.audit_entry(revision).await.map_err(call_error)
     }
 
     async fn diff(
@@ -148,54 +146,54 @@ impl Api for Remote {
         from: Revision,
         to: Revision,
     ) -> Result<DiffReply, CallError> {
-        Ok(self.client.diff(org, from, to).await?)
+        self.client.diff(org, from, to).await.map_err(call_error)
     }
 
     async fn denies(&self, request: DeniesRequest) -> Result<DeniesReply, CallError> {
-        Ok(self.client.denies(request).await?)
+        self.client.denies(request).await.map_err(call_error)
     }
 
     async fn suggest(&self, request: SuggestRequest) -> Result<SuggestReply, CallError> {
-        Ok(self.client.suggest(request).await?)
+        self.client.suggest(request).await.map_err(call_error)
     }
 
     async fn usage(&self, request: UsageRequest) -> Result<UsageReply, CallError> {
-        Ok(self.client.usage(request).await?)
+        self.client.usage(request).await.map_err(call_error)
     }
 
     async fn lint(&self, org: Option<OrgCode>) -> Result<LintReply, CallError> {
-        Ok(self.client.lint(org).await?)
+        self.client.lint(org).await.map_err(call_error)
     }
 
     async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, CallError> {
-        Ok(self.client.who_can(request).await?)
+        self.client.who_can(request).await.map_err(call_error)
     }
 
     async fn what_can(&self, request: WhatCanRequest) -> Result<WhatCanReply, CallError> {
-        Ok(self.client.what_can(request).await?)
+        self.client.what_can(request).await.map_err(call_error)
     }
 
     async fn effective_scopes(&self, request: ScopesRequest) -> Result<ScopesReply, CallError> {
-        Ok(self.client.effective_scopes(request).await?)
+        self.client.effective_scopes(request).await.map_err(call_error)
     }
 
     async fn holdings(&self, request: HoldingsRequest) -> Result<HoldingsReply, CallError> {
-        Ok(self.client.holdings(request).await?)
+        self.client.holdings(request).await.map_err(call_error)
     }
 
     async fn cluster_status(&self, hashes: bool) -> Result<ClusterStatus, CallError> {
-        Ok(self.client.status(hashes).await?)
+        self.client.status(hashes).await.map_err(call_error)
     }
 
     async fn change_members(
         &self,
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, CallError> {
-        Ok(self.client.change_members(request).await?)
+        self.client.change_members(request).await.map_err(call_error)
     }
 
     async fn backup(&self, request: BackupRequest) -> Result<BackupReply, CallError> {
-        Ok(self.client.backup(request).await?)
+        self.client.backup(request).await.map_err(call_error)
     }
 
     fn health(&self) -> watch::Receiver<Health> {

@@ -16,7 +16,7 @@ use bailiwick_policy::path;
 use super::args::*;
 use super::exit::CliError;
 use super::import::degrees;
-use crate::parse::{parse_object, parse_permissions, parse_scopes};
+use crate::parse::{ParseError, parse_object, parse_permissions, parse_scopes};
 
 /// Parses a value. An error is a usage error.
 pub fn value<T: FromStr<Err: Display>>(flag: &str, text: &str) -> Result<T, CliError> {
@@ -49,7 +49,7 @@ pub fn text_field(text: Option<&str>) -> Field<Arc<str>> {
 fn list_field<T>(
     flag: &str,
     text: Option<&str>,
-    parse: fn(&str) -> Result<Vec<T>, String>,
+    parse: fn(&str) -> Result<Vec<T>, ParseError>,
 ) -> Result<Field<Vec<T>>, CliError> {
     let Some(text) = text else { return Ok(Field::Keep) };
     let all = parse(text).map_err(|why| CliError::Usage(format!("{flag}: {why}")))?;
@@ -78,7 +78,8 @@ pub fn endpoint_id(method: &str, path: &str) -> Result<EndpointId, CliError> {
 
 /// The id of an object in an org, from its kind and id, as in `kind:id`.
 pub fn object_id(org: OrgCode, kind: &str, id: &str) -> Result<ObjectId, CliError> {
-    parse_object(&format!("{kind}:{id}"), Some(&org)).map_err(CliError::Usage)
+    parse_object(&format!("{kind}:{id}"), Some(&org))
+        .map_err(|error| CliError::Usage(error.to_string()))
 }
 
 /// A new or edited zone or concept. `kind` is `zone` or `concept`.

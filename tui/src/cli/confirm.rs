@@ -1,10 +1,9 @@
-//! Shows whose access a change affects before it is made, as `preview` does, and asks for a confirmation if many are
-//! affected.
+//! Shows a change's impact before it is made, and asks for confirmation if it affects many.
 
+use bailiwick_admin::submit::{SubmitError, TOO_LARGE, can_be_previewed, digest_conflict};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::impact::{Impact, counted};
-use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_rpc::api::{PreviewReply, RejectionBody};
+use bailiwick_rpc::api::PreviewReply;
 
 use super::context::{Context, ReadLine};
 use super::exit::CliError;
@@ -13,64 +12,56 @@ use super::write;
 use crate::api::Api;
 use crate::show;
 
-/// Number of stores, of users and applications, or of places that a change may affect without a question.
-const HIT_UNASKED: u64 = 1;
+/// How many stores, subjects or places a change may affect without confirmation.
+const AFFECTED_UNCONFIRMED_MAX: u64 = 1;
 
-/// Maximum number of lines shown before a question, so that the first one is still on the screen.
+/// Maximum number of lines before a prompt, so that the first is still on the screen.
 const LINES_MAX: usize = 24;
 
-/// Previews commands that are about to be sent, and asks for a confirmation if they affect many. With `tell`, the impact is
-/// always shown. Without it, no preview is made if there is nobody to answer. If the preview hasn't the digest to `expect`, it
-/// says that the change is rejected.
+/// Previews commands that are about to be sent, and asks for confirmation if they affect many.
+///
+/// Returns no preview if the change is too large for one, or if nothing needs it. A preview whose
+/// digest isn't `expect` is returned as rejected.
 pub(crate) async fn before<A: Api>(
     context: &Context<'_, A>,
     commands: &[Command],
-    tell: bool,
+    show_impact: bool,
     expect: Option<&str>,
     out: &mut Out<'_>,
 ) -> Result<Option<PreviewReply>, CliError> {
-    if !tell && !asks(context) {
+    if !show_impact && expect.is_none() && !is_interactive(context) {
         return Ok(None);
     }
-    if !write::can_be_previewed(commands) {
+    if !can_be_previewed(commands) {
         if expect.is_some() {
-            return Err(CliError::Local(format!("--expect: {}", write::TOO_LARGE)));
+            return Err(SubmitError::TooLargeToPreview.into());
         }
-        out.note(write::TOO_LARGE)?;
+        out.note(TOO_LARGE)?;
         ask(context, commands, "whoever loses access by it isn't known", out).await?;
         return Ok(None);
     }
     let mut reply = write::ask_preview(context, commands, false, context.newest().await).await?;
     if reply.rejected.is_none() && expect.is_some_and(|digest| digest != reply.digest) {
-        let message =
-            "the change or its impact is no longer what was previewed: preview it again".to_owned();
-        reply.rejected = Some((
-            0,
-            RejectionBody {
-                code: RejectionCode::Conflict.as_str().to_owned(),
-                message,
-                ..RejectionBody::default()
-            },
-        ));
+        reply.rejected = Some((0, digest_conflict()));
     }
-    shown(context, commands, &reply, tell, out).await?;
+    review(context, commands, &reply, show_impact, out).await?;
     Ok(Some(reply))
 }
 
-/// Shows the preview of commands and asks for a confirmation if they affect many. Fails if others have changed what they do
-/// by the time of the answer. Does nothing for a change that would be refused; the caller reports that.
-pub(crate) async fn shown<A: Api>(
+/// Shows a preview and asks for confirmation if it affects many. Fails if the preview is out of
+/// date by the time of the answer. Does nothing for a rejected preview, which the caller reports.
+pub(crate) async fn review<A: Api>(
     context: &Context<'_, A>,
     commands: &[Command],
     reply: &PreviewReply,
-    tell: bool,
+    show_impact: bool,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
     if reply.rejected.is_some() {
         return Ok(());
     }
-    let asks = asks(context) && hits_many(&reply.impact);
-    if asks || (tell && !out.json) {
+    let must_confirm = is_interactive(context) && affects_many(&reply.impact);
+    if must_confirm || (show_impact && !out.json) {
         let lines = write::impact_lines(reply);
         lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
         let more = lines.len().saturating_sub(LINES_MAX);
@@ -81,7 +72,7 @@ pub(crate) async fn shown<A: Api>(
             ))?;
         }
     }
-    if !asks {
+    if !must_confirm {
         return Ok(());
     }
     ask(context, commands, &show::total(&reply.impact), out).await?;
@@ -95,14 +86,14 @@ pub(crate) async fn shown<A: Api>(
     ))
 }
 
-/// Asks whether to go on with commands, and names their org and the cluster. Without a terminal, as in a script, it goes on.
+/// Prompts for confirmation, naming the organisation and the cluster. A script continues unasked.
 pub(crate) async fn ask<A: Api>(
     context: &Context<'_, A>,
     commands: &[Command],
-    why: &str,
+    warning: &str,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
-    let Some(read_line) = asker(context) else { return Ok(()) };
+    let Some(read_line) = prompt_reader(context) else { return Ok(()) };
     let org = commands
         .iter()
         .find_map(Command::org)
@@ -110,30 +101,30 @@ pub(crate) async fn ask<A: Api>(
         .unwrap_or_default();
     let cluster = context.api.whoami().await?.cluster;
     out.note(&format!(
-        "{why}: type `yes` to go on in {org}cluster `{cluster}`; anything else ends here"
+        "{warning}: type `yes` to go on in {org}cluster `{cluster}`; anything else ends here"
     ))?;
     match read_line()?.trim().to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
-        _other => Err(CliError::Local("not confirmed: nothing was changed".to_owned())),
+        _ => Err(CliError::Local("not confirmed: nothing was changed".to_owned())),
     }
 }
 
-/// Whether somebody sees the preview and may be asked.
-pub(crate) fn asks<A>(context: &Context<'_, A>) -> bool {
-    asker(context).is_some()
+/// Whether a user can be prompted.
+pub(crate) fn is_interactive<A>(context: &Context<'_, A>) -> bool {
+    prompt_reader(context).is_some()
 }
 
-/// The function that reads an answer; none if `--yes` was given. Proposals change nothing yet, so they need no confirmation.
-fn asker<A>(context: &Context<'_, A>) -> Option<ReadLine> {
+/// The source of answers. There is none with `--yes`, or for a proposal, which changes nothing yet.
+fn prompt_reader<A>(context: &Context<'_, A>) -> Option<ReadLine> {
     context.terminal.filter(|_| !context.common.yes && context.proposing.is_none())
 }
 
-/// Whether an impact affects many. Subjects that gain access count too: a group that permits too much is as large a mistake
-/// as one that permits too little.
-fn hits_many(impact: &Impact) -> bool {
+/// Whether an impact needs confirmation. Gains count as well as losses: granting too much is as
+/// serious a mistake as granting too little.
+fn affects_many(impact: &Impact) -> bool {
     let stores: u64 =
         impact.rows.iter().map(|row| if row.stores > 0 { row.stores } else { row.tills }).sum();
-    stores.max(people(impact)).max(places(impact)) > HIT_UNASKED
+    stores.max(people(impact)).max(places(impact)) > AFFECTED_UNCONFIRMED_MAX
 }
 
 fn people(impact: &Impact) -> u64 {

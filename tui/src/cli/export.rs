@@ -4,6 +4,7 @@
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::query::{GroupFilter, Item, List};
+use bailiwick_policy::state::Via;
 use serde_json::{Value, json};
 
 use super::args::{Destination, Export};
@@ -15,7 +16,7 @@ use super::out::Out;
 use super::{files, read};
 use crate::api::Api;
 use crate::cell;
-use crate::parse::SCOPES;
+use crate::parse::SCOPE_SEPARATORS;
 use crate::show;
 
 const STORES: &[&str] = &[
@@ -163,14 +164,14 @@ fn columns_of(item: &Item) -> Value {
         Item::Store { store, group, over, .. } => {
             let details = store.details.as_deref().cloned().unwrap_or_default();
             let mut fields = json!({
-                "external_ids": cell::joined(&details.external_ids, EXTERNAL_IDS),
+                "external_ids": cell::join(&details.external_ids, EXTERNAL_IDS),
                 "latitude": details.latitude_e7.map(degrees), "longitude": details.longitude_e7.map(degrees),
             });
             // During break-glass, export the group that the store gets back afterwards; and by its id one that the caller can't see.
             if let (true, Value::Object(fields)) =
                 (over.is_some() || group.is_none() && store.group.is_some(), &mut fields)
             {
-                let (group, via) = cell::allocation(item);
+                let (group, via) = allocation(item);
                 fields.insert("access_group".to_owned(), json!(group));
                 fields.insert("via".to_owned(), json!(via));
             }
@@ -189,18 +190,42 @@ fn columns_of(item: &Item) -> Value {
                 routes.into_iter().flat_map(|routes| &routes.permissions).map(ToString::to_string);
             let scopes =
                 routes.into_iter().flat_map(|routes| &routes.scopes).map(|scope| scope.as_str());
-            json!({"scopes": cell::joined(scopes, SCOPES), "permissions": cell::joined(permissions, PERMISSIONS)})
+            json!({"scopes": cell::join(scopes, SCOPE_SEPARATORS), "permissions": cell::join(permissions, PERMISSIONS)})
         }
         Item::User { user } => {
             let more = user.more();
             json!({
                 "userType": user.user_type.to_string(), "userRole": more.designation.as_ref().map(|d| format!("{}:{}", d.name, d.level)),
-                "groupName": cell::joined(more.groups.iter().map(|member| member.group.as_str()), GROUPS),
+                "groupName": cell::join(more.groups.iter().map(|member| member.group.as_str()), GROUPS),
                 "firstName": more.profile.first, "middleName": more.profile.middle, "lastName": more.profile.last,
                 "accessibleEntities": more.places.iter().map(ToString::to_string).collect::<Vec<_>>().join(";"),
             })
         }
         _as_listed => Value::Null,
+    }
+}
+
+/// The access group of a store as it is exported, and where the store has it from. While break-glass runs, this is the group
+/// that the store gets back afterwards.
+fn allocation(item: &Item) -> (Option<String>, &'static str) {
+    match item {
+        Item::Store { over: Some(over), .. } => match &over.before {
+            Some((group, _)) => (Some(group.to_string()), "explicit"),
+            None => (None, "default"),
+        },
+        // Whoever sees no groups knows a store's own one by its id.
+        Item::Store { store, group: None, .. } if store.group.is_some() => {
+            (store.group.as_ref().map(ToString::to_string), "explicit")
+        }
+        Item::Store { group, via, .. } => {
+            let from = match via {
+                Some(Via::Explicit) => "explicit",
+                Some(Via::Default) => "default",
+                None => "",
+            };
+            (group.as_ref().map(|(_, name)| name.to_string()), from)
+        }
+        _no_store => (None, ""),
     }
 }
 
@@ -261,7 +286,7 @@ fn csv_bytes(rows: &[Value], columns: &[&str], delimiter: u8) -> Result<Vec<u8>,
             value => {
                 let text = value.map(show::word).unwrap_or_default();
                 let is_number = matches!(*column, "latitude" | "longitude");
-                if is_number { text } else { cell::written(&text).into_owned() }
+                if is_number { text } else { cell::encode(&text).into_owned() }
             }
         };
         writer.write_record(columns.iter().map(cell)).map_err(failed)?;

@@ -4,6 +4,7 @@
 use std::io::Read;
 use std::path::Path;
 
+use bailiwick_admin::submit::{BATCH_BYTES_MAX, TOO_LARGE, can_be_previewed};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::document::{Document, PolicyFile};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
@@ -21,7 +22,6 @@ use serde_saphyr::{Error as YamlError, MessageFormatter, UserMessageFormatter};
 use super::args::Apply;
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::import::batch::BATCH_BYTES_MAX;
 use super::new_file::{self, NewFile};
 use super::out::Out;
 use super::write;
@@ -136,10 +136,10 @@ async fn differences<A: Api>(
     }
     if args.prune
         && changes.iter().any(|change| change.after.is_none())
-        && !write::can_be_previewed(&commands)
+        && !can_be_previewed(&commands)
     {
         let instead = "apply the file without it first, and then with it; if that is too large as well, a section at a time";
-        return Err(CliError::Local(format!("--prune: {}: {instead}", write::TOO_LARGE)));
+        return Err(CliError::Local(format!("--prune: {}: {instead}", TOO_LARGE)));
     }
     Ok((commands, revision))
 }

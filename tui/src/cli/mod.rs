@@ -15,6 +15,7 @@ mod render;
 mod allocate;
 pub(crate) mod answer;
 pub(crate) mod audit;
+mod backend;
 mod backup;
 pub(crate) mod check;
 pub(crate) mod cluster;

@@ -1,6 +1,7 @@
 //! Proposals: a change is proposed instead of made, shown to a second person, and approved, declined or withdrawn. The
 //! cluster decides who may do which.
 
+use bailiwick_admin::request_id;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::object::Proposal;
@@ -12,7 +13,6 @@ use serde_json::{Value, json};
 use super::args::{Approve, CredentialVerb, Import, Propose, Subcommand, UserVerb};
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::import::batch;
 use super::out::Out;
 use super::{commands, confirm, run, write};
 use crate::api::{Api, CallError, Written};
@@ -168,7 +168,7 @@ pub(crate) fn made<A>(
 }
 
 /// The proposals of a change in several parts, of which the last is given, as far as they still wait. Their ids differ only in the bits
-/// that [`batch::id_of`] makes.
+/// that [`request_id::derive`] makes.
 pub(crate) async fn parts<A: Api>(
     context: &Context<'_, A>,
     last: RequestId,
@@ -177,7 +177,7 @@ pub(crate) async fn parts<A: Api>(
         .list_at(Some(context.org().await?), List::Proposals, "", None, context.at_for_change())
         .await?;
     let part = |item: Item| match item {
-        Item::Proposal { proposal } if proposal.id.0 >> 32 == last.0 >> 32 => {
+        Item::Proposal { proposal } if request_id::have_same_base(proposal.id, last) => {
             Some((proposal.meta.revision, proposal.id))
         }
         _other => None,
@@ -200,7 +200,7 @@ pub(crate) async fn approving<A: Api>(
 ) -> Result<Exit, CliError> {
     context.writable()?;
     let command = approve(context.org().await?, args.id);
-    let id = batch::id_of(
+    let id = request_id::derive(
         context.request_id().await?,
         &encode_command(&command).map_err(CallError::Api)?,
     );

@@ -143,7 +143,7 @@ pub async fn submit<A: Api>(
         // Asked first, so that signals are caught before anything is sent.
         biased;
         Ok(()) = interrupted() => Ok(Written::Unknown(format!("interrupted while request {id} was under way"))),
-        written = write::submit(context, command, id, None, context.common.reason.clone(), None) => written,
+        written = write::submit(context, command, id, None, context.common.reason.clone()) => written,
     };
     if let Some(path) = file.filter(|_| !written.as_ref().is_ok_and(in_force)) {
         let _ = fs::remove_file(path);

@@ -23,9 +23,8 @@ use super::login::{self, Place};
 use super::out::{Out, safe};
 use super::settings::{self, Settings};
 use super::{answer, lint, proposals, run};
-use crate::api::CallError;
 use crate::console;
-use crate::remote::Remote;
+use crate::remote::{Remote, call_error};
 
 /// How often the console asks every node for its status.
 const PROBE_EVERY: Duration = Duration::from_secs(1);
@@ -291,7 +290,7 @@ fn console_of(cli: &Cli, out: &mut Out<'_>) -> Result<Exit, CliError> {
 }
 
 fn connect(settings: Settings) -> Result<Client, CliError> {
-    Client::connect(settings.client).map_err(|error| CallError::from(error).into())
+    Client::connect(settings.client).map_err(|error| call_error(error).into())
 }
 
 /// Runs the work of a command on a runtime of its own.

@@ -6,7 +6,7 @@ use bailiwick_policy::ids::RequestId;
 use clap::{Args, Subcommand, ValueEnum};
 use encoding_rs::Encoding;
 
-use crate::parse::{Mapping, parse_map};
+use crate::parse::{Mapping, parse_delimiter, parse_encoding, parse_map};
 
 /// How a file of rows is written.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -20,26 +20,6 @@ pub struct Layout {
     /// How the text is encoded, such as `windows-1252` [default: UTF-8, or as the file is marked]
     #[arg(long, value_name = "NAME", value_parser = parse_encoding)]
     pub encoding: Option<&'static Encoding>,
-}
-
-/// One character of ASCII that isn't a letter, a digit or a quote; or `tab`.
-pub fn parse_delimiter(text: &str) -> Result<u8, String> {
-    match text {
-        "tab" | "\\t" | "\t" => Ok(b'\t'),
-        _other => match text.as_bytes() {
-            [byte] if byte.is_ascii_punctuation() && *byte != b'"' => Ok(*byte),
-            _longer => Err("it is one character, such as `,` `;` `|`, or `tab`".to_owned()),
-        },
-    }
-}
-
-/// An encoding by a name that browsers know it by.
-pub fn parse_encoding(text: &str) -> Result<&'static Encoding, String> {
-    let unknown = || {
-        "there is no such encoding: it is `utf-8`, `windows-1252`, `macintosh` and the like"
-            .to_owned()
-    };
-    Encoding::for_label(text.as_bytes()).ok_or_else(unknown)
 }
 
 /// What a file holds.

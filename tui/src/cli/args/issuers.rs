@@ -5,7 +5,7 @@ use std::time::Duration;
 use bailiwick_policy::issuer::Algorithm;
 use clap::{Args, Subcommand};
 
-use crate::parse::parse_duration;
+use crate::parse::parse_seconds;
 
 /// Issuers of tokens.
 #[derive(Subcommand, Clone, Debug)]
@@ -50,7 +50,7 @@ pub struct IssuerFlags {
     #[command(flatten)]
     pub subject: SubjectClaims,
     /// By how much its clock may differ from the nodes': 0s to 5m
-    #[arg(long, value_name = "D", value_parser = parse_duration, default_value = "30s")]
+    #[arg(long, value_name = "D", value_parser = parse_seconds, default_value = "30s")]
     pub leeway: Duration,
 }
 

@@ -4,41 +4,14 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
+use bailiwick_admin::submit::BATCH_BYTES_MAX;
 use bailiwick_policy::command::{Command, Field, PutMode};
-use bailiwick_policy::ids::{OrgCode, RequestId};
+use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_rpc::api::encode_command;
-use sha2::{Digest, Sha256};
 
 use super::known_users;
 use super::parse::Rows;
-
-/// Maximum size of an encoded batch, in bytes: an entry of the log has 1 MiB, and the command has an envelope around it.
-pub const BATCH_BYTES_MAX: usize = 1024 * 1024 - 16 * 1024;
-
-/// Bits of a request id that hold the number of the batch.
-const BATCH_BITS: u32 = 24;
-/// Bits above them that hold the number of the attempt. The outcome of a refused batch is final, so another try needs another
-/// id.
-const ATTEMPT_BITS: u32 = 8;
-
-/// The request id of a batch (from 1) of a job: the job's own id, with the attempt and the batch in its low bits.
-pub fn request_id(job: RequestId, batch: usize, attempt: u8) -> RequestId {
-    let low = BATCH_BITS + ATTEMPT_BITS;
-    let number = (batch as u128) & ((1 << BATCH_BITS) - 1);
-    RequestId((job.0 >> low << low) | (u128::from(attempt) << BATCH_BITS) | number)
-}
-
-/// The request id of what is asked for, a command or its words: the id that was given, with a part of their hash in its low bits. With
-/// the same id for something else, the cluster would report the outcome of the first and do nothing. A retry can come to another command
-/// too, since a part is applied already or somebody has changed something.
-pub fn id_of(base: RequestId, asked: &[u8]) -> RequestId {
-    let low = Sha256::digest(asked)
-        .iter()
-        .take(4)
-        .fold(0, |number, byte| number << 8 | u128::from(*byte));
-    RequestId((base.0 >> 32 << 32) | low)
-}
 
 /// A batch.
 #[derive(Clone, Debug)]
@@ -212,16 +185,6 @@ mod tests {
             );
         }
         assert_eq!(parts.iter().map(|b| b.rows.len()).sum::<usize>(), 2_000);
-    }
-
-    #[test]
-    fn a_batch_has_the_jobs_id_with_its_number_in_the_low_bits() {
-        let job: RequestId = "01JD3ZK5V8ABCDEFGHJKMNPQRS".parse().expect("a ULID");
-        let (first, second, again) =
-            (request_id(job, 1, 0), request_id(job, 2, 0), request_id(job, 2, 1));
-        assert_eq!((first.0 & 0xffff_ffff, second.0 & 0xffff_ffff), (1, 2));
-        assert_eq!((first.0 >> 32, first.made_at()), (job.0 >> 32, job.made_at()));
-        assert!(again != second && again.0 & 0xff_ffff == 2);
     }
 
     #[test]

@@ -19,6 +19,7 @@ mod text;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_policy::impact::counted;
@@ -32,13 +33,13 @@ use self::parse::{Parsed, parse};
 pub use self::rows::{EXTERNAL_IDS, PERMISSIONS, users::GROUPS};
 pub use self::table::Column;
 use self::table::{Fault, Record, Table};
-use super::args::{Import, ImportKind, Layout, parse_encoding};
+use super::args::{Import, ImportKind, Layout};
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
 use super::{confirm, write};
 use crate::api::Api;
-use crate::parse::parse_map;
+use crate::parse::{parse_encoding, parse_map};
 use crate::show;
 
 /// What the trial of an import, or of a change of the cluster's members, has shown.
@@ -159,15 +160,15 @@ async fn import_or_try<A: Api>(
     match &preview {
         Some(preview) => {
             match &preview.rejected {
-                Some((_, body)) => return write::refused(body, out),
+                Some((_, body)) => return write::Refusal(body.clone()).print(out),
                 None if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) => {
                     return Err(CliError::Local("the change or its impact is no longer what the trial has shown: try it again".to_owned()));
                 }
-                None => confirm::shown(context, &commands, preview, true, out).await?,
+                None => confirm::review(context, &commands, preview, true, out).await?,
             }
         }
         None => {
-            out.note(write::TOO_LARGE)?;
+            out.note(TOO_LARGE)?;
             confirm::ask(context, &commands, "whoever loses access by it isn't known", out).await?;
         }
     }
@@ -239,14 +240,14 @@ async fn resume<A: Api>(
             .iter()
             .map(|text| parse_map(text))
             .collect::<Result<_, _>>()
-            .map_err(CliError::Local)?,
+            .map_err(|error| CliError::Local(error.to_string()))?,
         delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),
         encoding: job
             .encoding
             .as_deref()
             .map(parse_encoding)
             .transpose()
-            .map_err(CliError::Local)?,
+            .map_err(|error| CliError::Local(error.to_string()))?,
     };
     let mut parsed = parse(args.kind, &bytes, &layout);
     batch::parents_first(&mut parsed.rows, &mut parsed.lines);
@@ -267,7 +268,7 @@ async fn whole<A: Api>(
     commands: &[Command],
     newest: Revision,
 ) -> Result<Option<bailiwick_rpc::api::PreviewReply>, CliError> {
-    if !write::can_be_previewed(commands) {
+    if !can_be_previewed(commands) {
         return Ok(None);
     }
     write::ask_preview(context, commands, false, newest).await.map(Some)
@@ -293,7 +294,7 @@ async fn preview<A: Api>(
             json!({"batches": commands.len(), "notes": parsed.notes.json()}),
         ),
         None => {
-            let text = format!("no faults in {} {what}; {}", parsed.notes.keys, write::TOO_LARGE);
+            let text = format!("no faults in {} {what}; {}", parsed.notes.keys, TOO_LARGE);
             if out.json {
                 out.value(&json!({"outcome": "preview", "message": text, "batches": commands.len(), "notes": parsed.notes.json()}))?;
             } else {

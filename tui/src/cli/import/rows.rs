@@ -19,9 +19,11 @@ use bailiwick_policy::path;
 use super::degrees;
 use super::notes::Notes;
 use super::table::{Column, Fault, Record, Table};
-use crate::cell::{self, DEFAULT, EXPLICIT};
+use crate::cell;
 use crate::parse::{parse_scopes, parse_switch};
 
+const EXPLICIT: &str = "explicit";
+const DEFAULT: &str = "default";
 /// The separator between a store's ids in other systems.
 pub const EXTERNAL_IDS: &[char] = &[';'];
 /// The separators between permissions. Not a blank, since the names of sub-modules contain blanks.
@@ -91,10 +93,10 @@ impl<'a> Cells<'a> {
     }
 
     /// Parses a cell that may be blank. A blank cell clears the field; a missing column keeps it.
-    fn may<T>(
+    fn may<T, E: Display>(
         &mut self,
         column: &str,
-        parse: impl FnOnce(&'a str) -> Result<T, String>,
+        parse: impl FnOnce(&'a str) -> Result<T, E>,
     ) -> Option<Field<T>> {
         match self.checked_text(column).ok()? {
             None => Some(Field::Keep),
@@ -366,7 +368,7 @@ impl Row for EndpointRow {
         let scopes = cells
             .may("scopes", |text| if text == "-" { Ok(Vec::new()) } else { parse_scopes(text) });
         let permissions = cells.may("permissions", |text| {
-            cell::split(text, PERMISSIONS).iter().map(|one| one.parse()).collect()
+            cell::split(text, PERMISSIONS).iter().map(|one| one.parse()).collect::<Result<_, _>>()
         });
         let [all_scopes, open, instance] =
             ["all_scopes", "open", "instance"].map(|column| cells.may(column, parse_switch));

@@ -6,7 +6,7 @@ use std::time::Instant;
 use bailiwick_policy::impact::counted;
 use serde_json::{Value, json};
 
-use super::batch::{self, Batch};
+use super::batch::Batch;
 use super::job::Job;
 use super::parse::Parsed;
 use super::progress::Progress;
@@ -57,10 +57,8 @@ pub(super) async fn all<A: Api>(
     let (mut changed, mut warnings, mut last) = (false, Vec::new(), None);
     for (at, part) in batches.iter().enumerate().skip(job.applied) {
         let number = at + 1;
-        let id = batch::request_id(job.job, number, job.attempt);
-        match write::submit(context, &part.command, id, Some(job.job), job.reason.clone(), None)
-            .await?
-        {
+        let id = bailiwick_admin::request_id::for_import_batch(job.job, number, job.attempt);
+        match write::submit(context, &part.command, id, Some(job.job), job.reason.clone()).await? {
             Written::Committed { receipt, revision, changed: did, warnings: more } => {
                 changed |= did;
                 warnings.extend(more);
@@ -135,7 +133,7 @@ fn stop(job: &Job, has_file: bool, written: &Written, out: &mut Out<'_>) -> Resu
     };
     out.verdict = exit;
     if out.json {
-        let mut value = write::written_json(written);
+        let mut value = json!(write::OutcomeJson::from(written));
         if let serde_json::Value::Object(fields) = &mut value {
             fields.insert("job".to_owned(), json!(job.job));
             fields.insert("batch".to_owned(), json!(batch));

@@ -141,7 +141,7 @@ impl Table {
                 cells.push_field(cell.trim());
                 continue;
             }
-            match cell::read(cell) {
+            match cell::decode(cell) {
                 // Line ends within a cell are those of the program that wrote the file, so they are normalised.
                 Ok(Some(text)) if text.contains('\r') => {
                     cells.push_field(&text.replace("\r\n", "\n").replace('\r', "\n"))
@@ -155,7 +155,7 @@ impl Table {
                     cells.push_field(cell.trim())
                 }
                 Err(why) => {
-                    spoilt.push((place, why));
+                    spoilt.push((place, why.to_string()));
                     cells.push_field("");
                 }
             }

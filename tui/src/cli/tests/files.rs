@@ -510,7 +510,7 @@ fn a_file_of_many_long_texts_is_applied_in_parts_that_the_log_can_hold() {
         .collect();
     assert!(
         sizes.len() > 2
-            && sizes.iter().all(|size| *size <= crate::cli::import::batch::BATCH_BYTES_MAX),
+            && sizes.iter().all(|size| *size <= bailiwick_admin::submit::BATCH_BYTES_MAX),
         "{sizes:?}"
     );
     assert!(document(&fake).resources.contains_key("r899"));

@@ -4,6 +4,7 @@
 mod files;
 
 mod backups;
+mod batches;
 mod changes;
 mod exchange;
 mod help;
@@ -14,6 +15,7 @@ mod proposing;
 mod questions;
 mod reports;
 mod request_ids;
+mod strict_input;
 mod terminal;
 mod usage;
 mod users;

@@ -144,7 +144,11 @@ fn filter(model: &Model) -> Result<AuditQuery, String> {
         match column {
             "by" => query.actor = Some(format!("user:{}", value.trim_start_matches("user:"))),
             "actor" => query.actor = Some(value.to_owned()),
-            "object" => query.object = Some(parse_object(value, model.org.as_ref())?),
+            "object" => {
+                query.object = Some(
+                    parse_object(value, model.org.as_ref()).map_err(|error| error.to_string())?,
+                )
+            }
             "since" => query.since = Some(parse_past(value)?.from(last_minute)),
             _until => query.until = Some(parse_past_until(value)?.from(next_minute)),
         }

@@ -116,7 +116,7 @@ impl Row for UserImport {
         let email = cells.field::<Address>("email");
         let (id, name) = (cells.option::<UserId>("id"), cells.option::<Name>("name"));
         let designation: Option<Field<Designation>> = cells.may("userRole", parse_designation);
-        let groups = cells.may("groupName", |text| Ok(cell::split(text, GROUPS)));
+        let groups = cells.may("groupName", |text| Ok::<_, String>(cell::split(text, GROUPS)));
         let parts = PARTS.map(|column| cells.short_text(column));
         let places: Option<Field<Vec<Place>>> = cells.may("accessibleEntities", parse_places);
         let user_type = cells.option::<UserType>("userType");

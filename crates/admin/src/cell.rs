@@ -1,25 +1,19 @@
-//! Cells of CSV files (AG-40). [`written`] writes them so that a spreadsheet doesn't change them, and [`read`] reads them as
-//! spreadsheets and databases write them. [`read`] restores whatever [`written`] gives.
+//! Encodes CSV cells so that a spreadsheet neither executes nor alters them, and decodes cells as
+//! spreadsheets and databases write them (AG-40). [`decode`] is the inverse of [`encode`].
 
 use std::borrow::Cow;
 
 use bailiwick_policy::name::shown;
-use bailiwick_policy::query::Item;
-use bailiwick_policy::state::Via;
 use encoding_rs::{Encoding, MACINTOSH, WINDOWS_1252};
 
-/// The word for a store that has an access group of its own.
-pub const EXPLICIT: &str = "explicit";
-/// The word for a store that inherits the default.
-pub const DEFAULT: &str = "default";
-/// Characters that begin a formula in a spreadsheet, full-width ones too, and the apostrophe that prevents this.
+/// Characters that start a formula, their full-width forms, and the apostrophe that escapes them.
 const FORMULA_STARTS: [char; 11] = ['=', '+', '-', '@', '\t', '\r', '\'', '＝', '＋', '－', '＠'];
-/// Characters behind which another cell begins in a spreadsheet that expects other separators than the file has.
-const CELL_ENDS: [char; 6] = [';', ',', '|', '\t', '\n', '\r'];
-/// What databases write for a missing value.
+/// Characters at which a spreadsheet may split a row if it doesn't expect the file's delimiter.
+const DELIMITERS: [char; 6] = [';', ',', '|', '\t', '\n', '\r'];
+/// Databases' null markers.
 const NULLS: [&str; 3] = ["\\N", "NULL", "(null)"];
-/// What spreadsheets show for a formula that failed.
-const FAILED_FORMULAS: [&str; 7] =
+/// Spreadsheets' error values.
+const FORMULA_ERRORS: [&str; 7] =
     ["#NAME?", "#REF!", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!", "#N/A"];
 const MONTHS: [&str; 12] =
     ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
@@ -27,95 +21,100 @@ const MONTHS: [&str; 12] =
 const DATE_BYTES_MAX: usize = 11;
 /// Number of digits up to which every spreadsheet shows a whole number in full.
 const PLAIN_DIGITS_MAX: usize = 11;
-/// Number of digits that spreadsheets keep of a number. They write zeros for those that follow.
-const KEPT_DIGITS_MAX: usize = 15;
+/// Significant digits that spreadsheets keep. They replace the rest with zeros.
+const SIGNIFICANT_DIGITS_MAX: usize = 15;
 
-/// Encodes a text for a cell. Puts an apostrophe before it if a spreadsheet would run or change the text, and before each
-/// formula within it that another separator would make a cell of its own.
-pub fn written(text: &str) -> Cow<'_, str> {
-    let (mut cell, mut begins) = ("'".to_owned(), false);
+/// A kind of irreversible damage that a spreadsheet does to a cell.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Damage {
+    #[error(
+        "what a spreadsheet makes of a long number, and its last digits are gone: give the column \
+         the format Text there, and enter it anew"
+    )]
+    Rounded,
+    #[error(
+        "a date, as a spreadsheet makes them of codes: give the column the format Text there, and \
+         enter it anew"
+    )]
+    ConvertedToDate,
+    #[error(
+        "what a spreadsheet shows in place of a value: enter the value there behind an \
+         apostrophe, or widen the column"
+    )]
+    Placeholder,
+    #[error(
+        "text that was read in a wrong encoding: open the file as UTF-8 in the spreadsheet, and \
+         save it anew"
+    )]
+    WrongEncoding,
+}
+
+/// A cell whose original text can't be recovered.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("`{text}` is {damage}; if it is the text itself, write `'{text}`")]
+pub struct DamagedCell {
+    /// The cell's text, shortened and escaped for display.
+    pub text: String,
+    pub damage: Damage,
+}
+
+/// Encodes text for a cell. An apostrophe goes before text that a spreadsheet would execute or
+/// alter, and before any formula inside it that another delimiter would turn into its own cell.
+pub fn encode(text: &str) -> Cow<'_, str> {
+    let (mut cell, mut at_start) = ("'".to_owned(), false);
     for c in text.chars() {
-        if begins && FORMULA_STARTS.contains(&c) {
+        if at_start && FORMULA_STARTS.contains(&c) {
             cell.push('\'');
         }
         cell.push(c);
-        begins = is_cell_start(c, begins);
+        at_start = may_start_cell(c, at_start);
     }
-    let is_plain = cell.len() == text.len() + 1 && !is_at_risk(text);
+    let is_plain = cell.len() == text.len() + 1 && !needs_escape(text);
     if is_plain { Cow::Borrowed(text) } else { Cow::Owned(cell) }
 }
 
-/// Takes off the apostrophes that [`written`] puts within a text.
-fn without_inner(text: &str) -> String {
-    let (mut plain, mut begins) = (String::new(), false);
+/// Decodes a cell. Returns `None` for a database's null marker.
+pub fn decode(cell: &str) -> Result<Option<Cow<'_, str>>, DamagedCell> {
+    let trimmed = cell.trim();
+    if let Some(text) = cell.trim_start().strip_prefix('\'') {
+        let plain = strip_inner_escapes(text);
+        // Before digits an apostrophe marks text. Elsewhere it may be content: `'s-Hertogenbosch`.
+        let is_escape = needs_escape(text)
+            || plain != text
+            || !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+        return Ok(Some(if is_escape { plain.into() } else { trimmed.into() }));
+    }
+    if NULLS.contains(&trimmed) {
+        return Ok(None);
+    }
+    match detect_damage(trimmed) {
+        None => Ok(Some(trimmed.into())),
+        Some(damage) => Err(DamagedCell { text: shown(trimmed), damage }),
+    }
+}
+
+/// Removes the apostrophes that [`encode`] inserts inside a text.
+fn strip_inner_escapes(text: &str) -> String {
+    let (mut plain, mut at_start) = (String::new(), false);
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
-        let is_added =
-            begins && c == '\'' && chars.peek().is_some_and(|next| FORMULA_STARTS.contains(next));
-        if !is_added {
+        let is_escape =
+            at_start && c == '\'' && chars.peek().is_some_and(|next| FORMULA_STARTS.contains(next));
+        if !is_escape {
             plain.push(c);
         }
-        begins = is_cell_start(c, begins);
+        at_start = may_start_cell(c, at_start);
     }
     plain
 }
 
-/// Whether a cell may begin behind a character. It may have a quote before its text.
-fn is_cell_start(c: char, begins: bool) -> bool {
-    CELL_ENDS.contains(&c) || begins && c == '"'
+/// Whether a cell's text may start after this character: a delimiter, or a quote that follows one.
+fn may_start_cell(c: char, at_start: bool) -> bool {
+    DELIMITERS.contains(&c) || at_start && c == '"'
 }
 
-/// Decodes a cell. Returns none for a missing value, as databases write it. Fails if a spreadsheet has changed the text
-/// beyond recovery.
-pub fn read(cell: &str) -> Result<Option<Cow<'_, str>>, String> {
-    let (whole, cell) = (cell.trim_start(), cell.trim());
-    match whole.strip_prefix('\'') {
-        Some(text) => {
-            let plain = without_inner(text);
-            // Before a number it says that this is text. Any other belongs to the text: `'s-Hertogenbosch`.
-            let is_mark = is_at_risk(text)
-                || plain != text
-                || !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-            return Ok(Some(if is_mark { plain.into() } else { cell.into() }));
-        }
-        None if NULLS.contains(&cell) => return Ok(None),
-        None => {}
-    }
-    match altered(cell) {
-        None => Ok(Some(cell.into())),
-        Some(why) => {
-            let shown = shown(cell);
-            Err(format!("`{shown}` is {why}; if it is the text itself, write `'{shown}`"))
-        }
-    }
-}
-
-/// The access group of a store as it is exported, and where the store has it from. While break-glass runs, this is the group
-/// that the store gets back afterwards.
-pub fn allocation(item: &Item) -> (Option<String>, &'static str) {
-    match item {
-        Item::Store { over: Some(over), .. } => match &over.before {
-            Some((group, _)) => (Some(group.to_string()), EXPLICIT),
-            None => (None, DEFAULT),
-        },
-        // Whoever sees no groups knows a store's own one by its id.
-        Item::Store { store, group: None, .. } if store.group.is_some() => {
-            (store.group.as_ref().map(ToString::to_string), EXPLICIT)
-        }
-        Item::Store { group, via, .. } => {
-            let from = match via {
-                Some(Via::Explicit) => EXPLICIT,
-                Some(Via::Default) => DEFAULT,
-                None => "",
-            };
-            (group.as_ref().map(|(_, name)| name.to_string()), from)
-        }
-        _no_store => (None, ""),
-    }
-}
-
-/// Joins several texts in one cell. A text that contains a separator is quoted.
-pub fn joined<T: AsRef<str>>(parts: impl IntoIterator<Item = T>, separators: &[char]) -> String {
+/// Joins values into one cell with the first separator. A value that contains any is quoted.
+pub fn join<T: AsRef<str>>(parts: impl IntoIterator<Item = T>, separators: &[char]) -> String {
     let separator = separators.first().map(char::to_string).unwrap_or_default();
     let quoted = |part: T| {
         let part = part.as_ref();
@@ -125,7 +124,7 @@ pub fn joined<T: AsRef<str>>(parts: impl IntoIterator<Item = T>, separators: &[c
     parts.into_iter().map(quoted).collect::<Vec<_>>().join(&separator)
 }
 
-/// Splits a cell that [`joined`] has made. Blank parts are left out.
+/// Splits a cell that [`join`] produced, skipping blank values.
 pub fn split(cell: &str, separators: &[char]) -> Vec<String> {
     let (mut parts, mut rest) = (Vec::new(), cell.trim_start());
     while !rest.is_empty() {
@@ -148,7 +147,7 @@ pub fn split(cell: &str, separators: &[char]) -> Vec<String> {
     parts
 }
 
-/// The place of the closing quote. Doubled quotes are part of the text.
+/// The offset of the closing quote. Doubled quotes are part of the text.
 fn closing_quote(text: &str) -> Option<usize> {
     let mut quotes = text.match_indices('"').map(|(at, _)| at).peekable();
     while let Some(at) = quotes.next() {
@@ -159,19 +158,19 @@ fn closing_quote(text: &str) -> Option<usize> {
     None
 }
 
-/// Whether a spreadsheet would run or change a text, or an import would take it for something else.
-fn is_at_risk(text: &str) -> bool {
+/// Whether a spreadsheet would execute or alter the text, or an import would misread it.
+fn needs_escape(text: &str) -> bool {
     text.starts_with(FORMULA_STARTS)
         || text.trim() != text
         || NULLS.contains(&text)
         || ["true", "false"].iter().any(|word| text.eq_ignore_ascii_case(word))
-        || is_figure(text)
+        || looks_numeric(text)
         || is_day_and_month(text)
-        || altered(text).is_some()
+        || detect_damage(text).is_some()
 }
 
-/// A number, a date or a time that may come back in other digits: `0012`, `1.10`, `1e5`, `10-12`, `4006381333931`.
-fn is_figure(text: &str) -> bool {
+/// Whether a spreadsheet may reformat the text as a number, date or time: `0012`, `1e5`, `10-12`.
+fn looks_numeric(text: &str) -> bool {
     let is_part = |c: char| {
         c.is_ascii_digit() || matches!(c, '.' | ',' | ':' | '/' | '-' | '+' | '%' | 'e' | 'E')
     };
@@ -181,7 +180,7 @@ fn is_figure(text: &str) -> bool {
     text.contains(|c: char| c.is_ascii_digit()) && text.chars().all(is_part) && !is_plain
 }
 
-/// `may-1`, `1 Sept` and the like, which become dates.
+/// Whether a spreadsheet would convert the text to a date: `may-1`, `1 Sept`.
 fn is_day_and_month(text: &str) -> bool {
     let letters: String =
         text.chars().filter(|c| c.is_alphabetic()).flat_map(char::to_lowercase).collect();
@@ -192,33 +191,24 @@ fn is_day_and_month(text: &str) -> bool {
         && letters.get(..3).is_some_and(|start| MONTHS.contains(&start))
 }
 
-/// Why a cell can't be read, if a spreadsheet has changed it beyond recovery, and what to do.
-fn altered(cell: &str) -> Option<&'static str> {
+fn detect_damage(cell: &str) -> Option<Damage> {
     if is_exponent(cell) || is_rounded(cell) == Some(true) {
-        Some(
-            "what a spreadsheet makes of a long number, and its last digits are gone: give the column the format Text there, and enter it anew",
-        )
+        Some(Damage::Rounded)
     } else if cell.len() <= DATE_BYTES_MAX && is_date(cell) {
-        Some(
-            "a date, as a spreadsheet makes them of codes: give the column the format Text there, and enter it anew",
-        )
-    } else if FAILED_FORMULAS.contains(&cell)
+        Some(Damage::ConvertedToDate)
+    } else if FORMULA_ERRORS.contains(&cell)
         || cell.starts_with("Err:5")
         || (cell.len() > 2 && cell.bytes().all(|b| b == b'#'))
     {
-        Some(
-            "what a spreadsheet shows in place of a value: enter the value there behind an apostrophe, or widen the column",
-        )
-    } else if cell.contains('\u{fffd}') || is_misread(cell) {
-        Some(
-            "text that was read in a wrong encoding: open the file as UTF-8 in the spreadsheet, and save it anew",
-        )
+        Some(Damage::Placeholder)
+    } else if cell.contains('\u{fffd}') || is_mojibake(cell) {
+        Some(Damage::WrongEncoding)
     } else {
         None
     }
 }
 
-/// `4.2E+11`.
+/// Whether the text is in scientific notation: `4.2E+11`.
 fn is_exponent(text: &str) -> bool {
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
     let Some((number, power)) = text.strip_prefix('-').unwrap_or(text).split_once("E+") else {
@@ -228,16 +218,16 @@ fn is_exponent(text: &str) -> bool {
     digits(whole) && digits(fraction) && digits(power)
 }
 
-/// Whether a number may have been rounded by a spreadsheet: `123456789012345000`, of `123456789012345678`. None if the text isn't a
-/// number that is long enough for that.
+/// Whether a spreadsheet may have rounded the number, as in `123456789012345000`. Returns `None`
+/// if the text isn't a number long enough to be rounded.
 pub fn is_rounded(text: &str) -> Option<bool> {
     let rest = text
-        .get(KEPT_DIGITS_MAX..)
+        .get(SIGNIFICANT_DIGITS_MAX..)
         .filter(|rest| !rest.is_empty() && text.bytes().all(|b| b.is_ascii_digit()))?;
     Some(!text.starts_with('0') && rest.bytes().all(|b| b == b'0'))
 }
 
-/// Whether a text is a date as spreadsheets write them, and no code: `10-Dec`, `Dec-26`, `12/10/2026`, `12.10.2026`.
+/// Whether the text is a date as spreadsheets write it: `10-Dec`, `Dec-26`, `12/10/2026`.
 fn is_date(text: &str) -> bool {
     let digits = |part: &str| part.len() <= 4 && part.bytes().all(|b| b.is_ascii_digit());
     let number = |part: &str, max: u32| {
@@ -264,12 +254,12 @@ fn is_date(text: &str) -> bool {
                 && year.len() == 4
                 && number(year, 9999)
         }
-        _others => false,
+        _ => false,
     }
 }
 
-/// UTF-8 that was taken for the encoding of Windows or of old Macs: `MÃ¼ller`, `M√ºller`.
-fn is_misread(text: &str) -> bool {
+/// Whether the text is UTF-8 decoded as Windows-1252 or Mac Roman: `MÃ¼ller`, `M√ºller`.
+fn is_mojibake(text: &str) -> bool {
     let was_utf_8 = |encoding: &'static Encoding| {
         let (bytes, _, lossy) = encoding.encode(text);
         !lossy && std::str::from_utf8(&bytes).is_ok()
@@ -287,16 +277,16 @@ mod tests {
     fn ag_31_no_cell_is_a_formula() {
         for formula in ["=HYPERLINK(\"http://x\")", "+1", "-1+2", "@SUM(A1)", "\t=1", "＝1+1", "'x"]
         {
-            assert!(written(formula).starts_with('\''), "{formula}");
+            assert!(encode(formula).starts_with('\''), "{formula}");
         }
-        // A spreadsheet may divide the file at other separators than it has.
+        // A spreadsheet may split the file at another delimiter.
         for (text, cell) in [
             ("Shop;=SUM(A1);x", "'Shop;'=SUM(A1);x"),
             ("a,\"+1", "'a,\"'+1"),
             ("a\n\t@x", "'a\n'\t'@x"),
             ("a|'x", "'a|''x"),
         ] {
-            assert_eq!(written(text), cell);
+            assert_eq!(encode(text), cell);
         }
         for plain in [
             "Hexham",
@@ -310,7 +300,7 @@ mod tests {
             "a;b",
             "",
         ] {
-            assert_eq!(written(plain), plain);
+            assert_eq!(encode(plain), plain);
         }
     }
 
@@ -321,14 +311,14 @@ mod tests {
             ["may-1", "1 Sept", "TRUE", "NULL", "\\N", " x", "#REF!"],
         );
         for text in figures.into_iter().chain(words) {
-            assert_eq!(written(text), format!("'{text}"));
-            assert_eq!(read(&written(text)), Ok(Some(text.into())));
+            assert_eq!(encode(text), format!("'{text}"));
+            assert_eq!(decode(&encode(text)), Ok(Some(text.into())));
         }
     }
 
     #[test]
-    fn ag_40_what_a_spreadsheet_has_altered_is_named_with_the_remedy() {
-        for (cell, told) in [
+    fn ag_40_damaged_cells_are_reported_with_a_fix() {
+        for (cell, expected) in [
             ("4.2E+11", "last digits are gone"),
             ("1,23457E+012", "format Text"),
             ("123456789012345000", "last digits are gone"),
@@ -342,8 +332,11 @@ mod tests {
             ("M√ºller", "as UTF-8"),
             ("M\u{fffd}ller", "as UTF-8"),
         ] {
-            let why = read(cell).expect_err(cell);
-            assert!(why.contains(told) && why.ends_with(&format!("write `'{cell}`")), "{why}");
+            let message = decode(cell).expect_err(cell).to_string();
+            assert!(
+                message.contains(expected) && message.ends_with(&format!("write `'{cell}`")),
+                "{message}"
+            );
         }
         let codes = [
             "may-1",
@@ -358,31 +351,31 @@ mod tests {
         ];
         let names = ["Château", "São Paulo", "PÃO", "'s-Hertogenbosch", "'", "O'Neil", "Dec"];
         for own in codes.into_iter().chain(names) {
-            assert_eq!(read(own), Ok(Some(own.into())));
+            assert_eq!(decode(own), Ok(Some(own.into())));
         }
         assert_eq!(
-            (read("\\N"), read(" NULL "), read("Null")),
+            (decode("\\N"), decode(" NULL "), decode("Null")),
             (Ok(None), Ok(None), Ok(Some("Null".into())))
         );
     }
 
     #[test]
-    fn several_texts_in_a_cell() {
+    fn a_cell_holds_several_values() {
         assert_eq!(split("a; b ;;c", &[';']), ["a", "b", "c"]);
         assert_eq!(split("5\" pipe;\"x\"y", &[';']), ["5\" pipe", "\"x\"y"]);
-        assert_eq!(joined(["a;b", "c"], &[';']), "\"a;b\";c");
+        assert_eq!(join(["a;b", "c"], &[';']), "\"a;b\";c");
     }
 
     proptest! {
         #[test]
         fn ag_40_every_text_is_read_as_it_was_written(text in "[ -~\u{a0}-\u{17f}\\n]{0,12}|[0-9.eE+'-]{0,8}|[;,|\\t\\n\"'=a]{0,8}") {
-            let cell = written(&text);
-            prop_assert_eq!(read(&cell), Ok(Some(Cow::Borrowed(text.as_str()))));
+            let cell = encode(&text);
+            prop_assert_eq!(decode(&cell), Ok(Some(Cow::Borrowed(text.as_str()))));
         }
 
         #[test]
         fn ag_40_several_texts_are_read_as_they_were_written(parts in proptest::collection::vec("[ab;|\" ]{1,6}", 0..4)) {
-            prop_assert_eq!(split(&joined(&parts, &[';', '|']), &[';', '|']), parts);
+            prop_assert_eq!(split(&join(&parts, &[';', '|']), &[';', '|']), parts);
         }
     }
 }

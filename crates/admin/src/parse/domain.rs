@@ -1,58 +1,56 @@
-//! Values of flags that name things of the domain: places, lengths of time, actions on sub-modules, kinds of people.
+//! Parsers for object IDs, places, lifetimes, module grants and user attributes.
 
 use std::fmt::Display;
 use std::str::FromStr;
 use std::time::Duration;
 
 use bailiwick_policy::ids::{ModuleId, ObjectId, OrgCode, ScopeId};
+use bailiwick_policy::moment::length_ms;
 use bailiwick_policy::object::{Audience, Designation, UserType};
 use bailiwick_policy::permission::{ModuleGrant, Permission};
 use bailiwick_policy::place::{Place, PlaceLevel};
 
+use super::ParseError;
 use crate::cell::split;
-use crate::time::length_ms;
 
-/// `employee` or `customer` (AC-5).
-pub fn parse_audience(text: &str) -> Result<Audience, String> {
+/// Parses `employee` or `customer` (AC-5).
+pub fn parse_audience(text: &str) -> Result<Audience, ParseError> {
     match text.trim().to_ascii_lowercase().as_str() {
         "employee" => Ok(Audience::Employee),
         "customer" => Ok(Audience::Customer),
-        _other => Err(format!("`{text}` is no audience: it is employee or customer")),
+        _ => Err(ParseError::Audience(text.to_owned())),
     }
 }
 
-/// `standard`, `admin` or `owner` (UM-1).
-pub fn parse_user_type(text: &str) -> Result<UserType, String> {
-    text.parse()
+/// Parses `standard`, `admin` or `owner` (UM-1).
+pub fn parse_user_type(text: &str) -> Result<UserType, ParseError> {
+    text.parse().map_err(ParseError::value)
 }
 
-/// `org`, `zone:CODE`, `concept:CODE` or `store:CODE` (UM-16).
-pub fn parse_place(text: &str) -> Result<Place, String> {
-    text.parse()
+/// Parses `org`, `zone:CODE`, `concept:CODE` or `store:CODE` (UM-16).
+pub fn parse_place(text: &str) -> Result<Place, ParseError> {
+    text.parse().map_err(ParseError::value)
 }
 
-/// `KIND:ID`: an object of the org, the org itself, or a credential.
-pub fn parse_object(text: &str, org: Option<&OrgCode>) -> Result<ObjectId, String> {
-    fn id<T: FromStr<Err: Display>>(kind: &str, text: &str) -> Result<T, String> {
-        text.parse().map_err(|error| format!("{kind}: {error}"))
+/// Parses `KIND:ID`. Every kind except `org` and `credential` needs an organisation.
+pub fn parse_object(text: &str, org: Option<&OrgCode>) -> Result<ObjectId, ParseError> {
+    fn id<T: FromStr<Err: Display>>(kind: &str, text: &str) -> Result<T, ParseError> {
+        text.parse().map_err(|error| ParseError::Value(format!("{kind}: {error}")))
     }
-    let (kind, text) = text.split_once(':').ok_or_else(|| {
-        format!("`{text}` is no object: write KIND:ID, for instance store:north-7")
-    })?;
+    let (kind, text) = text.split_once(':').ok_or_else(|| ParseError::Object(text.to_owned()))?;
     match kind {
         "org" => return Ok(ObjectId::Org(id(kind, text)?)),
         "credential" => return Ok(ObjectId::Credential(id(kind, text)?)),
-        _of_org => {}
+        _ => {}
     }
-    let org = org.cloned().ok_or_else(|| "there is no organisation to look in".to_owned())?;
+    let org = org.cloned().ok_or(ParseError::MissingOrg)?;
     Ok(match kind {
         "zone" => ObjectId::Zone(org, id(kind, text)?),
         "concept" => ObjectId::Concept(org, id(kind, text)?),
         "store" => ObjectId::Store(org, id(kind, text)?),
         "till" => {
-            let (store, till) = text.rsplit_once('/').ok_or_else(|| {
-                format!("`{text}` is no till: write STORE/TILL, for instance north-7/t1")
-            })?;
+            let (store, till) =
+                text.rsplit_once('/').ok_or_else(|| ParseError::Till(text.to_owned()))?;
             ObjectId::Till(org, id("till", store)?, id("till", till)?)
         }
         "resource" => ObjectId::Resource(org, id(kind, text)?),
@@ -69,74 +67,73 @@ pub fn parse_object(text: &str, org: Option<&OrgCode>) -> Result<ObjectId, Strin
         "break-glass" => ObjectId::Override(org, id(kind, text)?),
         "settings" => ObjectId::Settings(org),
         "proposal" => ObjectId::Proposal(org, id(kind, text)?),
-        _other => {
-            let kinds = "org, zone, concept, store, till, resource, endpoint, access-group, scope, entity, access-control, user-group, user, permission-set, role, application, break-glass, settings, proposal, credential";
-            return Err(format!("`{kind}` is no kind of object: it is one of {kinds}"));
-        }
+        _ => return Err(ParseError::ObjectKind(kind.to_owned())),
     })
 }
 
-/// `on` or `off`.
-pub fn parse_switch(text: &str) -> Result<bool, String> {
+/// Parses `on` or `off`.
+pub fn parse_switch(text: &str) -> Result<bool, ParseError> {
     match text.trim().to_ascii_lowercase().as_str() {
         "on" | "yes" | "true" => Ok(true),
         "off" | "no" | "false" => Ok(false),
-        _other => Err(format!("`{text}` is neither on nor off")),
+        _ => Err(ParseError::Switch(text.to_owned())),
     }
 }
 
-/// A whole number with `s`, `m`, `h`, `d` or `w`.
-pub fn parse_lasting(text: &str) -> Result<Duration, String> {
+/// Parses a lifetime: a positive whole number with the unit `s`, `m`, `h`, `d` or `w`.
+pub fn parse_lasting(text: &str) -> Result<Duration, ParseError> {
     match length_ms(text.trim()) {
         Some(ms) if ms > 0 => Ok(Duration::from_millis(ms)),
-        Some(_) | None => Err(format!("`{text}` is no length of time: write 30m, 2h, 7d or 2w")),
+        Some(_) | None => Err(ParseError::Lifetime(text.to_owned())),
     }
 }
 
-/// `MODULE/SUB-MODULE=ACTIONS`: letters of `VCEDA`, words, or `-` for none (UM-13).
-pub fn parse_module_grant(text: &str) -> Result<ModuleGrant, String> {
-    let (module, actions) = text.rsplit_once('=').ok_or_else(|| {
-        format!("`{text}` is no grant: write `MODULE/SUB-MODULE=VC`, or `=-` for nothing")
-    })?;
-    let module: ModuleId = module.trim().parse().map_err(|error| format!("{error}"))?;
-    Ok(ModuleGrant { module, actions: actions.parse()? })
+/// Parses `MODULE/SUB-MODULE=ACTIONS`. Actions are letters of `VCEDA`, words, or `-` (UM-13).
+pub fn parse_module_grant(text: &str) -> Result<ModuleGrant, ParseError> {
+    let (module, actions) =
+        text.rsplit_once('=').ok_or_else(|| ParseError::ModuleGrant(text.to_owned()))?;
+    let module: ModuleId = module.trim().parse().map_err(ParseError::value)?;
+    Ok(ModuleGrant { module, actions: actions.parse().map_err(ParseError::value)? })
 }
 
-/// `NAME:LEVEL`, or a level alone, which then is the name too (UM-16, UM-17).
-pub fn parse_designation(text: &str) -> Result<Designation, String> {
-    let wrong = || {
-        format!(
-            "`{text}` is no designation: write NAME:LEVEL, where the level is org, zone, concept or store"
-        )
-    };
+/// Parses `NAME:LEVEL`, or just a level, which is then also the name (UM-16, UM-17).
+pub fn parse_designation(text: &str) -> Result<Designation, ParseError> {
+    let invalid = || ParseError::Designation(text.to_owned());
     let (name, level) = text.rsplit_once(':').unwrap_or((text, text));
-    let level: PlaceLevel = level.parse().map_err(|_unknown| wrong())?;
+    let level: PlaceLevel = level.parse().map_err(|_| invalid())?;
     let name = name.trim();
     if name.is_empty() {
-        return Err(wrong());
+        return Err(invalid());
     }
     Ok(Designation { name: name.into(), level })
 }
 
-/// What may stand between scopes.
-pub const SCOPES: &[char] = &[' ', '\t', ',', '|'];
+/// The characters that separate scopes.
+pub const SCOPE_SEPARATORS: &[char] = &[' ', '\t', ',', '|'];
 
-/// Scopes separated by blanks, commas or `|`. One with a blank in it is quoted.
-pub fn parse_scopes(text: &str) -> Result<Vec<ScopeId>, String> {
-    split(text, SCOPES)
+/// Parses scopes separated by spaces, commas or `|`. A scope that contains one of these is quoted.
+pub fn parse_scopes(text: &str) -> Result<Vec<ScopeId>, ParseError> {
+    split(text, SCOPE_SEPARATORS)
         .iter()
-        .map(|word| word.parse().map_err(|error| format!("{error}")))
+        .map(|word| word.parse().map_err(ParseError::value))
         .collect()
 }
 
-/// Permissions separated by commas or `|`: sub-modules have blanks in them.
-pub fn parse_permissions(text: &str) -> Result<Vec<Permission>, String> {
-    text.split([',', '|']).map(str::trim).filter(|part| !part.is_empty()).map(str::parse).collect()
+/// Parses permissions separated by commas or `|`. Module names may contain spaces.
+pub fn parse_permissions(text: &str) -> Result<Vec<Permission>, ParseError> {
+    text.split([',', '|'])
+        .map(str::trim)
+        .filter(|part| !part.is_empty())
+        .map(|part| part.parse().map_err(ParseError::value))
+        .collect()
 }
 
-/// Places separated by blanks, commas, `;` or `|`.
-pub fn parse_places(text: &str) -> Result<Vec<Place>, String> {
-    text.split([' ', ',', ';', '|']).filter(|word| !word.is_empty()).map(str::parse).collect()
+/// Parses places separated by spaces, commas, `;` or `|`.
+pub fn parse_places(text: &str) -> Result<Vec<Place>, ParseError> {
+    text.split([' ', ',', ';', '|'])
+        .filter(|word| !word.is_empty())
+        .map(|part| part.parse().map_err(ParseError::value))
+        .collect()
 }
 
 #[cfg(test)]
@@ -185,10 +182,10 @@ mod tests {
     }
 
     #[test]
-    fn what_lasts_lasts_for_some_time() {
+    fn a_lifetime_is_positive_and_has_a_unit() {
         assert_eq!(parse_lasting("7d"), Ok(Duration::from_secs(604_800)));
-        for wrong in ["", "0s", "soon", "7"] {
-            assert!(parse_lasting(wrong).is_err(), "{wrong}");
+        for invalid in ["", "0s", "soon", "7"] {
+            assert!(parse_lasting(invalid).is_err(), "{invalid}");
         }
     }
 }

@@ -1,0 +1,85 @@
+//! Implements the backend traits of `bailiwick_admin` with calls to a cluster.
+
+use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::query::{Item, List};
+use bailiwick_rpc::api::{
+    At, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest, encode_command,
+};
+
+use super::context::{Context, no_older};
+use super::exit::CliError;
+use crate::api::Api;
+
+impl<A: Api> Reader for Context<'_, A> {
+    async fn get(&self, id: ObjectId) -> Result<Item, CallError> {
+        let (item, _) = self.get_at(id, self.at_for_change()).await.map_err(call_error)?;
+        Ok(item)
+    }
+
+    async fn list(&self, org: &OrgCode, list: List) -> Result<Vec<Item>, CallError> {
+        let listed = self.list_at(Some(org.clone()), list, "", None, self.at_for_change()).await;
+        Ok(listed.map_err(call_error)?.items)
+    }
+
+    async fn validate_rows(&self, command: &Command) -> Result<Vec<RowFault>, CallError> {
+        // An earlier import may not have reached every node yet.
+        let request = async || Ok(self.api.faults(command).await?);
+        let reply = no_older(self.newest().await, request, |(revision, _)| *revision).await;
+        Ok(reply.map_err(call_error)?.1)
+    }
+}
+
+impl<A: Api> Writer for Context<'_, A> {
+    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
+        self.api.submit(request).await
+    }
+
+    async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallError> {
+        self.api.outcome(id).await
+    }
+
+    async fn preview(
+        &self,
+        commands: &[Command],
+        with_impact: bool,
+    ) -> Result<PreviewReply, CallError> {
+        preview_at_least(self, commands, with_impact, self.newest().await).await
+    }
+
+    async fn has_changed(
+        &self,
+        org: &OrgCode,
+        from: Revision,
+        to: Revision,
+    ) -> Result<bool, CallError> {
+        let diff = self.api.diff(Some(org.clone()), from, to).await?;
+        Ok(diff.changes_total > 0 || !diff.impact.is_none())
+    }
+}
+
+/// Previews commands as they are given, waiting for the node to reach `revision`.
+pub(super) async fn preview_at_least<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    with_impact: bool,
+    revision: Revision,
+) -> Result<PreviewReply, CallError> {
+    let commands =
+        commands.iter().map(encode_command).collect::<Result<_, _>>().map_err(CallError::Api)?;
+    let at_least = match &context.common.at {
+        Some(At::AtLeast(receipt)) => Some(receipt.clone()),
+        _ => None,
+    };
+    let request = PreviewRequest { commands, without_impact: !with_impact, at_least };
+    let preview = async || Ok(context.api.preview(request.clone()).await?);
+    no_older(revision, preview, |reply| reply.revision).await.map_err(call_error)
+}
+
+fn call_error(error: CliError) -> CallError {
+    match error {
+        CliError::Call(error) => error,
+        other => CallError::Refused(other.to_string()),
+    }
+}

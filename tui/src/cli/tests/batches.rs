@@ -1,0 +1,43 @@
+//! Changes that take several batches.
+
+use super::*;
+
+/// Writes a file in the test's directory and returns its path.
+fn file(fake: &Fake, name: &str, text: &str) -> String {
+    let path = fake.jobs.path().join(name);
+    std::fs::write(&path, text).expect("written");
+    path.display().to_string()
+}
+
+#[test]
+fn a_script_applies_no_batch_if_a_later_one_is_invalid() {
+    let fake = Fake::acme();
+    let rows: String = (0..2_001).map(|n| format!("bulk-{n},Bulk {n},east\n")).collect();
+    let stores = file(&fake, "bulk.csv", &format!("code,name,zone\n{rows}"));
+    done(&fake, &format!("import stores {stores}"));
+    let before = fake.revision();
+    // The unknown store sorts last, into the second batch.
+    let seen = bailiwick(&fake, "allocate --group Instore --zone east zz-missing --yes --json");
+    assert_eq!(seen.exit, Exit::Failed);
+    assert_eq!(
+        ["outcome", "code", "applied", "batches"].map(|name| seen.field(name)),
+        ["rejected", "store_unknown", "0", "2"]
+    );
+    assert_eq!(fake.revision(), before);
+}
+
+#[test]
+fn apply_with_a_digest_has_the_leader_check_every_batch() {
+    let fake = Fake::acme();
+    let stores: String = (0..1_001).map(|n| format!("  bulk-{n}: {{name: Bulk {n}}}\n")).collect();
+    let policy = file(&fake, "bulk.yaml", &format!("stores:\n{stores}"));
+    let digest = done(&fake, &format!("preview apply {policy} --json")).field("digest");
+    let line = |digest: &str| format!("apply {policy} --json --expect '{digest}'");
+    assert_eq!(shelled(&fake, &line("0123")).field("code"), "conflict");
+    assert_eq!(fake.arrived.borrow().len(), 0);
+
+    assert_eq!(shelled(&fake, &line(&digest)).field("outcome"), "committed");
+    let guarded: Vec<bool> =
+        fake.arrived.borrow().iter().map(|request| request.expect.is_some()).collect();
+    assert_eq!(guarded, [true, true]);
+}

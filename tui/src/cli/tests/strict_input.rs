@@ -1,0 +1,22 @@
+//! Input that would be misread is refused instead.
+
+use super::*;
+
+#[test]
+fn a_leeway_needs_a_unit() {
+    let fake = Fake::acme();
+    done(&fake, "catalogue allow-host login.example.com");
+    let set = |leeway: &str| {
+        let issuer = "--issuer https://login.example.com/ --audience api --user email";
+        let keys = "--keys https://login.example.com/jwks.json";
+        bailiwick(&fake, &format!("issuer set login {issuer} {keys} --leeway {leeway}"))
+    };
+    let bare = set("60");
+    assert!(bare.exit == Exit::Usage && bare.stderr.contains("write `60s`"), "{bare:?}");
+    assert_eq!(set("500ms").exit, Exit::Usage);
+    for (leeway, seconds) in [("60s", 60), ("0", 0)] {
+        assert_eq!(set(leeway).exit, Exit::Done);
+        let listed = done(&fake, "issuer list --json").json();
+        assert_eq!(listed.pointer("/items/0/leeway_s"), Some(&seconds.into()));
+    }
+}

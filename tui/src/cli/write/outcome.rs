@@ -1,0 +1,157 @@
+//! The results of writes, and how they are printed.
+
+use bailiwick_admin::backend::SubmitOutcome;
+use bailiwick_policy::ids::{RequestId, Revision};
+use bailiwick_rpc::api::{Receipt, RejectionBody};
+use serde::{Serialize, Serializer};
+use serde_json::{Value, json};
+
+use super::rejection::{RejectionJson, rejection};
+use crate::cli::exit::{CliError, Exit};
+use crate::cli::out::Out;
+use crate::cli::proposals;
+
+/// An outcome in `--json` output.
+#[derive(Serialize)]
+#[serde(tag = "outcome", rename_all = "snake_case")]
+pub enum OutcomeJson<'a> {
+    Committed { revision: Revision, receipt: &'a Receipt, changed: bool, warnings: &'a [String] },
+    Rejected(RejectionJson<'a>),
+    Unknown { message: &'a str },
+    Error { code: &'a str, message: String },
+}
+
+impl<'a> From<&'a SubmitOutcome> for OutcomeJson<'a> {
+    fn from(outcome: &'a SubmitOutcome) -> Self {
+        match outcome {
+            SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
+                Self::Committed { revision: *revision, receipt, changed: *changed, warnings }
+            }
+            SubmitOutcome::Rejected(body) => Self::Rejected(body.into()),
+            SubmitOutcome::Unknown(message) => Self::Unknown { message },
+            SubmitOutcome::Failed(error) => {
+                Self::Error { code: error.code(), message: error.to_string() }
+            }
+        }
+    }
+}
+
+/// Serializes an outcome as [`OutcomeJson`], for `#[serde(serialize_with)]`.
+pub fn serialize_outcome<S: Serializer>(
+    outcome: &SubmitOutcome,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    OutcomeJson::from(outcome).serialize(serializer)
+}
+
+/// The exit code for an outcome.
+pub fn exit_code(outcome: &SubmitOutcome) -> Exit {
+    match outcome {
+        SubmitOutcome::Committed { .. } => Exit::Done,
+        SubmitOutcome::Rejected(_) | SubmitOutcome::Failed(_) => Exit::Failed,
+        SubmitOutcome::Unknown(_) => Exit::Unknown,
+    }
+}
+
+/// The result of a subcommand that changes something.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub enum ChangeResult {
+    Submitted(Box<WriteResult>),
+    Refused(Refusal),
+}
+
+impl ChangeResult {
+    pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
+        match self {
+            Self::Submitted(result) => result.print(out),
+            Self::Refused(refusal) => refusal.print(out),
+        }
+    }
+}
+
+/// The outcome of a write.
+#[derive(Debug, Serialize)]
+pub struct WriteResult {
+    #[serde(flatten, serialize_with = "serialize_outcome")]
+    pub outcome: SubmitOutcome,
+    /// The ID in the audit log. A retry with it finds the same outcome.
+    pub request_id: RequestId,
+    /// The proposals that were created; absent unless the change was proposed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proposals: Option<Vec<RequestId>>,
+    /// Present if a change of several batches stopped early.
+    #[serde(flatten)]
+    pub progress: Option<BatchProgress>,
+    /// Absent unless the subcommand reports an impact; `null` if that isn't known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub impact: Option<Option<Value>>,
+}
+
+/// How far a change of several batches got.
+#[derive(Debug, Serialize)]
+pub struct BatchProgress {
+    pub applied: usize,
+    pub batches: usize,
+    /// What to do next, for people.
+    #[serde(skip)]
+    pub advice: String,
+}
+
+impl WriteResult {
+    pub fn new(outcome: SubmitOutcome, request_id: RequestId) -> Self {
+        Self { outcome, request_id, proposals: None, progress: None, impact: None }
+    }
+
+    pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
+        out.verdict = exit_code(&self.outcome);
+        if let Some(BatchProgress { applied, batches, advice }) = &self.progress {
+            out.note(&format!("{applied} of {batches} batches are applied; {advice}"))?;
+        }
+        if out.json {
+            out.value(&json!(self))?;
+            return Ok(out.verdict);
+        }
+        match &self.outcome {
+            SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
+                let unchanged = if *changed { "" } else { "nothing to change · " };
+                out.line(&format!("{unchanged}revision {revision} · receipt {receipt}"))?;
+                for warning in warnings {
+                    out.note(&format!("warning: {warning}"))?;
+                }
+            }
+            SubmitOutcome::Rejected(body) => out.note(&rejection(body))?,
+            SubmitOutcome::Unknown(message) => out.note(&format!(
+                "outcome unknown: {message}; the same command with --request-id {} applies once \
+                 and tells, and `bailiwick cluster status` says how the nodes are",
+                self.request_id
+            ))?,
+            SubmitOutcome::Failed(error) => out.note(&format!("nothing was changed: {error}"))?,
+        }
+        proposals::waiting(self.proposals.as_deref().unwrap_or_default(), out)?;
+        Ok(out.verdict)
+    }
+}
+
+/// A change that wasn't sent because its preview was rejected.
+#[derive(Debug)]
+pub struct Refusal(pub RejectionBody);
+
+impl Serialize for Refusal {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        OutcomeJson::Rejected((&self.0).into()).serialize(serializer)
+    }
+}
+
+impl Refusal {
+    pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
+        out.verdict = Exit::Failed;
+        if out.json {
+            out.value(&json!(self))?;
+        } else {
+            out.note(&rejection(&self.0))?;
+            out.note("nothing has been applied")?;
+        }
+        Ok(Exit::Failed)
+    }
+}
