@@ -226,8 +226,7 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         .status()
         .is_err()
     {
-        return story
-            .skipped_anywhere(&format!("there is no {program}: scripts/test couldn't install it"));
+        return story.skipped(&format!("{program} is not installed: run scripts/test"));
     }
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;

@@ -29,22 +29,14 @@ impl Story {
         Self { name, again, began: Instant::now() }
     }
 
-    /// Tells that this machine can't do what the test needs.
+    /// Reports that this machine lacks something that the test needs. The reason is appended to the
+    /// file named by `SKIPPED`, which `scripts/test` prints at the end.
     ///
     /// # Panics
-    /// In continuous integration, whose machines can.
+    /// If `CI` is set: continuous integration must run every test.
     pub fn skipped(&self, why: &str) {
-        assert_ne!(
-            std::env::var("CI").as_deref(),
-            Ok("true"),
-            "this must not be skipped where CI=true: {why}"
-        );
-        self.skipped_anywhere(why);
-    }
-
-    /// Like [`skipped`](Self::skipped), for what continuous integration may lack too. The file that `SKIPPED` names gets a line,
-    /// which `scripts/test` prints at its end.
-    pub fn skipped_anywhere(&self, why: &str) {
+        let ci = std::env::var("CI").unwrap_or_default();
+        assert!(matches!(ci.as_str(), "" | "0" | "false"), "CI must not skip this test: {why}");
         self.note(&format!("skipped: {why}"));
         if let Some(path) = std::env::var_os("SKIPPED") {
             let mut file = std::fs::OpenOptions::new()
