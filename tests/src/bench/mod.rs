@@ -5,6 +5,7 @@
 
 pub mod disk;
 pub mod etcd;
+pub mod idle;
 pub mod load;
 pub mod recovery;
 pub mod visible;

@@ -8,6 +8,7 @@ use std::process::{Child, Command, ExitCode, Stdio};
 
 use bailiwick_node::doors::web::envoy::{AttributeContext, CheckRequest, HttpRequest, Request};
 use bailiwick_node::doors::web::grpc::framed;
+use bailiwick_tests::bench::idle;
 use bailiwick_tests::harness::{Asked, BOUND, Cluster, Gateway, Settings, ports, seed, until};
 use clap::Parser;
 
@@ -21,6 +22,9 @@ struct Options {
     /// Rounds; the median counts
     #[arg(long, default_value_t = 5)]
     rounds: usize,
+    /// Instead of throughput, measure latency beside this many idle, unauthenticated connections
+    #[arg(long, value_name = "COUNT")]
+    idle: Option<usize>,
     /// Print JSON
     #[arg(long)]
     json: bool,
@@ -123,6 +127,18 @@ async fn run(options: Options) -> Result<(), String> {
     seed::retailer(&node.caller, ORG, 4_000).await;
     let (key, _) = Gateway::credential(&node.caller, ORG).await;
     let gateway = Gateway::new(&node.web_addr, &cluster.ca(), Some(&key));
+    if let Some(count) = options.idle {
+        let report = idle::measure(&gateway, CALL, &node.web_addr, &cluster.ca(), count).await?;
+        let text = if options.json {
+            serde_json::json!(report).to_string()
+        } else {
+            format!(
+                "p99 {} µs alone, {} µs after opening {} idle connections",
+                report.p99_before_us, report.p99_during_us, report.idle_connections
+            )
+        };
+        return writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string());
+    }
     let port = ports::free(1)[0];
     let folder = tempfile::tempdir().map_err(|why| why.to_string())?;
     let _nginx = nginx(folder.path(), &cluster.ca().with_file_name("n1.pem"), port)?;

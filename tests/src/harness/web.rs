@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bailiwick_rpc::tls::{caller_client_config, server_name_of};
 use bytes::Bytes;
+use futures::stream::{self, StreamExt};
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::{http1, http2};
 use hyper::header::HOST;
@@ -16,6 +17,7 @@ use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 
 /// How long an answer may take.
 const WAIT: Duration = Duration::from_secs(15);
@@ -61,6 +63,23 @@ pub fn tls(ca: &Path, http2: bool) -> TlsConnector {
         ClientConfig::clone(&caller_client_config(ca, None).expect("the authority's certificate"));
     config.alpn_protocols = if http2 { vec![b"h2".to_vec()] } else { Vec::new() };
     TlsConnector::from(Arc::new(config))
+}
+
+/// Opens a TLS connection without sending a request.
+pub async fn connect(address: &str, tls: &TlsConnector) -> std::io::Result<TlsStream<TcpStream>> {
+    let name = server_name_of(address).expect("a server name");
+    tls.connect(name, TcpStream::connect(address).await?).await
+}
+
+/// Tries to open `count` TLS connections, and returns those whose handshake succeeded.
+pub async fn idle_connections(
+    address: &str,
+    tls: &TlsConnector,
+    count: usize,
+) -> Vec<TlsStream<TcpStream>> {
+    bailiwick_node::open_files::raise_limit();
+    let attempts = stream::iter(0..count).map(|_| connect(address, tls)).buffer_unordered(64);
+    attempts.filter_map(async |attempt| attempt.ok()).collect().await
 }
 
 impl Web {
