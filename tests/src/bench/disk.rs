@@ -23,7 +23,7 @@ pub struct Fsync {
     pub p99_us: u64,
 }
 
-/// Appends to a file in this folder and syncs it, [`SYNCS`] times.
+/// Appends to a file in this folder and syncs it, `SYNCS` times.
 pub fn measure(folder: &Path) -> std::io::Result<Fsync> {
     let path = folder.join("fsync");
     let mut file = File::create(&path)?;
