@@ -8,6 +8,7 @@ mod catch_up;
 mod certificates;
 mod chaos;
 mod command_line;
+mod compat;
 mod console_failover;
 mod console_far_away;
 mod console_terminal;

@@ -5,6 +5,7 @@
 
 pub mod bench;
 pub mod chaos;
+pub mod compat;
 pub mod harness;
 pub mod lived;
 pub mod tidy;

@@ -1,0 +1,115 @@
+//! Today's programs against the recordings of every release in `tests/compat`.
+
+#[macro_use]
+mod signatures;
+
+#[rustfmt::skip]
+#[path = "../../compat/4a0de200/api.rs"]
+mod api_4a0de200;
+#[path = "../../compat/4a0de200/codes.rs"]
+mod codes_4a0de200;
+#[path = "../../compat/4a0de200/program.rs"]
+mod program_4a0de200;
+
+use std::collections::BTreeSet;
+
+use bailiwick_tests::compat::{
+    Programs, Release, Sandbox, commands, data, http, options, requests,
+};
+use bailiwick_tests::harness::Cluster;
+use clap::CommandFactory;
+
+fn programs() -> Programs {
+    Programs {
+        node: env!("CARGO_BIN_EXE_bailiwick-tests-node").into(),
+        cli: env!("CARGO_BIN_EXE_bailiwick-tests-console").into(),
+    }
+}
+
+/// Returns the releases that have backups, an HTTP listener, and today's rules for log entries.
+fn later_releases() -> Vec<Release> {
+    let mut releases = Release::all();
+    releases.retain(|release| !release.is_first());
+    assert!(!releases.is_empty());
+    releases
+}
+
+#[test]
+fn subcommands_flags_and_environment_variables_still_exist() {
+    for release in Release::all() {
+        let cli = bailiwick_tui::cli::args::Cli::command();
+        let node = bailiwick_node::cli::Cli::command();
+        release.assert_compatible(&options::observe(&release, cli, node));
+    }
+}
+
+#[tokio::test]
+async fn commands_keep_their_exit_codes_json_fields_and_request_ids() {
+    let _turn = Cluster::turn().await;
+    for release in Release::all() {
+        release.assert_compatible(&commands::observe(&release, &programs()).await);
+    }
+}
+
+#[tokio::test]
+async fn recorded_requests_get_replies_with_every_recorded_field() {
+    let _turn = Cluster::turn().await;
+    for release in Release::all() {
+        release.assert_compatible(&requests::replay(&release, &programs()).await);
+    }
+}
+
+#[test]
+fn the_recorded_requests_call_every_method_of_4a0de200() {
+    let steps = Release::new("4a0de200").transcript(requests::REQUESTS).steps;
+    let calls = steps.iter().flat_map(|step| step.result.as_array().expect("calls"));
+    let succeeded = calls.filter(|call| {
+        let method = call["method"].as_str().expect("a method");
+        !call["reply"]["message"]["Ok"][method]["Ok"].is_null()
+    });
+    let methods: BTreeSet<&str> = succeeded.filter_map(|call| call["method"].as_str()).collect();
+    let all = "Check CheckMany Explain Submit Outcome Preview Faults Inverse Whoami List Get Watch \
+               Audit AuditEntry Diff Denies Usage Suggest WhoCan WhatCan EffectiveScopes Holdings \
+               Lint Status Node ChangeMembers Backup";
+    assert_eq!(methods, all.split(' ').collect());
+}
+
+#[tokio::test]
+async fn http_routes_and_metrics_answer_as_recorded() {
+    let _turn = Cluster::turn().await;
+    for release in later_releases() {
+        release.assert_compatible(&http::observe(&release, &programs()).await);
+    }
+}
+
+#[tokio::test]
+async fn a_cleanly_stopped_directory_opens() {
+    let _turn = Cluster::turn().await;
+    for release in Release::all() {
+        data::check_stopped(&release, &programs()).await;
+    }
+}
+
+#[tokio::test]
+async fn a_directory_killed_under_load_opens_with_every_acknowledged_change() {
+    let _turn = Cluster::turn().await;
+    for release in later_releases() {
+        data::check_killed(&release, &programs()).await;
+    }
+}
+
+#[tokio::test]
+async fn a_backup_is_restored() {
+    let _turn = Cluster::turn().await;
+    for release in later_releases() {
+        data::check_backup(&release, &programs()).await;
+    }
+}
+
+#[tokio::test]
+async fn a_program_written_against_4a0de200_runs() {
+    let _turn = Cluster::turn().await;
+    let sandbox = Sandbox::new(&Release::new("4a0de200"), &programs(), 1).await;
+    let _node = data::start_from(&sandbox, data::STOPPED).await;
+    program_4a0de200::run(&sandbox.path("")).await.expect("the program succeeds");
+}

@@ -1,0 +1,78 @@
+//! Runs the programs of a release against today's, or records its fixtures. `scripts/compat` builds
+//! the programs and calls this.
+
+use std::path::{Path, PathBuf};
+
+use bailiwick_tests::compat::{
+    Programs, Release, Sandbox, commands, data, http, mixed, options, requests,
+};
+use clap::Parser;
+
+#[derive(Parser)]
+struct Options {
+    /// The released commit, as named in tests/compat.
+    commit: String,
+    /// The directory with the release's programs.
+    #[arg(long)]
+    old: PathBuf,
+    /// The directory with today's programs.
+    #[arg(long, required_unless_present = "record")]
+    new: Option<PathBuf>,
+    /// Record the release's fixtures instead of testing.
+    #[arg(long, conflicts_with = "new")]
+    record: bool,
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() {
+    let options = Options::parse();
+    let release = Release::new(&options.commit);
+    let old = Programs::in_directory(&options.old);
+    match options.new {
+        Some(new) => test(&release, &old, &Programs::in_directory(&new)).await,
+        None => record(&release, &old).await,
+    }
+}
+
+async fn record(release: &Release, programs: &Programs) {
+    let directory = &release.directory;
+    options::record(&Sandbox::new(release, programs, 1).await).await.write(directory);
+    data::record(release, programs).await;
+    requests::record(release, programs).await.write(directory);
+    if !release.is_first() {
+        http::observe(release, programs).await.write(directory);
+    }
+}
+
+async fn test(release: &Release, old: &Programs, new: &Programs) {
+    let stage = |name: &str| eprintln!("== {}: {name}", release.commit);
+
+    stage("the old command line against a new node");
+    let programs = Programs { node: new.node.clone(), cli: old.cli.clone() };
+    release.assert_compatible(&commands::observe(release, &programs).await);
+
+    stage("the new command line against an old node");
+    let programs = Programs { node: old.node.clone(), cli: new.cli.clone() };
+    release.assert_compatible(&commands::observe(release, &programs).await);
+
+    stage("data that the old node writes now, opened by a new node");
+    let scratch = tempfile::tempdir().expect("a temporary directory");
+    copy_directory(&release.directory, scratch.path());
+    let fresh = Release { directory: scratch.path().to_owned(), ..release.clone() };
+    data::record(&fresh, old).await;
+    data::check_stopped(&fresh, new).await;
+    if release.is_first() {
+        data::check_migration(&fresh, old, new).await;
+        return;
+    }
+    data::check_killed(&fresh, new).await;
+    data::check_backup(&fresh, new).await;
+
+    stage("a rolling upgrade under load");
+    mixed::check_rolling_upgrade(release, old, new).await;
+}
+
+fn copy_directory(from: &Path, to: &Path) {
+    let copied = std::process::Command::new("cp").arg("-rT").args([from, to]).status();
+    assert!(copied.is_ok_and(|status| status.success()), "`{}` can't be copied", from.display());
+}

@@ -1,0 +1,236 @@
+//! Records and opens a release's data: a cleanly stopped directory, a directory of a node that was
+//! killed under load, and a backup.
+
+use std::cell::{Cell, RefCell};
+
+use bailiwick_client::{Change, Client, WriteOutcome};
+use bailiwick_rpc::api::{At, NodeStatus};
+use bailiwick_storage::{FaultKind, IdentityExpectation, Storage};
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use super::commands::{self, COMMANDS, Detail, Shell};
+use super::sandbox::Node;
+use super::{Programs, Release, Sandbox, read};
+use crate::harness::{BOUND, enough, seed, until};
+
+/// The archive of the directory after `commands.txt` and SIGTERM.
+pub const STOPPED: &str = "stopped.tar.gz";
+/// The archive of the same directory after more writes and SIGKILL.
+pub const KILLED: &str = "killed.tar.gz";
+/// The archive of a backup with the content of [`STOPPED`].
+pub const BACKUP: &str = "backup.tar.gz";
+
+/// The transcript of reads that have the same answers on all three.
+const QUERIES: &str = "queries.txt";
+const EXPECTED: &str = "data.json";
+const DATA: &str = "data-1";
+const BACKUP_FILE: &str = "cluster.backup";
+
+/// The org that the load writes to, which no query reads.
+const LOAD_ORG: &str = "load";
+const WRITERS: usize = 16;
+/// The node is killed once this many writes are acknowledged.
+const WRITES: usize = 40;
+/// How often the node is killed at most, until its log has entries that its state lacks.
+const KILLS_MAX: usize = 50;
+
+/// What the release itself found in its data.
+#[derive(Serialize, Deserialize)]
+struct Expected {
+    stopped: Digest,
+    /// After the release had recovered from the kill.
+    killed: Digest,
+    /// The stores whose creation was acknowledged before the kill.
+    acknowledged: Vec<String>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+struct Digest {
+    revision: u64,
+    content_hash: String,
+    history_hash: String,
+}
+
+impl From<NodeStatus> for Digest {
+    fn from(status: NodeStatus) -> Self {
+        let content_hash = status.content_hash.expect("the content hash");
+        Self { revision: status.revision.0, content_hash, history_hash: status.history_hash }
+    }
+}
+
+/// Records `commands.txt`, and the data that it leaves.
+pub async fn record(release: &Release, programs: &Programs) {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    let mut node = sandbox.start(&[]).await;
+    commands::run(&sandbox, COMMANDS, Detail::Shape).await.write(&release.directory);
+    create_load_org(&sandbox.client()).await;
+    commands::run(&sandbox, QUERIES, Detail::Values).await.write(&release.directory);
+    if !release.is_first() {
+        let backup = format!("bailiwick cluster backup {BACKUP_FILE}");
+        assert_eq!(Shell::new(&sandbox, Detail::Shape).run(&backup).await["exit"], 0);
+        sandbox.pack(BACKUP, BACKUP_FILE).await;
+    }
+    let stopped = sandbox.ready(&mut node).await.into();
+    node.stop().await;
+    sandbox.pack(STOPPED, DATA).await;
+
+    let mut acknowledged = Vec::new();
+    for round in 1.. {
+        let node = sandbox.start(&[]).await;
+        acknowledged.extend(under_load(&sandbox.client(), round, node.kill()).await);
+        sandbox.pack(KILLED, DATA).await;
+        if has_unapplied_entries(release, programs, KILLED).await {
+            break;
+        }
+        assert!(round < KILLS_MAX, "no kill left unapplied log entries");
+    }
+    let killed = sandbox.ready(&mut sandbox.start(&[]).await).await.into();
+    let expected = serde_json::to_string(&Expected { stopped, killed, acknowledged });
+    std::fs::write(release.directory.join(EXPECTED), expected.expect("JSON") + "\n")
+        .expect("the file is written");
+}
+
+/// Extracts an archived data directory, and starts a node on it.
+pub async fn start_from(sandbox: &Sandbox, archive: &str) -> Node {
+    sandbox.unpack(archive).await;
+    // The first release doesn't record where its directory is, and has no such flag.
+    sandbox.start(if sandbox.release.is_first() { &[] } else { &["--moved"] }).await
+}
+
+/// Asserts that a node finds the recorded content and history in the cleanly stopped directory.
+pub async fn check_stopped(release: &Release, programs: &Programs) {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    let mut node = start_from(&sandbox, STOPPED).await;
+    assert_eq!(Digest::from(sandbox.ready(&mut node).await), expected(release).stopped);
+    check_serves(&sandbox, node).await;
+}
+
+/// Asserts that a node recovers the killed directory to the same state as the release did.
+pub async fn check_killed(release: &Release, programs: &Programs) {
+    assert!(has_unapplied_entries(release, programs, KILLED).await, "nothing needs recovery");
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    let node = start_from(&sandbox, KILLED).await;
+    check_recovered(&sandbox, node).await;
+}
+
+/// Asserts that a node refuses the killed directory of the first release, and that the first line
+/// of its error has the migration steps. Returns the sandbox with the directory.
+pub async fn check_killed_is_refused(release: &Release, programs: &Programs) -> Sandbox {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    sandbox.unpack(KILLED).await;
+    let mut node = sandbox.spawn(&programs.node, 1, &[]);
+    let (status, log) = (node.exited().await, node.log());
+    assert!(!status.success(), "{log}");
+    let error = log.lines().find(|line| line.starts_with("bailiwick-node: ")).unwrap_or_default();
+    for step in ["1. start", "previous version", "stop", "2. start", "this version"] {
+        assert!(error.contains(step), "the error doesn't say `{step}`:\n{log}");
+    }
+    sandbox
+}
+
+/// Follows the migration steps for a refused directory, and asserts that nothing was lost.
+pub async fn check_migration(release: &Release, old: &Programs, new: &Programs) {
+    let sandbox = check_killed_is_refused(release, new).await;
+    let mut node = sandbox.spawn(&old.node, 1, &[]);
+    sandbox.ready(&mut node).await;
+    node.stop().await;
+    check_recovered(&sandbox, sandbox.start(&[]).await).await;
+}
+
+/// Asserts that the backup is restored with the recorded content.
+pub async fn check_backup(release: &Release, programs: &Programs) {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    sandbox.unpack(BACKUP).await;
+    sandbox.run_node_command(&["backup", "verify", BACKUP_FILE]).await;
+    sandbox.run_node_command(&["backup", "restore", BACKUP_FILE, "--config", "node-1.toml"]).await;
+    let mut node = sandbox.start(&[]).await;
+    let restored = Digest::from(sandbox.ready(&mut node).await);
+    assert_eq!(restored.content_hash, expected(release).stopped.content_hash);
+    check_serves(&sandbox, node).await;
+}
+
+async fn check_recovered(sandbox: &Sandbox, mut node: Node) {
+    let expected = expected(&sandbox.release);
+    assert_eq!(Digest::from(sandbox.ready(&mut node).await), expected.killed);
+    assert_stores_exist(&sandbox.client(), &expected.acknowledged).await;
+    check_serves(sandbox, node).await;
+}
+
+/// Asserts that a node answers the recorded queries, takes a write, and leaves an intact audit log.
+async fn check_serves(sandbox: &Sandbox, node: Node) {
+    sandbox.release.assert_compatible(&commands::run(sandbox, QUERIES, Detail::Values).await);
+    assert!(create_store(&sandbox.client(), "after-upgrade").await, "a write failed");
+    node.stop().await;
+    sandbox.run_node_command(&["audit", "verify", "--data", DATA]).await;
+}
+
+fn expected(release: &Release) -> Expected {
+    serde_json::from_str(&read(&release.directory.join(EXPECTED))).expect("the expected state")
+}
+
+/// Returns whether an archived directory has log entries that its state lacks.
+async fn has_unapplied_entries(release: &Release, programs: &Programs, archive: &str) -> bool {
+    let copy = Sandbox::new(release, programs, 1).await;
+    copy.unpack(archive).await;
+    let identity = IdentityExpectation { cluster: "compat".to_owned(), node: 1 };
+    match Storage::open(&copy.path(DATA), &identity) {
+        Ok(opened) => {
+            let unapplied = opened.storage.log_ends().1 > opened.views.load().applied;
+            opened.storage.close();
+            unapplied
+        }
+        Err(fault) if fault.kind == FaultKind::Rules => true,
+        Err(fault) => panic!("{archive} of {} can't be opened: {fault}", release.commit),
+    }
+}
+
+/// Creates the org that [`under_load`] writes to.
+pub(super) async fn create_load_org(client: &Client) {
+    for command in [seed::org(LOAD_ORG), seed::default(LOAD_ORG, Some("POS"))] {
+        let outcome = client.submit(Change::new(command)).await;
+        assert!(matches!(outcome, Ok(WriteOutcome::Committed(_))), "{outcome:?}");
+    }
+}
+
+/// Creates stores concurrently, runs `fault` once the load is under way, and returns the stores
+/// whose creation was acknowledged until `fault` was done.
+pub(super) async fn under_load(
+    client: &Client,
+    round: usize,
+    fault: impl Future<Output = ()>,
+) -> Vec<String> {
+    let acknowledged = RefCell::new(Vec::new());
+    let next = Cell::new(0);
+    let writer = async || {
+        loop {
+            let store = format!("s{round}-{}", next.replace(next.get() + 1));
+            if create_store(client, &store).await {
+                acknowledged.borrow_mut().push(store);
+            }
+        }
+    };
+    let interrupt = async {
+        until("writes", BOUND, async || enough(acknowledged.borrow().len(), WRITES)).await;
+        fault.await;
+    };
+    tokio::select! {
+        _ = join_all((0..WRITERS).map(|_| writer())) => {}
+        () = interrupt => {}
+    }
+    acknowledged.into_inner()
+}
+
+async fn create_store(client: &Client, store: &str) -> bool {
+    let outcome = client.submit(Change::new(seed::stores(LOAD_ORG, [store]))).await;
+    matches!(outcome, Ok(WriteOutcome::Committed(_)))
+}
+
+/// Asserts that the load's org has these stores.
+pub(super) async fn assert_stores_exist(client: &Client, stores: &[String]) {
+    assert!(stores.len() >= WRITES, "only {} writes were acknowledged", stores.len());
+    for store in stores {
+        let found = client.get(seed::store_id(LOAD_ORG, store), At::Linearizable).await;
+        assert!(found.is_ok(), "the acknowledged store `{store}` is missing: {found:?}");
+    }
+}

@@ -1,0 +1,132 @@
+//! Records the RPC requests of a release's command line, and replays their bytes against a node.
+//! Both start from the release's stopped data directory.
+
+use std::collections::BTreeSet;
+use std::io::Read;
+
+use bailiwick_client::new_request_id;
+use bailiwick_rpc::api::CheckManyRequest;
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use flate2::read::DeflateDecoder;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use super::commands::{Detail, Shell};
+use super::proxy::{Frames, Proxy, Upstream, Writes, method, read_frame, write_frame};
+use super::{Programs, Release, Sandbox, Transcript, data, shape};
+use crate::harness::BOUND;
+
+/// The transcript. The result of a step lists its calls.
+pub const REQUESTS: &str = "requests.txt";
+
+/// The step for the methods that only the client library calls.
+const LIBRARY: &str = "library";
+
+/// The first byte of a compressed reply.
+const COMPRESSED: u8 = 0xc1;
+
+/// The characters of a ULID, and those of them that encode its time.
+const ULID_CHARS: usize = 26;
+const ULID_TIME_CHARS: usize = 10;
+
+/// Runs the steps through a proxy, and records their requests and the shapes of the replies.
+pub async fn record(release: &Release, programs: &Programs) -> Transcript {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    let _node = data::start_from(&sandbox, data::STOPPED).await;
+    let proxy = Proxy::start(&sandbox, Writes::Forward).await;
+    sandbox.write_profiles(&proxy.address);
+    let mut transcript = release.transcript(REQUESTS);
+    let mut shell = Shell::new(&sandbox, Detail::Shape);
+    let mut seen = BTreeSet::new();
+    for step in &mut transcript.steps {
+        if step.input == LIBRARY {
+            call_library(&sandbox, &proxy.address).await;
+        } else {
+            shell.run(&step.input).await;
+        }
+        let mut calls: Vec<Value> = proxy.take().iter().flat_map(calls).collect();
+        // Most commands start with `Whoami`. Later `Backup` requests name the backup by its hash,
+        // which a replay doesn't reproduce.
+        calls.retain(|call| {
+            let method = call["method"].as_str().unwrap_or_default();
+            !["Whoami", "Backup"].contains(&method) || seen.insert(method.to_owned())
+        });
+        step.result = calls.into();
+    }
+    transcript
+}
+
+/// Sends the recorded bytes to a node, and observes the shapes of its replies.
+pub async fn replay(release: &Release, programs: &Programs) -> Transcript {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    let _node = data::start_from(&sandbox, data::STOPPED).await;
+    let upstream = Upstream::new(&sandbox);
+    let now = new_request_id().to_string();
+    let mut transcript = release.transcript(REQUESTS);
+    for step in &mut transcript.steps {
+        for call in step.result.as_array_mut().expect("recorded calls") {
+            let bytes = |field: &str| {
+                BASE64_STANDARD.decode(call[field].as_str().expect("a string")).expect("base64")
+            };
+            let frames = [bytes("preface"), with_current_id(bytes("request"), &now)];
+            let mut stream = upstream.connect().await.expect("a connection");
+            for (frame, field) in frames.iter().zip(["accepted", "reply"]) {
+                write_frame(&mut stream, frame).await.expect("the frame is sent");
+                let reply = timeout(BOUND, read_frame(&mut stream)).await.expect("a reply in time");
+                let reply = reply.unwrap_or_else(|error| panic!("{}: {error}", step.input));
+                call[field] = shape::of(&decode_reply(&reply));
+            }
+        }
+    }
+    transcript
+}
+
+async fn call_library(sandbox: &Sandbox, address: &str) {
+    let client = sandbox.client_of(vec![address.to_owned()]);
+    let check = |method: &str| ("till:north-7/t1".into(), method.into(), "/v2/customers/42".into());
+    let request = CheckManyRequest {
+        org: Some("harbour".to_owned()),
+        checks: vec![check("GET"), check("DELETE")],
+        ..CheckManyRequest::default()
+    };
+    client.check_many(request).await.expect("decisions");
+    client.node_status(0, true).await.expect("a status");
+}
+
+/// Pairs the requests of a connection with their replies.
+fn calls(frames: &Frames) -> Vec<Value> {
+    let replies: Vec<Value> = frames.received.iter().map(|frame| decode_reply(frame)).collect();
+    let call = |request: &Vec<u8>| {
+        let method = method(request)?;
+        let id = &shape::decode(request)["Request"]["id"];
+        let reply = replies.iter().find(|reply| reply["request_id"] == *id)?;
+        Some(json!({
+            "method": method,
+            "preface": BASE64_STANDARD.encode(&frames.sent[0]),
+            "accepted": shape::of(&replies[0]),
+            "request": BASE64_STANDARD.encode(request),
+            "reply": shape::of(reply),
+        }))
+    };
+    frames.sent.iter().filter_map(call).collect()
+}
+
+fn decode_reply(frame: &[u8]) -> Value {
+    let Some(compressed) = frame.strip_prefix(&[COMPRESSED]) else { return shape::decode(frame) };
+    let mut message = Vec::new();
+    DeflateDecoder::new(compressed).read_to_end(&mut message).expect("a DEFLATE stream");
+    shape::decode(&message)
+}
+
+/// Gives the request id in a frame the time of the ULID `now`, because ids expire after a day.
+/// All other bytes stay as recorded.
+fn with_current_id(mut frame: Vec<u8>, now: &str) -> Vec<u8> {
+    // The key, and the marker of a string of 26 bytes.
+    let key = b"\xaarequest_id\xba";
+    let found = frame.windows(key.len() + ULID_CHARS).position(|bytes| bytes.starts_with(key));
+    if let Some(start) = found.map(|position| position + key.len()) {
+        frame[start..][..ULID_TIME_CHARS].copy_from_slice(&now.as_bytes()[..ULID_TIME_CHARS]);
+    }
+    frame
+}
