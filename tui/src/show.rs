@@ -429,7 +429,10 @@ mod tests {
         {
             assert_eq!(format_degrees(e7), text);
             assert_eq!(
-                crate::cli::import::degrees::parse(text, crate::cli::import::degrees::LONGITUDE),
+                bailiwick_admin::import::degrees::parse(
+                    text,
+                    bailiwick_admin::import::degrees::LONGITUDE
+                ),
                 Ok(e7)
             );
         }

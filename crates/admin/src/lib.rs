@@ -2,11 +2,19 @@
 //! imports, exports and typed results. This crate has no terminal, file system or argument parser.
 
 pub mod backend;
+pub mod catalogue;
 pub mod cell;
+pub mod check;
+pub mod export;
+pub mod import;
+pub mod keys;
 pub mod parse;
+pub mod policy_file;
+pub mod policy_tests;
 pub mod request_id;
 pub mod results;
 pub mod submit;
+pub mod yaml;
 
 #[cfg(test)]
 mod testing;

@@ -217,8 +217,8 @@ async fn of_subcommand<A: Api>(
             (Exit::Done, Some(Tried { takes_access: true, ..Tried::default() }))
         }
         Subcommand::Import(args) => {
-            let (exit, tried) = import::import(&context(&common), args, true, &mut out).await?;
-            (exit, Some(tried))
+            let (result, tried) = import::import(&context(&common), args, true, &mut out).await?;
+            (out.report(&result)?, Some(tried))
         }
         other => (run::subcommand(&context(&common), other, &mut out).await?, None),
     };
@@ -285,7 +285,8 @@ pub(crate) async fn run_tried<A: Api>(
                 expect: asking.expect.clone(),
                 ..args
             };
-            import::import(&context, &args, false, &mut out).await.map(|(exit, _)| exit)
+            let (result, _) = import::import(&context, &args, false, &mut out).await?;
+            out.report(&result)
         }
         Some(Verb::Subcommand(Subcommand::Cluster(verb))) => {
             members::run(&context, &verb, &mut out).await

@@ -1,11 +1,13 @@
 //! Implements the backend traits of `bailiwick_admin` with calls to a cluster.
 
 use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
+use bailiwick_admin::policy_tests::Checker;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::{Item, List};
 use bailiwick_rpc::api::{
-    At, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest, encode_command,
+    At, CheckReply, CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault,
+    SubmitRequest, WhoCanReply, WhoCanRequest, encode_command,
 };
 
 use super::context::{Context, no_older};
@@ -56,6 +58,20 @@ impl<A: Api> Writer for Context<'_, A> {
     ) -> Result<bool, CallError> {
         let diff = self.api.diff(Some(org.clone()), from, to).await?;
         Ok(diff.changes_total > 0 || !diff.impact.is_none())
+    }
+}
+
+impl<A: Api> Checker for Context<'_, A> {
+    async fn check(&self, request: CheckRequest) -> Result<CheckReply, CallError> {
+        self.api.check(request).await
+    }
+
+    async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, CallError> {
+        self.api.who_can(request).await
+    }
+
+    async fn has_partial_view(&self) -> bool {
+        self.sees_a_part().await
     }
 }
 

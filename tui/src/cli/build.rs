@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use bailiwick_admin::import::degrees;
 use bailiwick_policy::access::{Class, Grant};
 use bailiwick_policy::command::{
     Command, ConceptRow, EndpointRow, Field, GroupRef, PutMode, StoreRow, TillRow, ZoneRow,
@@ -15,7 +16,6 @@ use bailiwick_policy::path;
 
 use super::args::*;
 use super::exit::CliError;
-use super::import::degrees;
 use crate::parse::{ParseError, parse_object, parse_permissions, parse_scopes};
 
 /// Parses a value. An error is a usage error.

@@ -1,7 +1,9 @@
 //! Questions: may a subject do something, and why. If the cluster can't be reached, the answer is "can't tell", never "no".
 
+use bailiwick_admin::check::Target;
+pub use bailiwick_admin::check::unknown_target as not_there;
 use bailiwick_policy::access::{Class, Level, Levels};
-use bailiwick_policy::decision::{Ask, Subject};
+use bailiwick_policy::decision::Subject;
 use bailiwick_rpc::api::{
     ApiError, CheckContext, CheckReply, CheckRequest, ExplainReply, encode_command,
 };
@@ -103,39 +105,15 @@ pub fn subject(text: &str) -> Result<(), CliError> {
 
 /// The action and the resource of a check, from the flags.
 pub fn asked(asked: &Asked) -> Result<(String, String), CliError> {
-    let done = |kind: &str, id: &str| {
-        (
-            asked.act.clone().or_else(|| asked.action.clone()).unwrap_or_default(),
-            format!("{kind}:{id}"),
-        )
+    let target = Target {
+        module: asked.module.as_deref(),
+        scope: asked.scope.as_deref(),
+        entity: asked.entity.as_deref(),
+        verb: asked.act.as_deref(),
+        resource: asked.resource.as_deref(),
+        action: asked.action.as_deref(),
     };
-    let (action, resource) = match (&asked.module, &asked.scope, &asked.entity) {
-        (Some(module), _, _) => done("module", module),
-        (None, Some(scope), _) => done("scope", scope),
-        (None, None, Some(entity)) => done("entity", entity),
-        (None, None, None) => {
-            let text = asked.resource.as_deref().unwrap_or_default();
-            // A path may lack its first slash. The cluster reports other errors in it.
-            let resource = if text.starts_with('/') || !text.contains(':') {
-                format!("endpoint:{text}")
-            } else {
-                text.to_owned()
-            };
-            let action = asked.action.as_deref().unwrap_or_default().trim();
-            (
-                if resource.starts_with("endpoint:") {
-                    action.to_ascii_uppercase()
-                } else {
-                    action.to_owned()
-                },
-                resource,
-            )
-        }
-    };
-    match Ask::parse(&action, &resource) {
-        Ok(_) => Ok((action, resource)),
-        Err(why) => Err(CliError::Usage(why)),
-    }
+    target.action_and_resource().map_err(|error| CliError::Usage(error.to_string()))
 }
 
 fn exit(reply: &CheckReply, question: &Question, out: &mut Out<'_>) -> Result<Exit, CliError> {
@@ -157,28 +135,6 @@ pub(crate) fn verdict(reply: &CheckReply) -> Exit {
         "permit" => Exit::Done,
         "deny" => Exit::Denied,
         _indeterminate => Exit::Indeterminate,
-    }
-}
-
-/// The error for a place or a sub-module that a question names but that doesn't exist. This is a mistake in the question, and
-/// no answer about the subject.
-pub fn not_there(
-    reason: &str,
-    subject: &str,
-    place: Option<&str>,
-    module: Option<&str>,
-) -> Option<String> {
-    let is_place = subject.starts_with("till:") || subject.starts_with("store:");
-    match (reason, place) {
-        ("module_unknown", _) => {
-            let module = module.unwrap_or_default();
-            let module = module.strip_prefix("module:").unwrap_or(module);
-            Some(format!("there is no sub-module `{module}`: see `permission-set modules`"))
-        }
-        ("place_unknown" | "store_unknown" | "till_unknown", Some(place)) if !is_place => {
-            Some(format!("there is no `{place}`: see `zone list`, `concept list` or `store list`"))
-        }
-        _known => None,
     }
 }
 

@@ -36,8 +36,7 @@ pub(crate) async fn before<A: Api>(
         if expect.is_some() {
             return Err(SubmitError::TooLargeToPreview.into());
         }
-        out.note(TOO_LARGE)?;
-        ask(context, commands, "whoever loses access by it isn't known", out).await?;
+        without_preview(context, commands, out).await?;
         return Ok(None);
     }
     let mut reply = write::ask_preview(context, commands, false, context.newest().await).await?;
@@ -84,6 +83,16 @@ pub(crate) async fn review<A: Api>(
         "the change or its impact is no longer what was shown: nothing was changed; run it again"
             .to_owned(),
     ))
+}
+
+/// Asks for confirmation of a change that is too large for a preview.
+pub(crate) async fn without_preview<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    out.note(TOO_LARGE)?;
+    ask(context, commands, "whoever loses access by it isn't known", out).await
 }
 
 /// Prompts for confirmation, naming the organisation and the cluster. A script continues unasked.

@@ -1,43 +1,39 @@
-//! Lists the imports that were begun on this machine, and the progress of each.
+//! The `jobs` subcommand: lists the imports that were started on this machine.
 
-use serde_json::json;
+use serde::Serialize;
 
 use super::context::Context;
-use super::exit::{CliError, Exit};
-use super::import::{Job, jobs_folder};
-use super::out::Out;
+use super::exit::CliError;
+use super::import::{Job, jobs_directory};
+use super::render::{Render, Text};
 use crate::time::moment;
 
-/// Prints the imports, the latest first.
-pub(crate) fn list<A>(context: &Context<'_, A>, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let folder = context.jobs.clone().map_or_else(jobs_folder, Ok)?;
-    let jobs = Job::all(&folder);
-    if out.json {
-        out.value(&json!({"jobs": jobs}))?;
-        return Ok(Exit::Done);
-    }
-    if jobs.is_empty() {
-        out.note("none")?;
-        return Ok(Exit::Done);
-    }
-    let row = |job: &Job| {
-        let done = if job.applied == job.batches {
-            "done".to_owned()
-        } else {
-            format!("{} of {} batches: `{}`", job.applied, job.batches, job.resume())
+/// The imports, newest first.
+#[derive(Serialize)]
+pub(crate) struct JobList {
+    jobs: Vec<Job>,
+}
+
+pub(crate) fn list<A>(context: &Context<'_, A>) -> Result<JobList, CliError> {
+    let directory = context.jobs.clone().map_or_else(jobs_directory, Ok)?;
+    Ok(JobList { jobs: Job::all(&directory) })
+}
+
+impl Render for JobList {
+    fn render(&self, text: &mut Text) {
+        if self.jobs.is_empty() {
+            return text.note("none");
+        }
+        let row = |job: &Job| {
+            let progress = if job.applied == job.batches {
+                "done".to_owned()
+            } else {
+                format!("{} of {} batches: `{}`", job.applied, job.batches, job.resume())
+            };
+            let (started, file) = (moment(job.job.made_at()), job.file.display().to_string());
+            vec![started, job.org.to_string(), job.kind.clone(), progress, file]
         };
-        vec![
-            moment(job.job.made_at()),
-            job.org.to_string(),
-            job.kind.clone(),
-            done,
-            job.file.display().to_string(),
-        ]
-    };
-    // A long path is cut in the console, so that it comes last.
-    out.table(
-        &["begun", "org", "what", "how far", "file"],
-        &jobs.iter().map(row).collect::<Vec<_>>(),
-    )?;
-    Ok(Exit::Done)
+        // The path comes last, because the console truncates long rows.
+        text.table(&["begun", "org", "what", "how far", "file"], self.jobs.iter().map(row));
+    }
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use bailiwick_admin::import::ImportKind;
 use bailiwick_policy::catalogue::authored;
 use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::lint::{
@@ -12,10 +13,10 @@ use bailiwick_policy::lint::{
 };
 use serde_json::{Value, json};
 
-use super::args::{ImportKind, Layout, LintVerb};
+use super::args::{Layout, LintVerb};
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::import::{self, standard_sets};
+use super::input::{read_sets, read_table};
 use super::out::Out;
 use crate::api::Api;
 
@@ -48,7 +49,7 @@ fn permission_sets(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     let known = authored();
-    let mut merged = standard_sets::merged(file, layout, &known)?;
+    let mut merged = read_sets(file, layout, &known)?;
     merged.platform.sets.retain(|set| merged.sets.contains(&set.id));
     let mut findings = sets_in_file(&merged.platform);
     findings.extend(merged.platform.sets.iter().filter_map(|set| unknown_modules(&known, set)));
@@ -69,7 +70,7 @@ fn permission_sets(
 }
 
 fn endpoints(file: &Path, layout: &Layout, all: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let table = import::table(ImportKind::Endpoints, file, layout)?;
+    let table = read_table(file, ImportKind::Endpoints.columns(), "endpoints", layout)?;
     let catalogue: Vec<CatalogueRow> = table
         .records
         .iter()

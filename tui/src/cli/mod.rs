@@ -27,6 +27,7 @@ pub(crate) mod denies;
 mod export;
 mod files;
 pub(crate) mod import;
+mod input;
 mod jobs;
 mod lint;
 mod login;

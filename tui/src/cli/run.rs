@@ -36,10 +36,11 @@ pub(crate) async fn subcommand<A: Api>(
         Subcommand::Check(question) => check::check(context, question, out).await,
         Subcommand::Explain(question) => check::explain(context, question, out).await,
         Subcommand::Import(args) => {
-            import::import(context, args, false, out).await.map(|(exit, _)| exit)
+            let (result, _) = import::import(context, args, false, out).await?;
+            out.report(&result)
         }
-        Subcommand::Export(what) => export::export(context, what, out).await,
-        Subcommand::Jobs => jobs::list(context, out),
+        Subcommand::Export(what) => export::export(context, what, out.json).await?.print(out),
+        Subcommand::Jobs => out.report(&jobs::list(context)?),
         Subcommand::Test(args) => policy_tests::run(context, &args.file, out).await,
         Subcommand::WhoCan(args) => who_can::who_can(context, args, out).await,
         Subcommand::WhatCan(args) => who_can::what_can(context, args, out).await,
@@ -60,15 +61,14 @@ pub(crate) async fn subcommand<A: Api>(
         Subcommand::Usage(args) => out.report(&usage::usage(context, args).await?),
         Subcommand::Lint(Lint { what: None, all }) => lint::org(context, *all, out).await,
         Subcommand::Lint(Lint { what: Some(verb), all }) => lint::file(verb, *all, out),
-        Subcommand::AccessGroup(GroupVerb::Stores { group, out: file }) => {
-            export::stores(
-                context,
-                Some(group),
-                &Destination { file: file.clone(), delimiter: None },
-                out,
-            )
-            .await
-        }
+        Subcommand::AccessGroup(GroupVerb::Stores { group, out: file }) => export::stores(
+            context,
+            Some(group),
+            &Destination { file: file.clone(), delimiter: None },
+            out.json,
+        )
+        .await?
+        .print(out),
         Subcommand::Credential(CredentialVerb::Create(of)) => {
             credential::create(context, of, out).await
         }
@@ -83,7 +83,10 @@ pub(crate) async fn subcommand<A: Api>(
         }
         Subcommand::Proposal(ProposalVerb::Show { id }) => proposals::one(context, *id, out).await,
         Subcommand::Approve(args) => proposals::approving(context, args, out).await,
-        Subcommand::Apply(args) => files::apply(context, args, asked.as_deref(), out).await,
+        Subcommand::Apply(args) => {
+            let result = files::apply(context, args, asked.as_deref(), out).await?;
+            out.report(&result)
+        }
         Subcommand::Default(_)
         | Subcommand::Allocate(_)
         | Subcommand::Suspend(_)
@@ -141,7 +144,8 @@ pub(crate) async fn preview<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     if let Subcommand::Import(args) = subcommand {
-        return import::import(context, args, true, out).await.map(|(exit, _)| exit);
+        let (result, _) = import::import(context, args, true, out).await?;
+        return out.report(&result);
     }
     if let Subcommand::Cluster(verb) = subcommand
         && let Some((change, _)) = members::change_of(verb)
@@ -430,8 +434,8 @@ async fn reading<A: Api>(
         Subcommand::PermissionSet(verb) => commands::sets::reading(context, verb, out).await,
         Subcommand::Role(verb) => commands::roles::reading(context, verb, out).await,
         Subcommand::Application(verb) => commands::applications::reading(context, verb, out).await,
-        Subcommand::Catalogue(_) => commands::platform::show(context, out).await,
-        Subcommand::Issuer(_) => commands::issuers::list(context, out).await,
+        Subcommand::Catalogue(_) => out.report(&commands::platform::show(context).await?),
+        Subcommand::Issuer(_) => out.report(&commands::issuers::list(context).await?),
         Subcommand::Zone(PlaceVerb::List(listing)) => {
             read::list(context, Some(context.org().await?), List::Zones, listing, out).await
         }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_admin::import::Column;
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::impact::counted;
@@ -13,7 +14,7 @@ use super::args::SuggestVerb;
 use super::build;
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::import::{self, Column};
+use super::input::read_table;
 use super::out::Out;
 use super::to_words::{cell_words, quoted};
 use crate::api::Api;
@@ -21,7 +22,7 @@ use crate::show;
 
 /// The columns of a log.
 const COLUMNS: &[Column] =
-    &[Column::needed("method"), Column::needed("path"), Column::number("count")];
+    &[Column::required("method"), Column::required("path"), Column::numeric("count")];
 /// The name of the group in the printed command, if none is given.
 const NAME: &str = "Suggested";
 
@@ -88,7 +89,7 @@ async fn ask_cluster<A: Api>(
     verb: &SuggestVerb,
 ) -> Result<Suggested, CliError> {
     let SuggestVerb::AccessGroup { log, layout, narrow, .. } = verb;
-    let table = import::table_of(log, COLUMNS, "logs", layout)?;
+    let table = read_table(log, COLUMNS, "logs", layout)?;
     let mut counts: BTreeMap<(String, String), u64> = BTreeMap::new();
     for record in &table.records {
         let cell = |column: &str| table.cell(record, column);

@@ -6,6 +6,7 @@ mod rejection;
 
 use bailiwick_admin::backend::{CallError, SubmitOutcome};
 use bailiwick_admin::request_id;
+use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::submit::{
     self, Precondition, Submission, SubmitError, Submitted, TOO_LARGE, can_be_previewed,
 };
@@ -15,7 +16,7 @@ use bailiwick_rpc::api::{At, OutcomeReply, PreviewReply, SubmitRequest};
 use serde_json::{Value, json};
 
 pub use self::outcome::{
-    BatchProgress, ChangeResult, OutcomeJson, Refusal, WriteResult, exit_code,
+    BatchProgress, ChangeResult, Refusal, WriteResult, exit_code, serialize_outcome,
 };
 pub use self::preview::{PreviewResult, impact_lines};
 pub use self::rejection::rejection;
@@ -23,9 +24,9 @@ use super::backend::preview_at_least;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
+use super::render::Render;
 use super::{confirm, proposals};
 use crate::api::Api;
-use crate::show;
 
 /// How [`execute`] submits a change.
 #[derive(Clone, Copy, Default)]
@@ -85,7 +86,7 @@ pub(crate) async fn execute<A: Api>(
         outcome: submitted.outcome,
         request_id: submitted.request_id,
         proposals: context.proposing.map(|_| submitted.proposals),
-        impact: show_impact.then(|| preview.map(|preview| show::impact(&preview.impact))),
+        impact: show_impact.then(|| preview.map(|preview| ImpactReport::from(&preview.impact))),
     })))
 }
 
@@ -161,7 +162,8 @@ pub(crate) async fn send<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     let options = WriteOptions { fingerprint, show_impact, expect };
-    execute(context, commands, options, out).await?.print(out)
+    let result = execute(context, commands, options, out).await?;
+    out.report(&result)
 }
 
 /// Runs [`find_earlier`] and prints its result.
@@ -172,7 +174,7 @@ pub(crate) async fn earlier<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<Option<Exit>, CliError> {
     let options = WriteOptions { fingerprint, show_impact, expect: None };
-    find_earlier(context, options).await?.map(|result| result.print(out)).transpose()
+    find_earlier(context, options).await?.map(|result| out.report(&result)).transpose()
 }
 
 /// Runs [`dry_run`] and prints its result.
@@ -181,7 +183,7 @@ pub(crate) async fn preview<A: Api>(
     commands: &[Command],
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    dry_run(context, commands).await?.print(out)
+    out.report(&dry_run(context, commands).await?)
 }
 
 /// Prints the outcome of a write. `extra` holds additional fields for `--json`.
@@ -193,7 +195,7 @@ pub fn report(
 ) -> Result<Exit, CliError> {
     let result = WriteResult::new(outcome.clone(), request_id);
     if !out.json {
-        return result.print(out);
+        return out.report(&result);
     }
     print_merged(json!(result), extra, exit_code(outcome), out)
 }
@@ -206,7 +208,7 @@ pub fn report_preview(
 ) -> Result<Exit, CliError> {
     let result = PreviewResult(reply.clone());
     if !out.json {
-        return result.print(out);
+        return out.report(&result);
     }
     print_merged(json!(result), extra, result.exit(), out)
 }

@@ -1,20 +1,14 @@
 //! Formats scopes, users, applications and their bundles for people and scripts.
 
-use bailiwick_admin::results::object::{IssuerRecord, ProposalRecord};
+use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::issuer::Issuer;
 use bailiwick_policy::object::Proposal;
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
 use serde_json::{Map, Value, json};
 
-use super::{fields, word};
+use super::word;
 use crate::time::moment;
-
-/// The fields of a token issuer.
-pub fn issuer(issuer: &Issuer) -> Value {
-    fields(&IssuerRecord::from(issuer))
-}
 
 /// Who proposed a change.
 pub fn proposer(proposal: &Proposal) -> String {

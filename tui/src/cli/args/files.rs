@@ -2,8 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use bailiwick_admin::import::{self, ImportKind};
 use bailiwick_policy::ids::RequestId;
-use clap::{Args, Subcommand, ValueEnum};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Args, Subcommand};
 use encoding_rs::Encoding;
 
 use crate::parse::{Mapping, parse_delimiter, parse_encoding, parse_map};
@@ -22,30 +24,32 @@ pub struct Layout {
     pub encoding: Option<&'static Encoding>,
 }
 
-/// What a file holds.
-#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ImportKind {
-    /// Endpoints of the API catalogue
-    Endpoints,
-    /// Zones
-    Zones,
-    /// Concepts
-    Concepts,
-    /// Stores
-    Stores,
-    /// Tills
-    Tills,
-    /// Access groups of stores, a row each
-    Allocations,
-    /// Users, and the user groups that they join
-    Users,
+impl From<&Layout> for import::Layout {
+    fn from(flags: &Layout) -> Self {
+        Self { maps: flags.maps.clone(), delimiter: flags.delimiter, encoding: flags.encoding }
+    }
+}
+
+fn kind_parser() -> impl TypedValueParser<Value = ImportKind> {
+    let help = |kind| match kind {
+        ImportKind::Endpoints => "Endpoints of the API catalogue",
+        ImportKind::Zones => "Zones",
+        ImportKind::Concepts => "Concepts",
+        ImportKind::Stores => "Stores",
+        ImportKind::Tills => "Tills",
+        ImportKind::Allocations => "Access groups of stores, a row each",
+        ImportKind::Users => "Users, and the user groups that they join",
+    };
+    let values = ImportKind::ALL.map(|kind| PossibleValue::new(kind.name()).help(help(kind)));
+    PossibleValuesParser::new(values)
+        .try_map(|name| ImportKind::from_name(&name).ok_or("unknown kind of file"))
 }
 
 /// An import.
 #[derive(Args, Clone, Debug)]
 pub struct Import {
     /// What the file holds
-    #[arg(value_enum)]
+    #[arg(value_parser = kind_parser())]
     pub kind: ImportKind,
     /// The file, as spreadsheets and other programs write tables of text
     #[arg(required_unless_present = "resume")]

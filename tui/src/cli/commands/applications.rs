@@ -1,11 +1,10 @@
 //! Applications, their roles and their keys (APP-1, APP-12 to APP-19).
 
+use bailiwick_admin::keys::{self, Lifetime, Rotation};
 use bailiwick_policy::command::{Command, Field, GroupRef, NewKey, Verb};
-use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode};
+use bailiwick_policy::ids::{ApplicationId, ObjectId};
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::limits::{KEY_MS_MAX, KEY_MS_MIN};
-use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::query::List;
 use bailiwick_policy::whoami::Who;
 use bailiwick_rpc::api::{At, HoldingsRequest, WhatCanRequest};
 use bailiwick_rpc::token::Token;
@@ -98,31 +97,6 @@ fn key(flags: &KeyFlags, id: &str, token: &Token) -> Result<NewKey, CliError> {
     })
 }
 
-/// The time for which an application's newest key was made, in milliseconds; none if that has no end. Older keys may have been cut short
-/// by an overlap.
-async fn term<A: Api>(
-    context: &Context<'_, A>,
-    org: &OrgCode,
-    application: &ApplicationId,
-) -> Result<Option<u64>, CliError> {
-    let kind = CredentialKind::Application { org: org.clone(), application: application.clone() };
-    let list = List::Only {
-        list: Box::new(List::Credentials),
-        active: None,
-        kind: Some("application".into()),
-    };
-    let listed =
-        context.list_at(Some(org.clone()), list, "", None, context.at_for_change()).await?;
-    let keys = listed.items.into_iter().filter_map(|item| match item {
-        Item::Credential { credential } if credential.kind == kind => Some(credential),
-        _other => None,
-    });
-    let newest = keys.max_by_key(|key| key.meta.created_at);
-    let lasts =
-        newest.and_then(|key| Some(key.bounds.not_after?.0.saturating_sub(key.meta.created_at.0)));
-    Ok(lasts.map(|ms| ms.clamp(KEY_MS_MIN, KEY_MS_MAX)))
-}
-
 /// The commands that can create a key.
 async fn keyed<A: Api>(
     context: &Context<'_, A>,
@@ -159,12 +133,16 @@ async fn keyed<A: Api>(
             org: context.org().await?,
         }),
         ApplicationVerb::RotateKey { id, overlap, key: flags, key_for_ever } => {
-            let (org, application, mut key) =
-                (context.org().await?, application(id)?, key(flags, id, token)?);
-            if key.lasts_ms.is_none() && !*key_for_ever {
-                key.lasts_ms = term(context, &org, &application).await?;
-            }
-            Ok(Command::RotateKey { org, application, key, overlap_ms: overlap.map(ms) })
+            let (org, application) = (context.org().await?, application(id)?);
+            let NewKey { id: key_id, secret, lasts_ms } = key(flags, id, token)?;
+            let lifetime = match lasts_ms {
+                Some(ms) => Lifetime::Millis(ms),
+                None if *key_for_ever => Lifetime::Unlimited,
+                None => Lifetime::Inherited,
+            };
+            let overlap_ms = overlap.map(ms);
+            let rotation = Rotation { org, application, key_id, secret, lifetime, overlap_ms };
+            Ok(keys::rotate(context, rotation).await?)
         }
         ApplicationVerb::List(_)
         | ApplicationVerb::Show { .. }

@@ -2,19 +2,22 @@
 
 use std::path::Path;
 
+use bailiwick_admin::results::object::IssuerRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::issuer::{Issuer, KeySet, KeySource, PublicKey, TokenSubject};
 use bailiwick_policy::query::Item;
 use bailiwick_rpc::api::ApiError;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::json;
 
 use crate::api::{Api, CallError};
 use crate::cli::args::{IssuerFlags, IssuerVerb, SubjectClaims};
 use crate::cli::build;
 use crate::cli::context::Context;
-use crate::cli::exit::{CliError, Exit};
-use crate::cli::out::Out;
+use crate::cli::exit::CliError;
+use crate::cli::input::{file_error, read_file};
+use crate::cli::render::{Render, Text};
 use crate::show;
 
 /// The command of a subcommand; none for the list.
@@ -65,22 +68,33 @@ fn subject(claims: &SubjectClaims) -> Result<TokenSubject, CliError> {
 
 /// The public keys in a file. Fails if one of them can't be used, since the caller means all of them.
 fn keys(file: &Path) -> Result<Vec<PublicKey>, CliError> {
-    let failed = |why: String| CliError::Local(format!("{}: {why}", file.display()));
-    let bytes = std::fs::read(file).map_err(|error| failed(error.to_string()))?;
-    let set: KeySet = serde_json::from_slice(&bytes)
-        .map_err(|error| failed(format!("this is no JSON Web Key Set: {error}")))?;
+    let set: KeySet = serde_json::from_slice(&read_file(file)?)
+        .map_err(|error| file_error(file, format!("this is no JSON Web Key Set: {error}")))?;
     let (keys, others) = set.read();
     match others.first() {
-        Some(why) => Err(failed(why.clone())),
+        Some(error) => Err(file_error(file, error)),
         None => Ok(keys),
     }
 }
 
-/// Lists the issuers of the org.
-pub(crate) async fn list<A: Api>(
-    context: &Context<'_, A>,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+/// The issuers that an organisation trusts.
+#[derive(Serialize)]
+pub(crate) struct IssuerList {
+    items: Vec<IssuerRecord>,
+}
+
+impl Render for IssuerList {
+    fn render(&self, text: &mut Text) {
+        if self.items.is_empty() {
+            return text.note("none: tokens of identity providers let nobody in");
+        }
+        let columns = ["id", "issuer", "audiences", "names", "algorithms", "keys", "leeway_s"];
+        text.table(&columns, self.items.iter().map(|item| show::cells(&json!(item), &columns)));
+    }
+}
+
+/// Lists the issuers of the organisation.
+pub(crate) async fn list<A: Api>(context: &Context<'_, A>) -> Result<IssuerList, CliError> {
     let org = context.org().await?;
     let issuers = match context.get(ObjectId::Settings(org.clone())).await {
         Ok((Item::Settings { settings }, _)) => settings.issuers.clone(),
@@ -92,15 +106,5 @@ pub(crate) async fn list<A: Api>(
         }
         Err(other) => return Err(other),
     };
-    let rows: Vec<Value> = issuers.iter().map(show::people::issuer).collect();
-    if out.json {
-        out.value(&json!({"items": rows}))?;
-    } else if rows.is_empty() {
-        out.note("none: tokens of identity providers let nobody in")?;
-    } else {
-        let columns = ["id", "issuer", "audiences", "names", "algorithms", "keys", "leeway_s"];
-        let cells: Vec<Vec<String>> = rows.iter().map(|row| show::cells(row, &columns)).collect();
-        out.table(&columns, &cells)?;
-    }
-    Ok(Exit::Done)
+    Ok(IssuerList { items: issuers.iter().map(IssuerRecord::from).collect() })
 }

@@ -1,14 +1,14 @@
 //! The platform's catalogue, the settings of an org, and break-glass (UM-10, UM-23, APP-13).
 
-use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
 
+use bailiwick_admin::catalogue::{self, CatalogueError};
 use bailiwick_policy::command::{Command, GroupRef};
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::object::Platform;
 use bailiwick_policy::query::Item;
 use bailiwick_rpc::api::{ApiError, At};
+use serde::Serialize;
 use serde_json::json;
 
 use super::{ms, text_field, values};
@@ -16,9 +16,10 @@ use crate::api::{Api, CallError};
 use crate::cli::args::{BreakGlass, CatalogueVerb};
 use crate::cli::context::Context;
 use crate::cli::exit::{CliError, Exit};
-use crate::cli::import::standard_sets;
+use crate::cli::input::{file_error, read_file, read_sets};
 use crate::cli::out::{Out, safe_json_lines};
 use crate::cli::read;
+use crate::cli::render::{Render, Text};
 
 /// The command for an allocation that ends by itself. It needs a reason.
 pub(crate) async fn break_glass<A: Api>(
@@ -63,76 +64,74 @@ pub(crate) async fn commands<A: Api>(
     match verb {
         CatalogueVerb::Show => Ok(None),
         CatalogueVerb::Apply { file } => {
-            let (platform, present) =
-                (parse(file)?, present(context, context.at_for_change()).await?);
-            // One that was printed before others changed the catalogue would take that back.
-            if (1..present.version).contains(&platform.version) {
-                let (old, new) = (platform.version, present.version);
-                return Err(CliError::Local(format!(
-                    "{}: it has version {old} of the catalogue, and version {new} is in force: make your changes in what `bailiwick catalogue show` prints now, or set its `version` to {new} to replace that",
-                    file.display()
-                )));
-            }
-            Ok(Some(vec![next(platform, &present)]))
+            let new = catalogue::load(&read_file(file)?).map_err(|error| refused(file, &error))?;
+            let current = fetch_catalogue(context, context.at_for_change()).await?;
+            Ok(Some(vec![
+                catalogue::replace(new, &current).map_err(|error| refused(file, &error))?,
+            ]))
         }
         CatalogueVerb::AllowHost { host, remove } => {
-            let present = present(context, context.at_for_change()).await?;
-            let mut hosts: BTreeSet<Arc<str>> = present.issuer_hosts.iter().cloned().collect();
-            if *remove {
-                hosts.remove(host.as_str())
-            } else {
-                hosts.insert(host.as_str().into())
-            };
-            Ok(Some(vec![next(
-                Platform { issuer_hosts: hosts.into_iter().collect(), ..present.clone() },
-                &present,
-            )]))
+            let current = fetch_catalogue(context, context.at_for_change()).await?;
+            Ok(Some(vec![catalogue::set_issuer_host(&current, host, !remove)]))
         }
         CatalogueVerb::ImportSets { file, layout } => {
-            let present = present(context, context.at_for_change()).await?;
-            let merged = standard_sets::merged(file, layout, &present)?;
-            Ok(Some(vec![next(merged.platform, &present)]))
+            let current = fetch_catalogue(context, context.at_for_change()).await?;
+            let merged = read_sets(file, layout, &current)?;
+            let command = catalogue::replace(merged.platform, &current);
+            Ok(Some(vec![command.map_err(|error| refused(file, &error))?]))
         }
     }
 }
 
-/// The command that replaces the present catalogue.
-fn next(mut platform: Platform, present: &Platform) -> Command {
-    platform.version = present.version.saturating_add(1);
-    platform.meta = Default::default();
-    Command::SetPlatform { platform: Box::new(platform) }
+/// Adds the file's path and a suggested fix to an error.
+fn refused(file: &Path, error: &CatalogueError) -> CliError {
+    let hint = match error {
+        CatalogueError::Invalid(_) => "; `bailiwick catalogue show` prints one".to_owned(),
+        CatalogueError::UnknownField { .. } => String::new(),
+        CatalogueError::Stale { current, .. } => format!(
+            ": make your changes in what `bailiwick catalogue show` prints now, or set its \
+             `version` to {current} to replace that"
+        ),
+    };
+    file_error(file, format!("{error}{hint}"))
 }
 
-fn parse(file: &Path) -> Result<Platform, CliError> {
-    let failed = |why: String| CliError::Local(format!("{}: {why}", file.display()));
-    let bytes = std::fs::read(file).map_err(|error| failed(error.to_string()))?;
-    serde_json::from_slice(&bytes).map_err(|error| {
-        failed(format!("this is no catalogue: {error}; `bailiwick catalogue show` prints one"))
-    })
-}
-
-async fn present<A: Api>(context: &Context<'_, A>, at: At) -> Result<Platform, CliError> {
+async fn fetch_catalogue<A: Api>(context: &Context<'_, A>, at: At) -> Result<Platform, CliError> {
     match context.get_at(ObjectId::Platform, at).await?.0 {
         Item::Platform { platform } => Ok((*platform).clone()),
-        _other => Err(CliError::Local("the cluster shows no catalogue".to_owned())),
+        _ => Err(CliError::Local("the cluster shows no catalogue".to_owned())),
     }
 }
 
-/// Prints the catalogue in a form that can be applied again.
-pub(crate) async fn show<A: Api>(
-    context: &Context<'_, A>,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let platform = json!(present(context, context.at()).await?);
-    if out.json {
-        out.value(&platform)?;
-        return Ok(Exit::Done);
-    }
-    out.lines(safe_json_lines(&platform))?;
-    Ok(Exit::Done)
+/// Returns the catalogue, which is printed in a form that can be applied again.
+pub(crate) async fn show<A: Api>(context: &Context<'_, A>) -> Result<Platform, CliError> {
+    fetch_catalogue(context, context.at()).await
 }
 
-/// Shows the settings of the org. If none were made, shows the defaults.
+impl Render for Platform {
+    fn render(&self, text: &mut Text) {
+        text.lines(safe_json_lines(&json!(self)));
+    }
+}
+
+/// The settings of an organisation that has never changed any.
+#[derive(Serialize)]
+struct DefaultSettings {
+    contact: Option<String>,
+    least_privilege_registration: bool,
+    approval: &'static str,
+    at_revision: Revision,
+}
+
+impl Render for DefaultSettings {
+    fn render(&self, text: &mut Text) {
+        text.line("contact                       none: nobody is named to turn to");
+        text.line("least_privilege_registration  no");
+        text.line("approval                      off");
+    }
+}
+
+/// Shows the settings of the organisation, or the defaults if it has none.
 pub(crate) async fn show_settings<A: Api>(
     context: &Context<'_, A>,
     out: &mut Out<'_>,
@@ -140,15 +139,13 @@ pub(crate) async fn show_settings<A: Api>(
     let org = context.org().await?;
     match read::show(context, ObjectId::Settings(org.clone()), out).await {
         Err(CliError::Call(CallError::Api(error))) if error.code == ApiError::NOT_FOUND => {
-            let (_, revision) = context.get(ObjectId::Org(org)).await?;
-            if out.json {
-                out.value(&json!({"contact": null, "least_privilege_registration": false, "approval": "off", "at_revision": revision}))?;
-            } else {
-                out.line("contact                       none: nobody is named to turn to")?;
-                out.line("least_privilege_registration  no")?;
-                out.line("approval                      off")?;
-            }
-            Ok(Exit::Done)
+            let (_, at_revision) = context.get(ObjectId::Org(org)).await?;
+            out.report(&DefaultSettings {
+                contact: None,
+                least_privilege_registration: false,
+                approval: "off",
+                at_revision,
+            })
         }
         shown => shown,
     }

@@ -67,13 +67,13 @@ impl Job {
     }
 
     /// The path of a job's file.
-    pub fn path(folder: &Path, job: RequestId) -> PathBuf {
-        folder.join(format!("{job}.json"))
+    pub fn path(directory: &Path, job: RequestId) -> PathBuf {
+        directory.join(format!("{job}.json"))
     }
 
     /// All jobs that were begun, the latest first. Files that aren't jobs are ignored.
-    pub fn all(folder: &Path) -> Vec<Self> {
-        let files = fs::read_dir(folder).into_iter().flatten().flatten();
+    pub fn all(directory: &Path) -> Vec<Self> {
+        let files = fs::read_dir(directory).into_iter().flatten().flatten();
         let read = |entry: fs::DirEntry| {
             serde_json::from_str(&fs::read_to_string(entry.path()).ok()?).ok()
         };
@@ -83,8 +83,8 @@ impl Job {
     }
 
     /// Reads a job.
-    pub fn load(folder: &Path, job: RequestId) -> Result<Self, CliError> {
-        let path = Self::path(folder, job);
+    pub fn load(directory: &Path, job: RequestId) -> Result<Self, CliError> {
+        let path = Self::path(directory, job);
         let text = fs::read_to_string(&path).map_err(|error| {
             CliError::Local(format!(
                 "{}: {error}: resume on the machine and as the user that began the import",
@@ -96,11 +96,11 @@ impl Job {
     }
 
     /// Writes the file, readable by its owner only. It is replaced as a whole or not at all.
-    pub fn save(&self, folder: &Path) -> Result<(), CliError> {
-        let path = Self::path(folder, self.job);
+    pub fn save(&self, directory: &Path) -> Result<(), CliError> {
+        let path = Self::path(directory, self.job);
         let failed =
             |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
-        fs::create_dir_all(folder).map_err(failed)?;
+        fs::create_dir_all(directory).map_err(failed)?;
         let text = serde_json::to_vec_pretty(self).map_err(|error| failed(error.into()))?;
         let mut file = NewFile::with_mode(&path, 0o600)?;
         file.write(&text)?;
@@ -108,16 +108,16 @@ impl Job {
     }
 }
 
-/// A folder for each test, which leaves nothing among the user's files.
+/// A directory for each test, which leaves nothing among the user's files.
 #[cfg(test)]
-pub fn folder() -> Result<PathBuf, CliError> {
+pub fn directory() -> Result<PathBuf, CliError> {
     thread_local!(static OWN: tempfile::TempDir = tempfile::tempdir().expect("a folder"));
     Ok(OWN.with(|own| own.path().to_owned()))
 }
 
-/// The folder of job files: `$XDG_STATE_HOME/bailiwick/jobs`, or below `~/.local/state`.
+/// The directory of job files: `$XDG_STATE_HOME/bailiwick/jobs`, or below `~/.local/state`.
 #[cfg(not(test))]
-pub fn folder() -> Result<PathBuf, CliError> {
+pub fn directory() -> Result<PathBuf, CliError> {
     state_file(&environment, "jobs").ok_or_else(|| {
         CliError::Local(
             "neither XDG_STATE_HOME nor HOME is set: a job file needs a place".to_owned(),
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn a_job_is_found_again_as_it_was_left() {
-        let folder = std::env::temp_dir().join(format!("bailiwick-jobs-{}", std::process::id()));
+        let directory = std::env::temp_dir().join(format!("bailiwick-jobs-{}", std::process::id()));
         let job = Job {
             job: RequestId(0x0197_5f00_0000_1234_5678_9abc_def0_1234),
             cluster: Some("demo".to_owned()),
@@ -149,13 +149,13 @@ mod tests {
             applied: 1,
             attempt: 0,
         };
-        job.save(&folder).expect("written");
-        assert_eq!(Job::load(&folder, job.job).ok(), Some(job.clone()));
+        job.save(&directory).expect("written");
+        assert_eq!(Job::load(&directory, job.job).ok(), Some(job.clone()));
         assert_eq!(
             job.resume(),
             format!("bailiwick --profile north propose import stores --resume {}", job.job)
         );
-        assert!(Job::load(&folder, RequestId(1)).is_err());
-        fs::remove_dir_all(&folder).expect("removed");
+        assert!(Job::load(&directory, RequestId(1)).is_err());
+        fs::remove_dir_all(&directory).expect("removed");
     }
 }

@@ -1,164 +1,109 @@
-//! Sends batches one after the other, and records each in the job file when it is applied. If it stops, says how to resume.
+//! Submits an import's batches in order, and records each in the job file once it is applied.
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use bailiwick_admin::backend::SubmitOutcome;
+use bailiwick_admin::import::{Batch, ParsedFile};
+use bailiwick_admin::request_id;
+use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_policy::impact::counted;
-use serde_json::{Value, json};
 
-use super::batch::Batch;
 use super::job::Job;
-use super::parse::Parsed;
+use super::jobs_directory;
 use super::progress::Progress;
-use super::{jobs_folder, rows_of};
-use crate::api::{Api, Written};
+use super::result::{Completed, ImportResult, Stopped};
+use crate::api::Api;
 use crate::cli::context::Context;
-use crate::cli::exit::{CliError, Exit};
+use crate::cli::exit::CliError;
 use crate::cli::out::Out;
 use crate::cli::write;
 
-/// Where job files are kept.
-pub(super) fn jobs<A: Api>(context: &Context<'_, A>) -> Result<PathBuf, CliError> {
-    match &context.jobs {
-        Some(folder) => Ok(folder.clone()),
-        None => jobs_folder(),
-    }
+/// The directory of job files.
+pub(super) fn directory<A>(context: &Context<'_, A>) -> Result<PathBuf, CliError> {
+    context.jobs.clone().map_or_else(jobs_directory, Ok)
 }
 
-/// Sends the batches that aren't applied yet. `impact` is the preview of the whole import, for `--json`.
-pub(super) async fn all<A: Api>(
+/// Submits the batches that aren't applied yet. `impact` is that of the whole import.
+pub(super) async fn submit_remaining<A: Api>(
     context: &Context<'_, A>,
     mut job: Job,
     batches: &[Batch],
-    parsed: &Parsed,
-    impact: Option<Value>,
+    file: ParsedFile,
+    impact: Option<ImpactReport>,
     out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    // Only `--resume` needs the job file.
-    let folder = match jobs(context).and_then(|folder| job.save(&folder).map(|()| folder)) {
-        Ok(folder) => Some(folder),
+) -> Result<ImportResult, CliError> {
+    // Only `--resume` needs the job file, so the import runs without one too.
+    let directory = match directory(context).and_then(|path| job.save(&path).map(|()| path)) {
+        Ok(path) => Some(path),
         Err(error) => {
             out.note(&format!("this import can't be resumed if it is cut short: {error}"))?;
             None
         }
     };
     let total = batches.len();
-    let verb = if job.applied == 0 { "importing" } else { "going on with" };
     out.note(&format!(
-        "job {}: {verb} {} into org `{}` in {total} {}",
+        "job {}: {} {} into org `{}` in {total} {}",
         job.job,
-        rows_of(parsed),
+        if job.applied == 0 { "importing" } else { "going on with" },
+        counted(file.notes.rows, "row"),
         job.org,
         if total == 1 { "batch" } else { "batches" }
     ))?;
-    let began = Instant::now();
-    let done: usize = batches.iter().take(job.applied).map(|b| b.rows.len()).sum();
-    let progress = Progress::new(done as u64, parsed.rows.len() as u64, out);
-    let (mut changed, mut warnings, mut last) = (false, Vec::new(), None);
-    for (at, part) in batches.iter().enumerate().skip(job.applied) {
-        let number = at + 1;
-        let id = bailiwick_admin::request_id::for_import_batch(job.job, number, job.attempt);
-        match write::submit(context, &part.command, id, Some(job.job), job.reason.clone()).await? {
-            Written::Committed { receipt, revision, changed: did, warnings: more } => {
-                changed |= did;
-                warnings.extend(more);
-                job.applied = number;
-                job.attempt = 0;
-                record(&job, folder.as_deref(), out)?;
-                let rows = part.rows.len() as u64;
-                progress.batch(
-                    &format!(
-                        "batch {number} of {total}: {}, revision {revision}",
-                        counted(rows, "row")
-                    ),
-                    rows,
-                    out,
-                )?;
-                last = Some((receipt, revision));
+    let started = Instant::now();
+    let rows_done: usize = batches.iter().take(job.applied).map(|batch| batch.rows.len()).sum();
+    let progress = Progress::new(rows_done as u64, file.rows.len() as u64, out);
+    let (mut any_changed, mut all_warnings, mut last) = (false, Vec::new(), None);
+    for (number, batch) in (1..).zip(batches).skip(job.applied) {
+        let id = request_id::for_import_batch(job.job, number, job.attempt);
+        let outcome =
+            write::submit(context, &batch.command, id, Some(job.job), job.reason.clone()).await?;
+        let SubmitOutcome::Committed { receipt, revision, changed, warnings } = outcome else {
+            progress.end();
+            if let SubmitOutcome::Rejected(_) = outcome {
+                job.attempt = job.attempt.wrapping_add(1);
+                save(&job, directory.as_deref(), out)?;
             }
-            stopped => {
-                progress.end();
-                if let Written::Rejected(_) = &stopped {
-                    job.attempt = job.attempt.wrapping_add(1);
-                    record(&job, folder.as_deref(), out)?;
-                }
-                return stop(&job, folder.is_some(), &stopped, out);
-            }
-        }
+            return Ok(ImportResult::Stopped(Stopped {
+                outcome,
+                job: job.job,
+                batch: number,
+                batches: total,
+                applied: job.applied,
+                resume: directory.map(|_| job.resume()),
+            }));
+        };
+        any_changed |= changed;
+        all_warnings.extend(warnings);
+        (job.applied, job.attempt) = (number, 0);
+        save(&job, directory.as_deref(), out)?;
+        let rows = batch.rows.len() as u64;
+        let line =
+            format!("batch {number} of {total}: {}, revision {revision}", counted(rows, "row"));
+        progress.batch(&line, rows, out)?;
+        last = Some((receipt, revision));
     }
     progress.end();
-    let elapsed = began.elapsed();
     let (receipt, revision) = last.unzip();
-    if out.json {
-        out.value(&json!({
-            "outcome": "committed", "job": job.job, "batches": total, "applied": job.applied, "revision": revision,
-            "receipt": receipt, "changed": changed, "impact": impact, "warnings": warnings, "notes": parsed.notes.json(),
-            "elapsed_ms": u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX),
-        }))?;
-        return Ok(Exit::Done);
-    }
-    match (receipt, revision) {
-        (Some(receipt), Some(revision)) => {
-            let unchanged = if changed { "" } else { "nothing to change · " };
-            let seconds = elapsed.as_secs_f64();
-            out.line(&format!("{unchanged}{} in {seconds:.1} s · revision {revision} · receipt {receipt} · job {}", rows_of(parsed), job.job))?;
-        }
-        _all_done_before => out.line(&format!("job {} was complete already", job.job))?,
-    }
-    for warning in &warnings {
-        out.note(&format!("warning: {warning}"))?;
-    }
-    Ok(Exit::Done)
+    Ok(ImportResult::Completed(Box::new(Completed {
+        job: job.job,
+        batches: total,
+        applied: job.applied,
+        revision,
+        receipt,
+        changed: any_changed,
+        impact,
+        warnings: all_warnings,
+        notes: file.notes,
+        elapsed_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
+    })))
 }
 
-/// Updates the file of a job that has one. A batch that is missing there is sent again by `--resume`, and still applies once.
-fn record(job: &Job, folder: Option<&Path>, out: &mut Out<'_>) -> Result<(), CliError> {
-    match folder.map(|folder| job.save(folder)) {
+/// Updates the job file, if there is one. A failure isn't fatal: `--resume` sends an unrecorded
+/// batch again under the same ID, so it is still applied once.
+fn save(job: &Job, directory: Option<&Path>, out: &mut Out<'_>) -> Result<(), CliError> {
+    match directory.map(|directory| job.save(directory)) {
         Some(Err(error)) => out.note(&format!("the job file isn't up to date: {error}")),
         Some(Ok(())) | None => Ok(()),
     }
-}
-
-fn stop(job: &Job, has_file: bool, written: &Written, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let (batch, total) = (job.applied + 1, job.batches);
-    let applied = match job.applied {
-        0 => "no batch is applied".to_owned(),
-        1 => format!("batch 1 of {total} is applied"),
-        n => format!("batches 1 to {n} of {total} are applied"),
-    };
-    let resume = has_file.then(|| job.resume());
-    let exit = match written {
-        Written::Unknown(_) => Exit::Unknown,
-        Written::Committed { .. } | Written::Rejected(_) | Written::Failed(_) => Exit::Failed,
-    };
-    out.verdict = exit;
-    if out.json {
-        let mut value = json!(write::OutcomeJson::from(written));
-        if let serde_json::Value::Object(fields) = &mut value {
-            fields.insert("job".to_owned(), json!(job.job));
-            fields.insert("batch".to_owned(), json!(batch));
-            fields.insert("batches".to_owned(), json!(total));
-            fields.insert("applied".to_owned(), json!(job.applied));
-            fields.insert("resume".to_owned(), json!(resume));
-        }
-        out.value(&value)?;
-        return Ok(exit);
-    }
-    match written {
-        Written::Rejected(body) => {
-            out.note(&format!("batch {batch}: {}", write::rejection(body)))?
-        }
-        Written::Unknown(message) => {
-            out.note(&format!("batch {batch}: outcome unknown: {message}"))?
-        }
-        Written::Failed(fault) => out.note(&format!("batch {batch}: not sent: {fault}"))?,
-        Written::Committed { .. } => {}
-    }
-    match resume {
-        Some(resume) => out.note(&format!("{applied}; resume: {resume}"))?,
-        None => out.note(&format!(
-            "{applied}; import the file anew: rows that are equal change nothing"
-        ))?,
-    }
-    Ok(exit)
 }

@@ -20,3 +20,18 @@ fn a_leeway_needs_a_unit() {
         assert_eq!(listed.pointer("/items/0/leeway_s"), Some(&seconds.into()));
     }
 }
+
+#[test]
+fn a_catalogue_with_a_misspelled_field_is_refused_at_its_line() {
+    let fake = Fake::acme();
+    done(&fake, "catalogue allow-host login.example.com");
+    let text = done(&fake, "catalogue show").stdout.replace("issuer_hosts", "isuer_hosts");
+    let line = text.lines().position(|line| line.contains("isuer_hosts")).expect("the field") + 1;
+    let path = fake.jobs.path().join("catalogue.json");
+    std::fs::write(&path, text).expect("written");
+    let before = fake.revision();
+    let seen = bailiwick(&fake, &format!("catalogue apply {}", path.display()));
+    assert_eq!((seen.exit, fake.revision()), (Exit::Failed, before));
+    let expected = format!("catalogue.json: line {line}, column 16: unknown field `isuer_hosts`");
+    assert!(seen.stderr.contains(&expected), "{}", seen.stderr);
+}

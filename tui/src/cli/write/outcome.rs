@@ -1,15 +1,14 @@
-//! The results of writes, and how they are printed.
+//! The results of writes, and their text form.
 
 use bailiwick_admin::backend::SubmitOutcome;
+use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_rpc::api::{Receipt, RejectionBody};
 use serde::{Serialize, Serializer};
-use serde_json::{Value, json};
 
 use super::rejection::{RejectionJson, rejection};
-use crate::cli::exit::{CliError, Exit};
-use crate::cli::out::Out;
-use crate::cli::proposals;
+use crate::cli::exit::Exit;
+use crate::cli::render::{Render, Text};
 
 /// An outcome in `--json` output.
 #[derive(Serialize)]
@@ -62,11 +61,25 @@ pub enum ChangeResult {
 }
 
 impl ChangeResult {
-    pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
+    fn inner(&self) -> &dyn Render {
         match self {
-            Self::Submitted(result) => result.print(out),
-            Self::Refused(refusal) => refusal.print(out),
+            Self::Submitted(result) => &**result,
+            Self::Refused(refusal) => refusal,
         }
+    }
+}
+
+impl Render for ChangeResult {
+    fn render(&self, text: &mut Text) {
+        self.inner().render(text);
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        self.inner().remarks()
+    }
+
+    fn exit(&self) -> Exit {
+        self.inner().exit()
     }
 }
 
@@ -85,7 +98,7 @@ pub struct WriteResult {
     pub progress: Option<BatchProgress>,
     /// Absent unless the subcommand reports an impact; `null` if that isn't known.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub impact: Option<Option<Value>>,
+    pub impact: Option<Option<ImpactReport>>,
 }
 
 /// How far a change of several batches got.
@@ -102,34 +115,49 @@ impl WriteResult {
     pub fn new(outcome: SubmitOutcome, request_id: RequestId) -> Self {
         Self { outcome, request_id, proposals: None, progress: None, impact: None }
     }
+}
 
-    pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
-        out.verdict = exit_code(&self.outcome);
-        if let Some(BatchProgress { applied, batches, advice }) = &self.progress {
-            out.note(&format!("{applied} of {batches} batches are applied; {advice}"))?;
-        }
-        if out.json {
-            out.value(&json!(self))?;
-            return Ok(out.verdict);
-        }
+impl Render for WriteResult {
+    fn render(&self, text: &mut Text) {
         match &self.outcome {
             SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
                 let unchanged = if *changed { "" } else { "nothing to change · " };
-                out.line(&format!("{unchanged}revision {revision} · receipt {receipt}"))?;
+                text.line(format!("{unchanged}revision {revision} · receipt {receipt}"));
                 for warning in warnings {
-                    out.note(&format!("warning: {warning}"))?;
+                    text.note(format!("warning: {warning}"));
                 }
             }
-            SubmitOutcome::Rejected(body) => out.note(&rejection(body))?,
-            SubmitOutcome::Unknown(message) => out.note(&format!(
+            SubmitOutcome::Rejected(body) => text.note(rejection(body)),
+            SubmitOutcome::Unknown(message) => text.note(format!(
                 "outcome unknown: {message}; the same command with --request-id {} applies once \
                  and tells, and `bailiwick cluster status` says how the nodes are",
                 self.request_id
-            ))?,
-            SubmitOutcome::Failed(error) => out.note(&format!("nothing was changed: {error}"))?,
+            )),
+            SubmitOutcome::Failed(error) => text.note(format!("nothing was changed: {error}")),
         }
-        proposals::waiting(self.proposals.as_deref().unwrap_or_default(), out)?;
-        Ok(out.verdict)
+        let proposals = self.proposals.as_deref().unwrap_or_default();
+        for id in proposals {
+            text.line(format!(
+                "proposal {id} waits: another person approves it with `bailiwick approve {id}`"
+            ));
+        }
+        if proposals.len() > 1 {
+            text.note(
+                "these are parts of one change: approve them in this order, since later ones may \
+                 need the earlier",
+            );
+        }
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        let Some(BatchProgress { applied, batches, advice }) = &self.progress else {
+            return Vec::new();
+        };
+        vec![format!("{applied} of {batches} batches are applied; {advice}")]
+    }
+
+    fn exit(&self) -> Exit {
+        exit_code(&self.outcome)
     }
 }
 
@@ -143,15 +171,13 @@ impl Serialize for Refusal {
     }
 }
 
-impl Refusal {
-    pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
-        out.verdict = Exit::Failed;
-        if out.json {
-            out.value(&json!(self))?;
-        } else {
-            out.note(&rejection(&self.0))?;
-            out.note("nothing has been applied")?;
-        }
-        Ok(Exit::Failed)
+impl Render for Refusal {
+    fn render(&self, text: &mut Text) {
+        text.note(rejection(&self.0));
+        text.note("nothing has been applied");
+    }
+
+    fn exit(&self) -> Exit {
+        Exit::Failed
     }
 }

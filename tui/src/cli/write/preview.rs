@@ -1,14 +1,14 @@
-//! The result of a preview, and how it is printed.
+//! The result of a preview, and its text form.
 
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::PreviewReply;
 use serde::{Serialize, Serializer};
-use serde_json::{Value, json};
 
 use super::rejection::{RejectionJson, rejection};
-use crate::cli::exit::{CliError, Exit};
-use crate::cli::out::Out;
+use crate::cli::exit::Exit;
+use crate::cli::render::{Render, Text};
 use crate::show;
 
 /// Maximum number of changes printed as text; `--json` has all that the cluster sent.
@@ -23,9 +23,9 @@ struct PreviewJson<'a> {
     outcome: &'static str,
     revision: Revision,
     rejected: Option<RejectedCommand<'a>>,
-    changes: Vec<Value>,
+    changes: Vec<ChangeRecord>,
     changes_total: u64,
-    impact: Value,
+    impact: ImpactReport,
     digest: &'a str,
     warnings: &'a [String],
 }
@@ -49,9 +49,9 @@ impl Serialize for PreviewResult {
             outcome: if rejected.is_some() { "rejected" } else { "preview" },
             revision: reply.revision,
             rejected,
-            changes: reply.changes.iter().map(show::change).collect(),
+            changes: reply.changes.iter().map(ChangeRecord::from).collect(),
             changes_total: reply.changes_total,
-            impact: show::impact(&reply.impact),
+            impact: ImpactReport::from(&reply.impact),
             digest: &reply.digest,
             warnings: &reply.warnings,
         };
@@ -59,38 +59,29 @@ impl Serialize for PreviewResult {
     }
 }
 
-impl PreviewResult {
-    pub fn exit(&self) -> Exit {
-        if self.0.rejected.is_some() { Exit::Failed } else { Exit::Done }
-    }
-
-    pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
+impl Render for PreviewResult {
+    fn render(&self, text: &mut Text) {
         let reply = &self.0;
-        out.verdict = self.exit();
-        if out.json {
-            out.value(&json!(self))?;
-            return Ok(self.exit());
-        }
         let revision = reply.revision;
         if let Some((_, body)) = &reply.rejected {
-            out.note(&format!("at revision {revision} this would be {}", rejection(body)))?;
-            return Ok(self.exit());
+            return text.note(format!("at revision {revision} this would be {}", rejection(body)));
         }
         let total = counted(reply.changes_total, "change");
-        out.line(&format!("preview at revision {revision}: {total}"))?;
-        for change in reply.changes.iter().take(CHANGES_SHOWN_MAX) {
-            out.lines(show::change_lines(change))?;
-        }
+        text.line(format!("preview at revision {revision}: {total}"));
+        text.lines(reply.changes.iter().take(CHANGES_SHOWN_MAX).flat_map(show::change_lines));
         let shown = reply.changes.len().min(CHANGES_SHOWN_MAX) as u64;
         if reply.changes_total > shown {
-            out.line(&format!("and {} more", reply.changes_total - shown))?;
+            text.line(format!("and {} more", reply.changes_total - shown));
         }
-        out.lines(impact_lines(reply))?;
+        text.lines(impact_lines(reply));
         for warning in &reply.warnings {
-            out.note(&format!("warning: {warning}"))?;
+            text.note(format!("warning: {warning}"));
         }
-        out.line("nothing has been changed")?;
-        Ok(self.exit())
+        text.line("nothing has been changed");
+    }
+
+    fn exit(&self) -> Exit {
+        if self.0.rejected.is_some() { Exit::Failed } else { Exit::Done }
     }
 }
 

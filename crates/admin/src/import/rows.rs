@@ -1,5 +1,5 @@
-//! Converts the records of a file to rows of a command, for each kind of file. All faults of a record are noted, not only the
-//! first.
+//! Converts records to the rows of a command, for each kind of file. Reports every error of a
+//! record, not only the first.
 
 pub mod users;
 
@@ -17,83 +17,78 @@ use bailiwick_policy::name::{Name, check_text, shown};
 use bailiwick_policy::path;
 
 use super::degrees;
+use super::error::{RowError, RowErrorCode};
 use super::notes::Notes;
-use super::table::{Column, Fault, Record, Table};
+use super::table::{Column, Record, Table};
 use crate::cell;
 use crate::parse::{parse_scopes, parse_switch};
 
-const EXPLICIT: &str = "explicit";
-const DEFAULT: &str = "default";
-/// The separator between a store's ids in other systems.
-pub const EXTERNAL_IDS: &[char] = &[';'];
-/// The separators between permissions. Not a blank, since the names of sub-modules contain blanks.
-pub const PERMISSIONS: &[char] = &['|', ','];
+/// The `via` value of a store that has its own access group.
+pub const VIA_EXPLICIT: &str = "explicit";
+/// The `via` value of a store that inherits the default.
+pub const VIA_DEFAULT: &str = "default";
+/// Separates a store's external IDs.
+pub const EXTERNAL_ID_SEPARATORS: &[char] = &[';'];
+/// Separate permissions. A space does not, because module names contain spaces.
+pub const PERMISSION_SEPARATORS: &[char] = &['|', ','];
 
-/// The cells of one record, with the faults found so far.
+/// The cells of one record, with the errors found so far.
 pub struct Cells<'a> {
-    /// The file.
     pub table: &'a Table,
-    /// The record.
     pub record: &'a Record,
-    /// The faults of the record.
-    pub faults: Vec<Fault>,
+    pub errors: Vec<RowError>,
 }
 
 impl<'a> Cells<'a> {
-    /// The cells of a record. Notes a fault if the record is too short or too long, or has a cell that a spreadsheet has
-    /// spoilt.
+    /// Reports an error if the record is too short or too long, or has a damaged cell.
     pub fn new(table: &'a Table, record: &'a Record) -> Self {
-        let mut cells = Self { table, record, faults: Vec::new() };
-        let (has, needs) = (record.cells.len(), table.header.len());
-        if has < needs {
-            cells.fault(&table.word(has), format!("the row ends after {has} of {needs} columns"));
-        } else if record.cells.iter().skip(needs).any(|cell| !cell.is_empty()) {
-            cells.fault(
-                &table.word(needs),
-                format!("the row has {has} columns, the header {needs}"),
-            );
+        let mut cells = Self { table, record, errors: Vec::new() };
+        let (actual, expected) = (record.cells.len(), table.header.len());
+        if actual < expected {
+            let message = format!("the row ends after {actual} of {expected} columns");
+            cells.report(&table.column_name(actual), RowErrorCode::WrongCellCount, message);
+        } else if record.cells.iter().skip(expected).any(|cell| !cell.is_empty()) {
+            let message = format!("the row has {actual} columns, the header {expected}");
+            cells.report(&table.column_name(expected), RowErrorCode::WrongCellCount, message);
         }
-        record
-            .spoilt
-            .iter()
-            .for_each(|(place, why)| cells.fault(&table.word(*place), why.as_str()));
+        cells.errors.extend(table.damaged_cells(record));
         cells
     }
 
-    /// Notes a fault.
-    pub fn fault(&mut self, column: &str, cause: impl Into<String>) {
-        self.faults.push(Fault::new(self.record.line, column, cause));
+    /// Records an error in this row.
+    pub fn report(&mut self, column: &str, code: RowErrorCode, message: impl Into<String>) {
+        self.errors.push(RowError::new(self.record.line, column, code, message));
     }
 
-    /// The text of a cell. None if the file doesn't have the column, the row ends before it, or the cell is spoilt.
+    /// The text of a cell; `None` if the file or the row lacks it, or if it is damaged.
     pub fn text(&self, column: &str) -> Option<&'a str> {
-        let place = self.table.place(column)?;
-        self.record.cells.get(place).filter(|_| !self.is_spoilt(place))
+        let index = self.table.index_of(column)?;
+        self.record.cells.get(index).filter(|_| !self.is_damaged(index))
     }
 
-    fn is_spoilt(&self, place: usize) -> bool {
-        self.record.spoilt.iter().any(|(spoilt, _)| *spoilt == place)
+    fn is_damaged(&self, index: usize) -> bool {
+        self.record.damaged.iter().any(|(damaged, _)| *damaged == index)
     }
 
-    /// Like [`text`](Self::text), but a spoilt cell is an error. Its fault is noted already.
+    /// Like [`text`](Self::text), but fails for a damaged cell, which is already reported.
     fn checked_text(&self, column: &str) -> Result<Option<&'a str>, ()> {
-        let spoilt = self.table.place(column).is_some_and(|place| self.is_spoilt(place));
-        if spoilt { Err(()) } else { Ok(self.text(column)) }
+        let damaged = self.table.index_of(column).is_some_and(|index| self.is_damaged(index));
+        if damaged { Err(()) } else { Ok(self.text(column)) }
     }
 
     /// Parses a cell that must not be blank.
-    fn need<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<T> {
+    fn parse_required<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<T> {
         match self.checked_text(column).ok()?? {
             "" => {
-                self.fault(column, "the cell is blank: it is needed");
+                self.report(column, RowErrorCode::MissingValue, "the cell is blank: it is needed");
                 None
             }
-            text => self.parsed(column, text.parse()),
+            text => self.or_report(column, text.parse()),
         }
     }
 
     /// Parses a cell that may be blank. A blank cell clears the field; a missing column keeps it.
-    fn may<T, E: Display>(
+    fn parse_optional<T, E: Display>(
         &mut self,
         column: &str,
         parse: impl FnOnce(&'a str) -> Result<T, E>,
@@ -101,12 +96,12 @@ impl<'a> Cells<'a> {
         match self.checked_text(column).ok()? {
             None => Some(Field::Keep),
             Some("") => Some(Field::Clear),
-            Some(text) => self.parsed(column, parse(text)).map(Field::To),
+            Some(text) => self.or_report(column, parse(text)).map(Field::To),
         }
     }
 
     fn field<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<Field<T>> {
-        self.may(column, |text| text.parse().map_err(|error: T::Err| error.to_string()))
+        self.parse_optional(column, |text| text.parse().map_err(|error: T::Err| error.to_string()))
     }
 
     fn option<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<Option<T>> {
@@ -117,11 +112,13 @@ impl<'a> Cells<'a> {
     }
 
     fn short_text(&mut self, column: &str) -> Option<Field<Arc<str>>> {
-        self.may(column, |text| check_short(text).map(|()| text.into()))
+        self.parse_optional(column, |text| check_short(text).map(|()| text.into()))
     }
 
-    fn parsed<T, E: Display>(&mut self, column: &str, result: Result<T, E>) -> Option<T> {
-        result.map_err(|error| self.fault(column, error.to_string())).ok()
+    fn or_report<T, E: Display>(&mut self, column: &str, result: Result<T, E>) -> Option<T> {
+        result
+            .map_err(|error| self.report(column, RowErrorCode::InvalidValue, error.to_string()))
+            .ok()
     }
 }
 
@@ -133,47 +130,48 @@ fn check_short(text: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// A row of a kind of file.
+/// A row of one kind of file.
 pub trait Row: Sized + Clone {
     /// The columns, the key first.
     const COLUMNS: &'static [Column];
     /// The columns that make up the key.
     const KEY: &'static [&'static str];
-    /// The column that is named in a fault about a repeated key.
+    /// The column at which a duplicate key is reported.
     const KEY_COLUMN: &'static str;
 
-    /// Parses a record and notes every fault. Returns none if there was one.
+    /// Parses a record. Returns `None` after reporting its errors.
     fn read(cells: &mut Cells<'_>) -> Option<Self>;
 
-    /// The key of a record, if it can be read, even if other cells are wrong.
+    /// The key of a record, even if its other cells are invalid.
     fn key(cells: &Cells<'_>) -> Option<String>;
 
-    /// The columns in which two rows with the same key contradict each other.
-    fn contradicts(&self, other: &Self) -> Vec<&'static str>;
+    /// The columns in which two rows with the same key conflict.
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str>;
 
     /// Adds notes about the row.
     fn note(&self, _notes: &mut Notes) {}
 }
 
-const fn needed(name: &'static str) -> Column {
-    Column::needed(name)
+const fn required(name: &'static str) -> Column {
+    Column::required(name)
 }
 
 const fn optional(name: &'static str) -> Column {
     Column::optional(name)
 }
 
-fn unlike(pairs: impl IntoIterator<Item = (&'static str, bool)>) -> Vec<&'static str> {
+fn differing_columns(pairs: impl IntoIterator<Item = (&'static str, bool)>) -> Vec<&'static str> {
     pairs.into_iter().filter(|(_, equal)| !equal).map(|(name, _)| name).collect()
 }
 
 impl Row for ZoneRow {
-    const COLUMNS: &'static [Column] = &[needed("code"), needed("name"), optional("parent")];
+    const COLUMNS: &'static [Column] = &[required("code"), required("name"), optional("parent")];
     const KEY: &'static [&'static str] = &["code"];
     const KEY_COLUMN: &'static str = "code";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (code, name, parent) = (cells.need("code"), cells.need("name"), cells.field("parent"));
+        let (code, name, parent) =
+            (cells.parse_required("code"), cells.parse_required("name"), cells.field("parent"));
         Some(Self { code: code?, name: Some(name?), parent: parent? })
     }
 
@@ -181,8 +179,11 @@ impl Row for ZoneRow {
         cells.text("code")?.parse::<ZoneCode>().ok().map(|code| code.to_string())
     }
 
-    fn contradicts(&self, other: &Self) -> Vec<&'static str> {
-        unlike([("name", self.name == other.name), ("parent", self.parent == other.parent)])
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
+        differing_columns([
+            ("name", self.name == other.name),
+            ("parent", self.parent == other.parent),
+        ])
     }
 }
 
@@ -192,7 +193,8 @@ impl Row for ConceptRow {
     const KEY_COLUMN: &'static str = "code";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (code, name, parent) = (cells.need("code"), cells.need("name"), cells.field("parent"));
+        let (code, name, parent) =
+            (cells.parse_required("code"), cells.parse_required("name"), cells.field("parent"));
         Some(Self { code: code?, name: Some(name?), parent: parent? })
     }
 
@@ -200,20 +202,23 @@ impl Row for ConceptRow {
         cells.text("code")?.parse::<ConceptCode>().ok().map(|code| code.to_string())
     }
 
-    fn contradicts(&self, other: &Self) -> Vec<&'static str> {
-        unlike([("name", self.name == other.name), ("parent", self.parent == other.parent)])
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
+        differing_columns([
+            ("name", self.name == other.name),
+            ("parent", self.parent == other.parent),
+        ])
     }
 }
 
 impl Row for StoreRow {
     const COLUMNS: &'static [Column] = &[
-        needed("code"),
-        needed("name"),
+        required("code"),
+        required("name"),
         optional("external_ids"),
         optional("zone"),
         optional("concept"),
-        Column::number("latitude"),
-        Column::number("longitude"),
+        Column::numeric("latitude"),
+        Column::numeric("longitude"),
         optional("time_zone"),
         optional("language"),
         optional("currency"),
@@ -222,16 +227,18 @@ impl Row for StoreRow {
     const KEY_COLUMN: &'static str = "code";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (code, name) = (cells.need("code"), cells.need("name"));
-        let external_ids = cells.may("external_ids", |text| {
-            let ids = cell::split(text, EXTERNAL_IDS);
+        let (code, name) = (cells.parse_required("code"), cells.parse_required("name"));
+        let external_ids = cells.parse_optional("external_ids", |text| {
+            let ids = cell::split(text, EXTERNAL_ID_SEPARATORS);
             ids.iter()
                 .try_for_each(|id| check_short(id))
                 .map(|()| ids.into_iter().map(Arc::from).collect())
         });
         let (zone, concept) = (cells.field("zone"), cells.field("concept"));
-        let latitude_e7 = cells.may("latitude", |text| degrees::parse(text, degrees::LATITUDE));
-        let longitude_e7 = cells.may("longitude", |text| degrees::parse(text, degrees::LONGITUDE));
+        let latitude_e7 =
+            cells.parse_optional("latitude", |text| degrees::parse(text, degrees::LATITUDE));
+        let longitude_e7 =
+            cells.parse_optional("longitude", |text| degrees::parse(text, degrees::LONGITUDE));
         let (time_zone, language) = (cells.short_text("time_zone"), cells.short_text("language"));
         let currency = cells.short_text("currency");
         Some(Self {
@@ -252,8 +259,8 @@ impl Row for StoreRow {
         cells.text("code")?.parse::<StoreCode>().ok().map(|code| code.to_string())
     }
 
-    fn contradicts(&self, other: &Self) -> Vec<&'static str> {
-        unlike([
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
+        differing_columns([
             ("name", self.name == other.name),
             ("external_ids", self.external_ids == other.external_ids),
             ("zone", self.zone == other.zone),
@@ -268,13 +275,16 @@ impl Row for StoreRow {
 }
 
 impl Row for TillRow {
-    const COLUMNS: &'static [Column] = &[needed("store"), needed("code"), optional("name")];
+    const COLUMNS: &'static [Column] = &[required("store"), required("code"), optional("name")];
     const KEY: &'static [&'static str] = &["store", "code"];
     const KEY_COLUMN: &'static str = "code";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (store, code, name) =
-            (cells.need("store"), cells.need("code"), cells.field::<Name>("name"));
+        let (store, code, name) = (
+            cells.parse_required("store"),
+            cells.parse_required("code"),
+            cells.field::<Name>("name"),
+        );
         Some(Self { store: store?, code: code?, name: name? })
     }
 
@@ -284,24 +294,23 @@ impl Row for TillRow {
         Some(format!("{store}/{code}"))
     }
 
-    fn contradicts(&self, other: &Self) -> Vec<&'static str> {
-        unlike([("name", self.name == other.name)])
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
+        differing_columns([("name", self.name == other.name)])
     }
 }
 
 /// The access group of a store in a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AllocationImport {
-    /// The row to be put.
     pub row: AllocationRow,
-    /// The group that the file names although it says that the group is inherited.
+    /// The group that the row names although it is marked as inheriting.
     pub inherited: Option<GroupRef>,
 }
 
 impl Row for AllocationImport {
     const COLUMNS: &'static [Column] = &[
-        Column { also: Some("code"), ..needed("store") },
-        needed("access_group"),
+        Column { alias: Some("code"), ..required("store") },
+        required("access_group"),
         optional("via"),
     ];
     const KEY: &'static [&'static str] = &["store"];
@@ -309,12 +318,13 @@ impl Row for AllocationImport {
 
     /// A store with a blank group inherits the default, and so does one that is marked as inheriting.
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (store, group) = (cells.need("store"), cells.short_text("access_group"));
-        let inherits = cells.may("via", |text| match text.to_ascii_lowercase().as_str() {
-            EXPLICIT => Ok(false),
-            DEFAULT => Ok(true),
-            _other => Err(format!("`{}` is neither {EXPLICIT} nor {DEFAULT}", shown(text))),
-        });
+        let (store, group) = (cells.parse_required("store"), cells.short_text("access_group"));
+        let inherits =
+            cells.parse_optional("via", |text| match text.to_ascii_lowercase().as_str() {
+                VIA_EXPLICIT => Ok(false),
+                VIA_DEFAULT => Ok(true),
+                _ => Err(format!("`{}` is neither {VIA_EXPLICIT} nor {VIA_DEFAULT}", shown(text))),
+            });
         let (store, group, inherits) =
             (store?, group?.value().cloned().map(GroupRef), inherits? == Field::To(true));
         let (group, inherited) = if inherits { (None, group) } else { (group, None) };
@@ -325,13 +335,13 @@ impl Row for AllocationImport {
         cells.text("store")?.parse::<StoreCode>().ok().map(|code| code.to_string())
     }
 
-    fn contradicts(&self, other: &Self) -> Vec<&'static str> {
-        unlike([("access_group", self == other)])
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
+        differing_columns([("access_group", self == other)])
     }
 }
 
-/// A switch that a blank cell turns off.
-fn off_if_blank(cell: &Field<bool>) -> Option<bool> {
+/// Converts a boolean field that a blank cell sets to false.
+fn false_if_blank(cell: &Field<bool>) -> Option<bool> {
     match cell {
         Field::Keep => None,
         Field::Clear => Some(false),
@@ -341,8 +351,8 @@ fn off_if_blank(cell: &Field<bool>) -> Option<bool> {
 
 impl Row for EndpointRow {
     const COLUMNS: &'static [Column] = &[
-        needed("method"),
-        needed("path"),
+        required("method"),
+        required("path"),
         optional("resource"),
         optional("class"),
         optional("level"),
@@ -357,21 +367,25 @@ impl Row for EndpointRow {
     const KEY_COLUMN: &'static str = "path";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let method = cells.need::<Method>("method");
-        let path = cells.need::<Template>("path");
-        let resource = cells.may("resource", |text| match text {
+        let method = cells.parse_required::<Method>("method");
+        let path = cells.parse_required::<Template>("path");
+        let resource = cells.parse_optional("resource", |text| match text {
             "-" => Ok(None),
             text => text.parse::<ResourceId>().map(Some).map_err(|error| error.to_string()),
         });
         let (class, level) = (cells.option::<Class>("class"), cells.option::<Level>("level"));
         let name = cells.field("name");
-        let scopes = cells
-            .may("scopes", |text| if text == "-" { Ok(Vec::new()) } else { parse_scopes(text) });
-        let permissions = cells.may("permissions", |text| {
-            cell::split(text, PERMISSIONS).iter().map(|one| one.parse()).collect::<Result<_, _>>()
+        let scopes = cells.parse_optional("scopes", |text| {
+            if text == "-" { Ok(Vec::new()) } else { parse_scopes(text) }
         });
-        let [all_scopes, open, instance] =
-            ["all_scopes", "open", "instance"].map(|column| cells.may(column, parse_switch));
+        let permissions = cells.parse_optional("permissions", |text| {
+            cell::split(text, PERMISSION_SEPARATORS)
+                .iter()
+                .map(|one| one.parse())
+                .collect::<Result<_, _>>()
+        });
+        let [all_scopes, open, instance] = ["all_scopes", "open", "instance"]
+            .map(|column| cells.parse_optional(column, parse_switch));
         Some(Self {
             method: method?.0,
             path: path?.0,
@@ -383,10 +397,10 @@ impl Row for EndpointRow {
             class: class?,
             level: level?,
             name: name?,
-            scopes: none_is_clear(scopes?),
-            all_scopes: off_if_blank(&all_scopes?),
-            permissions: none_is_clear(permissions?),
-            open: off_if_blank(&open?),
+            scopes: clear_if_empty(scopes?),
+            all_scopes: false_if_blank(&all_scopes?),
+            permissions: clear_if_empty(permissions?),
+            open: false_if_blank(&open?),
             instance: instance?.value().copied(),
         })
     }
@@ -397,11 +411,11 @@ impl Row for EndpointRow {
         Some(format!("{} {}", method.0, template.canonical))
     }
 
-    /// Different names are no contradiction: the first one is kept.
-    fn contradicts(&self, other: &Self) -> Vec<&'static str> {
+    /// Different names are not a conflict: the first is kept.
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
         let class = |row: &Self| row.class.unwrap_or_default();
         let level = |row: &Self| row.level.unwrap_or_else(|| Level::of_method(&row.method));
-        unlike([
+        differing_columns([
             ("resource", self.resource == other.resource),
             ("class", class(self) == class(other)),
             ("level", level(self) == level(other)),
@@ -415,14 +429,14 @@ impl Row for EndpointRow {
 
     fn note(&self, notes: &mut Notes) {
         if let Ok(template) = path::template(&self.path) {
-            template.notes.iter().for_each(|note| notes.template(*note));
+            template.notes.iter().for_each(|note| notes.add_template_note(*note));
         }
-        let other_ways = self.open == Some(true)
+        let has_other_route = self.open == Some(true)
             || self.scopes.value().is_some()
             || self.permissions.value().is_some();
         match &self.resource {
-            Field::To(resource) => notes.resource(resource),
-            Field::Keep | Field::Clear if other_ways => {}
+            Field::To(resource) => notes.add_resource(resource),
+            Field::Keep | Field::Clear if has_other_route => {}
             Field::Keep => notes.resource_kept += 1,
             Field::Clear => notes.unmapped += 1,
         }
@@ -430,7 +444,7 @@ impl Row for EndpointRow {
 }
 
 /// An empty list clears the field.
-fn none_is_clear<T>(field: Field<Vec<T>>) -> Field<Vec<T>> {
+fn clear_if_empty<T>(field: Field<Vec<T>>) -> Field<Vec<T>> {
     match field {
         Field::To(all) if all.is_empty() => Field::Clear,
         field => field,
@@ -467,6 +481,6 @@ impl FromStr for Template {
     fn from_str(text: &str) -> Result<Self, String> {
         path::template(text)
             .map(|_| Self(text.into()))
-            .map_err(|why| format!("`{}`: {why}", shown(text)))
+            .map_err(|message| format!("`{}`: {message}", shown(text)))
     }
 }

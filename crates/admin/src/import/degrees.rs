@@ -1,4 +1,5 @@
-//! Converts degrees from text to degrees × 10⁷ without a float, so that the same file gives the same state everywhere.
+//! Parses coordinates to degrees × 10⁷ without floating point, so that the result is the same on
+//! every platform.
 
 use std::borrow::Cow;
 
@@ -12,14 +13,21 @@ pub const LONGITUDE: i64 = 180;
 const SCALE: i64 = 10_000_000;
 const DIGITS: usize = 7;
 
-/// Parses a decimal with a point or a comma. Digits after the seventh are rounded, half away from zero. The short form of a
-/// spreadsheet (`1.23E-05`) is read too, since it loses nothing.
-pub fn parse(text: &str, limit: i64) -> Result<i32, String> {
-    let text = &*spelt_out(text);
-    let what = if limit == LATITUDE { "latitude" } else { "longitude" };
-    let wrong = || {
-        format!("`{}` is no {what}: a decimal between -{limit} and {limit} degrees", shown(text))
-    };
+/// A text that is not a valid latitude or longitude.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("`{text}` is no {axis}: a decimal between -{limit} and {limit} degrees")]
+pub struct InvalidDegrees {
+    text: String,
+    axis: &'static str,
+    limit: i64,
+}
+
+/// Parses a decimal with a point or a comma, or in a spreadsheet's scientific notation. Rounds to
+/// seven decimals, half away from zero.
+pub fn parse(text: &str, limit: i64) -> Result<i32, InvalidDegrees> {
+    let text = &*expand_exponent(text);
+    let axis = if limit == LATITUDE { "latitude" } else { "longitude" };
+    let invalid = || InvalidDegrees { text: shown(text), axis, limit };
     let (sign, digits) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
         None => (1, text.strip_prefix('+').unwrap_or(text)),
@@ -31,9 +39,9 @@ pub fn parse(text: &str, limit: i64) -> Result<i32, String> {
         || (whole.is_empty() && fraction.is_empty())
         || whole.len() > 6
     {
-        return Err(wrong());
+        return Err(invalid());
     }
-    let whole: i64 = if whole.is_empty() { 0 } else { whole.parse().map_err(|_| wrong())? };
+    let whole: i64 = if whole.is_empty() { 0 } else { whole.parse().map_err(|_| invalid())? };
     let mut value = whole * SCALE;
     let mut weight = SCALE;
     for digit in fraction.bytes().take(DIGITS) {
@@ -44,15 +52,15 @@ pub fn parse(text: &str, limit: i64) -> Result<i32, String> {
         value += 1;
     }
     if value > limit * SCALE {
-        return Err(wrong());
+        return Err(invalid());
     }
-    i32::try_from(sign * value).map_err(|_| wrong())
+    i32::try_from(sign * value).map_err(|_| invalid())
 }
 
-/// Writes `1.23E-05` as `0.0000123`, and replaces a typographic minus sign (`−1`) by `-`.
-fn spelt_out(text: &str) -> Cow<'_, str> {
+/// Expands `1.23E-05` to `0.0000123`, and replaces a typographic minus sign with `-`.
+fn expand_exponent(text: &str) -> Cow<'_, str> {
     if let Some(rest) = text.strip_prefix('−') {
-        return Cow::Owned(format!("-{}", spelt_out(rest)));
+        return Cow::Owned(format!("-{}", expand_exponent(rest)));
     }
     let Some((number, power)) =
         text.split_once('E').and_then(|(number, power)| Some((number, power.parse::<i8>().ok()?)))
@@ -61,9 +69,9 @@ fn spelt_out(text: &str) -> Cow<'_, str> {
     };
     let (sign, number) = number.strip_prefix('-').map_or(("", number), |number| ("-", number));
     let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
-    // A spreadsheet writes one digit before the point. Other forms are left as they are, and refused later.
+    // Spreadsheets write one digit before the point. The caller refuses other forms.
     match usize::from(power.unsigned_abs()) {
-        _other if whole.len() != 1 || !fraction.bytes().all(|b| b.is_ascii_digit()) => {
+        _ if whole.len() != 1 || !fraction.bytes().all(|b| b.is_ascii_digit()) => {
             Cow::Borrowed(text)
         }
         0 => Cow::Owned(format!("{sign}{whole}.{fraction}")),
@@ -95,7 +103,7 @@ mod tests {
         let short =
             ["-1.23E-05", "1.5E+02", "1,5E+00", "-1.23456E+01"].map(|text| parse(text, LONGITUDE));
         assert_eq!(short, [-123, 1_500_000_000, 15_000_000, -123_456_000].map(Ok));
-        for wrong in [
+        for invalid in [
             "",
             "-",
             ".",
@@ -112,7 +120,7 @@ mod tests {
             "5 N",
             "99999999999",
         ] {
-            assert!(parse(wrong, LATITUDE).is_err(), "{wrong}");
+            assert!(parse(invalid, LATITUDE).is_err(), "{invalid}");
         }
     }
 }

@@ -1,40 +1,40 @@
-//! Splits rows into batches of at most 2,000 rows and 1 MiB. The same file always gives the same batches, and each has a
-//! request id that a retry finds again.
+//! Splits rows into batches of at most 2,000 rows and 1 MiB. The same rows always give the same
+//! batches.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use bailiwick_admin::submit::BATCH_BYTES_MAX;
 use bailiwick_policy::command::{Command, Field, PutMode};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_rpc::api::encode_command;
 
-use super::known_users;
+use super::error::ImportError;
+use super::match_users;
 use super::parse::Rows;
+use crate::submit::BATCH_BYTES_MAX;
 
-/// A batch.
+/// One atomic part of an import.
 #[derive(Clone, Debug)]
 pub struct Batch {
-    /// The command.
     pub command: Command,
-    /// The rows of the batch, by their places.
+    /// The indexes of its rows.
     pub rows: Range<usize>,
 }
 
-/// Makes one command for each batch of rows, in order. Fails only if a single row is too large.
-pub fn batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, String> {
+/// Returns the batches in order. Fails only if a single row is too large.
+pub fn batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
     let mut batches = Vec::new();
     let mut start = 0;
     while start < rows.len() {
         let end = rows.len().min(start + IMPORT_ROWS_MAX);
-        fit(rows, org, start..end, &mut batches)?;
+        push_batches(rows, org, start..end, &mut batches)?;
         start = end;
     }
     if let Rows::Users(users) = rows {
         // Users join their groups after they are created. These batches have no rows of their own.
         batches.extend(
-            known_users::joins(users, org)
+            match_users::membership_commands(users, org)
                 .into_iter()
                 .map(|command| Batch { command, rows: start..start }),
         );
@@ -42,53 +42,53 @@ pub fn batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, String> {
     Ok(batches)
 }
 
-/// Splits a range in halves until each command is small enough.
-fn fit(
+/// Halves a range until each command fits into a log entry.
+fn push_batches(
     rows: &Rows,
     org: &OrgCode,
     range: Range<usize>,
     batches: &mut Vec<Batch>,
-) -> Result<(), String> {
+) -> Result<(), ImportError> {
     let command = rows.command(org, range.clone());
-    let bytes = encode_command(&command).map_err(|error| error.message)?.len();
+    let bytes = encode_command(&command).map_err(ImportError::Encode)?.len();
     if bytes <= BATCH_BYTES_MAX {
         batches.push(Batch { command, rows: range });
         return Ok(());
     }
     let middle = range.start + range.len() / 2;
     if middle == range.start {
-        return Err(format!("row {} alone is larger than a batch may be", range.start + 1));
+        return Err(ImportError::RowTooLarge(range.start + 1));
     }
-    fit(rows, org, range.start..middle, batches)?;
-    fit(rows, org, middle..range.end, batches)
+    push_batches(rows, org, range.start..middle, batches)?;
+    push_batches(rows, org, middle..range.end, batches)
 }
 
 impl Rows {
-    /// Some of the rows as a command.
-    pub fn command(&self, org: &OrgCode, range: Range<usize>) -> Command {
-        fn some<T: Clone>(rows: &[T], range: Range<usize>) -> Vec<T> {
+    /// The command that imports a range of rows.
+    pub(super) fn command(&self, org: &OrgCode, range: Range<usize>) -> Command {
+        fn slice<T: Clone>(rows: &[T], range: Range<usize>) -> Vec<T> {
             rows.get(range).unwrap_or_default().to_vec()
         }
         let (org, mode) = (org.clone(), PutMode::Import);
         match self {
-            Self::Endpoints(rows) => Command::PutEndpoints { org, mode, rows: some(rows, range) },
-            Self::Zones(rows) => Command::PutZones { org, mode, rows: some(rows, range) },
-            Self::Concepts(rows) => Command::PutConcepts { org, mode, rows: some(rows, range) },
-            Self::Stores(rows) => Command::PutStores { org, mode, rows: some(rows, range) },
-            Self::Tills(rows) => Command::PutTills { org, mode, rows: some(rows, range) },
+            Self::Endpoints(rows) => Command::PutEndpoints { org, mode, rows: slice(rows, range) },
+            Self::Zones(rows) => Command::PutZones { org, mode, rows: slice(rows, range) },
+            Self::Concepts(rows) => Command::PutConcepts { org, mode, rows: slice(rows, range) },
+            Self::Stores(rows) => Command::PutStores { org, mode, rows: slice(rows, range) },
+            Self::Tills(rows) => Command::PutTills { org, mode, rows: slice(rows, range) },
             Self::Allocations(rows) => Command::PutAllocations {
                 org,
-                rows: some(rows, range).into_iter().map(|store| store.row).collect(),
+                rows: slice(rows, range).into_iter().map(|store| store.row).collect(),
             },
             Self::Users(rows) => {
-                let rows = some(rows, range).into_iter().map(|user| user.row).collect();
+                let rows = slice(rows, range).into_iter().map(|user| user.row).collect();
                 Command::PutUsers { org, mode, rows }
             }
         }
     }
 
     /// The parent that a row names, if it names one.
-    pub fn parent(&self, row: usize) -> Option<&str> {
+    pub(super) fn parent(&self, row: usize) -> Option<&str> {
         match self {
             Self::Zones(rows) => rows.get(row).and_then(|r| r.parent.value()).map(|p| p.as_str()),
             Self::Concepts(rows) => {
@@ -103,12 +103,16 @@ impl Rows {
     }
 }
 
-/// Sorts rows and their lines so that every place comes after its parent: no batch may name a place that a later one creates.
-/// Other rows stay in the order of the file.
-pub fn parents_first(rows: &mut Rows, lines: &mut [u64]) {
+/// Sorts zones or concepts, and their lines, so that each follows its parent: a batch must not
+/// refer to one that a later batch creates.
+pub fn sort_parents_first(rows: &mut Rows, lines: &mut [u64]) {
     match rows {
-        Rows::Zones(rows) => order(rows, lines, |r| r.code.to_string(), |r| field(&r.parent)),
-        Rows::Concepts(rows) => order(rows, lines, |r| r.code.to_string(), |r| field(&r.parent)),
+        Rows::Zones(rows) => {
+            sort_by_ancestry(rows, lines, |r| r.code.to_string(), |r| field_text(&r.parent))
+        }
+        Rows::Concepts(rows) => {
+            sort_by_ancestry(rows, lines, |r| r.code.to_string(), |r| field_text(&r.parent))
+        }
         Rows::Endpoints(_)
         | Rows::Stores(_)
         | Rows::Tills(_)
@@ -117,25 +121,25 @@ pub fn parents_first(rows: &mut Rows, lines: &mut [u64]) {
     }
 }
 
-fn field<T: ToString>(field: &Field<T>) -> Option<String> {
-    field.value().map(ToString::to_string)
+fn field_text<T: ToString>(field_text: &Field<T>) -> Option<String> {
+    field_text.value().map(ToString::to_string)
 }
 
-fn order<R: Clone>(
+fn sort_by_ancestry<R: Clone>(
     rows: &mut [R],
     lines: &mut [u64],
     key: fn(&R) -> String,
     parent: fn(&R) -> Option<String>,
 ) {
-    let place: HashMap<String, usize> =
+    let indexes: HashMap<String, usize> =
         rows.iter().enumerate().map(|(at, row)| (key(row), at)).collect();
-    let (mut done, mut sequence) = (HashSet::new(), Vec::with_capacity(rows.len()));
+    let (mut placed, mut sequence) = (HashSet::new(), Vec::with_capacity(rows.len()));
     for start in 0..rows.len() {
-        // Go up to the first place that is already sorted. A cycle ends where it closes; the cluster refuses it.
+        // Walk up to an ancestor that is already placed. Cycles are left for validation.
         let (mut chain, mut at) = (Vec::new(), Some(start));
-        while let Some(place_of) = at.filter(|at| done.insert(*at)) {
-            chain.push(place_of);
-            at = rows.get(place_of).and_then(parent).and_then(|p| place.get(&p).copied());
+        while let Some(index) = at.filter(|at| placed.insert(*at)) {
+            chain.push(index);
+            at = rows.get(index).and_then(parent).and_then(|p| indexes.get(&p).copied());
         }
         sequence.extend(chain.into_iter().rev());
     }
@@ -154,11 +158,11 @@ fn order<R: Clone>(
 mod tests {
     use super::super::parse::parse;
     use super::*;
-    use crate::cli::args::{ImportKind, Layout};
+    use crate::import::{ImportKind, Layout};
 
     fn rows(kind: ImportKind, text: &str) -> (Rows, Vec<u64>) {
         let parsed = parse(kind, text.as_bytes(), &Layout::default());
-        assert_eq!(parsed.faults, []);
+        assert_eq!(parsed.errors, []);
         (parsed.rows, parsed.lines)
     }
 
@@ -188,14 +192,14 @@ mod tests {
     }
 
     #[test]
-    fn ag_37_a_place_comes_after_the_one_above_it() {
+    fn ag_37_a_zone_follows_its_parent() {
         let (mut zones, mut lines) =
             rows(ImportKind::Zones, "code,name,parent\na1,A1,a\nb,B,\na11,A11,a1\na,A,\n");
-        parents_first(&mut zones, &mut lines);
+        sort_parents_first(&mut zones, &mut lines);
         assert_eq!(lines, [5, 2, 3, 4]);
         // A cycle is left for the cluster to refuse.
         let (mut cycle, mut lines) = rows(ImportKind::Zones, "code,name,parent\nx,X,y\ny,Y,x\n");
-        parents_first(&mut cycle, &mut lines);
+        sort_parents_first(&mut cycle, &mut lines);
         lines.sort_unstable();
         assert_eq!((cycle.len(), lines), (2, vec![2, 3]));
     }

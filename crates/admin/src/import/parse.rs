@@ -1,35 +1,32 @@
-//! Parses a whole file to rows, with all faults and notes. Pure, and no input makes it panic (AG-40).
+//! Parses a whole file into rows, collecting every error and note (AG-40).
 
 use std::collections::{HashMap, HashSet};
 
 use bailiwick_policy::command::{ConceptRow, EndpointRow, StoreRow, TillRow, ZoneRow};
 
+use super::error::{RowError, RowErrorCode};
 use super::notes::Notes;
 use super::rows::{AllocationImport, Cells, Row, users::UserImport};
-use super::table::{self, Column, Fault, Record, Table};
-use crate::cli::args::{ImportKind, Layout};
+use super::table::{self, Column, Record, Table};
+use super::{ImportKind, Layout};
 
 /// The rows of a file, one for each key.
 #[derive(Clone, Debug)]
 pub enum Rows {
-    /// Endpoints.
     Endpoints(Vec<EndpointRow>),
-    /// Zones.
     Zones(Vec<ZoneRow>),
-    /// Concepts.
     Concepts(Vec<ConceptRow>),
-    /// Stores.
     Stores(Vec<StoreRow>),
-    /// Tills.
     Tills(Vec<TillRow>),
-    /// Allocations.
     Allocations(Vec<AllocationImport>),
-    /// Users.
     Users(Vec<UserImport>),
 }
 
 impl Rows {
-    /// The number of rows.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
     pub fn len(&self) -> usize {
         match self {
             Self::Endpoints(rows) => rows.len(),
@@ -45,16 +42,16 @@ impl Rows {
 
 /// The result of reading a file.
 #[derive(Clone, Debug)]
-pub struct Parsed {
-    /// The rows that could be read, the first of each key.
+pub struct ParsedFile {
+    pub kind: ImportKind,
+    /// The valid rows. Of several with the same key, only the first.
     pub rows: Rows,
     /// The line of each row.
     pub lines: Vec<u64>,
-    /// All keys that the file names, those of faulty rows too.
+    /// Every key in the file, including those of invalid rows.
     pub keys: HashSet<String>,
-    /// The faults, by line.
-    pub faults: Vec<Fault>,
-    /// The notes.
+    /// The errors that were found without validating the rows against the state.
+    pub errors: Vec<RowError>,
     pub notes: Notes,
 }
 
@@ -71,105 +68,113 @@ pub fn columns(kind: ImportKind) -> &'static [Column] {
     }
 }
 
-/// Reads a file.
-pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> Parsed {
+/// Parses a file without consulting the state.
+pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> ParsedFile {
     match kind {
-        ImportKind::Endpoints => parse_as(bytes, layout, Rows::Endpoints),
-        ImportKind::Zones => parse_as(bytes, layout, Rows::Zones),
-        ImportKind::Concepts => parse_as(bytes, layout, Rows::Concepts),
-        ImportKind::Stores => parse_as(bytes, layout, Rows::Stores),
-        ImportKind::Tills => parse_as(bytes, layout, Rows::Tills),
-        ImportKind::Allocations => parse_as(bytes, layout, Rows::Allocations),
-        ImportKind::Users => parse_as(bytes, layout, Rows::Users),
+        ImportKind::Endpoints => parse_as(kind, bytes, layout, Rows::Endpoints),
+        ImportKind::Zones => parse_as(kind, bytes, layout, Rows::Zones),
+        ImportKind::Concepts => parse_as(kind, bytes, layout, Rows::Concepts),
+        ImportKind::Stores => parse_as(kind, bytes, layout, Rows::Stores),
+        ImportKind::Tills => parse_as(kind, bytes, layout, Rows::Tills),
+        ImportKind::Allocations => parse_as(kind, bytes, layout, Rows::Allocations),
+        ImportKind::Users => parse_as(kind, bytes, layout, Rows::Users),
     }
 }
 
-/// Puts faults in the order of the file: by line, then by column as the file has them.
-pub fn sort(faults: &mut Vec<Fault>, kind: ImportKind) {
-    let place = |fault: &Fault| {
-        columns(kind).iter().position(|c| c.name == fault.column).unwrap_or(usize::MAX)
+/// Sorts errors by line and column, and removes duplicates.
+pub fn sort_errors(errors: &mut Vec<RowError>, kind: ImportKind) {
+    let index = |error: &RowError| {
+        columns(kind).iter().position(|c| c.name == error.column).unwrap_or(usize::MAX)
     };
-    faults.sort_by_key(|fault| (fault.line, place(fault)));
-    faults.dedup();
+    errors.sort_by_key(|error| (error.line, index(error)));
+    errors.dedup();
 }
 
-fn parse_as<R: Row>(bytes: &[u8], layout: &Layout, wrap: fn(Vec<R>) -> Rows) -> Parsed {
-    let (table, faults) = match table::read(bytes, R::COLUMNS, layout) {
+fn parse_as<R: Row>(
+    kind: ImportKind,
+    bytes: &[u8],
+    layout: &Layout,
+    wrap: fn(Vec<R>) -> Rows,
+) -> ParsedFile {
+    let (table, errors) = match table::read(bytes, R::COLUMNS, layout) {
         Ok(table) => (table, Vec::new()),
-        Err(faults) => (Table::default(), faults),
+        Err(errors) => (Table::default(), errors),
     };
-    let mut seen = Seen::new(faults);
-    table.records.iter().for_each(|record| seen.take(&table, record));
-    seen.notes.keys = seen.rows.len() as u64;
-    (seen.notes.above, seen.notes.nulls, seen.notes.unread) =
-        (table.above, table.nulls, table.unread());
-    let keys = seen.by_key.into_keys().collect();
-    Parsed {
-        rows: wrap(seen.rows),
-        lines: seen.lines,
+    let mut collector = Collector::new(errors);
+    table.records.iter().for_each(|record| collector.add(&table, record));
+    collector.notes.keys = collector.rows.len() as u64;
+    (collector.notes.lines_above_header, collector.notes.nulls, collector.notes.unused_columns) =
+        (table.lines_above_header, table.nulls, table.unused_columns());
+    let keys = collector.by_key.into_keys().collect();
+    ParsedFile {
+        kind,
+        rows: wrap(collector.rows),
+        lines: collector.lines,
         keys,
-        faults: seen.faults,
-        notes: seen.notes,
+        errors: collector.errors,
+        notes: collector.notes,
     }
 }
 
-/// The rows that were read so far.
-struct Seen<'a, R> {
+/// Collects the rows of a file and detects duplicate keys.
+struct Collector<'a, R> {
     rows: Vec<R>,
     lines: Vec<u64>,
-    by_key: HashMap<String, First<'a>>,
-    written: HashSet<Vec<&'a str>>,
-    faults: Vec<Fault>,
+    by_key: HashMap<String, FirstRow<'a>>,
+    raw_keys: HashSet<Vec<&'a str>>,
+    errors: Vec<RowError>,
     notes: Notes,
 }
 
 /// The first row with a key.
-struct First<'a> {
+struct FirstRow<'a> {
     record: &'a Record,
-    /// The place among the rows; none if the row was faulty.
+    /// Its index among the valid rows; `None` if it is invalid.
     row: Option<usize>,
 }
 
-impl<'a, R: Row> Seen<'a, R> {
-    fn new(faults: Vec<Fault>) -> Self {
+impl<'a, R: Row> Collector<'a, R> {
+    fn new(errors: Vec<RowError>) -> Self {
         Self {
             rows: Vec::new(),
             lines: Vec::new(),
             by_key: HashMap::new(),
-            written: HashSet::new(),
-            faults,
+            raw_keys: HashSet::new(),
+            errors,
             notes: Notes::default(),
         }
     }
 
-    fn take(&mut self, table: &'a Table, record: &'a Record) {
+    fn add(&mut self, table: &'a Table, record: &'a Record) {
         self.notes.rows += 1;
         let mut cells = Cells::new(table, record);
-        let read = R::read(&mut cells).filter(|_| cells.faults.is_empty());
+        let read = R::read(&mut cells).filter(|_| cells.errors.is_empty());
         let key = R::key(&cells);
         if let Some(row) = &read {
             row.note(&mut self.notes);
         }
-        let exact = !self.written.insert(raw(table, record, R::KEY));
-        let Some(key) = key else { return self.faults.append(&mut cells.faults) };
+        let exact = !self.raw_keys.insert(cell_texts(table, record, R::KEY));
+        let Some(key) = key else { return self.errors.append(&mut cells.errors) };
         match self.by_key.get(&key) {
             None => {
-                let place = read.is_some().then_some(self.rows.len());
+                let index = read.is_some().then_some(self.rows.len());
                 if let Some(row) = read {
                     self.rows.push(row);
                     self.lines.push(record.line);
                 }
-                self.by_key.insert(key, First { record, row: place });
+                self.by_key.insert(key, FirstRow { record, row: index });
             }
             Some(first) => {
-                let ours: Vec<&str> = R::COLUMNS.iter().map(|c| c.name).collect();
-                let differing = match (first.row.and_then(|place| self.rows.get(place)), &read) {
-                    (Some(one), Some(other)) => one.contradicts(other),
-                    // One of the two is faulty, so only their texts can be compared.
-                    _unreadable if raw(table, first.record, &ours) == raw(table, record, &ours) => {
+                let all_columns: Vec<&str> = R::COLUMNS.iter().map(|c| c.name).collect();
+                let differing = match (first.row.and_then(|index| self.rows.get(index)), &read) {
+                    (Some(one), Some(other)) => one.conflicts_with(other),
+                    // One of the rows is invalid, so only their text can be compared.
+                    _ if cell_texts(table, first.record, &all_columns)
+                        == cell_texts(table, record, &all_columns) =>
+                    {
                         Vec::new()
                     }
-                    _unreadable => differing_cells(table, first.record, record, &ours, R::KEY),
+                    _ => differing_cells(table, first.record, record, &all_columns, R::KEY),
                 };
                 if differing.is_empty() {
                     self.notes.repeats += 1;
@@ -177,18 +182,19 @@ impl<'a, R: Row> Seen<'a, R> {
                 } else {
                     let line = first.record.line;
                     let what = differing.join(", ");
-                    cells.fault(
+                    cells.report(
                         R::KEY_COLUMN,
+                        RowErrorCode::ConflictingRows,
                         format!("`{key}` stands on line {line} too, with another {what}"),
                     );
                 }
             }
         }
-        self.faults.append(&mut cells.faults);
+        self.errors.append(&mut cells.errors);
     }
 }
 
-fn raw<'a>(table: &Table, record: &'a Record, columns: &[&str]) -> Vec<&'a str> {
+fn cell_texts<'a>(table: &Table, record: &'a Record, columns: &[&str]) -> Vec<&'a str> {
     columns.iter().map(|column| table.cell(record, column)).collect()
 }
 
@@ -199,7 +205,7 @@ fn differing_cells<'c>(
     columns: &[&'c str],
     key: &[&str],
 ) -> Vec<&'c str> {
-    let pairs = raw(table, one, columns).into_iter().zip(raw(table, other, columns));
+    let pairs = cell_texts(table, one, columns).into_iter().zip(cell_texts(table, other, columns));
     columns
         .iter()
         .zip(pairs)
@@ -216,16 +222,6 @@ mod tests {
 
     use crate::parse::Mapping;
 
-    const KINDS: [ImportKind; 7] = [
-        ImportKind::Endpoints,
-        ImportKind::Zones,
-        ImportKind::Concepts,
-        ImportKind::Stores,
-        ImportKind::Tills,
-        ImportKind::Allocations,
-        ImportKind::Users,
-    ];
-
     fn layout(maps: &[(&str, &str)]) -> Layout {
         let maps = maps.iter().map(|(ours, theirs)| Mapping {
             ours: (*ours).to_owned(),
@@ -234,23 +230,22 @@ mod tests {
         Layout { maps: maps.collect(), ..Layout::default() }
     }
 
-    fn faults(parsed: &Parsed, kind: ImportKind) -> Vec<String> {
-        let mut faults = parsed.faults.clone();
-        sort(&mut faults, kind);
-        faults.iter().map(Fault::to_string).collect()
+    fn errors(parsed: &ParsedFile, kind: ImportKind) -> Vec<String> {
+        let mut errors = parsed.errors.clone();
+        sort_errors(&mut errors, kind);
+        errors.iter().map(RowError::to_string).collect()
     }
 
     #[track_caller]
-    fn stores(text: &str, expected: &[&str]) -> Parsed {
+    fn stores(text: &str, expected: &[&str]) -> ParsedFile {
         let parsed = parse(ImportKind::Stores, text.as_bytes(), &layout(&[]));
-        assert_eq!(faults(&parsed, ImportKind::Stores), expected);
+        assert_eq!(errors(&parsed, ImportKind::Stores), expected);
         parsed
     }
 
-    /// AG-40, the file that the repository ships: the faults that a file shows by itself. The unknown zone is the
-    /// cluster's to find.
+    /// The example's fifth error, an unknown zone, needs the state.
     #[test]
-    fn ag_40_five_faults_four_of_them_seen_without_a_cluster() {
+    fn ag_40_four_of_the_examples_five_errors_need_no_state() {
         let text = include_str!("../../../../examples/stores-faulty.csv");
         let parsed = stores(
             text,
@@ -265,19 +260,19 @@ mod tests {
     }
 
     #[test]
-    fn ag_40_a_list_as_found_in_the_wild_has_no_faults() {
+    fn ag_40_an_untidy_endpoint_list_is_valid() {
         let bytes = include_bytes!("../../../../examples/endpoints.tsv");
         let maps =
             layout(&[("path", "path"), ("resource", "access_group_resource"), ("name", "title")]);
         let parsed = parse(ImportKind::Endpoints, bytes, &maps);
-        assert_eq!(faults(&parsed, ImportKind::Endpoints), [""; 0]);
+        assert_eq!(errors(&parsed, ImportKind::Endpoints), [""; 0]);
         let Notes { rows, keys, repeats, repeats_exact, unmapped, .. } = parsed.notes;
         assert_eq!((rows, keys, repeats, repeats_exact, unmapped), (61, 52, 9, 3, 15));
         insta::assert_snapshot!(parsed.notes.lines("endpoints").join("\n"));
     }
 
     #[test]
-    fn ag_40_the_demo_files_have_no_faults() {
+    fn ag_40_the_demo_files_are_valid() {
         let files: [(ImportKind, &[u8], usize); 5] = [
             (ImportKind::Zones, include_bytes!("../../../../node/demo/zones.csv"), 8),
             (ImportKind::Concepts, include_bytes!("../../../../node/demo/concepts.csv"), 5),
@@ -287,12 +282,12 @@ mod tests {
         ];
         for (kind, bytes, rows) in files {
             let parsed = parse(kind, bytes, &layout(&[]));
-            assert_eq!((faults(&parsed, kind), parsed.rows.len()), (Vec::new(), rows), "{kind:?}");
+            assert_eq!((errors(&parsed, kind), parsed.rows.len()), (Vec::new(), rows), "{kind:?}");
         }
     }
 
     #[test]
-    fn every_fault_of_a_row_is_told() {
+    fn every_error_of_a_row_is_reported() {
         stores(
             "code,name,latitude,longitude,zone\nNorth,,95,x,a b\n",
             &[
@@ -306,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_repeats_are_counted_and_differing_ones_are_faults() {
+    fn equal_duplicates_are_counted_and_differing_ones_are_errors() {
         let parsed = stores("code,name,latitude\na,A,1.50\na,A,1.5\na,A,1.50\n", &[]);
         assert_eq!((parsed.rows.len(), parsed.notes.repeats), (1, 2));
         stores(
@@ -323,10 +318,10 @@ mod tests {
     }
 
     #[test]
-    fn of_endpoints_a_name_alone_contradicts_nothing() {
+    fn endpoints_that_differ_only_in_name_dont_conflict() {
         let read = |text: &str| parse(ImportKind::Endpoints, text.as_bytes(), &layout(&[]));
         let same = read("method,path,resource,name\nget,/a/{x},R,One\nGET,a/{y}/,R,Two\n");
-        assert_eq!((faults(&same, ImportKind::Endpoints), same.rows.len()), (Vec::new(), 1));
+        assert_eq!((errors(&same, ImportKind::Endpoints), same.rows.len()), (Vec::new(), 1));
         let Rows::Endpoints(rows) = &same.rows else { return assert_eq!(same.rows.len(), 0) };
         assert_eq!(
             rows.first().and_then(|r| r.name.value()).map(ToString::to_string),
@@ -334,7 +329,7 @@ mod tests {
         );
         let other = read("method,path,resource,level\nPOST,/a,R,\nPOST,/a,S,Read\n");
         assert_eq!(
-            faults(&other, ImportKind::Endpoints),
+            errors(&other, ImportKind::Endpoints),
             ["3: path: `POST /a` stands on line 2 too, with another resource, level"]
         );
     }
@@ -352,43 +347,43 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_a_column_of_resources_takes_none_away() {
+    fn a_file_without_a_resource_column_clears_none() {
         let parsed = parse(
             ImportKind::Endpoints,
             b"method,path,scopes\nGET,/a,\nGET,/b,order.read\n",
             &layout(&[]),
         );
-        let told = "2 rows: 2 endpoints\n  1 × no resource in the file: a new endpoint is denied to everybody, others keep theirs";
+        let message = "2 rows: 2 endpoints\n  1 × no resource in the file: a new endpoint is denied to everybody, others keep theirs";
         assert_eq!(
             (parsed.notes.lines("endpoints").join("\n").as_str(), parsed.notes.unmapped),
-            (told, 0)
+            (message, 0)
         );
     }
 
     #[test]
-    fn a_row_that_goes_on_beyond_the_header() {
+    fn extra_cells_must_be_blank() {
         stores("code,name\na,A,,\n", &[]);
         stores("code,name\na,A,x\n", &["2: column 3: the row has 3 columns, the header 2"]);
     }
 
     #[test]
-    fn ag_40_what_databases_and_other_programs_add_is_told() {
+    fn ag_40_titles_nulls_and_unused_columns_are_noted() {
         let parsed = stores(
             "Stores, as of 17 December\ncode,name,language,manager\na,A,\\N,Ada\nb,B,NULL,Ben\n",
             &[],
         );
-        let told = "2 rows: 2 stores\n  1 line above the header: not read\n  column not read: manager\n  2 × NULL: read as blank";
-        assert_eq!(parsed.notes.lines("stores").join("\n"), told);
+        let message = "2 rows: 2 stores\n  1 line above the header: not read\n  column not read: manager\n  2 × NULL: read as blank";
+        assert_eq!(parsed.notes.lines("stores").join("\n"), message);
         stores("code,name\na,NULL\n", &["2: name: the cell is blank: it is needed"]);
     }
 
     #[test]
-    fn ag_40_what_a_spreadsheet_has_lost_is_a_fault_of_its_cell_alone() {
-        let why = "what a spreadsheet makes of a long number, and its last digits are gone: give the column the format Text there, and enter it anew";
-        let told = |cell: &str| format!("{why}; if it is the text itself, write `'{cell}`");
+    fn ag_40_a_damaged_cell_causes_one_error() {
+        let damage = "what a spreadsheet makes of a long number, and its last digits are gone: give the column the format Text there, and enter it anew";
+        let message = |cell: &str| format!("{damage}; if it is the text itself, write `'{cell}`");
         let (code, id) = (
-            format!("2: code: `4.2E+11` is {}", told("4.2E+11")),
-            format!("3: external_ids: `4,2E+011` is {}", told("4,2E+011")),
+            format!("2: code: `4.2E+11` is {}", message("4.2E+11")),
+            format!("3: external_ids: `4,2E+011` is {}", message("4,2E+011")),
         );
         stores(
             "code,name,external_ids\n4.2E+11,A,x\nb,B,\"4,2E+011\"\nc,C,'4.2E+11\n",
@@ -405,27 +400,28 @@ mod tests {
             b"code,name\n1234567890123450,A\n1234567890123460,B\n1234567890123456,C\n1158,D\n",
             &layout(&[]),
         );
-        let told = faults(&rounded, ImportKind::Stores);
+        let message = errors(&rounded, ImportKind::Stores);
         assert!(
-            told.len() == 2 && told.iter().all(|fault| fault.contains("its last digits are gone")),
-            "{told:?}"
+            message.len() == 2
+                && message.iter().all(|error| error.contains("its last digits are gone")),
+            "{message:?}"
         );
     }
 
     proptest! {
-        /// No bytes make the parser panic, and each row is either read, a repeat, or named by a fault.
+        /// No input makes the parser panic, and each row is parsed, a duplicate or reported.
         #[test]
-        fn garbage_is_parsed_or_faulted(bytes in proptest::collection::vec(any::<u8>(), 0..400), kind in 0usize..7) {
-            let kind = KINDS.get(kind).copied().unwrap_or(ImportKind::Stores);
+        fn random_bytes_are_parsed_or_reported(bytes in proptest::collection::vec(any::<u8>(), 0..400), kind in 0usize..7) {
+            let kind = ImportKind::ALL.get(kind).copied().unwrap_or(ImportKind::Stores);
             let parsed = parse(kind, &bytes, &layout(&[]));
             prop_assert_eq!(parsed.rows.len(), parsed.lines.len());
-            prop_assert!(!parsed.faults.is_empty() || parsed.notes.rows == parsed.notes.keys + parsed.notes.repeats);
+            prop_assert!(!parsed.errors.is_empty() || parsed.notes.rows == parsed.notes.keys + parsed.notes.repeats);
         }
 
-        /// The same with a header that can be read and cells that look like cells.
+        /// The same property, with a valid header and printable cells.
         #[test]
-        fn cells_of_garbage(cells in proptest::collection::vec("[ -~é,\"\\n]{0,12}", 0..40), kind in 0usize..7) {
-            let kind = KINDS.get(kind).copied().unwrap_or(ImportKind::Stores);
+        fn random_cells_are_parsed_or_reported(cells in proptest::collection::vec("[ -~é,\"\\n]{0,12}", 0..40), kind in 0usize..7) {
+            let kind = ImportKind::ALL.get(kind).copied().unwrap_or(ImportKind::Stores);
             let header: Vec<&str> = columns(kind).iter().map(|c| c.name).collect();
             let mut text = header.join(",");
             for (at, cell) in cells.iter().enumerate() {
@@ -434,7 +430,7 @@ mod tests {
             }
             let parsed = parse(kind, text.as_bytes(), &layout(&[]));
             prop_assert_eq!(parsed.rows.len(), parsed.lines.len());
-            prop_assert!(!parsed.faults.is_empty() || parsed.notes.rows == parsed.notes.keys + parsed.notes.repeats);
+            prop_assert!(!parsed.errors.is_empty() || parsed.notes.rows == parsed.notes.keys + parsed.notes.repeats);
         }
     }
 }

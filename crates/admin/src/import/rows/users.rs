@@ -1,5 +1,4 @@
-//! Rows of users (UM-18), as the file has them. `known_users` finds out which user each row means and which id a new one
-//! gets.
+//! Parses rows of users (UM-18). `match_users` decides which user each row refers to.
 
 use std::sync::Arc;
 
@@ -11,50 +10,49 @@ use bailiwick_policy::object::{Designation, Profile, UserType};
 use bailiwick_policy::place::Place;
 use sha2::{Digest, Sha256};
 
-use super::{Cells, Row, needed, optional, unlike};
+use super::{Cells, Row, differing_columns, optional, required};
 use crate::cell;
-use crate::cli::import::table::Column;
+use crate::import::{Column, RowErrorCode};
 use crate::parse::{parse_audience, parse_designation, parse_places};
 
 /// The columns for the parts of a name and for the mobile number, in the order of `Profile`.
-const PARTS: [&str; 5] = ["title", "firstName", "middleName", "lastName", "mobile"];
+const PROFILE_COLUMNS: [&str; 5] = ["title", "firstName", "middleName", "lastName", "mobile"];
 
-/// What separates the user groups of a user.
-pub const GROUPS: &[char] = &[';', '|'];
+/// Separate the user groups of a user.
+pub const GROUP_SEPARATORS: &[char] = &[';', '|'];
 
-/// A user of a file.
+/// One row of a user import.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UserImport {
-    /// The user to be put.
     pub row: UserRow,
-    /// Whether the row has no id, so that the user is found by the address.
+    /// Whether the row has no ID, so that the user is matched by email address.
     pub by_email: bool,
-    /// The address. A user with an id may have none.
+    /// Optional if the row has an ID.
     pub email: Option<Arc<str>>,
-    /// The parts of its profile.
+    /// The cells of `PROFILE_COLUMNS`.
     pub parts: [Field<Arc<str>>; 5],
-    /// The user groups that it joins.
+    /// The user groups to join.
     pub groups: Vec<Arc<str>>,
 }
 
 impl UserImport {
-    /// The profile after the import: the parts that the file has replace the present ones.
-    pub fn profile(&self, mut present: Profile) -> Profile {
+    /// Applies the cells that the file has to the current profile.
+    pub fn profile(&self, mut current: Profile) -> Profile {
         let parts = [
-            &mut present.title,
-            &mut present.first,
-            &mut present.middle,
-            &mut present.last,
-            &mut present.mobile,
+            &mut current.title,
+            &mut current.first,
+            &mut current.middle,
+            &mut current.last,
+            &mut current.mobile,
         ];
         for (part, given) in parts.into_iter().zip(&self.parts) {
             given.clone().apply(part);
         }
-        present
+        current
     }
 
-    /// The name made of first, middle and last name, if the file has any of them and `profile`, which is what they leave, has a
-    /// first one or is a new user's.
+    /// Joins the first, middle and last name of the updated profile, if the file has any of these
+    /// columns. An existing user is renamed only if the profile has a first name.
     pub fn name_of_parts(&self, profile: &Profile, is_new: bool) -> Option<Name> {
         let is_given = self.parts.iter().skip(1).take(3).any(|part| *part != Field::Keep);
         let words: Vec<&str> = [&profile.first, &profile.middle, &profile.last]
@@ -68,8 +66,8 @@ impl UserImport {
     }
 }
 
-/// Makes an id from an address, with `-` for characters that an id can't have.
-pub fn id_of(email: &str) -> Option<UserId> {
+/// Derives an ID from an email address, replacing invalid characters with `-`.
+pub fn id_from_email(email: &str) -> Option<UserId> {
     let code =
         |c: char| if c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-') { c } else { '-' };
     let mut id: String = fold(email).chars().map(code).collect();
@@ -86,16 +84,16 @@ pub fn id_of(email: &str) -> Option<UserId> {
     id.parse().ok()
 }
 
-/// Like [`id_of`], with a number at the end.
+/// Like [`id_from_email`], with a numeric suffix.
 pub fn numbered_id(email: &str, number: usize) -> Option<UserId> {
-    let (id, end) = (id_of(email)?, format!("-{number}"));
+    let (id, end) = (id_from_email(email)?, format!("-{number}"));
     let id = id.as_str();
     format!("{}{end}", id.get(..CODE_CHARS_MAX - end.len()).unwrap_or(id)).parse().ok()
 }
 
 impl Row for UserImport {
     const COLUMNS: &'static [Column] = &[
-        Column { instead: Some("id"), ..needed("email") },
+        Column { alternative: Some("id"), ..required("email") },
         optional("id"),
         optional("name"),
         optional("userRole"),
@@ -113,25 +111,33 @@ impl Row for UserImport {
     const KEY_COLUMN: &'static str = "email";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let email = cells.field::<Address>("email");
+        let email = cells.field::<EmailAddress>("email");
         let (id, name) = (cells.option::<UserId>("id"), cells.option::<Name>("name"));
-        let designation: Option<Field<Designation>> = cells.may("userRole", parse_designation);
-        let groups = cells.may("groupName", |text| Ok::<_, String>(cell::split(text, GROUPS)));
-        let parts = PARTS.map(|column| cells.short_text(column));
-        let places: Option<Field<Vec<Place>>> = cells.may("accessibleEntities", parse_places);
+        let designation: Option<Field<Designation>> =
+            cells.parse_optional("userRole", parse_designation);
+        let groups = cells.parse_optional("groupName", |text| {
+            Ok::<_, String>(cell::split(text, GROUP_SEPARATORS))
+        });
+        let parts = PROFILE_COLUMNS.map(|column| cells.short_text(column));
+        let places: Option<Field<Vec<Place>>> =
+            cells.parse_optional("accessibleEntities", parse_places);
         let user_type = cells.option::<UserType>("userType");
-        let audience = cells.may("audience", parse_audience);
+        let audience = cells.parse_optional("audience", parse_audience);
         let (email, given) = (email?, id?);
         let address = email.value().map(|address| address.0.clone());
         let by_email = given.is_none();
-        let Some(id) = given.or_else(|| id_of(address.as_deref()?)) else {
-            let cause = match &address {
-                Some(address) => {
-                    format!("no id can be made of `{}`: give one in a column `id`", shown(address))
-                }
-                None => "the cell is blank: a user needs an address, or an `id`".to_owned(),
+        let Some(id) = given.or_else(|| id_from_email(address.as_deref()?)) else {
+            let (code, message) = match &address {
+                Some(address) => (
+                    RowErrorCode::InvalidValue,
+                    format!("no id can be made of `{}`: give one in a column `id`", shown(address)),
+                ),
+                None => (
+                    RowErrorCode::MissingValue,
+                    "the cell is blank: a user needs an address, or an `id`".to_owned(),
+                ),
             };
-            cells.fault("email", cause);
+            cells.report("email", code, message);
             return None;
         };
         let mut row = UserRow::new(id);
@@ -165,13 +171,13 @@ impl Row for UserImport {
 
     fn key(cells: &Cells<'_>) -> Option<String> {
         let named = |column: &str| cells.text(column).filter(|text| !text.is_empty());
-        // Addresses are the same in any case, ids aren't.
+        // Email addresses are case-insensitive; IDs are not.
         named("email").map(fold).or_else(|| named("id").map(ToOwned::to_owned))
     }
 
-    fn contradicts(&self, other: &Self) -> Vec<&'static str> {
+    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
         let part = |at: usize| self.parts.get(at) == other.parts.get(at);
-        unlike([
+        differing_columns([
             ("id", self.row.id == other.row.id),
             ("name", self.row.name == other.row.name),
             ("userRole", self.row.designation == other.row.designation),
@@ -189,15 +195,15 @@ impl Row for UserImport {
 }
 
 /// An email address.
-struct Address(Arc<str>);
+struct EmailAddress(Arc<str>);
 
-impl std::str::FromStr for Address {
+impl std::str::FromStr for EmailAddress {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        let whole = text
+        let is_complete = text
             .split_once('@')
             .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
-        if !whole || text.contains(char::is_whitespace) {
+        if !is_complete || text.contains(char::is_whitespace) {
             return Err(format!("`{}` is no address: it is NAME@DOMAIN", shown(text)));
         }
         Ok(Self(text.into()))
@@ -209,8 +215,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn um_18_an_id_is_made_of_the_address() {
-        let id = |email: &str| id_of(email).map(|id| id.to_string());
+    fn um_18_an_id_is_derived_from_the_email_address() {
+        let id = |email: &str| id_from_email(email).map(|id| id.to_string());
         assert_eq!(id("Bob.Hale@harbour.example"), Some("bob.hale-harbour.example".to_owned()));
         assert_eq!(id("_x+y@a.b"), Some("x-y-a.b".to_owned()));
         let long = format!("{}@harbour.example", "n".repeat(60));

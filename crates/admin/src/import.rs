@@ -1,0 +1,155 @@
+//! Imports CSV files (AG-40). The whole file is parsed and validated before anything is sent, and
+//! then applied in batches, each of which is atomic.
+//!
+//! The steps are [`read`], [`validate`] and [`batches`]. The same file and state always give the
+//! same batches, so that an interrupted import can be resumed.
+
+mod allocations;
+mod batch;
+pub mod degrees;
+mod error;
+mod match_users;
+mod notes;
+mod parse;
+mod rows;
+pub mod standard_sets;
+mod table;
+#[cfg(test)]
+mod tests;
+mod text;
+mod validate;
+
+use bailiwick_policy::ids::OrgCode;
+use encoding_rs::Encoding;
+
+pub use self::batch::{Batch, batches};
+pub use self::error::{ImportError, RowError, RowErrorCode};
+pub use self::notes::Notes;
+pub use self::parse::{ParsedFile, Rows};
+pub(crate) use self::rows::users::GROUP_SEPARATORS;
+pub(crate) use self::rows::{
+    EXTERNAL_ID_SEPARATORS, PERMISSION_SEPARATORS, VIA_DEFAULT, VIA_EXPLICIT,
+};
+pub use self::table::{Column, Record, Table};
+pub use self::validate::{Validation, validate};
+use crate::backend::Reader;
+use crate::parse::Mapping;
+
+/// What a file contains.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ImportKind {
+    Endpoints,
+    Zones,
+    Concepts,
+    Stores,
+    Tills,
+    /// The access group of each store.
+    Allocations,
+    /// Users, and the user groups that they join.
+    Users,
+}
+
+impl ImportKind {
+    pub const ALL: [Self; 7] = [
+        Self::Endpoints,
+        Self::Zones,
+        Self::Concepts,
+        Self::Stores,
+        Self::Tills,
+        Self::Allocations,
+        Self::Users,
+    ];
+
+    /// The stable name of this kind, a plural noun.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Endpoints => "endpoints",
+            Self::Zones => "zones",
+            Self::Concepts => "concepts",
+            Self::Stores => "stores",
+            Self::Tills => "tills",
+            Self::Allocations => "allocations",
+            Self::Users => "users",
+        }
+    }
+
+    /// The inverse of [`name`](Self::name).
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| kind.name() == name)
+    }
+
+    /// The columns that a file of this kind can have.
+    pub fn columns(self) -> &'static [Column] {
+        parse::columns(self)
+    }
+}
+
+/// The format of a CSV file.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Layout {
+    /// The columns that have another name in the file.
+    pub maps: Vec<Mapping>,
+    /// Detected from the header if absent.
+    pub delimiter: Option<u8>,
+    /// UTF-8 if absent. A byte order mark takes precedence.
+    pub encoding: Option<&'static Encoding>,
+}
+
+impl Layout {
+    /// Checks that every mapping names one of the columns, and none twice. `noun` is the plural
+    /// for the file's rows.
+    pub fn check(&self, columns: &[Column], noun: &'static str) -> Result<(), ImportError> {
+        for (index, map) in self.maps.iter().enumerate() {
+            if !columns.iter().any(|column| column.name.eq_ignore_ascii_case(&map.ours)) {
+                let known = columns.iter().map(|column| column.name).collect();
+                return Err(ImportError::UnknownMapping { mapping: map.clone(), noun, known });
+            }
+            if self.maps.iter().take(index).any(|other| other.ours == map.ours) {
+                return Err(ImportError::DuplicateMapping(map.ours.clone()));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Parses a file, orders its rows, and matches them with the organisation's users and groups.
+/// Errors in the file's content are collected for [`validate`] to return.
+pub async fn read(
+    reader: &impl Reader,
+    org: &OrgCode,
+    kind: ImportKind,
+    bytes: &[u8],
+    layout: &Layout,
+) -> Result<ParsedFile, ImportError> {
+    layout.check(kind.columns(), kind.name())?;
+    let mut file = parse::parse(kind, bytes, layout);
+    batch::sort_parents_first(&mut file.rows, &mut file.lines);
+    let errors = match &mut file.rows {
+        Rows::Users(rows) => match_users::match_users(reader, org, rows, &file.lines).await?,
+        Rows::Allocations(rows) => {
+            allocations::check_inherited(reader, org, rows, &file.lines).await?
+        }
+        Rows::Endpoints(_)
+        | Rows::Zones(_)
+        | Rows::Concepts(_)
+        | Rows::Stores(_)
+        | Rows::Tills(_) => Vec::new(),
+    };
+    file.errors.extend(errors);
+    Ok(file)
+}
+
+/// Reads a CSV file without interpreting its cells. Fails on an invalid header or a damaged cell.
+/// `noun` is the plural for the file's rows.
+pub fn read_table(
+    bytes: &[u8],
+    columns: &'static [Column],
+    noun: &'static str,
+    layout: &Layout,
+) -> Result<Table, ImportError> {
+    layout.check(columns, noun)?;
+    let table = table::read(bytes, columns, layout).map_err(ImportError::InvalidRows)?;
+    let errors: Vec<RowError> =
+        table.records.iter().flat_map(|record| table.damaged_cells(record)).collect();
+    if errors.is_empty() { Ok(table) } else { Err(ImportError::InvalidRows(errors)) }
+}

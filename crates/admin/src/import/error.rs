@@ -1,0 +1,107 @@
+//! The errors of an import.
+
+use bailiwick_rpc::api::ApiError;
+
+use crate::backend::CallError;
+use crate::parse::Mapping;
+
+/// Why a file can't be processed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum ImportError {
+    /// A mapping names a column that such files don't have.
+    #[error("{}={}: {noun} have {}", mapping.ours, mapping.theirs, known.join(", "))]
+    UnknownMapping { mapping: Mapping, noun: &'static str, known: Vec<&'static str> },
+    #[error("{0}=…: given twice")]
+    DuplicateMapping(String),
+    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    InvalidRows(Vec<RowError>),
+    /// Holds the number of the row, from 1.
+    #[error("row {0} alone is larger than a batch may be")]
+    RowTooLarge(usize),
+    #[error("{}", .0.message)]
+    Encode(ApiError),
+    #[error(transparent)]
+    Call(#[from] CallError),
+}
+
+impl ImportError {
+    /// The stable code of this error.
+    pub fn code(&self) -> &str {
+        match self {
+            Self::UnknownMapping { .. } | Self::DuplicateMapping(_) => "invalid_layout",
+            Self::InvalidRows(_) => "import_faulty",
+            Self::RowTooLarge(_) => "row_too_large",
+            Self::Encode(error) => &error.code,
+            Self::Call(error) => error.code(),
+        }
+    }
+}
+
+/// An error in a file, with its location.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{line}: {column}: {message}")]
+pub struct RowError {
+    /// The line on which the row starts, from 1.
+    pub line: u64,
+    /// Bailiwick's name for the column if it has one, otherwise the file's.
+    pub column: String,
+    pub code: RowErrorCode,
+    /// What is wrong, and how to fix it.
+    pub message: String,
+}
+
+impl RowError {
+    pub(super) fn new(
+        line: u64,
+        column: impl Into<String>,
+        code: RowErrorCode,
+        message: impl Into<String>,
+    ) -> Self {
+        Self { line, column: column.into(), code, message: message.into() }
+    }
+}
+
+/// The kind of a [`RowError`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum RowErrorCode {
+    /// The file is a spreadsheet workbook.
+    NotCsv,
+    InvalidEncoding,
+    InvalidQuote,
+    /// The header is missing, lacks a column, or has one twice.
+    InvalidHeader,
+    /// The row has fewer or more cells than the header.
+    WrongCellCount,
+    /// A spreadsheet has altered the cell irreversibly.
+    DamagedCell,
+    MissingValue,
+    InvalidValue,
+    /// An earlier row has the same key and other values.
+    ConflictingRows,
+    /// The ID that would be generated for a user belongs to another one.
+    IdConflict,
+    /// A store is marked as inheriting, but the row names a group other than the default.
+    NotDefaultGroup,
+    /// The policy rejects the row with this code.
+    Rejected(String),
+}
+
+impl RowErrorCode {
+    /// The stable code.
+    pub fn as_str(&self) -> &str {
+        match self {
+            Self::NotCsv => "not_csv",
+            Self::InvalidEncoding => "invalid_encoding",
+            Self::InvalidQuote => "invalid_quote",
+            Self::InvalidHeader => "invalid_header",
+            Self::WrongCellCount => "wrong_cell_count",
+            Self::DamagedCell => "damaged_cell",
+            Self::MissingValue => "missing_value",
+            Self::InvalidValue => "invalid_value",
+            Self::ConflictingRows => "conflicting_rows",
+            Self::IdConflict => "id_conflict",
+            Self::NotDefaultGroup => "not_default_group",
+            Self::Rejected(code) => code,
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Observations about a file that are not errors, such as duplicate rows, normalised path templates
+//! and similar resource names.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bailiwick_policy::ids::ResourceId;
+use bailiwick_policy::impact::counted;
+use bailiwick_policy::path::TemplateNote;
+use serde::{Serialize, Serializer};
+
+/// Maximum number of groups of similar names in the text form.
+const SIMILAR_SHOWN_MAX: usize = 20;
+
+/// The notes on one file.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Notes {
+    /// The number of rows in the file, without its header.
+    pub rows: u64,
+    /// The number of distinct keys.
+    pub keys: u64,
+    /// The number of rows that repeat a key with equal values.
+    pub repeats: u64,
+    /// The number of repeats whose key is also spelled identically.
+    pub repeats_exact: u64,
+    /// The number of endpoints that no resource, scope or permission grants, and that are not open.
+    pub unmapped: u64,
+    /// Like `unmapped`, where the file has no resource column.
+    pub resource_kept: u64,
+    /// The number of lines above the header.
+    pub lines_above_header: u64,
+    /// The number of cells with a database's null marker.
+    pub nulls: u64,
+    /// The columns that are ignored.
+    pub unused_columns: Vec<String>,
+    templates: BTreeMap<TemplateNote, u64>,
+    resources: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Notes {
+    pub(super) fn add_template_note(&mut self, note: TemplateNote) {
+        *self.templates.entry(note).or_default() += 1;
+    }
+
+    /// Groups a resource with those whose names differ only in case or in a plural s.
+    pub(super) fn add_resource(&mut self, resource: &ResourceId) {
+        let folded =
+            resource.as_str().to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+        let stem = folded.strip_suffix('s').unwrap_or(&folded).to_owned();
+        self.resources.entry(stem).or_default().insert(resource.to_string());
+    }
+
+    fn similar_resources(&self) -> Vec<&BTreeSet<String>> {
+        self.resources.values().filter(|names| names.len() > 1).collect()
+    }
+
+    /// Lists the ignored columns, if there are any.
+    pub fn describe_unused_columns(&self) -> Option<String> {
+        let word = if self.unused_columns.len() == 1 { "column" } else { "columns" };
+        (!self.unused_columns.is_empty())
+            .then(|| format!("{word} not read: {}", self.unused_columns.join(" · ")))
+    }
+
+    /// Formats the notes as text. `noun` is the plural for the rows.
+    pub fn lines(&self, noun: &str) -> Vec<String> {
+        let mut first = format!(
+            "{}: {}",
+            counted(self.rows, "row"),
+            counted(self.keys, noun.trim_end_matches('s'))
+        );
+        if self.repeats > 0 {
+            first.push_str(&format!(
+                ", {} ({} of them exact)",
+                counted(self.repeats, "repeat"),
+                self.repeats_exact
+            ));
+        }
+        let mut lines = vec![first];
+        if self.lines_above_header > 0 {
+            lines.push(format!(
+                "  {} above the header: not read",
+                counted(self.lines_above_header, "line")
+            ));
+        }
+        lines.extend(self.describe_unused_columns().map(|message| format!("  {message}")));
+        if self.nulls > 0 {
+            lines.push(format!("  {} × NULL: read as blank", self.nulls));
+        }
+        lines.extend(
+            self.templates.iter().map(|(note, count)| format!("  {count} × {}", note.text())),
+        );
+        if self.unmapped > 0 {
+            let unless = "unless it is open or has scopes or permissions already";
+            lines.push(format!(
+                "  {} × no resource: such an endpoint is denied to everybody, {unless}",
+                self.unmapped
+            ));
+        }
+        if self.resource_kept > 0 {
+            lines.push(format!("  {} × no resource in the file: a new endpoint is denied to everybody, others keep \
+                 theirs", self.resource_kept));
+        }
+        let similar = self.similar_resources();
+        for names in similar.iter().take(SIMILAR_SHOWN_MAX) {
+            let names: Vec<&str> = names.iter().map(String::as_str).collect();
+            lines.push(format!(
+                "  resource names that differ by case or number only: {}",
+                names.join(" · ")
+            ));
+        }
+        if similar.len() > SIMILAR_SHOWN_MAX {
+            lines.push(format!("  and {} more such names", similar.len() - SIMILAR_SHOWN_MAX));
+        }
+        lines
+    }
+}
+
+impl Serialize for Notes {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Json<'a> {
+            rows: u64,
+            keys: u64,
+            repeats: u64,
+            repeats_exact: u64,
+            unmapped: u64,
+            resource_kept: u64,
+            templates: BTreeMap<&'static str, u64>,
+            similar_resources: Vec<&'a BTreeSet<String>>,
+            lines_above_header: u64,
+            columns_not_read: &'a [String],
+            nulls: u64,
+        }
+        let json = Json {
+            rows: self.rows,
+            keys: self.keys,
+            repeats: self.repeats,
+            repeats_exact: self.repeats_exact,
+            unmapped: self.unmapped,
+            resource_kept: self.resource_kept,
+            templates: self
+                .templates
+                .iter()
+                .map(|(note, count)| (note_code(*note), *count))
+                .collect(),
+            similar_resources: self.similar_resources(),
+            lines_above_header: self.lines_above_header,
+            columns_not_read: &self.unused_columns,
+            nulls: self.nulls,
+        };
+        json.serialize(serializer)
+    }
+}
+
+fn note_code(note: TemplateNote) -> &'static str {
+    match note {
+        TemplateNote::LeadingSlashMissing => "leading_slash_missing",
+        TemplateNote::EmptySegment => "empty_segment",
+        TemplateNote::Query => "query",
+        TemplateNote::BracesUnbalanced => "braces_unbalanced",
+        TemplateNote::BracesDoubled => "braces_doubled",
+        TemplateNote::MixedSegment => "mixed_segment",
+        TemplateNote::DotSegment => "dot_segment",
+        TemplateNote::Optional => "optional",
+        TemplateNote::TailInside => "tail_inside",
+        TemplateNote::Escape => "escape",
+        TemplateNote::NotUnderstood => "not_understood",
+    }
+}

@@ -1,0 +1,483 @@
+//! Reads CSV into records with line numbers, and finds columns by name (AG-40). Reports errors in
+//! the structure of the file; `rows` validates the content of cells.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bailiwick_policy::name::shown;
+use csv::{ReaderBuilder, StringRecord};
+
+use super::Layout;
+use super::error::{RowError, RowErrorCode};
+use super::text::{self, LineCounter};
+use crate::cell::{self, DamagedCell};
+use crate::parse::Mapping;
+
+/// The delimiters to try if neither the caller nor the file specifies one.
+const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
+/// How many rows are searched for the header, since reports often have a title above it.
+const HEADER_SEARCH_ROWS: usize = 20;
+
+/// A column that Bailiwick reads.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Column {
+    pub name: &'static str,
+    pub required: bool,
+    /// A column whose presence makes this one optional.
+    pub alternative: Option<&'static str>,
+    /// Another name that the header may use.
+    pub alias: Option<&'static str>,
+    /// Whether its cells are numbers, which a spreadsheet may reformat without harm.
+    pub numeric: bool,
+}
+
+impl Column {
+    /// A column that every file must have.
+    pub const fn required(name: &'static str) -> Self {
+        Self { name, required: true, alternative: None, alias: None, numeric: false }
+    }
+
+    /// A column that a file may omit.
+    pub const fn optional(name: &'static str) -> Self {
+        Self { required: false, ..Self::required(name) }
+    }
+
+    /// An optional column of numbers.
+    pub const fn numeric(name: &'static str) -> Self {
+        Self { numeric: true, ..Self::optional(name) }
+    }
+}
+
+/// A row of the file.
+#[derive(Clone, Debug)]
+pub struct Record {
+    /// The line on which it starts, from 1.
+    pub line: u64,
+    /// The decoded cells. A damaged one is blank.
+    pub cells: StringRecord,
+    /// The damaged cells, by index.
+    pub damaged: Vec<(usize, DamagedCell)>,
+}
+
+/// The content of a file.
+#[derive(Clone, Debug, Default)]
+pub struct Table {
+    /// The column names, as the file has them.
+    pub header: Vec<String>,
+    /// The index of each known column.
+    indexes: Vec<(&'static str, usize)>,
+    pub records: Vec<Record>,
+    /// The number of ignored lines above the header.
+    pub lines_above_header: u64,
+    /// The number of cells with a database's null marker.
+    pub nulls: u64,
+}
+
+impl Table {
+    /// The index of a column, if the file has it.
+    pub fn index_of(&self, column: &str) -> Option<usize> {
+        self.indexes.iter().find(|(name, _)| *name == column).map(|(_, index)| *index)
+    }
+
+    /// The text of a cell; empty if the row or the file lacks it.
+    pub fn cell<'a>(&self, record: &'a Record, column: &str) -> &'a str {
+        self.index_of(column).and_then(|index| record.cells.get(index)).unwrap_or_default()
+    }
+
+    /// Bailiwick's name for the column at an index, or else the file's.
+    pub fn column_name(&self, index: usize) -> String {
+        match self.indexes.iter().find(|(_, p)| *p == index) {
+            Some((name, _)) => (*name).to_owned(),
+            None => {
+                self.header.get(index).cloned().unwrap_or_else(|| format!("column {}", index + 1))
+            }
+        }
+    }
+
+    /// The columns of the file that are ignored.
+    pub fn unused_columns(&self) -> Vec<String> {
+        let is_read = |index: usize| self.indexes.iter().any(|(_, read)| *read == index);
+        let named = self
+            .header
+            .iter()
+            .enumerate()
+            .filter(|(index, name)| !name.is_empty() && !is_read(*index));
+        named.map(|(_, name)| name.clone()).collect()
+    }
+
+    /// An error for each cell of the record that a spreadsheet has damaged.
+    pub(super) fn damaged_cells(&self, record: &Record) -> Vec<RowError> {
+        let error = |(index, cell): &(usize, DamagedCell)| {
+            let column = self.column_name(*index);
+            RowError::new(record.line, column, RowErrorCode::DamagedCell, cell.to_string())
+        };
+        record.damaged.iter().map(error).collect()
+    }
+
+    /// Adds a row. `text_columns` are decoded; in `exact_columns`, long numbers that end in zeros
+    /// are genuine.
+    fn push_row(
+        &mut self,
+        line: u64,
+        row: &StringRecord,
+        text_columns: &[usize],
+        exact_columns: &BTreeSet<usize>,
+    ) {
+        let mut damaged = Vec::new();
+        let mut cells = StringRecord::new();
+        for (index, cell) in row.iter().enumerate() {
+            if !text_columns.contains(&index) {
+                cells.push_field(cell.trim());
+                continue;
+            }
+            match cell::decode(cell) {
+                // Line endings depend on the program that wrote the file, so normalise them.
+                Ok(Some(text)) if text.contains('\r') => {
+                    cells.push_field(&text.replace("\r\n", "\n").replace('\r', "\n"))
+                }
+                Ok(Some(text)) => cells.push_field(&text),
+                Ok(None) => {
+                    self.nulls += 1;
+                    cells.push_field("");
+                }
+                Err(_)
+                    if exact_columns.contains(&index)
+                        && cell::is_rounded(cell.trim()).is_some() =>
+                {
+                    cells.push_field(cell.trim())
+                }
+                Err(damage) => {
+                    damaged.push((index, damage));
+                    cells.push_field("");
+                }
+            }
+        }
+        self.records.push(Record { line, cells, damaged });
+    }
+}
+
+/// Reads a file. If the header is invalid, no rows are read, since each would report the same
+/// error.
+pub fn read(
+    bytes: &[u8],
+    columns: &'static [Column],
+    layout: &Layout,
+) -> Result<Table, Vec<RowError>> {
+    let whole = text::decode(bytes, layout.encoding).map_err(|error| vec![error])?;
+    let (named, text) = text::declared_delimiter(&whole);
+    let first_line = if named.is_some() { 2 } else { 1 };
+    let delimiters = layout.delimiter.or(named).map_or(DELIMITERS.to_vec(), |one| vec![one]);
+    let candidates = delimiters
+        .into_iter()
+        .filter_map(|delimiter| Header::find(text, delimiter, first_line, columns, &layout.maps));
+    let Some(header) = candidates.min_by_key(|header| header.errors.len()) else {
+        return Err(vec![RowError::new(
+            1,
+            "header",
+            RowErrorCode::InvalidHeader,
+            "the file is empty: its first line names the columns",
+        )]);
+    };
+    let text =
+        text::check_quotes(text, header.delimiter, first_line).map_err(|error| vec![error])?;
+    if !header.errors.is_empty() {
+        return Err(header.errors);
+    }
+    let mut table = Table {
+        header: header.names,
+        indexes: header.indexes,
+        lines_above_header: header.line - first_line,
+        ..Table::default()
+    };
+    let text_columns: Vec<usize> = columns
+        .iter()
+        .filter(|column| !column.numeric)
+        .filter_map(|column| table.index_of(column.name))
+        .collect();
+    // One in ten 16-digit codes ends in zero. If most of a column do, a spreadsheet rounded them.
+    let mut intact_minus_rounded = BTreeMap::<usize, i64>::new();
+    for_each_row(&text, header.delimiter, first_line, |_, row| {
+        for (index, is_rounded) in row
+            .iter()
+            .enumerate()
+            .filter_map(|(index, cell)| Some((index, cell::is_rounded(cell.trim())?)))
+        {
+            *intact_minus_rounded.entry(index).or_default() += if is_rounded { -1 } else { 1 };
+        }
+        true
+    });
+    let exact_columns: BTreeSet<usize> = intact_minus_rounded
+        .into_iter()
+        .filter(|(_, balance)| *balance >= 0)
+        .map(|(index, _)| index)
+        .collect();
+    for_each_row(&text, header.delimiter, first_line, |line, row| {
+        if line > header.line && row.iter().any(|cell| !cell.trim().is_empty()) {
+            table.push_row(line, row, &text_columns, &exact_columns);
+        }
+        true
+    });
+    Ok(table)
+}
+
+/// Calls `each` with the line and the cells of each row, until it returns false. Blank lines are skipped.
+fn for_each_row(
+    text: &str,
+    delimiter: u8,
+    first_line: u64,
+    mut each: impl FnMut(u64, &StringRecord) -> bool,
+) {
+    let mut reader = ReaderBuilder::new()
+        .has_headers(false)
+        .flexible(true)
+        .delimiter(delimiter)
+        .from_reader(text.as_bytes());
+    let (mut lines, mut row) = (LineCounter::new(text, first_line), StringRecord::new());
+    // Reading from memory fails only for text that isn't UTF-8, and this text is.
+    while reader.read_record(&mut row).is_ok_and(|has_row| has_row) {
+        let start = row.position().map_or(0, csv::Position::byte);
+        if !each(lines.line_at(usize::try_from(start).unwrap_or(usize::MAX)), &row) {
+            return;
+        }
+    }
+}
+
+/// A candidate for the header row.
+struct Header {
+    delimiter: u8,
+    line: u64,
+    names: Vec<String>,
+    indexes: Vec<(&'static str, usize)>,
+    errors: Vec<RowError>,
+}
+
+impl Header {
+    /// Finds the first row that has all required columns, or else the one with the fewest errors.
+    fn find(
+        text: &str,
+        delimiter: u8,
+        first_line: u64,
+        columns: &'static [Column],
+        maps: &[Mapping],
+    ) -> Option<Self> {
+        let (mut best, mut seen): (Option<Self>, usize) = (None, 0);
+        for_each_row(text, delimiter, first_line, |line, row| {
+            let mut names: Vec<String> = row.iter().map(|name| name.trim().to_owned()).collect();
+            names.truncate(
+                names.iter().rposition(|name| !name.is_empty()).map_or(0, |last| last + 1),
+            );
+            if names.iter().any(|name| name.contains(char::is_alphanumeric)) {
+                let (indexes, errors) = locate_columns(&names, columns, maps, line);
+                if best.as_ref().is_none_or(|best| errors.len() < best.errors.len()) {
+                    best = Some(Self { delimiter, line, names, indexes, errors });
+                }
+                seen += 1;
+            }
+            seen < HEADER_SEARCH_ROWS && best.as_ref().is_none_or(|best| !best.errors.is_empty())
+        });
+        best
+    }
+}
+
+fn locate_columns(
+    header: &[String],
+    columns: &'static [Column],
+    maps: &[Mapping],
+    line: u64,
+) -> (Vec<(&'static str, usize)>, Vec<RowError>) {
+    let (mut indexes, mut errors) = (Vec::new(), Vec::new());
+    for column in columns {
+        let theirs = maps
+            .iter()
+            .find(|m| m.ours.eq_ignore_ascii_case(column.name))
+            .map(|m| m.theirs.as_str());
+        let mut found = find_column(header, theirs.unwrap_or(column.name));
+        if let (None, true, Some(alias)) = (theirs, found.is_empty(), column.alias) {
+            found = find_column(header, alias);
+        }
+        match (found.as_slice(), theirs) {
+            ([index], _) => indexes.push((column.name, *index)),
+            ([], None)
+                if !column.required
+                    || column
+                        .alternative
+                        .is_some_and(|other| !find_column(header, other).is_empty()) => {}
+            ([], None) => {
+                let message = format!(
+                    "there is no such column: name it by --map {}=THEIRS; {}",
+                    column.name,
+                    describe_header(header)
+                );
+                errors.push(RowError::new(line, column.name, RowErrorCode::InvalidHeader, message));
+            }
+            ([], Some(theirs)) => {
+                let message =
+                    format!("there is no column `{}`; {}", shown(theirs), describe_header(header));
+                errors.push(RowError::new(line, column.name, RowErrorCode::InvalidHeader, message));
+            }
+            ([..], _) => {
+                errors.push(RowError::new(
+                    line,
+                    column.name,
+                    RowErrorCode::InvalidHeader,
+                    format!("`{}` heads several columns", shown(theirs.unwrap_or(column.name))),
+                ));
+            }
+        }
+    }
+    (indexes, errors)
+}
+
+/// The indexes of the columns with this name. Without an exact match, case and punctuation are
+/// ignored: `Time zone` matches `time_zone`.
+fn find_column(header: &[String], wanted: &str) -> Vec<usize> {
+    let at = |is: &dyn Fn(&str) -> bool| {
+        header
+            .iter()
+            .enumerate()
+            .filter(|(_, name)| is(name))
+            .map(|(index, _)| index)
+            .collect::<Vec<_>>()
+    };
+    let letters = |name: &str| {
+        name.chars()
+            .filter(|c| c.is_alphanumeric())
+            .flat_map(char::to_lowercase)
+            .collect::<String>()
+    };
+    let exact = at(&|name| name == wanted);
+    let wanted = letters(wanted);
+    if exact.is_empty() && !wanted.is_empty() { at(&|name| letters(name) == wanted) } else { exact }
+}
+
+fn describe_header(header: &[String]) -> String {
+    let names: Vec<String> =
+        header.iter().take(20).map(|name| format!("`{}`", shown(name))).collect();
+    let text = format!("the file has {}", names.join(", "));
+    match header {
+        [only] if only.contains([';', '\t', '|', ',']) => {
+            let hint =
+                "a spreadsheet that opens a file so divides what `export --delimiter ';'` writes";
+            format!("{text}, all in one cell: is another --delimiter meant? {hint}")
+        }
+        _ => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const COLUMNS: &[Column] =
+        &[Column::required("code"), Column::required("name"), Column::optional("time_zone")];
+
+    fn with(maps: &[(&str, &str)]) -> Layout {
+        let map = |(ours, theirs): &(&str, &str)| Mapping {
+            ours: (*ours).to_owned(),
+            theirs: (*theirs).to_owned(),
+        };
+        Layout { maps: maps.iter().map(map).collect(), ..Layout::default() }
+    }
+
+    fn lines(text: &str) -> Vec<u64> {
+        read(text.as_bytes(), COLUMNS, &with(&[]))
+            .map(|t| t.records.iter().map(|r| r.line).collect())
+            .unwrap_or_default()
+    }
+
+    fn errors(text: &str, maps: &[(&str, &str)]) -> Vec<String> {
+        read(text.as_bytes(), COLUMNS, &with(maps))
+            .err()
+            .unwrap_or_default()
+            .iter()
+            .map(RowError::to_string)
+            .collect()
+    }
+
+    #[test]
+    fn ag_40_lines_are_those_of_an_editor() {
+        assert_eq!(lines("code,name\na,A\nb,B\n"), [2, 3]);
+        assert_eq!(lines("\u{feff}code,name\r\na,A\r\nb,B"), [2, 3]);
+        assert_eq!(lines("code,name\n\n\na,A\n\nb,B\n"), [4, 6]);
+        assert_eq!(lines("code,name\r\n\r\na,\"two\r\nlines\"\r\nb,B\r\n"), [3, 5]);
+        assert_eq!(lines("code,name\r\ra,A\rb,B\r"), [3, 4]);
+        assert_eq!(lines("sep=;\ncode;name\n;\n  \na;A\r\n\r\nb;B"), [5, 7]);
+    }
+
+    #[test]
+    fn header_errors_suggest_a_fix() {
+        assert_eq!(
+            errors("store_id,name\n1,A\n", &[]),
+            [
+                "1: code: there is no such column: name it by --map code=THEIRS; the file has `store_id`, `name`"
+            ]
+        );
+        assert_eq!(
+            errors("store_id,name\n1,A\n", &[("code", "id")]),
+            ["1: code: there is no column `id`; the file has `store_id`, `name`"]
+        );
+        for blank in ["", "\n\n", ",,\n"] {
+            assert_eq!(
+                errors(blank, &[]),
+                ["1: header: the file is empty: its first line names the columns"]
+            );
+        }
+        assert_eq!(errors("code,name,code\n", &[]), ["1: code: `code` heads several columns"]);
+        // A spreadsheet saves this after opening the file as a single column.
+        assert!(
+            errors("\"code,name\"\n\"a,A\"\n", &[])
+                .iter()
+                .all(|message| message.contains("all in one cell"))
+        );
+    }
+
+    #[test]
+    fn ag_40_the_header_determines_the_delimiter_and_may_follow_a_title() {
+        let files = [
+            "code,name,time_zone\na,A,UTC\n",
+            "Code;\"Name\";Time zone\r\na;A;UTC\r\n",
+            "CODE\tNAME\tTime\u{a0}Zone\t\t\na\tA\tUTC\n",
+            "name|TIME-ZONE|code\nA|UTC|a\n",
+            "sep=;\r\nCode;Name;timeZone\r\na;A;UTC\r\n",
+            "Stores of the north\nas of 17 December, by Ada\n\ncode,name,time_zone\na,A,UTC\n",
+            "code, name, time_zone\na, \"A\", \"UTC\"\n,,\n",
+        ];
+        for file in files {
+            let table = read(file.as_bytes(), COLUMNS, &with(&[])).expect(file);
+            let cells: Vec<[&str; 3]> = table
+                .records
+                .iter()
+                .map(|row| ["code", "name", "time_zone"].map(|column| table.cell(row, column)))
+                .collect();
+            assert_eq!(
+                (cells, table.lines_above_header),
+                (vec![["a", "A", "UTC"]], if file.starts_with("Stores") { 3 } else { 0 }),
+                "{file}"
+            );
+        }
+    }
+
+    #[test]
+    fn ag_40_an_unclosed_quote_is_reported_at_its_line() {
+        let message = errors("code,name\nnorth-40,\"erp:40140\nnorth-41,Berwick\n", &[]);
+        assert_eq!(
+            message,
+            [
+                "2: quote: a quote opens here and is never closed: what follows would be read as one cell"
+            ]
+        );
+    }
+
+    #[test]
+    fn columns_are_found_by_name_and_unused_ones_are_listed() {
+        let table = read(b"NAME, Code ,other\nA,a,x\n", COLUMNS, &with(&[])).expect("readable");
+        assert_eq!(
+            (table.index_of("code"), table.index_of("name"), table.index_of("time_zone")),
+            (Some(1), Some(0), None)
+        );
+        assert_eq!(
+            (table.column_name(1), table.column_name(2), table.column_name(9)),
+            ("code".to_owned(), "other".to_owned(), "column 10".to_owned())
+        );
+        assert_eq!(table.unused_columns(), ["other"]);
+    }
+}

@@ -1,0 +1,91 @@
+//! Resumes an interrupted import with the same file, batches and request IDs.
+
+use bailiwick_admin::import::{self, Layout};
+use bailiwick_admin::parse::{ParseError, parse_encoding, parse_map};
+use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::limits::REQUEST_KEPT_MS;
+
+use super::job::Job;
+use super::result::ImportResult;
+use super::{digest, send};
+use crate::api::Api;
+use crate::cli::args::Import;
+use crate::cli::context::Context;
+use crate::cli::exit::CliError;
+use crate::cli::input::{csv_error, file_error, read_file};
+use crate::cli::out::Out;
+
+pub(super) async fn resume<A: Api>(
+    context: &Context<'_, A>,
+    args: &Import,
+    id: RequestId,
+    out: &mut Out<'_>,
+) -> Result<ImportResult, CliError> {
+    context.writable()?;
+    let job = Job::load(&send::directory(context)?, id)?;
+    check_resumable(context, &job, args.kind.name()).await?;
+    let path = args.file.as_deref().unwrap_or(&job.file);
+    let bytes = read_file(path)?;
+    if digest(&bytes) != job.sha256 {
+        return Err(file_error(
+            path,
+            format!(
+                "the file has changed since job {id} began: import it anew; rows that are equal \
+                 change nothing"
+            ),
+        ));
+    }
+    let layout = layout(&job).map_err(|error| CliError::Local(error.to_string()))?;
+    let file = import::read(context, &job.org, args.kind, &bytes, &layout)
+        .await
+        .map_err(|error| csv_error(path, error))?;
+    let batches = import::batches(&file.rows, &job.org).map_err(|error| csv_error(path, error))?;
+    if batches.len() != job.batches || !file.errors.is_empty() {
+        return Err(CliError::Local(format!(
+            "job {id}: the file comes to other batches now: some have joined their groups \
+             already, or this program is another version; import the file anew, since rows that \
+             are equal change nothing"
+        )));
+    }
+    send::submit_remaining(context, job, &batches, file, None, out).await
+}
+
+/// Checks that the job was started in the same way, and that its outcomes are still recorded.
+async fn check_resumable<A: Api>(
+    context: &Context<'_, A>,
+    job: &Job,
+    kind: &str,
+) -> Result<(), CliError> {
+    let id = job.job;
+    if job.kind != kind {
+        return Err(CliError::Usage(format!("job {id} imports {}, not {kind}", job.kind)));
+    }
+    let who = context.api.whoami().await?;
+    if let Some(cluster) = job.cluster.as_ref().filter(|cluster| **cluster != who.cluster) {
+        return Err(CliError::Usage(format!(
+            "job {id} was begun on another cluster, `{cluster}`: choose that one by `--profile` \
+             or `--nodes`"
+        )));
+    }
+    if job.proposing != context.proposing.is_some() {
+        let command = job.resume();
+        return Err(CliError::Usage(format!(
+            "job {id} was begun otherwise: `{command}` goes on with it"
+        )));
+    }
+    if who.now.is_some_and(|now| now.0.saturating_sub(id.made_at().0) >= REQUEST_KEPT_MS) {
+        return Err(CliError::Local(format!(
+            "job {id} began more than a day ago, too long to go on: import the file anew; rows \
+             that are equal change nothing"
+        )));
+    }
+    Ok(())
+}
+
+fn layout(job: &Job) -> Result<Layout, ParseError> {
+    Ok(Layout {
+        maps: job.maps.iter().map(|text| parse_map(text)).collect::<Result<_, _>>()?,
+        delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),
+        encoding: job.encoding.as_deref().map(parse_encoding).transpose()?,
+    })
+}
