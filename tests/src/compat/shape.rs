@@ -32,8 +32,13 @@ pub fn of(value: &Value) -> Value {
         }
         Value::Object(fields) => {
             let shape = |(name, value): (&String, &Value)| {
-                let is_numeric_code = name == "code" && value.is_number();
-                (name.clone(), if is_numeric_code { value.clone() } else { of(value) })
+                let shape = match (name.as_str(), value) {
+                    ("code", Value::Number(_)) => value.clone(),
+                    // Alarms depend on the machine, for example on its free disk space.
+                    ("alarms", Value::Array(_)) => Value::Array(Vec::new()),
+                    _ => of(value),
+                };
+                (name.clone(), shape)
             };
             Value::Object(fields.iter().map(shape).collect())
         }
