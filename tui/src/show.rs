@@ -1,14 +1,12 @@
 //! Formats records as text: table cells, cards, and the differences between two states. Records are
 //! defined in `bailiwick_admin::results`, and their JSON field names serve as column names.
 
-pub mod people;
-
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
+use bailiwick_admin::results::change::ChangeRecord;
 use bailiwick_admin::results::item::ItemRecord;
 pub use bailiwick_admin::results::item::object_of;
-use bailiwick_admin::results::object::{GrantRecord, ObjectRecord};
+use bailiwick_admin::results::object::ObjectRecord;
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::impact::{Impact, PeopleRow, counted};
 use bailiwick_policy::object::Object;
@@ -36,11 +34,6 @@ pub fn item(item: &Item) -> Value {
 
 fn is_meta(field: &str) -> bool {
     matches!(field, "created_by" | "created_at" | "updated_by" | "updated_at" | "revision")
-}
-
-/// The fields of a cell of an access group's matrix.
-pub fn grant(grant: &Grant) -> Value {
-    fields(&GrantRecord::from(grant))
 }
 
 /// The cluster's members.
@@ -141,10 +134,29 @@ pub fn word(value: &Value) -> String {
                         narrow.unwrap_or_default()
                     )
                 }
-                _other => people::phrase(fields).unwrap_or_else(|| value.to_string()),
+                _other => phrase(fields).unwrap_or_else(|| value.to_string()),
             }
         }
     }
+}
+
+/// Describes an assignment or a grant in one phrase: `membercare-explore at zone:north until 2026-12-31T00:00:00Z`.
+fn phrase(fields: &Map<String, Value>) -> Option<String> {
+    const NAMED: [&str; 8] = ["key", "scope", "control", "set", "role", "group", "user", "module"];
+    let name = NAMED.iter().find_map(|field| fields.get(*field))?;
+    let mut text = word(name);
+    let mut add = |before: &str, field: &str| {
+        let value = fields.get(field).map(word).filter(|value| !value.is_empty());
+        if let Some(value) = value {
+            text.push_str(&format!("{before}{value}"));
+        }
+    };
+    add(" ", "actions");
+    add(" · ", "name");
+    add(" at ", "places");
+    add(" from ", "from");
+    add(" until ", "until");
+    Some(text)
 }
 
 /// One object in full, one line for each field. Only `--json` shows the times.
@@ -166,14 +178,13 @@ pub fn card(row: &Value) -> Vec<String> {
     lines
 }
 
-/// A change for `--json`.
-pub fn change(change: &Change) -> Value {
-    fields(&ChangeRecord::from(change))
-}
-
 /// Describes the first of `total` changes that were made or would be made, until there are `lines_max` lines. The last line counts
 /// the rest.
-pub fn changes_lines(changes: &[Change], total: u64, lines_max: usize) -> Vec<String> {
+pub fn changes_lines(
+    changes: impl IntoIterator<Item: Into<ChangeRecord>>,
+    total: u64,
+    lines_max: usize,
+) -> Vec<String> {
     let (mut lines, mut rest) = (Vec::new(), total);
     for change in changes {
         if lines.len() >= lines_max {
@@ -187,11 +198,12 @@ pub fn changes_lines(changes: &[Change], total: u64, lines_max: usize) -> Vec<St
 }
 
 /// Describes a change: `+` for a new object, `-` for a removed one, `~` for a changed one with its differences.
-pub fn change_lines(change: &Change) -> Vec<String> {
-    let id = change.id().map(|id| id.to_string()).unwrap_or_default();
+pub fn change_lines(change: impl Into<ChangeRecord>) -> Vec<String> {
+    let change = change.into();
+    let id = change.id.unwrap_or_default();
     match (&change.before, &change.after) {
         (None, Some(after)) => {
-            let fields = set_fields(&object(after));
+            let fields = set_fields(&fields(after));
             vec![if fields.is_empty() {
                 format!("+ {id}")
             } else {
@@ -202,7 +214,7 @@ pub fn change_lines(change: &Change) -> Vec<String> {
         (Some(before), Some(after)) => {
             let mut lines = vec![format!("~ {id}")];
             lines.extend(
-                differences(&object(before), &object(after))
+                differences(&fields(before), &fields(after))
                     .into_iter()
                     .map(|line| format!("    {line}")),
             );
@@ -346,11 +358,6 @@ pub fn total(impact: &Impact) -> String {
         format!("{} {}", counted(row.places, "place"), if row.opens { "opened" } else { "closed" })
     }));
     parts.join("; ")
-}
-
-/// An impact for `--json`.
-pub fn impact(impact: &Impact) -> Value {
-    fields(&ImpactReport::from(impact))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use bailiwick_policy::query::{GroupFilter, Item, List};
 
 use super::args::Allocate;
 use super::build;
+use super::commands::bundle;
 use super::context::Context;
 use super::exit::CliError;
 use crate::api::Api;
@@ -63,7 +64,7 @@ async fn chosen<A: Api>(
     let at = context.at_for_change();
     let group = match &args.from_group {
         Some(text) => {
-            Some(GroupFilter::Effective(context.group_id_at(org, text, at.clone()).await?))
+            Some(GroupFilter::Effective(bundle::group_id(context, org, text, at.clone()).await?))
         }
         None => None,
     };

@@ -65,7 +65,23 @@ pub struct Cli {
     pub verb: Option<Verb>,
 }
 
+impl Cli {
+    /// Parses the arguments that follow `bailiwick`.
+    pub(crate) fn from_words<'a>(
+        words: impl IntoIterator<Item = &'a String>,
+    ) -> Result<Self, clap::Error> {
+        let words = words.into_iter().map(String::as_str);
+        Self::try_parse_from(std::iter::once("bailiwick").chain(words))
+    }
+}
+
 impl Common {
+    /// The flags that select the same cluster and organisation again, each followed by a space.
+    pub fn target_flags(&self) -> String {
+        let org = self.org.iter().flat_map(|org| ["--org".to_owned(), org.clone()]);
+        self.flags().into_iter().chain(org).map(|word| format!("{word} ")).collect()
+    }
+
     /// The flags that lead to the same cluster again.
     pub fn flags(&self) -> Vec<String> {
         let nodes = Some(self.nodes.join(",")).filter(|nodes| !nodes.is_empty());
@@ -91,7 +107,7 @@ impl Common {
 }
 
 /// Flags that every subcommand takes.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 #[command(next_help_heading = "Common flags")]
 pub struct Common {
     /// The organisation [default: the caller's own, or the profile's]
@@ -142,7 +158,7 @@ pub struct Common {
 }
 
 /// What to do.
-#[derive(clap::Subcommand, Clone, Debug)]
+#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 #[expect(clippy::large_enum_variant, reason = "one is parsed in the life of the program")]
 pub enum Verb {
     /// Everything that can also stand after `preview`.
@@ -176,7 +192,7 @@ Examples:
 }
 
 /// A question or a change.
-#[derive(clap::Subcommand, Clone, Debug)]
+#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum Subcommand {
     /// May this subject do this? Exit code 0 yes, 3 no, 4 can't tell
     #[command(

@@ -3,20 +3,26 @@
 use std::path::Path;
 use std::time::Duration;
 
+use bailiwick_admin::results::audit::{AuditPage, AuditRecord, RevisionDiff};
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::query::{Anchor, List, ListQuery};
 use bailiwick_rpc::api::{
-    AUDIT_PAGE_MAX, At, AuditEntry, AuditQuery, AuditReply, DiffReply, Proposed, WATCH_WAIT_MS_MAX,
+    AUDIT_PAGE_MAX, At, AuditEntry, AuditQuery, AuditReply, Proposed, WATCH_WAIT_MS_MAX,
     WatchRequest,
 };
-use serde_json::{Value, json};
+use serde::Serialize;
 
+use super::action::{Action, Download, Follow};
 use super::args::{AuditFilter, AuditVerb, Diff};
+use super::commands::bundle;
 use super::context::Context;
+use super::escape::safe_json;
 use super::exit::{CliError, Exit};
 use super::new_file::{self, NewFile};
-use super::out::{Out, safe_json};
+use super::out::Out;
+use super::render::{Render, Report, Text};
 use super::{build, watch};
 use crate::api::{Api, CallError};
 use crate::show;
@@ -29,29 +35,33 @@ const OBJECTS_SHOWN: usize = 3;
 /// How long following goes on without an answer, unless `--deadline` says otherwise.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
-/// Runs an `audit` command.
-pub(crate) async fn audit<A: Api>(
-    context: &Context<'_, A>,
-    verb: &AuditVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a AuditVerb) -> Action<'a> {
     match verb {
-        AuditVerb::List { filter, text, limit, oldest_first, follow } => {
-            let query = AuditQuery {
-                text: text.clone(),
-                ..query(context, filter, *oldest_first || *follow).await?
-            };
-            if *follow {
-                self::follow(context, query, *limit, out).await
-            } else {
-                list(context, query, limit.unwrap_or(LISTED), out).await
-            }
+        AuditVerb::List { filter, limit, follow: true, .. } => {
+            Action::Follow(Follow::Audit { filter, limit: *limit })
         }
-        AuditVerb::Show { revision } => one(context, Revision(*revision), out).await,
-        AuditVerb::Export { file, filter } => {
-            export(context, query(context, filter, true).await?, file, out).await
+        AuditVerb::List { filter, text, limit, oldest_first, follow: false } => {
+            Action::query(async {
+                let query = query(context, filter, *oldest_first).await?;
+                list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED))
+                    .await
+            })
         }
+        AuditVerb::Show { revision } => Action::query(async {
+            Ok(AuditRecord::from(&context.api.audit_entry(Revision(*revision)).await?))
+        }),
+        AuditVerb::Export { file, filter } => Action::Download(Download::Audit { file, filter }),
     }
+}
+
+/// Builds the command that undoes an entry.
+pub(crate) async fn undo<A: Api>(
+    context: &Context<'_, A>,
+    revision: Revision,
+) -> Result<Command, CliError> {
+    let inverse = context.api.inverse(revision).await?;
+    context.expect_org(&format!("entry {revision}"), inverse.org())?;
+    Ok(inverse)
 }
 
 async fn query<A: Api>(
@@ -65,7 +75,7 @@ async fn query<A: Api>(
     };
     let [since, until] = context.moments([filter.since, filter.until]).await?;
     // For an operator who names no org, the entries of all orgs and the cluster's own are shown.
-    let org = context.org.clone().filter(|_| context.common.org.is_some());
+    let org = context.explicit_org();
     if let Some(org) = &org {
         context.sees_org(org).await?;
     }
@@ -91,7 +101,7 @@ async fn object_id<A: Api>(context: &Context<'_, A>, text: &str) -> Result<Objec
         Some(("credential", id)) => Ok(ObjectId::Credential(build::value("--object", id)?)),
         Some(("access-group", name)) => {
             let org = context.org().await?;
-            let id = context.group_id(&org, name).await?;
+            let id = bundle::group_id(context, &org, name, context.at()).await?;
             Ok(ObjectId::Group(org, id))
         }
         Some((kind, id)) => build::object_id(context.org().await?, kind, id),
@@ -101,68 +111,86 @@ async fn object_id<A: Api>(context: &Context<'_, A>, text: &str) -> Result<Objec
     }
 }
 
+/// The result of `audit list`.
+#[derive(Serialize)]
+struct AuditView {
+    #[serde(flatten)]
+    page: AuditPage,
+    #[serde(skip)]
+    oldest_first: bool,
+    /// Whether the limit cut the list short.
+    #[serde(skip)]
+    more: bool,
+    /// The message for an empty list.
+    #[serde(skip)]
+    empty: Option<&'static str>,
+}
+
 async fn list<A: Api>(
     context: &Context<'_, A>,
     mut query: AuditQuery,
     limit: usize,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let mut entries: Vec<AuditEntry> = Vec::new();
+) -> Result<AuditView, CliError> {
+    let mut entries = Vec::new();
     let (mut reply, mut more) = (AuditReply::default(), true);
     while more && entries.len() < limit {
         query.max = (limit - entries.len()).min(AUDIT_PAGE_MAX);
         reply = context.api.audit(query.clone()).await?;
-        entries.append(&mut reply.entries);
+        entries.extend(reply.entries.iter().map(AuditRecord::from));
         query.cursor = reply.next;
         more = reply.next.is_some();
     }
-    if out.json {
-        let entries: Vec<Value> = entries.iter().map(entry_json).collect();
-        out.value(&json!({"entries": entries, "next": reply.next, "floor": reply.floor, "revision": reply.revision, "in_force": reply.in_force}))?;
-        return Ok(Exit::Done);
-    }
-    if entries.is_empty() {
-        out.note(context.none().await)?;
-    } else {
-        let rows: Vec<Vec<String>> = entries.iter().map(cells).collect();
-        out.table(&COLUMNS, &rows)?;
-    }
-    if let Some(revision) = reply.in_force {
-        out.note(&format!("revision {revision} was in force at the end of that time: `--at at_exactly={revision}` asks how things were then"))?;
-    }
-    if query.oldest_first || !more {
-        note_floor(reply.floor, out)?;
-    }
-    if more {
-        let (rest, towards) =
-            if query.oldest_first { ("newer", "--since") } else { ("older", "--until") };
-        out.note(&format!("there are {rest} entries: --limit N shows more, {towards} others, `audit export` writes all to a file"))?;
-    }
-    Ok(Exit::Done)
+    let empty = if entries.is_empty() { Some(context.none().await) } else { None };
+    let AuditReply { next, floor, revision, in_force, .. } = reply;
+    let page = AuditPage { entries, next, floor, revision, in_force };
+    Ok(AuditView { page, oldest_first: query.oldest_first, more, empty })
 }
 
-/// Says so if the first entries are gone.
-fn note_floor(floor: Revision, out: &mut Out<'_>) -> Result<(), CliError> {
-    if floor > Revision(1) {
-        out.note(&format!(
-            "entries before revision {floor} are no longer kept by the node that answered"
-        ))
-    } else {
-        Ok(())
+impl Render for AuditView {
+    fn render(&self, text: &mut Text) {
+        match self.empty {
+            Some(message) => text.note(message),
+            None => text.table(&COLUMNS, self.page.entries.iter().map(cells)),
+        }
+        if let Some(revision) = self.page.in_force {
+            text.note(format!(
+                "revision {revision} was in force at the end of that time: \
+                 `--at at_exactly={revision}` asks how things were then"
+            ));
+        }
+        if (self.oldest_first || !self.more)
+            && let Some(note) = retention_note(self.page.floor)
+        {
+            text.note(note);
+        }
+        if self.more {
+            let (rest, flag) =
+                if self.oldest_first { ("newer", "--since") } else { ("older", "--until") };
+            text.note(format!(
+                "there are {rest} entries: --limit N shows more, {flag} others, `audit export` \
+                 writes all to a file"
+            ));
+        }
     }
+}
+
+/// The note that says that the oldest entries are no longer retained, if that is so.
+fn retention_note(floor: Revision) -> Option<String> {
+    (floor > Revision(1)).then(|| {
+        format!("entries before revision {floor} are no longer kept by the node that answered")
+    })
+}
+
+fn note_floor(floor: Revision, out: &mut Out<'_>) -> Result<(), CliError> {
+    retention_note(floor).map_or(Ok(()), |note| out.note(&note))
 }
 
 const COLUMNS: [&str; 8] =
     ["revision", "time", "org", "by", "credential", "command", "changed", "reason"];
 
-fn cells(entry: &AuditEntry) -> Vec<String> {
-    let mut objects: Vec<String> = entry
-        .changes
-        .iter()
-        .filter_map(|c| c.id())
-        .take(OBJECTS_SHOWN)
-        .map(|id| id.to_string())
-        .collect();
+fn cells(entry: &AuditRecord) -> Vec<String> {
+    let mut objects: Vec<String> =
+        entry.changes.iter().filter_map(|change| change.id.clone()).take(OBJECTS_SHOWN).collect();
     let more = entry.changes_total.saturating_sub(objects.len() as u64);
     if more > 0 {
         objects.push(format!("and {more} more"));
@@ -180,7 +208,7 @@ fn cells(entry: &AuditEntry) -> Vec<String> {
 }
 
 /// The command of an entry. For a proposal it adds what was proposed and by whom, and for an undone entry what undid it.
-fn command_of(entry: &AuditEntry) -> String {
+fn command_of(entry: &AuditRecord) -> String {
     let command = match &entry.proposed {
         Some(proposed) => format!("{} {} by {}", entry.command, proposed.command, proposed.by),
         None => entry.command.clone(),
@@ -189,18 +217,19 @@ fn command_of(entry: &AuditEntry) -> String {
 }
 
 /// Prints entries as they come. A watch says when there are new ones.
-async fn follow<A: Api>(
+pub(crate) async fn follow<A: Api>(
     context: &Context<'_, A>,
-    mut query: AuditQuery,
+    filter: &AuditFilter,
     limit: Option<usize>,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
+    let mut query = query(context, filter, true).await?;
     let mut left = limit.unwrap_or(usize::MAX);
     let mut patience = watch::Patience::new(context.common.deadline.unwrap_or(SILENCE_MAX));
     // The first watch returns at once: with its receipt, the later ones notice if a backup is restored.
     let (mut receipt, mut wait_ms) = (None, 0);
     if query.since.is_none() {
-        query.cursor = Some(present(context).await?);
+        query.cursor = Some(current_revision(context).await?);
     }
     'pages: while left > 0 {
         query.max = left.min(AUDIT_PAGE_MAX);
@@ -213,15 +242,16 @@ async fn follow<A: Api>(
         for entry in reply.entries {
             let revision = entry.revision;
             if out.json {
-                let Some(entry) =
-                    patience.hear(whole(context, query.org.as_ref(), entry).await).await?
+                let Some(entry) = patience
+                    .hear(with_all_changes(context, query.org.as_ref(), entry).await)
+                    .await?
                 else {
                     continue 'pages;
                 };
                 note_missing(&entry, out)?;
-                out.value(&entry_json(&entry))?;
+                out.report(&AuditRecord::from(&entry))?;
             } else {
-                out.line(cells(&entry).join("  ").trim_end())?;
+                out.line(cells(&(&entry).into()).join("  ").trim_end())?;
             }
             query.cursor = Some(revision);
             left -= 1;
@@ -258,23 +288,15 @@ async fn follow<A: Api>(
     Ok(Exit::Done)
 }
 
-async fn one<A: Api>(
-    context: &Context<'_, A>,
-    revision: Revision,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let entry = context.api.audit_entry(revision).await?;
-    if out.json {
-        out.value(&entry_json(&entry))?;
-        return Ok(Exit::Done);
+impl Render for AuditRecord {
+    fn render(&self, text: &mut Text) {
+        text.lines(entry_lines(self));
+        text.lines(show::changes_lines(self.changes.clone(), self.changes_total, usize::MAX));
     }
-    out.lines(entry_lines(&entry))?;
-    out.lines(show::changes_lines(&entry.changes, entry.changes_total, usize::MAX))?;
-    Ok(Exit::Done)
 }
 
 /// Describes an entry, except for its changes.
-pub(crate) fn entry_lines(entry: &AuditEntry) -> Vec<String> {
+pub(crate) fn entry_lines(entry: &AuditRecord) -> Vec<String> {
     let reason = entry.reason.as_deref().map(|reason| format!("“{reason}”"));
     let actor = entry
         .actor
@@ -304,7 +326,7 @@ fn proposed(proposed: &Proposed) -> String {
 }
 
 /// An entry of a page with all its changes, as an org sees it. A page leaves out long lists of changes: these are asked for separately.
-async fn whole<A: Api>(
+async fn with_all_changes<A: Api>(
     context: &Context<'_, A>,
     org: Option<&OrgCode>,
     entry: AuditEntry,
@@ -334,12 +356,13 @@ fn note_missing(entry: &AuditEntry, out: &mut Out<'_>) -> Result<bool, CliError>
 }
 
 /// Writes all entries with all their changes. No file is replaced: a node that is new may have fewer entries than an earlier export.
-async fn export<A: Api>(
+pub(crate) async fn export<A: Api>(
     context: &Context<'_, A>,
-    mut query: AuditQuery,
+    filter: &AuditFilter,
     file: &Path,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
+    let mut query = query(context, filter, true).await?;
     let mut to = match new_file::named(Some(file)) {
         Some(file) if file.is_file() => {
             return Err(CliError::Local(format!(
@@ -366,11 +389,11 @@ async fn export<A: Api>(
             Some(_) => {}
         }
         for entry in reply.entries {
-            let entry = whole(context, query.org.as_ref(), entry).await?;
+            let entry = with_all_changes(context, query.org.as_ref(), entry).await?;
             if note_missing(&entry, out)? {
                 exit = Exit::Failed;
             }
-            let line = safe_json(&entry_json(&entry));
+            let line = safe_json(&AuditRecord::from(&entry).to_json()?);
             match &mut to {
                 Some(to) => to.write(format!("{line}\n").as_bytes())?,
                 None => out.raw(format!("{line}\n").as_bytes())?,
@@ -396,18 +419,8 @@ async fn export<A: Api>(
     Ok(exit)
 }
 
-/// An entry for `--json`.
-fn entry_json(entry: &AuditEntry) -> Value {
-    json!({
-        "revision": entry.revision, "at": entry.at.0, "time": moment(entry.at), "org": entry.org, "actor": entry.actor,
-        "actor_label": entry.actor_label, "user": entry.user, "undone_by": entry.undone_by, "request_id": entry.request_id, "job": entry.job, "reason": entry.reason,
-        "command": entry.command, "proposed": entry.proposed, "changes": entry.changes.iter().map(show::change).collect::<Vec<_>>(),
-        "changes_total": entry.changes_total,
-    })
-}
-
 /// The newest revision, or without a leader the one that the asked node has.
-async fn present<A: Api>(context: &Context<'_, A>) -> Result<Revision, CliError> {
+async fn current_revision<A: Api>(context: &Context<'_, A>) -> Result<Revision, CliError> {
     match context.newest().await {
         Revision(0) => {
             let query = ListQuery {
@@ -423,36 +436,25 @@ async fn present<A: Api>(context: &Context<'_, A>) -> Result<Revision, CliError>
     }
 }
 
-/// Reports the differences between two revisions of the org.
+/// Reads what changed in the organisation between two revisions.
 pub(crate) async fn diff<A: Api>(
     context: &Context<'_, A>,
     args: &Diff,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+) -> Result<RevisionDiff, CliError> {
     let to = match args.to {
         Some(to) => Revision(to),
-        None => present(context).await?,
+        None => current_revision(context).await?,
     };
     let reply = context.api.diff(Some(context.org().await?), Revision(args.from), to).await?;
-    report_diff(&reply, out)
+    Ok((&reply).into())
 }
 
-fn report_diff(reply: &DiffReply, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    if out.json {
-        out.value(&json!({
-            "from": reply.from, "to": reply.to, "changes": reply.changes.iter().map(show::change).collect::<Vec<_>>(),
-            "changes_total": reply.changes_total, "impact": show::impact(&reply.impact),
-        }))?;
-        return Ok(Exit::Done);
+impl Render for RevisionDiff {
+    fn render(&self, text: &mut Text) {
+        let changed = counted(self.changes_total, "object");
+        text.line(format!("revision {} → {}: {changed} changed", self.from, self.to));
+        text.lines(show::changes_lines(self.changes.clone(), self.changes_total, usize::MAX));
+        text.line("impact:");
+        text.lines(self.impact.lines.iter().map(|line| format!("  {line}")));
     }
-    out.line(&format!(
-        "revision {} → {}: {} changed",
-        reply.from,
-        reply.to,
-        counted(reply.changes_total, "object")
-    ))?;
-    out.lines(show::changes_lines(&reply.changes, reply.changes_total, usize::MAX))?;
-    out.line("impact:")?;
-    out.lines(reply.impact.lines().iter().map(|line| format!("  {line}")))?;
-    Ok(Exit::Done)
 }

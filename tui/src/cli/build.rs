@@ -23,6 +23,14 @@ pub fn value<T: FromStr<Err: Display>>(flag: &str, text: &str) -> Result<T, CliE
     text.parse().map_err(|error| CliError::Usage(format!("{flag}: {error}")))
 }
 
+/// Parses the value of an optional flag.
+pub fn optional<T: FromStr<Err: Display>>(
+    flag: &str,
+    text: Option<&str>,
+) -> Result<Option<T>, CliError> {
+    text.map(|text| value(flag, text)).transpose()
+}
+
 fn name(text: &str) -> Result<Name, CliError> {
     value("--name", text)
 }

@@ -1,85 +1,78 @@
-//! Questions: may a subject do something, and why. If the cluster can't be reached, the answer is "can't tell", never "no".
+//! The `check` and `explain` commands. If the cluster cannot be reached, the decision is
+//! indeterminate, never a denial.
 
-use bailiwick_admin::check::Target;
-pub use bailiwick_admin::check::unknown_target as not_there;
-use bailiwick_policy::access::{Class, Level, Levels};
-use bailiwick_policy::decision::Subject;
-use bailiwick_rpc::api::{
-    ApiError, CheckContext, CheckReply, CheckRequest, ExplainReply, encode_command,
-};
-use serde_json::{Value, json};
+use bailiwick_admin::check::{Target, unknown_target};
+use bailiwick_admin::results::decision::{Decision, ExplanationRecord, NoDecision};
+use bailiwick_policy::decide::request::Subject;
+use bailiwick_rpc::api::{CheckContext, CheckReply, CheckRequest};
+use serde::Serialize;
 
-use super::answer;
 use super::args::{Asked, Question};
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::out::Out;
-use crate::api::{Api, CallError};
+use super::render::{Render, Text};
+use crate::api::Api;
 
-/// Answers a question.
+/// The result of `check` or `explain`.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum CheckResult {
+    Decided(Box<DecisionView>),
+    Unavailable(NoDecision),
+}
+
+#[derive(Serialize)]
+pub(crate) struct DecisionView {
+    #[serde(flatten)]
+    decision: Decision,
+    #[serde(flatten)]
+    explanation: Option<ExplanationRecord>,
+    /// Whether the command was `explain`. The cluster may still send no explanation.
+    #[serde(skip)]
+    is_explain: bool,
+    /// The error message if the request named a place or a sub-module that does not exist.
+    #[serde(skip)]
+    unknown_target: Option<String>,
+}
+
+/// Asks for a decision.
 pub(crate) async fn check<A: Api>(
     context: &Context<'_, A>,
     question: &Question,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+) -> Result<CheckResult, CliError> {
     if !question.given.is_empty() {
         return Err(CliError::Usage("--if: `explain` answers that".to_owned()));
     }
-    match context.api.check(request(context, question)?).await {
-        Ok(reply) => {
-            out.verdict = verdict(&reply);
-            if out.json {
-                out.value(&reply_json(&reply))?;
-            } else {
-                out.lines(reply_lines(&reply))?;
-            }
-            exit(&reply, question, out)
-        }
-        Err(fault) => cannot_tell(fault, out),
-    }
+    Ok(match context.api.check(request(context, question)?).await {
+        Ok(reply) => CheckResult::Decided(Box::new(DecisionView::new(&reply, question))),
+        Err(error) => CheckResult::Unavailable(error.try_into()?),
+    })
 }
 
-/// Answers a question and explains the answer.
+/// Asks for a decision and its explanation. `request` is that of `question`, plus the commands that
+/// it assumes.
 pub(crate) async fn explain<A: Api>(
     context: &Context<'_, A>,
     question: &Question,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let mut asked = request(context, question)?;
-    for line in &question.given {
-        let words = shell_words::split(line)
-            .map_err(|_| CliError::Usage(format!("--if '{line}': a quote isn't closed")))?;
-        for command in answer::commands(context, &words).await? {
-            asked.given.push(encode_command(&command).map_err(CallError::Api)?);
-        }
-    }
-    match context.api.explain(asked).await {
-        Ok(reply) => {
-            out.verdict = verdict(&reply.reply);
-            if out.json {
-                out.value(&explanation_json(&reply))?;
-            } else {
-                match &reply.explanation {
-                    Some(explanation) => {
-                        out.lines(explanation.lines())?;
-                        out.lines(obligation_lines(&reply.reply))?;
-                    }
-                    None => out.lines(reply_lines(&reply.reply))?,
-                }
-                out.line(&at_line(&reply.reply))?;
-            }
-            exit(&reply.reply, question, out)
-        }
-        Err(fault) => cannot_tell(fault, out),
-    }
+    request: CheckRequest,
+) -> Result<CheckResult, CliError> {
+    Ok(match context.api.explain(request).await {
+        Ok(reply) => CheckResult::Decided(Box::new(DecisionView {
+            explanation: reply.explanation.map(Into::into),
+            is_explain: true,
+            ..DecisionView::new(&reply.reply, question)
+        })),
+        Err(error) => CheckResult::Unavailable(error.try_into()?),
+    })
 }
 
+/// Validates the flags and builds the request.
 pub(crate) fn request<A: Api>(
     context: &Context<'_, A>,
     question: &Question,
 ) -> Result<CheckRequest, CliError> {
-    subject(&question.subject)?;
-    let (action, resource) = asked(&question.asked)?;
+    validate_subject(&question.subject)?;
+    let (action, resource) = action_and_resource(&question.asked)?;
     Ok(CheckRequest {
         org: context.org.as_ref().map(ToString::to_string),
         subject: question.subject.clone(),
@@ -98,178 +91,115 @@ pub(crate) fn request<A: Api>(
     })
 }
 
-/// Checks that a text names a subject.
-pub fn subject(text: &str) -> Result<(), CliError> {
+pub fn validate_subject(text: &str) -> Result<(), CliError> {
     Subject::parse(text).map(drop).map_err(|error| CliError::Usage(format!("--subject: {error}")))
 }
 
-/// The action and the resource of a check, from the flags.
-pub fn asked(asked: &Asked) -> Result<(String, String), CliError> {
+/// The action and the resource of a request, from the flags.
+pub fn action_and_resource(flags: &Asked) -> Result<(String, String), CliError> {
     let target = Target {
-        module: asked.module.as_deref(),
-        scope: asked.scope.as_deref(),
-        entity: asked.entity.as_deref(),
-        verb: asked.act.as_deref(),
-        resource: asked.resource.as_deref(),
-        action: asked.action.as_deref(),
+        module: flags.module.as_deref(),
+        scope: flags.scope.as_deref(),
+        entity: flags.entity.as_deref(),
+        verb: flags.act.as_deref(),
+        resource: flags.resource.as_deref(),
+        action: flags.action.as_deref(),
     };
     target.action_and_resource().map_err(|error| CliError::Usage(error.to_string()))
 }
 
-fn exit(reply: &CheckReply, question: &Question, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let asked = &question.asked;
-    if let Some(what) = not_there(
-        &reply.reason,
-        &question.subject,
-        asked.place.as_deref(),
-        asked.module.as_deref().or(asked.resource.as_deref()),
-    ) {
-        out.note(&what)?;
-        return Ok(Exit::Failed);
-    }
-    Ok(verdict(reply))
-}
-
-pub(crate) fn verdict(reply: &CheckReply) -> Exit {
-    match reply.decision.as_str() {
+/// The exit code for `permit`, `deny` or any other decision.
+fn exit_code(decision: &str) -> Exit {
+    match decision {
         "permit" => Exit::Done,
         "deny" => Exit::Denied,
-        _indeterminate => Exit::Indeterminate,
+        _ => Exit::Indeterminate,
     }
 }
 
-fn reply_json(reply: &CheckReply) -> Value {
-    let mut value = json!({
-        "decision": reply.decision, "code": reply.code, "reason": reply.reason, "obligations": reply.obligations,
-        "revision": reply.revision, "staleness_ms": age(reply),
-    });
-    if let (Value::Object(fields), Some(denied)) = (&mut value, &reply.would_deny) {
-        fields.insert("would_deny".to_owned(), json!(denied));
-    }
-    if let (Value::Object(fields), false) = (&mut value, reply.places.is_empty()) {
-        fields.insert("places".to_owned(), json!(reply.places));
-    }
-    value
-}
-
-fn reply_lines(reply: &CheckReply) -> Vec<String> {
-    let mut lines = vec![format!("{}: {} ({})", reply.decision, reply.reason, at_line(reply))];
-    if let Some(denied) = &reply.would_deny {
-        lines.push(format!("would deny: {denied} (the access group only observes)"));
-    }
-    lines.extend(obligation_lines(reply));
-    lines
-}
-
-/// The obligations of a decision, in lines for people.
-pub fn obligation_lines(reply: &CheckReply) -> Vec<String> {
+/// Describes the obligations of a decision.
+pub fn obligation_lines(decision: &Decision) -> Vec<String> {
     let mut lines = Vec::new();
-    if !reply.obligations.is_empty() {
-        lines.push(format!("obligations: {}", reply.obligations.join(", ")));
+    if !decision.obligations.is_empty() {
+        lines.push(format!("obligations: {}", decision.obligations.join(", ")));
     }
-    if !reply.places.is_empty() {
-        lines.push(format!("only at: {}", reply.places.join(", ")));
+    if !decision.places.is_empty() {
+        lines.push(format!("only at: {}", decision.places.join(", ")));
     }
     lines
 }
 
-/// How stale the answer can be, in milliseconds; none if the node doesn't know.
-fn age(reply: &CheckReply) -> Option<u64> {
-    Some(reply.staleness_ms).filter(|ms| *ms != u64::MAX)
-}
-
-/// The revision that an answer is of, and how stale it can be.
-pub fn at_line(reply: &CheckReply) -> String {
-    let age = age(reply).map_or("of unknown age".to_owned(), |ms| format!("at most {ms} ms stale"));
-    format!("revision {}, {age}", reply.revision)
-}
-
-fn explanation_json(reply: &ExplainReply) -> Value {
-    let mut value = reply_json(&reply.reply);
-    if let (Value::Object(fields), Some(explanation)) = (&mut value, &reply.explanation) {
-        let mut chain = json!({"chain": explanation.steps, "nearest_miss": explanation.miss});
-        in_words(&mut chain);
-        if let Value::Object(chain) = chain {
-            fields.extend(chain);
-        }
-        let remedies: Vec<&str> =
-            explanation.remedies.iter().map(|remedy| remedy.text.as_str()).collect();
-        fields.insert("subject".to_owned(), json!(explanation.subject));
-        fields.insert("method".to_owned(), json!(explanation.method));
-        fields.insert("path".to_owned(), json!(explanation.path));
-        fields.insert("sentence".to_owned(), json!(explanation.sentence));
-        fields.insert("remedies".to_owned(), json!(remedies));
-        fields.insert("lines".to_owned(), json!(explanation.lines()));
+/// Describes the revision of a decision, and how stale it may be.
+pub fn freshness(decision: &Decision) -> String {
+    match decision.staleness_ms {
+        Some(ms) => format!("revision {}, at most {ms} ms stale", decision.revision),
+        None => format!("revision {}, of unknown age", decision.revision),
     }
-    value
 }
 
-/// Replaces bits and lower-case words in JSON by the words that lists and files use.
-fn in_words(value: &mut Value) {
-    match value {
-        Value::Object(fields) => {
-            for (name, value) in fields {
-                let bits = value
-                    .as_u64()
-                    .and_then(|bits| u8::try_from(bits).ok())
-                    .and_then(Levels::from_bits);
-                match (name.as_str(), bits, value.as_str()) {
-                    ("held" | "needed" | "levels", Some(levels), _) => {
-                        *value = json!(levels.to_string())
-                    }
-                    ("class", _, Some(class)) => {
-                        *value = json!(
-                            class.parse::<Class>().map_or(class.to_owned(), |c| c.to_string())
-                        )
-                    }
-                    ("level", _, Some(level)) => {
-                        *value = json!(
-                            level.parse::<Level>().map_or(level.to_owned(), |l| l.to_string())
-                        )
-                    }
-                    _other => in_words(value),
-                }
+impl DecisionView {
+    fn new(reply: &CheckReply, question: &Question) -> Self {
+        let Asked { place, module, resource, .. } = &question.asked;
+        let module = module.as_deref().or(resource.as_deref());
+        Self {
+            decision: reply.into(),
+            explanation: None,
+            is_explain: false,
+            unknown_target: unknown_target(
+                &reply.reason,
+                &question.subject,
+                place.as_deref(),
+                module,
+            ),
+        }
+    }
+}
+
+impl Render for CheckResult {
+    fn render(&self, text: &mut Text) {
+        let view = match self {
+            Self::Decided(view) => view,
+            Self::Unavailable(unavailable) => return unavailable.render(text),
+        };
+        let decision = &view.decision;
+        if let Some(explanation) = &view.explanation {
+            text.lines(&explanation.lines);
+        } else {
+            let Decision { decision: word, reason, .. } = decision;
+            text.line(format!("{word}: {reason} ({})", freshness(decision)));
+            if let Some(reason) = &decision.would_deny {
+                text.line(format!("would deny: {reason} (the access group only observes)"));
             }
         }
-        Value::Array(values) => values.iter_mut().for_each(in_words),
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+        text.lines(obligation_lines(decision));
+        if view.is_explain {
+            text.line(freshness(decision));
+        }
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        match self {
+            Self::Decided(view) => Vec::from_iter(view.unknown_target.clone()),
+            Self::Unavailable(_) => Vec::new(),
+        }
+    }
+
+    fn exit(&self) -> Exit {
+        match self {
+            Self::Decided(view) if view.unknown_target.is_some() => Exit::Failed,
+            Self::Decided(view) => exit_code(&view.decision.decision),
+            Self::Unavailable(unavailable) => unavailable.exit(),
+        }
     }
 }
 
-/// Reports that there was no answer, with code 4001 (AG-35). If the question itself was refused, returns that error.
-pub(crate) fn cannot_tell(fault: CallError, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let reason = match &fault {
-        CallError::Api(error) => match error.code.as_str() {
-            code @ (ApiError::UNAVAILABLE
-            | ApiError::BEHIND
-            | ApiError::COMPACTED
-            | "state_unavailable") => code.to_owned(),
-            ApiError::OVERLOADED => ApiError::UNAVAILABLE.to_owned(),
-            _other => return Err(fault.into()),
-        },
-        CallError::NoNode(_) => ApiError::UNAVAILABLE.to_owned(),
-        CallError::Refused(_) => return Err(fault.into()),
-    };
-    out.verdict = Exit::Indeterminate;
-    if out.json {
-        out.value(&json!({
-            "decision": "indeterminate", "code": 4001, "reason": reason, "obligations": [], "revision": null,
-            "staleness_ms": null, "message": fault.to_string(),
-        }))?;
-    } else {
-        out.line(&format!("indeterminate: {reason}"))?;
-        out.note(&fault.to_string())?;
+impl Render for NoDecision {
+    fn render(&self, text: &mut Text) {
+        text.line(format!("indeterminate: {}", self.reason));
+        text.note(&self.message);
     }
-    Ok(Exit::Indeterminate)
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_unknown_age_is_null() {
-        let reply = CheckReply { staleness_ms: u64::MAX, ..CheckReply::default() };
-        assert_eq!(reply_json(&reply).get("staleness_ms"), Some(&Value::Null));
+    fn exit(&self) -> Exit {
+        Exit::Indeterminate
     }
 }

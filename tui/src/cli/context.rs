@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery};
@@ -11,9 +11,7 @@ use bailiwick_rpc::api::{ApiError, At};
 use tokio::time::sleep;
 
 use super::args::{Common, When};
-use super::commands::bundle::{self, Kind};
 use super::exit::CliError;
-use super::proposals::Proposing;
 use crate::api::{Api, CallError};
 use crate::time::Moment;
 
@@ -46,6 +44,13 @@ pub(crate) struct Context<'a, A> {
     pub proposing: Option<Proposing>,
 }
 
+/// Changes are proposed instead of made.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Proposing {
+    /// How long the proposal waits for approval; `None` for the cluster's default.
+    pub lasts_ms: Option<u64>,
+}
+
 /// A list, or its first rows.
 #[derive(Default)]
 pub struct Listed {
@@ -71,6 +76,11 @@ impl<A: Api> Context<'_, A> {
                     .to_owned(),
             )
         })
+    }
+
+    /// The organisation from `--org`. Without that flag, some lists cover the whole cluster.
+    pub fn explicit_org(&self) -> Option<OrgCode> {
+        self.common.org.as_ref().and(self.org.clone())
     }
 
     /// Fails if an object belongs to another organisation than the one from a flag or the profile. It is for commands that find
@@ -210,24 +220,6 @@ impl<A: Api> Context<'_, A> {
             )
             .into()),
             Err(fault) => Err(fault.into()),
-        }
-    }
-
-    /// The id of a group given by id or name.
-    pub async fn group_id(&self, org: &OrgCode, text: &str) -> Result<GroupId, CliError> {
-        self.group_id_at(org, text, self.at()).await
-    }
-
-    /// Like [`group_id`](Self::group_id), at a given state.
-    pub async fn group_id_at(
-        &self,
-        org: &OrgCode,
-        text: &str,
-        at: At,
-    ) -> Result<GroupId, CliError> {
-        match bundle::find(self, org, Kind::Group, text, at).await? {
-            ObjectId::Group(_, id) => Ok(id),
-            other => Err(CliError::Local(format!("`{other}` is no access group"))),
         }
     }
 

@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_admin::results::denies::{DeniedCall, DeniesReport};
 use bailiwick_policy::ids::Tick;
 use bailiwick_rpc::api::{DENIES_MAX, DeniesReply, DeniesRequest, DenyRow};
-use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::args::Denies;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
+use super::render::{Render, Text};
 use super::watch;
 use crate::api::Api;
 use crate::time::moment;
@@ -26,26 +27,26 @@ const COLUMNS: [&str; 7] = ["last", "count", "subject", "method", "path", "reaso
 
 type Key = (String, String, String, String, bool);
 
-/// What each node has told. A row can only come again from a node that had a part in the last answer with that row.
+/// The rows that each node has returned. A row can only come again from a node that had a part in the last answer with that row.
 #[derive(Default)]
-struct Told(BTreeMap<u64, Heard>);
+struct Printed(BTreeMap<u64, NodeRows>);
 
-/// What one node has told.
+/// The rows that one node has returned.
 #[derive(Default)]
-struct Heard {
+struct NodeRows {
     /// The rows of the last answer that the node had a part in, with the time when each call was last denied.
     rows: Arc<BTreeMap<Key, Tick>>,
-    /// The oldest time in a full answer. Older rows were told before, or there was no room for them.
+    /// The oldest time in a full answer. Older rows were printed before, or there was no room for them.
     full_from: Tick,
 }
 
-impl Told {
-    /// Whether a row of an answer was told before, and hasn't grown since.
+impl Printed {
+    /// Whether a row of an answer was printed before, and hasn't grown since.
     fn has(&self, row: &DenyRow, answered_by: &[u64]) -> bool {
         let key = key(row);
         let is_older =
-            |node: &u64| self.0.get(node).is_some_and(|heard| row.last <= heard.full_from);
-        self.0.values().any(|heard| heard.rows.get(&key).is_some_and(|last| *last >= row.last))
+            |node: &u64| self.0.get(node).is_some_and(|known| row.last <= known.full_from);
+        self.0.values().any(|known| known.rows.get(&key).is_some_and(|last| *last >= row.last))
             || answered_by.iter().all(is_older)
     }
 
@@ -56,54 +57,48 @@ impl Told {
         let full_from =
             reply.rows.get(DENIES_MAX - 1).map(|oldest| oldest.last).unwrap_or_default();
         for node in &reply.answered_by {
-            let heard = self.0.entry(*node).or_default();
-            *heard = Heard { rows: rows.clone(), full_from: heard.full_from.max(full_from) };
+            let known = self.0.entry(*node).or_default();
+            *known = NodeRows { rows: rows.clone(), full_from: known.full_from.max(full_from) };
         }
     }
 }
 
-/// Prints the denied calls, and new ones as they come if asked to.
-pub(crate) async fn denies<A: Api>(
+/// Reads the recently denied calls.
+pub(crate) async fn list<A: Api>(
+    context: &Context<'_, A>,
+    args: &Denies,
+) -> Result<DeniesReport, CliError> {
+    let mut reply = context.api.denies(request(context, args, args.limit)).await?;
+    reply.rows.retain(|row| is_selected(args, row));
+    Ok(reply.into())
+}
+
+/// Prints the recently denied calls, and then new ones as they occur.
+pub(crate) async fn follow<A: Api>(
     context: &Context<'_, A>,
     args: &Denies,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    let observed = if args.observed { Some(true) } else { args.denied.then_some(false) };
-    let request = |max: usize| DeniesRequest {
-        org: context.org.clone(),
-        text: args.text.clone(),
-        max,
-        observed,
-    };
-    let wanted = |row: &DenyRow| if row.observed { !args.denied } else { !args.observed };
-    if !args.follow {
-        let mut reply = context.api.denies(request(args.limit)).await?;
-        // A node of an earlier version doesn't know this part of the question.
-        reply.rows.retain(wanted);
-        return report(&reply, out);
-    }
     let mut patience = watch::Patience::new(context.common.deadline.unwrap_or(SILENCE_MAX));
-    let (mut told, mut silent, mut is_first) = (Told::default(), Vec::<u64>::new(), true);
+    let (mut printed, mut silent, mut is_first) = (Printed::default(), Vec::<u64>::new(), true);
     loop {
-        if let Some(reply) = patience.hear(context.api.denies(request(DENIES_MAX)).await).await? {
+        let reply = context.api.denies(request(context, args, DENIES_MAX)).await;
+        if let Some(reply) = patience.hear(reply).await? {
             if silent != reply.silent {
                 out.note(&silence(&reply.silent))?;
                 silent.clone_from(&reply.silent);
             }
             // Print the oldest first.
-            let rows: Vec<&DenyRow> = reply.rows.iter().filter(|row| wanted(row)).collect();
+            let rows: Vec<&DenyRow> =
+                reply.rows.iter().filter(|row| is_selected(args, row)).collect();
             for (at, row) in rows.into_iter().enumerate().rev() {
                 let is_new =
-                    if is_first { at < args.limit } else { !told.has(row, &reply.answered_by) };
+                    if is_first { at < args.limit } else { !printed.has(row, &reply.answered_by) };
                 if is_new {
-                    if out.json {
-                        out.value(&row_json(row))?
-                    } else {
-                        out.line(cells(row).join("  ").trim_end())?
-                    }
+                    out.report(&DeniedCall::from(row.clone()))?;
                 }
             }
-            told.add(&reply);
+            printed.add(&reply);
             is_first = false;
             out.flush()?;
         }
@@ -116,31 +111,46 @@ pub(crate) fn key(row: &DenyRow) -> Key {
     (row.subject.clone(), row.method.clone(), row.path.clone(), row.reason.clone(), row.observed)
 }
 
-fn report(reply: &DeniesReply, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    if out.json {
-        out.value(&json!({
-            "rows": reply.rows.iter().map(row_json).collect::<Vec<_>>(), "answered_by": reply.answered_by,
-            "silent": reply.silent, "since": reply.since.0, "dropped": reply.dropped,
-        }))?;
-        return Ok(Exit::Done);
-    }
-    if reply.rows.is_empty() {
-        out.note("none")?;
-    } else {
-        let rows: Vec<Vec<String>> = reply.rows.iter().map(cells).collect();
-        out.table(&COLUMNS, &rows)?;
-    }
-    out.note(&format!("since {}, by nodes {}", moment(reply.since), nodes(&reply.answered_by)))?;
-    missing(reply).iter().try_for_each(|line| out.note(line))?;
-    Ok(Exit::Done)
+fn request<A>(context: &Context<'_, A>, args: &Denies, max: usize) -> DeniesRequest {
+    let observed = if args.observed { Some(true) } else { args.denied.then_some(false) };
+    DeniesRequest { org: context.org.clone(), text: args.text.clone(), max, observed }
 }
 
-/// What is missing from an answer: calls on nodes that didn't answer, and rows beyond the limit.
-pub(crate) fn missing(reply: &DeniesReply) -> Vec<String> {
-    let silent = (!reply.silent.is_empty()).then(|| silence(&reply.silent));
-    let dropped = (reply.dropped > 0)
-        .then(|| format!("{} more are in no row, for want of room", reply.dropped));
-    silent.into_iter().chain(dropped).collect()
+/// Applies `--denied` and `--observed`, which older nodes ignore.
+fn is_selected(args: &Denies, row: &DenyRow) -> bool {
+    if row.observed { !args.denied } else { !args.observed }
+}
+
+impl Render for DeniesReport {
+    fn render(&self, text: &mut Text) {
+        if self.rows.is_empty() {
+            text.note("none");
+        } else {
+            text.table(&COLUMNS, self.rows.iter().map(cells));
+        }
+        text.note(format!("since {}, by nodes {}", moment(self.since), nodes(&self.answered_by)));
+        for line in missing(&self.silent, self.dropped) {
+            text.note(line);
+        }
+    }
+}
+
+impl Render for DeniedCall {
+    fn render(&self, text: &mut Text) {
+        text.line(cells(self).join("  ").trim_end());
+    }
+}
+
+/// Describes what a report lacks: denials on nodes that didn't answer, and those not recorded.
+pub(crate) fn missing(silent: &[u64], dropped: u64) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !silent.is_empty() {
+        lines.push(silence(silent));
+    }
+    if dropped > 0 {
+        lines.push(format!("{dropped} more are in no row, for want of room"));
+    }
+    lines
 }
 
 fn nodes(ids: &[u64]) -> String {
@@ -154,7 +164,7 @@ fn silence(silent: &[u64]) -> String {
     format!("no answer from nodes {}: what they refused is missing", nodes(silent))
 }
 
-fn cells(row: &DenyRow) -> Vec<String> {
+fn cells(row: &DeniedCall) -> Vec<String> {
     let reason = if row.observed {
         format!("{} (observed: permitted)", row.reason)
     } else {
@@ -171,13 +181,6 @@ fn cells(row: &DenyRow) -> Vec<String> {
     ]
 }
 
-fn row_json(row: &DenyRow) -> Value {
-    json!({
-        "subject": row.subject, "method": row.method, "path": row.path, "reason": row.reason, "observed": row.observed,
-        "count": row.count, "first": row.first.0, "last": row.last.0, "first_time": moment(row.first), "last_time": moment(row.last),
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -191,16 +194,16 @@ mod tests {
             answered_by: answered_by.to_vec(),
             ..DeniesReply::default()
         };
-        let mut told = Told::default();
-        told.add(&reply(1, &[1, 2]));
-        (2..100).for_each(|at| told.add(&reply(at, &[1])));
+        let mut printed = Printed::default();
+        printed.add(&reply(1, &[1, 2]));
+        (2..100).for_each(|at| printed.add(&reply(at, &[1])));
         assert_eq!(
-            told.0.values().map(|heard| heard.rows.len()).sum::<usize>(),
+            printed.0.values().map(|known| known.rows.len()).sum::<usize>(),
             2,
             "node 2 may still have the first"
         );
         let new: Vec<u64> =
-            [1, 99, 100].into_iter().filter(|at| !told.has(&row(*at), &[1, 2])).collect();
+            [1, 99, 100].into_iter().filter(|at| !printed.has(&row(*at), &[1, 2])).collect();
         assert_eq!(new, [100]);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 
+use super::escape::safe;
 use crate::api::CallError;
 
 /// The exit codes, which scripts rely on.
@@ -32,6 +33,8 @@ impl From<Exit> for ExitCode {
 pub enum CliError {
     /// The command line is wrong. The text says what is wrong and what would be right.
     Usage(String),
+    /// Neither the flags nor a profile say which cluster to call.
+    NoCluster,
     /// Something on this machine is wrong: a file, a setting.
     Local(String),
     /// The cluster gave no answer.
@@ -45,7 +48,7 @@ impl CliError {
     /// The exit code.
     pub fn exit(&self) -> Exit {
         match self {
-            Self::Usage(_) => Exit::Usage,
+            Self::Usage(_) | Self::NoCluster => Exit::Usage,
             Self::Local(_) | Self::Call(_) => Exit::Failed,
             Self::ReaderGone => Exit::Done,
         }
@@ -54,7 +57,7 @@ impl CliError {
     /// The code of the error for `--json`.
     pub fn code(&self) -> &str {
         match self {
-            Self::Usage(_) => "usage",
+            Self::Usage(_) | Self::NoCluster => "usage",
             Self::Local(_) => "local",
             Self::Call(fault) => fault.code(),
             Self::ReaderGone => "reader_gone",
@@ -66,6 +69,10 @@ impl std::fmt::Display for CliError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Usage(message) | Self::Local(message) => f.write_str(message),
+            Self::NoCluster => f.write_str(
+                "no cluster is named: give --dev, --profile NAME, or --nodes and --ca with what \
+                 says who you are (--token-file)",
+            ),
             Self::Call(fault) => fault.fmt(f),
             Self::ReaderGone => f.write_str("the reader of the output has gone"),
         }
@@ -75,6 +82,20 @@ impl std::fmt::Display for CliError {
 impl From<CallError> for CliError {
     fn from(fault: CallError) -> Self {
         Self::Call(fault)
+    }
+}
+
+impl From<&clap::Error> for CliError {
+    /// Condenses clap's message to one line.
+    fn from(error: &clap::Error) -> Self {
+        let text = error.to_string();
+        let lines: Vec<&str> = text
+            .lines()
+            .take_while(|line| !line.starts_with("Usage:") && !line.starts_with("For more"))
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+            .collect();
+        Self::Usage(safe(lines.join(" ").trim_start_matches("error: ")))
     }
 }
 

@@ -10,11 +10,13 @@ use bailiwick_policy::state::Via;
 use serde_json::json;
 
 use super::args::{Destination, Export};
+use super::commands::bundle;
 use super::context::Context;
+use super::escape::safe_json;
 use super::exit::{CliError, Exit};
 use super::files;
 use super::new_file::{self, NewFile};
-use super::out::{Out, safe_json};
+use super::out::Out;
 use crate::api::Api;
 
 /// The result of an export. Its content is already in the requested format.
@@ -71,7 +73,8 @@ pub(crate) async fn stores<A: Api>(
 ) -> Result<Exported, CliError> {
     let filter = match group {
         Some(text) => {
-            Some(GroupFilter::Effective(context.group_id(&context.org().await?, text).await?))
+            let org = context.org().await?;
+            Some(GroupFilter::Effective(bundle::group_id(context, &org, text, context.at()).await?))
         }
         None => None,
     };

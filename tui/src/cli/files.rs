@@ -19,11 +19,12 @@ use serde::Serialize;
 
 use super::args::Apply;
 use super::context::Context;
+use super::escape::safe_json;
 use super::exit::{CliError, Exit};
 use super::export::Exported;
 use super::input::{file_error, read_file};
 use super::new_file;
-use super::out::{Out, safe_json};
+use super::out::Out;
 use super::render::{Render, Text};
 use super::write::{self, ChangeResult, WriteOptions};
 use crate::api::{Api, CallError};

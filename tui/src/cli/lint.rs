@@ -1,75 +1,71 @@
-//! The lint: finds what the rules allow but is most likely a mistake, in the organisation or in a file. Findings are no
-//! errors: the exit code is 0 unless nothing could be checked.
+//! The `lint` command: finds what the rules allow but is probably a mistake, in an organisation or
+//! in a file. Findings are not errors, so the exit code is 0.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use bailiwick_admin::import::ImportKind;
+use bailiwick_admin::results::lint::{LintReport, LintSource};
 use bailiwick_policy::catalogue::authored;
 use bailiwick_policy::impact::{among, counted};
-use bailiwick_policy::lint::{
-    CatalogueRow, Finding, Repeats, gathered, repeats_in, rows, standard_sets as sets_in_file,
-    unknown_modules,
-};
-use serde_json::{Value, json};
+use bailiwick_policy::lint::{self, CatalogueRow};
+use serde::Serialize;
 
 use super::args::{Layout, LintVerb};
 use super::context::Context;
-use super::exit::{CliError, Exit};
+use super::exit::CliError;
 use super::input::{read_sets, read_table};
-use super::out::Out;
+use super::render::{Render, Text};
 use crate::api::Api;
 
-/// Number of findings of one kind that are shown, unless all are asked for.
-const OF_A_KIND_MAX: usize = 10;
+/// Maximum number of rows for each code, unless `--all` is given.
+const ROWS_PER_CODE_MAX: usize = 10;
+
+/// The result of `lint`.
+#[derive(Serialize)]
+pub(crate) struct LintView {
+    #[serde(flatten)]
+    report: LintReport,
+    /// Whether every finding gets its own row.
+    #[serde(skip)]
+    all: bool,
+}
 
 /// Checks the organisation.
-pub(crate) async fn org<A: Api>(
-    context: &Context<'_, A>,
-    all: bool,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+pub(crate) async fn org<A: Api>(context: &Context<'_, A>, all: bool) -> Result<LintView, CliError> {
     let reply = context.api.lint(Some(context.org().await?)).await?;
-    report(&reply.findings, &reply.counts, json!({"revision": reply.revision}), all, out)
+    let source = LintSource::Org { revision: reply.revision };
+    Ok(LintView { report: LintReport::new(source, reply.findings, reply.counts), all })
 }
 
 /// Checks a file, without a cluster.
-pub fn file(verb: &LintVerb, all: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    match verb {
-        LintVerb::Endpoints { file, layout } => endpoints(file, layout, all, out),
-        LintVerb::PermissionSets { file, layout } => permission_sets(file, layout, all, out),
-    }
+pub(crate) fn file(verb: &LintVerb, all: bool) -> Result<LintView, CliError> {
+    let report = match verb {
+        LintVerb::Endpoints { file, layout } => endpoints(file, layout)?,
+        LintVerb::PermissionSets { file, layout } => permission_sets(file, layout)?,
+    };
+    Ok(LintView { report, all })
 }
 
-/// Checks the permission sets of a file against the catalogue that this version ships with.
-fn permission_sets(
-    file: &Path,
-    layout: &Layout,
-    all: bool,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+/// Checks permission sets against the catalogue that this version ships with.
+fn permission_sets(file: &Path, layout: &Layout) -> Result<LintReport, CliError> {
     let known = authored();
     let mut merged = read_sets(file, layout, &known)?;
     merged.platform.sets.retain(|set| merged.sets.contains(&set.id));
-    let mut findings = sets_in_file(&merged.platform);
-    findings.extend(merged.platform.sets.iter().filter_map(|set| unknown_modules(&known, set)));
+    let mut findings = lint::standard_sets(&merged.platform);
+    findings
+        .extend(merged.platform.sets.iter().filter_map(|set| lint::unknown_modules(&known, set)));
     findings.sort_by(|a, b| a.place.cmp(&b.place));
-    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-    findings.iter().for_each(|finding| *counts.entry(finding.code.to_string()).or_default() += 1);
-    if !out.json {
-        let told = [
-            counted(merged.rows as u64, "row"),
-            counted(merged.headings as u64, "heading"),
-            counted(merged.sets.len() as u64, "set"),
-        ];
-        out.line(&told.join(", "))?;
-        out.line("")?;
-    }
-    let more = json!({"file": shown(file), "rows": merged.rows, "headings": merged.headings, "sets": merged.sets.len()});
-    report(&findings, &counts, more, all, out)
+    let source = LintSource::PermissionSets {
+        file: file.display().to_string(),
+        rows: merged.rows,
+        headings: merged.headings,
+        sets: merged.sets.len(),
+    };
+    Ok(LintReport::complete(source, findings))
 }
 
-fn endpoints(file: &Path, layout: &Layout, all: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
+fn endpoints(file: &Path, layout: &Layout) -> Result<LintReport, CliError> {
     let table = read_table(file, ImportKind::Endpoints.columns(), "endpoints", layout)?;
     let catalogue: Vec<CatalogueRow> = table
         .records
@@ -84,89 +80,67 @@ fn endpoints(file: &Path, layout: &Layout, all: bool, out: &mut Out<'_>) -> Resu
             }
         })
         .collect();
-    let findings = rows(&catalogue);
-    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-    for finding in &findings {
-        *counts.entry(finding.code.to_string()).or_default() += 1;
-    }
-    let Repeats { endpoints, exact, normalised } = repeats_in(&catalogue);
-    if !out.json {
-        out.line(&format!(
-            "{}, {}; {exact} of them repeated letter by letter, {normalised} once normalised",
-            counted(catalogue.len() as u64, "row"),
-            counted(endpoints, "endpoint"),
-        ))?;
-        out.line("")?;
-    }
-    let repeats = json!({"endpoints": endpoints, "repeated_exactly": exact, "repeated_once_normalised": normalised});
-    report(
-        &findings,
-        &counts,
-        json!({"file": shown(file), "rows": catalogue.len(), "repeats": repeats}),
-        all,
-        out,
-    )
+    let source = LintSource::Endpoints {
+        file: file.display().to_string(),
+        rows: catalogue.len(),
+        repeats: lint::repeats_in(&catalogue).into(),
+    };
+    Ok(LintReport::complete(source, lint::rows(&catalogue)))
 }
 
-fn shown(file: &Path) -> String {
-    file.display().to_string()
+impl Render for LintView {
+    fn render(&self, text: &mut Text) {
+        let LintReport { source, findings, counts, total } = &self.report;
+        if let Some(summary) = file_summary(source) {
+            text.line(summary);
+            text.line("");
+        }
+        if findings.is_empty() {
+            return text.note("nothing found");
+        }
+        let mut rows_per_code: BTreeMap<&str, usize> = BTreeMap::new();
+        let (mut rows, mut shown) = (Vec::new(), 0);
+        for group in lint::gathered(findings) {
+            let row = |place: String| vec![group.code.to_owned(), place, group.text.to_owned()];
+            let count = rows_per_code.entry(group.code).or_default();
+            *count += 1;
+            if self.all {
+                rows.extend(group.places.iter().map(|place| row((*place).to_owned())));
+            } else if *count <= ROWS_PER_CODE_MAX {
+                rows.push(row(among(&group.places, group.places.len() as u64)));
+            } else {
+                continue;
+            }
+            shown += group.places.len() as u64;
+        }
+        text.table(&["code", "place", "finding"], rows);
+        let hidden = total.saturating_sub(shown);
+        if hidden > 0 {
+            text.line(format!(
+                "and {hidden} more of these kinds: --all shows each, and so does --json"
+            ));
+        }
+        text.line("");
+        let rows = counts.iter().map(|(code, count)| vec![code.clone(), count.to_string()]);
+        text.table(&["code", "count"], rows);
+    }
 }
 
-fn report(
-    findings: &[Finding],
-    counts: &BTreeMap<String, u64>,
-    more: Value,
-    all: bool,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let total: u64 = counts.values().sum();
-    if out.json {
-        let findings: Vec<Value> = findings
-            .iter()
-            .map(|f| json!({"code": f.code, "place": f.place, "text": f.text}))
-            .collect();
-        let mut value = json!({"findings": findings, "counts": counts, "total": total});
-        if let (Value::Object(fields), Value::Object(more)) = (&mut value, more) {
-            fields.extend(more);
-        }
-        out.value(&value)?;
-        return Ok(Exit::Done);
+fn file_summary(source: &LintSource) -> Option<String> {
+    match source {
+        LintSource::Org { .. } => None,
+        LintSource::Endpoints { rows, repeats, .. } => Some(format!(
+            "{}, {}; {} of them repeated letter by letter, {} once normalised",
+            counted(*rows as u64, "row"),
+            counted(repeats.endpoints, "endpoint"),
+            repeats.repeated_exactly,
+            repeats.repeated_once_normalised,
+        )),
+        LintSource::PermissionSets { rows, headings, sets, .. } => Some(format!(
+            "{}, {}, {}",
+            counted(*rows as u64, "row"),
+            counted(*headings as u64, "heading"),
+            counted(*sets as u64, "set"),
+        )),
     }
-    if findings.is_empty() {
-        out.note("nothing found")?;
-        return Ok(Exit::Done);
-    }
-    let mut of_a_kind: BTreeMap<&str, usize> = BTreeMap::new();
-    let mut shown = 0;
-    let mut cells: Vec<Vec<String>> = Vec::new();
-    for one in gathered(findings) {
-        let seen = of_a_kind.entry(one.code).or_default();
-        *seen += 1;
-        if all {
-            cells.extend(
-                one.places.iter().map(|place| {
-                    vec![one.code.to_owned(), (*place).to_owned(), one.text.to_owned()]
-                }),
-            );
-        } else if *seen <= OF_A_KIND_MAX {
-            cells.push(vec![
-                one.code.to_owned(),
-                among(&one.places, one.places.len() as u64),
-                one.text.to_owned(),
-            ]);
-        } else {
-            continue;
-        }
-        shown += one.places.len();
-    }
-    out.table(&["code", "place", "finding"], &cells)?;
-    let left = total.saturating_sub(shown as u64);
-    if left > 0 {
-        out.line(&format!("and {left} more of these kinds: --all shows each, and so does --json"))?;
-    }
-    out.line("")?;
-    let cells: Vec<Vec<String>> =
-        counts.iter().map(|(code, count)| vec![code.clone(), count.to_string()]).collect();
-    out.table(&["code", "count"], &cells)?;
-    Ok(Exit::Done)
 }

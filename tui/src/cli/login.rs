@@ -8,16 +8,17 @@ use std::path::{Path, PathBuf};
 
 use bailiwick_client::profile::Profiles;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{CredentialId, OrgCode};
 use bailiwick_rpc::token::Token;
-use serde_json::json;
+use serde::Serialize;
 use toml::Value;
 
 use super::args::Login;
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::out::Out;
-use super::{build, secret, write};
+use super::render::{Render, Text};
+use super::write::WriteResult;
+use super::{build, secret};
 use crate::api::Api;
 
 /// The profile that is created if none is named.
@@ -45,13 +46,30 @@ pub fn profile(args: &Login, common: &super::args::Common) -> String {
     args.save_as.clone().or_else(of_common).unwrap_or_else(|| DEFAULT_PROFILE.to_owned())
 }
 
+/// The outcome of signing in.
+#[derive(Serialize)]
+pub(crate) struct LoginResult {
+    #[serde(flatten)]
+    write: WriteResult,
+    credential: CredentialId,
+    /// `None` if the credential was not created.
+    profile: Option<String>,
+    #[serde(flatten)]
+    files: Option<ProfileFiles>,
+}
+
+#[derive(Serialize)]
+struct ProfileFiles {
+    config: PathBuf,
+    token_file: PathBuf,
+}
+
 /// Exchanges the code for a credential, and saves it.
 pub(crate) async fn login<A: Api>(
     context: &Context<'_, A>,
     args: &Login,
     place: &Place,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+) -> Result<LoginResult, CliError> {
     context.writable()?;
     free(place)?;
     let who = context.api.whoami().await?;
@@ -77,36 +95,33 @@ pub(crate) async fn login<A: Api>(
     }
     // First the profile: if this ends before the answer is here, the token may be the only way in.
     let added = add(place)?;
-    let written = secret::submit(context, &command, (request_id, Some(&token_file), &token)).await;
-    let written = match written {
-        Ok(written) if secret::in_force(&written) => written,
-        not_made => {
-            take_out(&place.config, &added)?;
-            return write::report(
-                &not_made?,
-                request_id,
-                out,
-                json!({"credential": id, "profile": null}),
-            );
-        }
-    };
-    let more = json!({"credential": id, "profile": place.profile, "config": place.config, "token_file": token_file});
-    let exit = secret::report(
-        &written,
-        request_id,
-        "`whoami` with the new profile shows whether it came into force",
-        out,
-        more,
-    )?;
-    if !out.json {
-        out.note(&format!(
-            "credential {id} → profile `{}` in {}",
-            place.profile,
-            place.config.display()
-        ))?;
-        out.note(&format!("`bailiwick --profile {} whoami` says who you are", place.profile))?;
+    let outcome = secret::submit(context, &command, request_id, &token, Some(&token_file)).await;
+    let is_kept = outcome.as_ref().is_ok_and(secret::may_be_valid);
+    if !is_kept {
+        take_out(&place.config, &added)?;
     }
-    Ok(exit)
+    Ok(LoginResult {
+        write: WriteResult::new(outcome?, request_id),
+        credential: id,
+        profile: is_kept.then(|| place.profile.clone()),
+        files: is_kept.then(|| ProfileFiles { config: place.config.clone(), token_file }),
+    })
+}
+
+impl Render for LoginResult {
+    fn render(&self, text: &mut Text) {
+        let advice = "`whoami` with the new profile shows whether it came into force";
+        secret::render_outcome(&self.write, advice, text);
+        if let (Some(profile), Some(files)) = (&self.profile, &self.files) {
+            let config = files.config.display();
+            text.note(format!("credential {} → profile `{profile}` in {config}", self.credential));
+            text.note(format!("`bailiwick --profile {profile} whoami` says who you are"));
+        }
+    }
+
+    fn exit(&self) -> Exit {
+        self.write.exit()
+    }
 }
 
 /// Fails if the profile exists: profiles are never overwritten.

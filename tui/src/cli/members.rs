@@ -1,131 +1,85 @@
-//! Changes of the cluster's members. A change is shown first, confirmed by typing the node's id, and then made. A change that
-//! was already made is no error, so a script can repeat it.
+//! Membership changes. A change is previewed, confirmed by typing the node's ID, and then made.
+//! Repeating a change is not an error, so that a script can retry.
 
-use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeReply, MemberChangeRequest};
-use serde_json::{Value, json};
+use bailiwick_admin::results::cluster::MembershipOutcome;
+use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeRequest};
 
-use super::args::{ClusterVerb, Sure};
+use super::args::Sure;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
+use super::render::{Render, Text};
 use crate::api::{Api, CallError};
 use crate::show;
 
-/// The change that the arguments ask for, and their flags about confirmation; none if they change nothing.
-pub fn change_of(verb: &ClusterVerb) -> Option<(MemberChange, Sure)> {
-    Some(match verb {
-        ClusterVerb::Status { .. } | ClusterVerb::Backup { .. } => return None,
-        ClusterVerb::Add { id, peer, client, sure } => {
-            (MemberChange::Add { id: *id, peer: peer.clone(), client: client.clone() }, *sure)
-        }
-        ClusterVerb::Promote { id, sure } => (MemberChange::Promote { id: *id }, *sure),
-        ClusterVerb::Remove { id, sure } => (MemberChange::Remove { id: *id }, *sure),
-        ClusterVerb::Transfer { to, sure } => (MemberChange::Transfer { to: *to }, *sure),
-    })
-}
-
-/// Runs a `cluster` command that changes members.
-pub(crate) async fn run<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ClusterVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    match change_of(verb) {
-        Some((asked, sure)) => change(context, asked, sure, out).await,
-        None => Err(CliError::Usage(
-            "these words change no members: `cluster --help` has those that do".to_owned(),
-        )),
-    }
-}
-
-/// Makes a change, or shows what it would do.
+/// Makes a change, or previews it. The prompt is written to `out`.
 pub(crate) async fn change<A: Api>(
     context: &Context<'_, A>,
     change: MemberChange,
     sure: Sure,
     out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+) -> Result<MembershipOutcome, CliError> {
     let mut request =
         MemberChangeRequest { change, dry_run: true, reason: context.common.reason.clone() };
     if sure.dry_run {
-        return match ask(context, &request, out).await? {
-            Ok(reply) => report(&reply, out),
-            Err(exit) => Ok(exit),
-        };
+        return send(context, request).await;
     }
     context.writable()?;
     if !context.common.yes {
         let Some(read_line) = context.terminal else {
-            let told = "this changes the cluster's members, and there is no terminal to ask on: give --yes, or --dry-run to see what it would do";
-            return Err(CliError::Usage(told.to_owned()));
+            return Err(CliError::Usage(
+                "this changes the cluster's members, and there is no terminal to ask on: give \
+                 --yes, or --dry-run to see what it would do"
+                    .to_owned(),
+            ));
         };
-        let shown = match ask(context, &request, out).await? {
-            Ok(reply) => reply,
-            Err(exit) => return Ok(exit),
-        };
-        if shown.changed {
-            shown.lines.iter().try_for_each(|line| out.note(line))?;
+        let outcome = send(context, request.clone()).await?;
+        let Some(preview) = outcome.reply() else { return Ok(outcome) };
+        if preview.changed {
+            preview.lines.iter().try_for_each(|line| out.note(line))?;
             out.note("type the node's id to go on; anything else ends here")?;
-            if read_line()?.trim() != shown.node.to_string() {
+            if read_line()?.trim() != preview.node.to_string() {
                 return Err(CliError::Local("not confirmed: nothing was changed".to_owned()));
             }
-            // The node that was shown and confirmed must be the one in the request.
+            // The cluster must not pick another node than the one that was confirmed.
             if let MemberChange::Transfer { to } = &mut request.change {
-                *to = Some(shown.node);
+                *to = Some(preview.node);
             }
         }
     }
-    request.dry_run = false;
-    match ask(context, &request, out).await? {
-        Ok(reply) => report(&reply, out),
-        Err(exit) => Ok(exit),
-    }
+    send(context, MemberChangeRequest { dry_run: false, ..request }).await
 }
 
-/// Sends the request. An unknown outcome is reported here, and has an exit code of its own.
-async fn ask<A: Api>(
+async fn send<A: Api>(
     context: &Context<'_, A>,
-    request: &MemberChangeRequest,
-    out: &mut Out<'_>,
-) -> Result<Result<MemberChangeReply, Exit>, CliError> {
-    match context.api.change_members(request.clone()).await {
-        Ok(reply) => Ok(Ok(reply)),
+    request: MemberChangeRequest,
+) -> Result<MembershipOutcome, CliError> {
+    match context.api.change_members(request).await {
+        Ok(reply) => Ok(reply.into()),
         Err(CallError::Api(error)) if error.code == ApiError::OUTCOME_UNKNOWN => {
-            if out.json {
-                out.value(
-                    &json!({"outcome": "unknown", "code": error.code, "message": error.message}),
-                )?;
-            } else {
-                out.note(&format!("outcome unknown: {}", error.message))?;
-            }
-            Ok(Err(Exit::Unknown))
+            Ok(MembershipOutcome::Unknown { code: error.code, message: error.message })
         }
-        Err(fault) => Err(fault.into()),
+        Err(error) => Err(error.into()),
     }
 }
 
-fn report(reply: &MemberChangeReply, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    if out.json {
-        let outcome = match (reply.done, reply.changed) {
-            (true, true) => "done",
-            (true, false) => "unchanged",
-            (false, _) => "dry_run",
-        };
-        let mut value = json!(reply);
-        if let Value::Object(fields) = &mut value {
-            fields.insert("outcome".to_owned(), json!(outcome));
+impl Render for MembershipOutcome {
+    fn render(&self, text: &mut Text) {
+        match self {
+            Self::Done(reply) | Self::Unchanged(reply) => {
+                text.lines(&reply.lines);
+                text.line(format!("members: {}", show::members(&reply.after)));
+            }
+            Self::DryRun(reply) => {
+                text.lines(&reply.lines);
+                text.line(format!("members would be: {}", show::members(&reply.after)));
+                text.line("nothing has been changed");
+            }
+            Self::Unknown { message, .. } => text.note(format!("outcome unknown: {message}")),
         }
-        out.value(&value)?;
-        return Ok(Exit::Done);
     }
-    out.lines(&reply.lines)?;
-    out.line(&format!(
-        "{} {}",
-        if reply.done { "members:" } else { "members would be:" },
-        show::members(&reply.after)
-    ))?;
-    if !reply.done {
-        out.line("nothing has been changed")?;
+
+    fn exit(&self) -> Exit {
+        if self.reply().is_some() { Exit::Done } else { Exit::Unknown }
     }
-    Ok(Exit::Done)
 }

@@ -1,12 +1,15 @@
-//! The command line: the same questions and changes as in the console, for scripts.
+//! The command line.
 //!
-//! `args` parses the arguments, `build` makes commands of them, `run` executes them with an `Api`, and `out` prints. Exit
-//! codes are in `exit`. Nothing here decides anything about policy: the cluster does.
+//! `args` parses the arguments, and `dispatch` maps them to an `action`: a handler that has not run
+//! yet. A handler returns a typed result or the commands of a change. `run` submits the commands
+//! and prints results through `render` and `out`. `answer` does the same for the console.
 
 pub mod args;
 
+mod action;
 mod build;
 mod context;
+mod escape;
 pub(crate) mod exit;
 mod narrow;
 mod out;
@@ -28,6 +31,7 @@ mod export;
 mod files;
 pub(crate) mod import;
 mod input;
+pub(crate) mod invocation;
 mod jobs;
 mod lint;
 mod login;
@@ -35,6 +39,7 @@ mod members;
 pub(crate) mod new_file;
 mod policy_tests;
 mod proposals;
+mod proposing;
 mod read;
 mod secret;
 mod suggest;
@@ -45,6 +50,7 @@ mod who_can;
 mod whoami;
 mod write;
 
+mod dispatch;
 mod retry_key;
 mod run;
 mod settings;

@@ -1,16 +1,13 @@
 //! Output: results go to standard output, everything else to standard error.
-//!
-//! Text from elsewhere never reaches a terminal with control or bidirectional characters in it: they are shown as escapes, in
-//! text and in JSON. Words that are written from right to left are isolated, so that they don't reorder the text beside them.
+//! All text is escaped on the way.
 
-use std::fmt::Write as _;
 use std::io::{self, Write};
 
-use bailiwick_policy::name::is_bidirectional_control;
 use serde_json::Value;
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
+use super::escape::{for_output, safe, safe_json};
 use super::exit::{CliError, Exit};
 use super::render::{Block, Report, Text};
 
@@ -53,9 +50,7 @@ impl Out<'_> {
         for block in &text.blocks {
             match block {
                 Block::Line(line) => self.line(line)?,
-                Block::Table { header, rows } => {
-                    self.table(&header.iter().map(String::as_str).collect::<Vec<_>>(), rows)?
-                }
+                Block::Table { header, rows } => self.lines(table(header, rows, self.columns))?,
                 Block::Note(note) => self.note(note)?,
             }
         }
@@ -64,7 +59,7 @@ impl Out<'_> {
 
     /// A line of a result.
     pub fn line(&mut self, text: &str) -> Result<(), CliError> {
-        Ok(writeln!(self.stdout, "{}", shown(text, self.columns.is_some()))?)
+        Ok(writeln!(self.stdout, "{}", for_output(text, self.columns.is_some()))?)
     }
 
     /// Several lines of a result.
@@ -75,11 +70,6 @@ impl Out<'_> {
         lines.into_iter().try_for_each(|line| self.line(line.as_ref()))
     }
 
-    /// Rows of a result under a header.
-    pub fn table(&mut self, header: &[&str], rows: &[Vec<String>]) -> Result<(), CliError> {
-        self.lines(table(header, rows, self.columns))
-    }
-
     /// A result as one line of JSON.
     pub fn value(&mut self, value: &Value) -> Result<(), CliError> {
         Ok(writeln!(self.stdout, "{}", safe_json(value))?)
@@ -87,7 +77,7 @@ impl Out<'_> {
 
     /// A remark beside the result. That nobody reads remarks, or that their terminal is gone, is no reason to end in the middle of a change.
     pub fn note(&mut self, text: &str) -> Result<(), CliError> {
-        let _unread = writeln!(self.stderr, "{}", shown(&self.leading_here(text), self.bars));
+        let _unread = writeln!(self.stderr, "{}", for_output(&self.leading_here(text), self.bars));
         Ok(())
     }
 
@@ -120,82 +110,38 @@ impl Out<'_> {
     }
 }
 
-fn unsafe_char(c: char) -> bool {
-    c.is_control() || is_bidirectional_control(c) || matches!(c, '\u{2028}' | '\u{2029}')
+/// An escaped line of a rendered result.
+pub(crate) struct RenderedLine {
+    pub text: String,
+    /// Whether the command line would print it to standard error.
+    pub is_note: bool,
 }
 
-/// The text in its printed form, for a terminal or for other outputs.
-fn shown(text: &str, terminal: bool) -> String {
-    if terminal { isolated(&safe(text)) } else { safe(text) }
-}
-
-/// The text with every control and bidirectional character as an escape.
-pub fn safe(text: &str) -> String {
-    if !text.contains(unsafe_char) {
-        return text.to_owned();
+/// Renders a result for the console, with tables fitted to `columns`.
+pub(crate) fn to_lines(
+    result: &dyn Report,
+    json: bool,
+    columns: usize,
+) -> Result<Vec<RenderedLine>, CliError> {
+    let mut text = Text::default();
+    if json {
+        text.line(safe_json(&result.to_json()?));
+    } else {
+        result.render(&mut text);
     }
-    text.chars().fold(String::with_capacity(text.len() + 16), |mut shown, c| {
-        if unsafe_char(c) {
-            let _ = write!(shown, "\\u{{{:x}}}", c as u32);
-        } else {
-            shown.push(c);
+    text.blocks.extend(result.remarks().into_iter().map(Block::Note));
+    let line = |text: &String| RenderedLine { text: for_output(text, true), is_note: false };
+    let mut lines = Vec::new();
+    for block in &text.blocks {
+        match block {
+            Block::Line(text) => lines.push(line(text)),
+            Block::Table { header, rows } => {
+                lines.extend(table(header, rows, Some(columns)).iter().map(line))
+            }
+            Block::Note(note) => lines.push(RenderedLine { text: safe(note), is_note: true }),
         }
-        shown
-    })
-}
-
-/// JSON on one line. Characters that a terminal would act on are written as `\uXXXX`, which means the same.
-pub fn safe_json(value: &Value) -> String {
-    escaped(value.to_string())
-}
-
-/// Like [`safe_json`], but indented on many lines, for people and editors.
-pub fn safe_json_lines(value: &Value) -> Vec<String> {
-    let text = serde_json::to_string_pretty(value).unwrap_or_else(|_| value.to_string());
-    text.lines().map(|line| escaped(line.to_owned())).collect()
-}
-
-fn escaped(text: String) -> String {
-    if !text.contains(unsafe_char) {
-        return text;
     }
-    text.chars().fold(String::with_capacity(text.len() + 16), |mut shown, c| {
-        if unsafe_char(c) {
-            let _ = write!(shown, "\\u{:04x}", c as u32);
-        } else {
-            shown.push(c);
-        }
-        shown
-    })
-}
-
-/// Characters that are written from right to left, by their Unicode blocks.
-fn is_right_to_left(c: char) -> bool {
-    matches!(c, '\u{590}'..='\u{8ff}' | '\u{fb1d}'..='\u{fdff}' | '\u{fe70}'..='\u{fefe}' | '\u{10800}'..='\u{10fff}' | '\u{1e800}'..='\u{1efff}')
-}
-
-/// Isolates each stretch of right-to-left words, so that a terminal which reorders them leaves the numbers and columns beside
-/// them in place. Two blanks separate columns and so end a stretch.
-fn isolated(text: &str) -> String {
-    const ISOLATE: &str = "\u{2068}";
-    const END: &str = "\u{2069}";
-    let mut shown = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((before, from)) =
-        rest.find(is_right_to_left).and_then(|start| rest.split_at_checked(start))
-    {
-        let other =
-            from.find(|c: char| c.is_alphanumeric() && !is_right_to_left(c)).unwrap_or(from.len());
-        let within = from.get(..from.find("  ").unwrap_or(from.len()).min(other)).unwrap_or(from);
-        let end = within
-            .char_indices()
-            .rfind(|(_, c)| is_right_to_left(*c))
-            .map_or(within.len(), |(at, c)| at + c.len_utf8());
-        let (stretch, after) = from.split_at_checked(end).unwrap_or((from, ""));
-        shown.extend([before, ISOLATE, stretch, END]);
-        rest = after;
-    }
-    shown + rest
+    Ok(lines)
 }
 
 /// The width of a text on a terminal. Characters that are drawn together are counted as the console counts them.
@@ -205,9 +151,9 @@ fn width(text: &str) -> usize {
 
 /// Formats rows under a header. Columns are as wide as their widest cell; the last one isn't padded. If the table is wider
 /// than the terminal, cells with several words are wrapped. A word is never broken, so that ids can be copied.
-fn table(header: &[&str], rows: &[Vec<String>], room: Option<usize>) -> Vec<String> {
+fn table(header: &[impl AsRef<str>], rows: &[Vec<String>], room: Option<usize>) -> Vec<String> {
     const GAP: usize = 2;
-    let head: Vec<String> = header.iter().map(|h| h.to_uppercase()).collect();
+    let head: Vec<String> = header.iter().map(|h| h.as_ref().to_uppercase()).collect();
     let rows: Vec<Vec<String>> = std::iter::once(head)
         .chain(rows.iter().map(|row| row.iter().map(|cell| safe(cell)).collect()))
         .collect();
@@ -268,6 +214,7 @@ pub(crate) fn wrap(text: &str, columns: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::escape::{isolated, unsafe_char};
     use serde_json::json;
 
     #[test]

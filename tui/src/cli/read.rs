@@ -1,221 +1,135 @@
-//! Lists and single objects, as tables and cards for people, as JSON for scripts.
+//! Handlers for `list` and `show`, which all kinds of object share.
 
-use bailiwick_policy::access::Class;
+use bailiwick_admin::results::item::{ItemList, ItemRecord, ItemView, Related};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
-use bailiwick_policy::query::{GroupFilter, Item, List};
+use bailiwick_policy::query::{Item, List};
 use bailiwick_policy::state::Via;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 
-use super::args::{Listing, StoreVerb};
-use super::build;
-use super::context::{Context, Listed};
-use super::exit::{CliError, Exit};
-use super::out::Out;
+use super::args::Listing;
+use super::context::Context;
+use super::exit::CliError;
+use super::render::{Render, Text};
 use crate::api::Api;
 use crate::show;
 
-/// Prints a list.
+/// A list, with the columns of its table.
+#[derive(Serialize)]
+pub(crate) struct ListView {
+    #[serde(flatten)]
+    list: ItemList,
+    #[serde(skip)]
+    columns: &'static [&'static str],
+    /// The message for an empty list.
+    #[serde(skip)]
+    empty: Option<&'static str>,
+}
+
+/// Reads a list of the current organisation.
 pub(crate) async fn list<A: Api>(
     context: &Context<'_, A>,
-    org: Option<OrgCode>,
-    what: List,
+    list: List,
     listing: &Listing,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let text = listing.text.as_deref().unwrap_or_default();
-    let listed = context.list(org.clone(), what, text, listing.limit).await?;
-    if let (Some(org), true) = (&org, listed.items.is_empty())
-        && !context.sees_org(org).await?
-    {
-        let message = format!(
-            "nothing of this in org `{org}` is yours to see: `bailiwick whoami` says what you hold, and an owner gives more"
-        );
-        return Err(CliError::Local(message));
-    }
-    if listed.items.is_empty() && !out.json {
-        out.note(context.none().await)?;
-    }
-    let rows = rows(context, org.as_ref(), &listed).await?;
-    print(&listed, rows, out)
+) -> Result<ListView, CliError> {
+    list_in(context, Some(context.org().await?), list, listing).await
 }
 
-/// The rows of a list. A store that inherits the default group observes if the default does, and only the org's record says
-/// so.
-pub(crate) async fn rows<A: Api>(
+/// Reads a list of the given organisation, or of the whole cluster.
+pub(crate) async fn list_in<A: Api>(
     context: &Context<'_, A>,
-    org: Option<&OrgCode>,
-    listed: &Listed,
-) -> Result<Vec<Value>, CliError> {
-    let inherits = |item: &Item| matches!(item, Item::Store { via: Some(Via::Default), .. });
-    let default_observes = match org.filter(|_| listed.items.iter().any(inherits)) {
-        Some(org) => match context.get(ObjectId::Org(org.clone())).await?.0 {
-            Item::Org { org, .. } => org.default_observe,
-            _other => false,
-        },
-        None => false,
-    };
-    let row = |item: &Item| {
-        let mut value = show::item(item);
-        if let (Item::Store { store, via, .. }, Value::Object(fields)) = (item, &mut value) {
-            let observing = match via {
-                Some(Via::Explicit) => store.observe,
-                Some(Via::Default) => default_observes,
-                None => false,
-            };
-            fields.insert("observing".to_owned(), json!(observing));
+    org: Option<OrgCode>,
+    list: List,
+    listing: &Listing,
+) -> Result<ListView, CliError> {
+    let filter = listing.text.as_deref().unwrap_or_default();
+    let listed = context.list(org.clone(), list, filter, listing.limit).await?;
+    let mut empty = None;
+    if listed.items.is_empty() {
+        if let Some(org) = &org
+            && !context.sees_org(org).await?
+        {
+            return Err(CliError::Local(format!(
+                "nothing of this in org `{org}` is yours to see: `bailiwick whoami` says what you \
+                 hold, and an owner gives more"
+            )));
         }
-        value
-    };
-    Ok(listed.items.iter().map(row).collect())
+        empty = Some(context.none().await);
+    }
+    let items = records(context, org.as_ref(), &listed.items).await?;
+    Ok(ListView {
+        list: ItemList { items, revision: listed.revision, staleness_ms: listed.staleness_ms },
+        columns: listed.items.first().map(show::columns).unwrap_or_default(),
+        empty,
+    })
 }
 
-fn print(listed: &Listed, rows: Vec<Value>, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    if out.json {
-        out.value(&json!({"items": rows, "revision": listed.revision, "staleness_ms": listed.staleness_ms}))?;
-        return Ok(Exit::Done);
-    }
-    if let Some(first) = listed.items.first() {
-        // Few stores only observe, so the column is shown only if one does.
-        let observes =
-            rows.iter().any(|row| row.get("observing").and_then(Value::as_bool) == Some(true));
-        let columns: Vec<&str> = show::columns(first)
-            .iter()
-            .copied()
-            .filter(|column| *column != "observing" || observes)
-            .collect();
-        let cells: Vec<Vec<String>> = rows.iter().map(|row| show::cells(row, &columns)).collect();
-        out.table(&columns, &cells)?;
-    }
-    Ok(Exit::Done)
-}
-
-/// Prints one object.
+/// Reads one object.
 pub(crate) async fn show<A: Api>(
     context: &Context<'_, A>,
     id: ObjectId,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    show_with(context, id, json!({}), out).await
-}
-
-/// Prints one object with additional fields.
-pub(crate) async fn show_with<A: Api>(
-    context: &Context<'_, A>,
-    id: ObjectId,
-    more: Value,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+) -> Result<ItemView, CliError> {
     let org = id.org().cloned();
-    let (item, revision) = context.get(id).await?;
-    let listed = Listed { items: vec![item], revision, ..Listed::default() };
-    let mut value = rows(context, org.as_ref(), &listed).await?.pop().unwrap_or_default();
-    if let (Value::Object(fields), Value::Object(more)) = (&mut value, more) {
-        fields.extend(more);
-    }
-    print_one(value, revision, out)
+    let (item, at_revision) = context.get(id).await?;
+    let observes = default_observes(context, org.as_ref(), std::slice::from_ref(&item)).await?;
+    Ok(ItemView { item: ItemRecord::with_observing(&item, observes), related: None, at_revision })
 }
 
-fn print_one(
-    mut value: Value,
-    revision: bailiwick_policy::ids::Revision,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    if out.json {
-        if let Value::Object(fields) = &mut value {
-            fields.insert("at_revision".to_owned(), json!(revision));
-        }
-        out.value(&value)?;
-    } else {
-        out.lines(show::card(&value))?;
-    }
-    Ok(Exit::Done)
-}
-
-/// Prints a resource with its endpoints (AG-8).
-pub(crate) async fn show_resource<A: Api>(
+/// Converts the rows of a list to records.
+async fn records<A: Api>(
     context: &Context<'_, A>,
-    org: OrgCode,
-    name: &str,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let id: bailiwick_policy::ids::ResourceId = build::value("resource", name)?;
-    let (item, revision) = context.get(ObjectId::Resource(org.clone(), id.clone())).await?;
-    let mut value = show::item(&item);
-    let mut endpoints = Vec::new();
-    for class in Class::ALL {
-        let list = List::Endpoints { resource: Some(id.clone()), class: Some(class) };
-        endpoints.extend(
-            context.list(Some(org.clone()), list, "", None).await?.items.iter().map(show::item),
-        );
-    }
-    if out.json {
-        if let Value::Object(fields) = &mut value {
-            fields.insert("endpoints".to_owned(), Value::Array(endpoints));
-        }
-        return print_one(value, revision, out);
-    }
-    print_one(value, revision, out)?;
-    let columns = ["class", "level", "method", "path", "name"];
-    let cells: Vec<Vec<String>> = endpoints.iter().map(|row| show::cells(row, &columns)).collect();
-    if !cells.is_empty() {
-        out.line("")?;
-        out.table(&columns, &cells)?;
-    }
-    Ok(Exit::Done)
+    org: Option<&OrgCode>,
+    items: &[Item],
+) -> Result<Vec<ItemRecord>, CliError> {
+    let observes = default_observes(context, org, items).await?;
+    Ok(items.iter().map(|item| ItemRecord::with_observing(item, observes)).collect())
 }
 
-/// Prints the default group (AG-19).
-pub(crate) async fn show_default<A: Api>(
+/// Whether the default access group only observes. It is read only if a store inherits it.
+async fn default_observes<A: Api>(
     context: &Context<'_, A>,
-    org: OrgCode,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let (item, revision) = context.get(ObjectId::Org(org)).await?;
-    let (group, observe) = match &item {
-        Item::Org { org, .. } => (org.default_group.clone(), org.default_observe),
-        _other => (None, false),
-    };
-    if out.json {
-        out.value(
-            &json!({"default_group": group, "default_observe": observe, "revision": revision}),
-        )?;
-    } else {
-        let observing = if observe {
-            ": it only observes, so that what it would deny is permitted"
-        } else {
-            ""
+    org: Option<&OrgCode>,
+    items: &[Item],
+) -> Result<bool, CliError> {
+    let inherits = |item: &Item| matches!(item, Item::Store { via: Some(Via::Default), .. });
+    match org {
+        Some(org) if items.iter().any(inherits) => {
+            let (item, _) = context.get(ObjectId::Org(org.clone())).await?;
+            Ok(matches!(item, Item::Org { org, .. } if org.default_observe))
+        }
+        _ => Ok(false),
+    }
+}
+
+impl Render for ListView {
+    fn render(&self, text: &mut Text) {
+        if let Some(message) = self.empty {
+            return text.note(message);
+        }
+        let rows: Vec<Value> = self.list.items.iter().map(show::fields).collect();
+        // Few stores observe, so the column is shown only if one does.
+        let observes = rows.iter().any(|row| row.get("observing") == Some(&Value::Bool(true)));
+        let mut columns = self.columns.to_vec();
+        columns.retain(|column| *column != "observing" || observes);
+        text.table(&columns, rows.iter().map(|row| show::cells(row, &columns)));
+    }
+}
+
+impl Render for ItemView {
+    fn render(&self, text: &mut Text) {
+        let Some(Related::Endpoints { endpoints }) = &self.related else {
+            let mut fields = show::fields(self);
+            if let Some(fields) = fields.as_object_mut() {
+                fields.remove("at_revision");
+            }
+            return text.lines(show::card(&fields));
         };
-        let none = "none: a store without a group of its own is denied everything".to_owned();
-        out.line(&group.map_or(none, |g| format!("{g}{observing}")))?;
-    }
-    Ok(Exit::Done)
-}
-
-/// Prints the stores that meet all conditions.
-pub(crate) async fn stores<A: Api>(
-    context: &Context<'_, A>,
-    verb: &StoreVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let StoreVerb::List { listing, zone, concept, group, explicit, inheriting, active, suspended } =
-        verb
-    else {
-        return Err(CliError::Usage("nothing to list".to_owned()));
-    };
-    let org = context.org().await?;
-    let group = match group {
-        Some(group) => {
-            let id = context.group_id(&org, group).await?;
-            Some(if *explicit { GroupFilter::Explicit(id) } else { GroupFilter::Effective(id) })
+        text.lines(show::card(&show::fields(&self.item)));
+        if !endpoints.is_empty() {
+            let columns = ["class", "level", "method", "path", "name"];
+            let cells = |endpoint| show::cells(&show::fields(endpoint), &columns);
+            text.line("");
+            text.table(&columns, endpoints.iter().map(cells));
         }
-        None => inheriting.then_some(GroupFilter::Inheriting),
-    };
-    let what = List::Stores {
-        zone: zone.as_deref().map(|z| build::value("--zone", z)).transpose()?,
-        concept: concept.as_deref().map(|c| build::value("--concept", c)).transpose()?,
-        group,
-        active: if *active { Some(true) } else { suspended.then_some(false) },
-        below: true,
-    };
-    list(context, Some(org), what, listing, out).await
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! A handler returns a typed result that implements `Serialize`, which gives its `--json` form, and
 //! [`Render`], which gives its text form and exit code. The command line prints it with
-//! [`Out::report`](super::out::Out::report).
+//! [`Out::report`](super::out::Out::report); the console uses [`to_lines`](super::out::to_lines).
 //! Handlers receive an `Out` only for progress messages, prompts and streams.
 
 use serde::Serialize;

@@ -21,7 +21,7 @@ use encoding_rs::Encoding;
 use sha2::{Digest, Sha256};
 
 use super::args::*;
-use super::proposals::Proposing;
+use super::context::Proposing;
 use crate::parse::{CellOf, Mapping, Narrowing};
 
 /// Encodes `Name { field: value, ... }`.

@@ -1,59 +1,91 @@
-//! Secrets that are made on this machine. The cluster gets only their hashes, so that a retry is idempotent and no secret is
-//! in the log. Each is shown once, or kept in a file that only its owner can read.
+//! Secrets that are generated on this machine. The cluster receives only their hashes, so that no
+//! secret is in the log. Each is printed once, or saved in a file that only its owner can read.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, RequestId};
 use bailiwick_policy::limits::CODE_CHARS_MAX;
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::token::Token;
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use super::context::Context;
 use super::exit::{CliError, Exit};
-use super::out::Out;
-use super::{build, new_file, proposals, write};
+use super::render::{Render, Text};
+use super::write::{self, WriteResult};
+use super::{build, new_file, proposing};
 use crate::api::{Api, Written};
 
-/// A new secret, and how it is handed over.
-pub(crate) struct Fresh<'a> {
-    /// The secret.
+/// A secret that a command registers.
+pub(crate) struct NewSecret {
     pub token: Token,
-    /// Its description, such as "token of credential gateway-1".
-    pub what: String,
-    /// The name of its field for `--json`. The field for its file has `_file` at the end.
-    pub field: &'static str,
-    /// The file in which it is kept instead of being shown.
-    pub file: Option<&'a Path>,
-    /// Additional fields for `--json`.
-    pub more: Value,
+    pub purpose: Purpose,
+    /// The file in which it is saved instead of being printed.
+    pub file: Option<PathBuf>,
+}
+
+/// What a secret is for, with IDs as they were given on the command line.
+pub(crate) enum Purpose {
+    Credential { id: String },
+    Invitation { user: String },
+    ApplicationKey { application: String, key_id: CredentialId },
+}
+
+/// The outcome of registering a secret.
+#[derive(Serialize)]
+pub(crate) struct SecretResult {
+    #[serde(flatten)]
+    write: WriteResult,
+    #[serde(flatten)]
+    handover: Handover,
+    #[serde(skip)]
+    description: String,
+}
+
+/// The secret, unless it is in a file or was rejected. Each purpose has its own field names.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Handover {
+    Token {
+        credential: String,
+        token: Option<String>,
+        token_file: Option<PathBuf>,
+    },
+    Code {
+        user: String,
+        code: Option<String>,
+        code_file: Option<PathBuf>,
+    },
+    Key {
+        application: String,
+        key_id: CredentialId,
+        key: Option<String>,
+        key_file: Option<PathBuf>,
+    },
+}
+
+impl NewSecret {
+    /// Describes the secret, as in "token of credential gateway-1".
+    pub fn description(&self) -> String {
+        match &self.purpose {
+            Purpose::Credential { id } => format!("token of credential {id}"),
+            Purpose::Invitation { user } => {
+                let user = user.trim_start_matches("user:");
+                format!("one-time code of user {user}, for `bailiwick login`")
+            }
+            Purpose::ApplicationKey { application, key_id } => {
+                let application = application.trim_start_matches("application:");
+                format!("key {key_id} of application {application}")
+            }
+        }
+    }
 }
 
 /// The form in which a secret is stored.
 pub fn hash(token: &Token) -> Secret {
     Secret::TokenHash(token.hash())
-}
-
-/// The description of `token`, if the command brings it into force; none if it brings another secret or none.
-pub fn named(command: &Command, token: &Token) -> Option<String> {
-    let (what, secret) = match command {
-        Command::CreateCredential { id, secret, .. } => {
-            (format!("token of credential {id}"), secret)
-        }
-        Command::RegisterApplication { id, key: Some(key), .. } => {
-            (format!("key {} of application {id}", key.id), &key.secret)
-        }
-        Command::RotateKey { application, key, .. } => {
-            (format!("key {} of application {application}", key.id), &key.secret)
-        }
-        Command::Invite { user, secret, .. } => {
-            (format!("one-time code of user {user}, for `bailiwick login`"), secret)
-        }
-        _without_secret => return None,
-    };
-    (*secret == hash(token)).then_some(what)
 }
 
 /// The id of a secret: the given one, or else one made of its holder's id and a part of its hash.
@@ -72,105 +104,115 @@ pub fn id(
     build::value("credential", &format!("{start}-{kind}-{end}"))
 }
 
-/// Sends the command with the hash, and hands over the secret if it came into force.
-pub(crate) async fn send<A: Api>(
+/// Submits the command that registers a secret.
+pub(crate) async fn register<A: Api>(
     context: &Context<'_, A>,
     command: &Command,
-    fresh: Fresh<'_>,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    context.writable()?;
+    secret: NewSecret,
+) -> Result<SecretResult, CliError> {
     let id = request_id(context).await?;
-    let written = submit(context, command, (id, fresh.file, &fresh.token)).await?;
-    let in_force = in_force(&written);
-    let shown = (in_force && fresh.file.is_none()).then(|| fresh.token.reveal());
-    let proposed = proposals::made(context, &written, id);
-    let mut more = fresh.more;
-    if let Value::Object(fields) = &mut more {
-        if let Value::Object(waiting) = proposals::waiting_json(context, proposed.as_slice()) {
-            fields.extend(waiting);
+    let description = secret.description();
+    let NewSecret { token, purpose, file } = secret;
+    let outcome = submit(context, command, id, &token, file.as_deref()).await?;
+    let shown = (may_be_valid(&outcome) && file.is_none()).then(|| token.reveal().to_owned());
+    let handover = match purpose {
+        Purpose::Credential { id } => {
+            Handover::Token { credential: id, token: shown, token_file: file }
         }
-        fields.insert(fresh.field.to_owned(), json!(shown));
-        fields.insert(format!("{}_file", fresh.field), json!(fresh.file));
-    }
-    let exit = report(
-        &written,
-        id,
-        "`bailiwick credential list` shows whether it came into force",
-        out,
-        more,
-    )?;
-    proposals::waiting(proposed.as_slice(), out)?;
-    if !out.json && in_force {
-        match (fresh.file, shown) {
-            (Some(path), _) => out.note(&format!("{} → {}", fresh.what, path.display()))?,
-            (None, Some(token)) => {
-                out.line(token)?;
-                out.note(&format!(
-                    "this is the {}; it is kept nowhere and shown only now",
-                    fresh.what
-                ))?;
-            }
-            (None, None) => {}
+        Purpose::Invitation { user } => Handover::Code { user, code: shown, code_file: file },
+        Purpose::ApplicationKey { application, key_id } => {
+            Handover::Key { application, key_id, key: shown, key_file: file }
         }
-    }
-    Ok(exit)
+    };
+    let proposals =
+        context.proposing.map(|_| Vec::from_iter(proposing::created(context, &outcome, id)));
+    let write = WriteResult { proposals, ..WriteResult::new(outcome, id) };
+    Ok(SecretResult { write, handover, description })
 }
 
-/// The id for a write that makes a secret. It can't be given: the cluster would take a second try for the first, whose secret
-/// was another one.
+impl Render for SecretResult {
+    fn render(&self, text: &mut Text) {
+        let advice = "`bailiwick credential list` shows whether it came into force";
+        render_outcome(&self.write, advice, text);
+        let (Handover::Token { token: secret, token_file: file, .. }
+        | Handover::Code { code: secret, code_file: file, .. }
+        | Handover::Key { key: secret, key_file: file, .. }) = &self.handover;
+        let description = &self.description;
+        if let Some(secret) = secret {
+            text.line(secret);
+            text.note(format!("this is the {description}; it is kept nowhere and shown only now"));
+        }
+        if let Some(file) = file
+            && may_be_valid(&self.write.outcome)
+        {
+            text.note(format!("{description} → {}", file.display()));
+        }
+    }
+
+    fn exit(&self) -> Exit {
+        self.write.exit()
+    }
+}
+
+/// A new request ID. `--request-id` is refused: the cluster would treat a second attempt as a retry
+/// of the first, whose secret was different.
 pub async fn request_id<A: Api>(context: &Context<'_, A>) -> Result<RequestId, CliError> {
-    match context.common.request_id {
-        Some(_) => Err(CliError::Usage("--request-id: this makes another secret each time, so it can't be sent again: run it without".to_owned())),
-        None => context.request_id().await,
+    if context.common.request_id.is_some() {
+        return Err(CliError::Usage(
+            "--request-id: this makes another secret each time, so it can't be sent again: run it \
+             without"
+                .to_owned(),
+        ));
     }
+    context.request_id().await
 }
 
-/// Sends a command with a new secret. The file for the secret is written first, since one that can't be kept must not be
-/// created, and is removed if the secret certainly didn't come into force. A signal that would end the program only ends the
-/// wait: the command goes on, and the secret has to be handed over.
+/// Submits a command with a new secret.
+///
+/// The file is written first, so that a secret that cannot be saved is never registered, and is
+/// removed if the command certainly failed. A termination signal only ends the wait, because the
+/// command may still be applied and the secret must then be handed over.
 pub async fn submit<A: Api>(
     context: &Context<'_, A>,
     command: &Command,
-    (id, file, token): (RequestId, Option<&Path>, &Token),
+    id: RequestId,
+    token: &Token,
+    file: Option<&Path>,
 ) -> Result<Written, CliError> {
     if let Some(path) = file {
-        let failed =
-            |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
-        new_file::private(path, &format!("{}\n", token.reveal())).map_err(failed)?;
+        new_file::private(path, &format!("{}\n", token.reveal()))
+            .map_err(|error| CliError::Local(format!("{}: {error}", path.display())))?;
     }
-    let written = tokio::select! {
-        // Asked first, so that signals are caught before anything is sent.
+    let reason = context.common.reason.clone();
+    let outcome = tokio::select! {
+        // Polled first, so that signals are caught before anything is sent.
         biased;
-        Ok(()) = interrupted() => Ok(Written::Unknown(format!("interrupted while request {id} was under way"))),
-        written = write::submit(context, command, id, None, context.common.reason.clone()) => written,
+        Ok(()) = interrupted() => {
+            Ok(Written::Unknown(format!("interrupted while request {id} was under way")))
+        }
+        outcome = write::submit(context, command, id, None, reason) => outcome,
     };
-    if let Some(path) = file.filter(|_| !written.as_ref().is_ok_and(in_force)) {
+    if let Some(path) = file
+        && !outcome.as_ref().is_ok_and(may_be_valid)
+    {
         let _ = fs::remove_file(path);
     }
-    written
+    outcome
 }
 
-/// Reports the outcome. `find_out` says how to learn an unknown one.
-pub fn report(
-    written: &Written,
-    id: RequestId,
-    find_out: &str,
-    out: &mut Out<'_>,
-    more: Value,
-) -> Result<Exit, CliError> {
-    match written {
-        Written::Unknown(message) if !out.json => {
-            out.note(&format!("outcome unknown: {message}; {find_out}"))?;
-            Ok(Exit::Unknown)
-        }
-        written => write::report(written, id, out, more),
+/// Renders the outcome of a write that cannot be retried. `advice` says how to resolve an unknown
+/// outcome.
+pub fn render_outcome(write: &WriteResult, advice: &str, text: &mut Text) {
+    match &write.outcome {
+        Written::Unknown(message) => text.note(format!("outcome unknown: {message}; {advice}")),
+        _ => write.render(text),
     }
 }
 
-/// Whether the secret is or may be in force. If the outcome is unknown it may be, and is then the only way to sign in.
-pub fn in_force(written: &Written) -> bool {
-    match written {
+/// Whether the secret is or may be registered. After an unknown outcome, it may be the only way to
+/// sign in.
+pub fn may_be_valid(outcome: &Written) -> bool {
+    match outcome {
         Written::Committed { .. } | Written::Unknown(_) => true,
         Written::Rejected(_) | Written::Failed(_) => false,
     }

@@ -58,7 +58,7 @@ pub fn resolve(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError
         settings.org = None;
     }
     if settings.client.nodes.is_empty() {
-        return Err(CliError::Usage("no cluster is named: give --dev, --profile NAME, or --nodes and --ca with what says who you are (--token-file)".to_owned()));
+        return Err(CliError::NoCluster);
     }
     if settings.client.ca.as_os_str().is_empty() {
         return Err(CliError::Usage(

@@ -6,6 +6,7 @@ use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime};
 
+use bailiwick_admin::results::error::Failure;
 use bailiwick_client::home::{Lookup, environment};
 use bailiwick_client::profile::Profiles;
 use bailiwick_client::{Client, Credential};
@@ -13,18 +14,18 @@ use bailiwick_rpc::renewal::Expiry;
 use bailiwick_rpc::token::Token;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
-use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 
 use super::args::{Cli, Lint, Login, Subcommand, Verb};
 use super::context::{Context, ReadLine};
+use super::escape::safe;
 use super::exit::{CliError, Exit};
 use super::login::{self, Place};
-use super::out::{Out, safe};
+use super::out::Out;
 use super::settings::{self, Settings};
-use super::{answer, lint, proposals, run};
-use crate::console;
+use super::{lint, run};
 use crate::remote::{Remote, call_error};
+use crate::{console, show};
 
 /// How often the console asks every node for its status.
 const PROBE_EVERY: Duration = Duration::from_secs(1);
@@ -52,11 +53,9 @@ pub fn main() -> ExitCode {
         json: cli.common.json,
         bars,
         columns,
-        again: String::new(),
+        again: cli.common.target_flags(),
         verdict: Exit::Done,
     };
-    let org = cli.common.org.iter().flat_map(|org| ["--org".to_owned(), org.clone()]);
-    out.again = cli.common.flags().into_iter().chain(org).map(|word| format!("{word} ")).collect();
     let ended = match &cli.verb {
         None | Some(Verb::Tour) => console_of(&cli, &mut out),
         Some(Verb::Completions { shell }) => {
@@ -66,7 +65,7 @@ pub fn main() -> ExitCode {
         }
         // Looks through a file: no cluster is needed.
         Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all }))) => {
-            lint::file(verb, *all, &mut out)
+            lint::file(verb, *all).and_then(|report| out.report(&report))
         }
         Some(Verb::Subcommand(Subcommand::Login(args))) => login_of(&cli, args, &mut out),
         Some(verb) => one(&cli, verb, &mut out),
@@ -120,33 +119,32 @@ pub(crate) fn wrong_for_json(
     words: impl IntoIterator<Item = OsString>,
 ) -> Option<CliError> {
     let json = words.into_iter().take_while(|word| word != "--").any(|word| word == "--json");
-    let message = || match error.kind() {
-        ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-            "the command isn't complete: `--help` after it shows what can follow".to_owned()
-        }
-        _other => answer::said(error),
-    };
-    (json && error.use_stderr()).then(|| CliError::Usage(message()))
+    if !json || !error.use_stderr() {
+        return None;
+    }
+    Some(match error.kind() {
+        ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => CliError::Usage(
+            "the command isn't complete: `--help` after it shows what can follow".to_owned(),
+        ),
+        _ => error.into(),
+    })
 }
 
-/// Reports an error, unless nobody reads the output any more.
-pub(crate) fn report_error(trouble: &CliError, out: &mut Out<'_>) -> Exit {
-    let said = match trouble {
-        CliError::ReaderGone => Ok(()),
-        CliError::Usage(_) | CliError::Local(_) | CliError::Call(_) if out.json => out.value(
-            &json!({"outcome": "error", "code": trouble.code(), "message": trouble.to_string()}),
-        ),
-        CliError::Call(fault) if fault.is_temporary() => out.note(&format!(
-            "bailiwick: {trouble}; `bailiwick cluster status` says how the nodes are"
-        )),
-        CliError::Usage(_) | CliError::Local(_) | CliError::Call(_) => {
-            out.note(&format!("bailiwick: {trouble}"))
+/// Prints an error, unless nobody reads the output any more, and returns the exit code.
+pub(crate) fn report_error(error: &CliError, out: &mut Out<'_>) -> Exit {
+    // If the error cannot be printed, the exit code still reports it.
+    let _printed = match error {
+        CliError::ReaderGone => return out.verdict,
+        _ if out.json => {
+            let failure = Failure { code: error.code().to_owned(), message: error.to_string() };
+            out.value(&show::fields(&failure))
         }
+        CliError::Call(cause) if cause.is_temporary() => out.note(&format!(
+            "bailiwick: {error}; `bailiwick cluster status` says how the nodes are"
+        )),
+        _ => out.note(&format!("bailiwick: {error}")),
     };
-    match (trouble, said) {
-        (CliError::ReaderGone, _) => out.verdict,
-        (CliError::Usage(_) | CliError::Local(_) | CliError::Call(_), _) => trouble.exit(),
-    }
+    error.exit()
 }
 
 fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
@@ -169,7 +167,7 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
         match verb {
             Verb::Subcommand(subcommand) => run::subcommand(&context, subcommand, out).await,
             Verb::Preview { subcommand } => run::preview(&context, subcommand, out).await,
-            Verb::Propose(args) => proposals::propose(&context, args, out).await,
+            Verb::Propose(args) => run::propose(&context, args, out).await,
             Verb::Completions { .. } | Verb::Tour => Ok(Exit::Done),
         }
     })
@@ -196,15 +194,16 @@ fn login_of(cli: &Cli, args: &Login, out: &mut Out<'_>) -> Result<Exit, CliError
     let mut common = cli.common.clone();
     let profile = login::profile(args, &common);
     common.profile = common.profile.filter(|_| common.nodes.is_empty());
-    let unknown = |error| {
-        match error {
-        CliError::Usage(text) if text.starts_with("no cluster is named") => {
-            CliError::Usage("name the cluster: `bailiwick --nodes HOST:PORT --ca ca.pem login CODE`; whoever invited you has both".to_owned())
+    let mut settings = match settings::resolve(&common, &environment) {
+        Err(CliError::NoCluster) => {
+            return Err(CliError::Usage(
+                "name the cluster: `bailiwick --nodes HOST:PORT --ca ca.pem login CODE`; whoever \
+                 invited you has both"
+                    .to_owned(),
+            ));
         }
-        other => other,
-    }
+        settings => settings?,
     };
-    let mut settings = settings::resolve(&common, &environment).map_err(unknown)?;
     let code = if args.code == "-" {
         std::io::read_to_string(std::io::stdin())?
     } else {
@@ -234,7 +233,7 @@ fn login_of(cli: &Cli, args: &Login, out: &mut Out<'_>) -> Result<Exit, CliError
             terminal: None,
             proposing: None,
         };
-        login::login(&context, args, &place, out).await
+        out.report(&login::login(&context, args, &place).await?)
     })
 }
 

@@ -4,18 +4,20 @@
 use std::collections::BTreeMap;
 
 use bailiwick_admin::import::Column;
+use bailiwick_admin::results::suggest::SuggestedGroup;
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{SUGGEST_CALLS_MAX, SuggestReply, SuggestRequest};
-use serde_json::{Value, json};
+use serde::Serialize;
 
+use super::action::{Action, Plan};
 use super::args::SuggestVerb;
 use super::build;
 use super::context::Context;
-use super::exit::{CliError, Exit};
+use super::exit::CliError;
 use super::input::read_table;
-use super::out::Out;
+use super::render::{Render, Text};
 use super::to_words::{cell_words, quoted};
 use crate::api::Api;
 use crate::show;
@@ -35,25 +37,35 @@ struct Suggested {
     unasked: usize,
 }
 
-/// Prints a group that permits every call of a log.
-pub(crate) async fn access_group<A: Api>(
-    context: &Context<'_, A>,
-    verb: &SuggestVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let SuggestVerb::AccessGroup { name, .. } = verb;
-    let suggested = ask_cluster(context, verb).await?;
-    report(&suggested, name.as_deref().unwrap_or(NAME), out)
+/// A suggested group, and the command line that creates it.
+#[derive(Serialize)]
+struct SuggestionView {
+    #[serde(flatten)]
+    group: SuggestedGroup,
+    command: String,
 }
 
-/// The command that creates the group, if `--create` is given. Warns of calls that the group won't permit.
-pub(crate) async fn commands<A: Api>(
+pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SuggestVerb) -> Action<'a> {
+    match verb {
+        SuggestVerb::AccessGroup { create: true, name: Some(name), .. } => {
+            Action::plan(create(context, verb, name))
+        }
+        SuggestVerb::AccessGroup { name, .. } => Action::query(async {
+            let Suggested { reply, different, unasked } = ask_cluster(context, verb).await?;
+            let name = name.as_deref().unwrap_or(NAME);
+            let command = create_command(&context.common.target_flags(), name, &reply.grants);
+            Ok(SuggestionView { group: SuggestedGroup::new(reply, different, unasked), command })
+        }),
+    }
+}
+
+/// Builds the command that creates the group, and warns of calls that it won't permit.
+async fn create<A: Api>(
     context: &Context<'_, A>,
     verb: &SuggestVerb,
-    warnings: &mut Vec<String>,
-) -> Result<Option<Vec<Command>>, CliError> {
-    let SuggestVerb::AccessGroup { log, name, create, .. } = verb;
-    let (true, Some(name)) = (*create, name) else { return Ok(None) };
+    name: &str,
+) -> Result<Plan, CliError> {
+    let SuggestVerb::AccessGroup { log, .. } = verb;
     let Suggested { reply, unasked, .. } = ask_cluster(context, verb).await?;
     if unasked > 0 {
         let message = format!(
@@ -68,6 +80,7 @@ pub(crate) async fn commands<A: Api>(
             log.display()
         )));
     }
+    let mut warnings = Vec::new();
     if reply.left_total > 0 {
         let left = counted(reply.left_total, "different call");
         warnings.push(format!(
@@ -76,12 +89,13 @@ pub(crate) async fn commands<A: Api>(
     }
     let description =
         format!("derived from {}", log.file_name().unwrap_or(log.as_os_str()).display());
-    Ok(Some(vec![Command::CreateGroup {
+    let command = Command::CreateGroup {
         org: context.org().await?,
         name: build::value("--name", name)?,
         description: build::description(&description)?,
         grants: reply.grants,
-    }]))
+    };
+    Ok(Plan { commands: vec![command], warnings })
 }
 
 async fn ask_cluster<A: Api>(
@@ -123,58 +137,48 @@ async fn ask_cluster<A: Api>(
     Ok(Suggested { reply, different, unasked })
 }
 
-fn report(suggested: &Suggested, name: &str, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    let Suggested { reply, different, unasked } = suggested;
-    let command = create_command(&out.again, name, &reply.grants);
-    if out.json {
-        let left: Vec<Value> =
-            reply.left.iter().map(|(method, path, reason, count)| json!({"method": method, "path": path, "reason": reason, "count": count})).collect();
-        out.value(&json!({
-            "grants": reply.grants.iter().map(show::grant).collect::<Vec<_>>(), "covered": reply.covered, "left": left,
-            "left_total": reply.left_total, "different_calls": different, "not_asked": unasked, "command": command,
-            "revision": reply.revision,
-        }))?;
-        return Ok(Exit::Done);
-    }
-    if reply.grants.is_empty() {
-        out.line(if reply.covered > 0 {
-            "no cell is needed: the calls that can pass are open to all"
+impl Render for SuggestionView {
+    fn render(&self, text: &mut Text) {
+        let SuggestedGroup {
+            grants, covered, left, left_total, different_calls, not_asked, ..
+        } = &self.group;
+        if !grants.is_empty() {
+            text.line("cells:");
+            text.lines(
+                grants.iter().map(|grant| format!("  {}", show::word(&show::fields(grant)))),
+            );
+        } else if *covered > 0 {
+            text.line("no cell is needed: the calls that can pass are open to all");
         } else {
-            "no cell would let any of these calls pass"
-        })?;
-    } else {
-        out.line("cells:")?;
-        out.lines(
-            reply.grants.iter().map(|grant| format!("  {}", show::word(&show::grant(grant)))),
-        )?;
-    }
-    let all = counted(*different as u64, "different call");
-    out.line(&format!("{all} in the log; the group permits {}", counted(reply.covered, "call")))?;
-    if *unasked > 0 {
-        out.note(&format!("of the different calls, the {unasked} least frequent were not looked at: at most {SUGGEST_CALLS_MAX} can be"))?;
-    }
-    if reply.left_total > 0 {
-        out.line("")?;
-        out.line(&format!("no group can permit {}:", counted(reply.left_total, "different call")))?;
-        let cells: Vec<Vec<String>> = reply
-            .left
-            .iter()
-            .map(|(method, path, reason, count)| {
-                vec![method.clone(), path.clone(), reason.clone(), count.to_string()]
-            })
-            .collect();
-        out.table(&["method", "path", "reason", "count"], &cells)?;
-        let more = reply.left_total.saturating_sub(reply.left.len() as u64);
-        if more > 0 {
-            out.line(&format!("and {more} more"))?;
+            text.line("no cell would let any of these calls pass");
+        }
+        let all = counted(*different_calls as u64, "different call");
+        text.line(format!("{all} in the log; the group permits {}", counted(*covered, "call")));
+        if *not_asked > 0 {
+            text.note(format!(
+                "of the different calls, the {not_asked} least frequent were not looked at: at \
+                 most {SUGGEST_CALLS_MAX} can be"
+            ));
+        }
+        if *left_total > 0 {
+            text.line("");
+            text.line(format!("no group can permit {}:", counted(*left_total, "different call")));
+            let columns = ["method", "path", "reason", "count"];
+            text.table(
+                &columns,
+                left.iter().map(|call| show::cells(&show::fields(call), &columns)),
+            );
+            let more = left_total.saturating_sub(left.len() as u64);
+            if more > 0 {
+                text.line(format!("and {more} more"));
+            }
+        }
+        if !grants.is_empty() {
+            text.line("");
+            text.line("to create it:");
+            text.line(format!("  {}", self.command));
         }
     }
-    if !reply.grants.is_empty() {
-        out.line("")?;
-        out.line("to create it:")?;
-        out.line(&format!("  {command}"))?;
-    }
-    Ok(Exit::Done)
 }
 
 /// The command line that creates the group. `again` has the flags that lead to the same cluster and org.

@@ -3,8 +3,8 @@
 use std::os::fd::AsFd;
 use std::time::Instant;
 
-use bailiwick_rpc::api::{Event, Receipt, WATCH_WAIT_MS_MAX, WatchRequest};
-use serde_json::json;
+use bailiwick_admin::results::audit::WatchEvent;
+use bailiwick_rpc::api::{WATCH_WAIT_MS_MAX, WatchRequest};
 use tokio::io::Interest;
 use tokio::net::unix::pipe;
 use tokio::time::{Duration, sleep};
@@ -13,6 +13,7 @@ use super::args::Watch;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
+use super::render::{Render, Text};
 use crate::api::{Api, CallError};
 
 /// Maximum number of events in one answer.
@@ -62,8 +63,8 @@ pub(crate) async fn watch<A: Api>(
         if let Some(floor) = reply.compacted {
             out.note(&format!("changes before revision {floor} are no longer kept, or a backup was restored: read the lists again; going on from {}", reply.next))?;
         }
-        for event in &reply.events {
-            print(event, reply.receipt.as_ref(), out)?;
+        for event in reply.events {
+            out.report(&WatchEvent::new(event, reply.receipt.as_ref()))?;
             left = left.map(|n| n.saturating_sub(1));
         }
         out.flush()?;
@@ -121,31 +122,22 @@ impl Patience {
     }
 }
 
-/// Prints an event of an answer with this receipt.
-fn print(event: &Event, receipt: Option<&Receipt>, out: &mut Out<'_>) -> Result<(), CliError> {
-    if out.json {
-        let receipt = receipt
-            .and_then(Receipt::parts)
-            .map(|(cluster, incarnation, _)| Receipt::new(cluster, incarnation, event.revision));
-        return out.value(&json!({
-            "revision": event.revision, "receipt": receipt, "at": event.at.0, "org": event.org, "actor": event.actor,
-            "command": event.command, "reason": event.reason, "objects": event.objects,
-            "objects_total": event.objects_total,
-        }));
+impl Render for WatchEvent {
+    fn render(&self, text: &mut Text) {
+        let mut line = format!("{}  {}  {}", self.revision, self.actor, self.command);
+        if let Some(org) = &self.org {
+            line.push_str(&format!("  {org}"));
+        }
+        line.push_str(&format!("  {}", self.objects.join(" ")));
+        let more = self.objects_total.saturating_sub(self.objects.len() as u64);
+        if more > 0 {
+            line.push_str(&format!(" and {more} more"));
+        }
+        if let Some(reason) = &self.reason {
+            line.push_str(&format!("  “{reason}”"));
+        }
+        text.line(line);
     }
-    let mut line = format!("{}  {}  {}", event.revision, event.actor, event.command);
-    if let Some(org) = &event.org {
-        line.push_str(&format!("  {org}"));
-    }
-    line.push_str(&format!("  {}", event.objects.join(" ")));
-    let more = event.objects_total.saturating_sub(event.objects.len() as u64);
-    if more > 0 {
-        line.push_str(&format!(" and {more} more"));
-    }
-    if let Some(reason) = &event.reason {
-        line.push_str(&format!("  “{reason}”"));
-    }
-    out.line(&line)
 }
 
 #[cfg(test)]

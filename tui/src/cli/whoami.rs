@@ -1,151 +1,123 @@
-//! Shows who the caller is, and which rights it holds in which way (APP-17).
+//! The `whoami` command: the caller's identity and rights (APP-17).
 
+use bailiwick_admin::results::access::{Identity, ScopeGrant};
+use bailiwick_admin::results::people::ModuleGrantRecord;
 use bailiwick_policy::impact::among;
 use bailiwick_policy::object::UserType;
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::whoami::{Who, WhoAmI as Holdings};
-use bailiwick_rpc::api::{HoldingsRequest, WhoAmI};
-use serde_json::{Value, json};
+use bailiwick_rpc::api::HoldingsRequest;
+use serde::Serialize;
 
 use super::context::Context;
-use super::exit::{CliError, Exit};
-use super::out::Out;
-use super::who_can;
+use super::exit::CliError;
+use super::render::{Render, Text};
+use super::who_can::SCOPE_COLUMNS;
 use crate::api::Api;
 use crate::show;
 use crate::time::moment;
 
-/// Prints the caller's identity in the cluster and, for a user or an application, its rights.
-pub(crate) async fn whoami<A: Api>(
-    context: &Context<'_, A>,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+/// Reads the caller's identity and, for a user or an application, its rights.
+pub(crate) async fn whoami<A: Api>(context: &Context<'_, A>) -> Result<Identity, CliError> {
     let caller = context.api.whoami().await?;
-    let holds = matches!(caller.kind.as_str(), "user" | "application");
-    let held = if holds {
-        Some(
-            context
-                .api
-                .holdings(HoldingsRequest { at: context.at(), ..HoldingsRequest::default() })
-                .await?
-                .held,
-        )
-    } else {
-        None
-    };
-    if out.json {
-        let mut value = json!(caller);
-        if let (Value::Object(fields), Some(held)) = (&mut value, &held) {
-            fields.insert("holds".to_owned(), json!(held));
+    let mut holds = None;
+    if matches!(caller.kind.as_str(), "user" | "application") {
+        let request = HoldingsRequest { at: context.at(), ..HoldingsRequest::default() };
+        holds = Some(context.api.holdings(request).await?.held);
+    }
+    Ok(Identity { caller, holds })
+}
+
+impl Render for Identity {
+    fn render(&self, text: &mut Text) {
+        let caller = &self.caller;
+        text.line(format!("credential  {} ({})", caller.credential, caller.label));
+        text.line(format!("kind        {}", caller.kind));
+        text.lines(caller.org.iter().map(|org| format!("org         {org}")));
+        text.lines(caller.user.iter().map(|user| format!("user        {user}")));
+        text.lines(caller.application.iter().map(|id| format!("application {id}")));
+        text.lines(caller.until.map(|until| format!("until       {}", moment(until))));
+        text.line(format!("cluster     {}, answered by node {}", caller.cluster, caller.node));
+        if let Some(held) = &self.holds {
+            render_summary(held, text);
+            render_rights(held, text);
         }
-        out.value(&value)?;
-        return Ok(Exit::Done);
     }
-    out.lines(lines(&caller))?;
-    if let Some(held) = &held {
-        tell(held, out)?;
-    }
-    Ok(Exit::Done)
 }
 
-fn lines(caller: &WhoAmI) -> Vec<String> {
-    let mut lines = vec![
-        format!("credential  {} ({})", caller.credential, caller.label),
-        format!("kind        {}", caller.kind),
-    ];
-    let more = [
-        ("org", caller.org.as_ref().map(ToString::to_string)),
-        ("user", caller.user.clone()),
-        ("application", caller.application.clone()),
-        ("until", caller.until.map(moment)),
-    ];
-    lines.extend(
-        more.into_iter()
-            .filter_map(|(name, value)| value.map(|value| format!("{name:11} {value}"))),
-    );
-    lines.push(format!("cluster     {}, answered by node {}", caller.cluster, caller.node));
-    lines
-}
-
-/// Prints the caller's rights, with a list for each kind.
-fn tell(held: &Holdings, out: &mut Out<'_>) -> Result<(), CliError> {
-    let inactive = if held.active { "" } else { ", suspended" };
-    out.line(&format!("name        {}{inactive}", held.name))?;
-    let (mut is_owner, mut nothing) = (false, "nothing yet");
+fn render_summary(held: &Holdings, text: &mut Text) {
+    let suspended = if held.active { "" } else { ", suspended" };
+    text.line(format!("name        {}{suspended}", held.name));
+    let mut nothing = "nothing yet";
     if let Who::User { user_type, places, credentials, .. } = &held.who {
-        out.line(&format!("type        {user_type}"))?;
+        text.line(format!("type        {user_type}"));
         if credentials.len() > 1 {
-            out.line(&format!(
+            text.line(format!(
                 "signs in    with {}: `credential revoke` ends what isn't yours",
                 among(credentials, credentials.len() as u64)
-            ))?;
+            ));
         }
-        is_owner = *user_type == UserType::Owner;
+        if *user_type == UserType::Owner {
+            return text.line("holds       everything");
+        }
         if *user_type == UserType::Admin && !places.is_empty() {
-            out.line(&format!(
-                "manages     standard users at {}",
-                among(places, places.len() as u64)
-            ))?;
+            let places = among(places, places.len() as u64);
+            text.line(format!("manages     standard users at {places}"));
             nothing = "nothing else yet";
         }
     }
-    let groups: Vec<Value> = held
-        .groups
-        .iter()
-        .map(|m| show::people::bounded(json!({"group": m.group}), m.bounds))
-        .collect();
-    let sets: Vec<Value> = held
-        .sets
-        .iter()
-        .map(|set| {
-            show::people::placed(
-                json!({"set": set.set, "grants": show::people::module_grants(&set.grants)}),
-                &set.places,
-                set.bounds,
-            )
-        })
-        .collect();
-    let roles: Vec<Value> = held
-        .roles
-        .iter()
-        .map(|role| {
-            let rights: Vec<String> =
-                role.rights.iter().map(|right| right.right.to_string()).collect();
-            show::people::bounded(
-                json!({"role": role.role, "without_effect": role.inert, "rights": rights}),
-                role.bounds,
-            )
-        })
-        .collect();
-    let holds_nothing = groups.is_empty()
-        && sets.is_empty()
-        && roles.is_empty()
+    let holds_nothing = held.groups.is_empty()
+        && held.sets.is_empty()
+        && held.roles.is_empty()
         && held.access_group.is_none()
         && held.scopes.is_empty();
     match (&held.contact, holds_nothing) {
-        _any if is_owner => out.line("holds       everything")?,
-        (Some(contact), true) => out.line(&format!("holds       {nothing}: ask {contact}"))?,
-        (Some(contact), false) => out.line(&format!("for more    ask {contact}"))?,
+        (Some(contact), true) => text.line(format!("holds       {nothing}: ask {contact}")),
+        (Some(contact), false) => text.line(format!("for more    ask {contact}")),
         (None, true) => {
-            out.line(&format!("holds       {nothing}, and the organisation names nobody to ask"))?
+            text.line(format!("holds       {nothing}, and the organisation names nobody to ask"))
         }
         (None, false) => {}
     }
-    let access: Vec<Value> =
-        held.access_group.iter().map(|group| json!({"access_group": group.group})).collect();
-    let scopes: Vec<Value> = held.scopes.iter().map(who_can::held).collect();
-    for (columns, rows) in [
-        (&["group", "from", "until"][..], groups),
-        (&["set", "grants", "places", "from", "until"], sets),
-        (&["role", "without_effect", "rights", "from", "until"], roles),
-        (&["access_group"], access),
-        (&who_can::HELD, scopes),
-    ] {
-        if rows.is_empty() {
-            continue;
+}
+
+/// Adds a table for each kind of right that is held.
+fn render_rights(held: &Holdings, text: &mut Text) {
+    let groups = held.groups.iter().map(|group| timed_row([cell(&group.group)], group.bounds));
+    let sets = held.sets.iter().map(|set| {
+        let grants: Vec<ModuleGrantRecord> = set.grants.iter().map(Into::into).collect();
+        timed_row([cell(&set.set), cell(&grants), cell(&set.places)], set.bounds)
+    });
+    let roles = held.roles.iter().map(|role| {
+        let rights: Vec<_> = role.rights.iter().map(|right| &right.right).collect();
+        timed_row([cell(&role.role), cell(&role.inert), cell(&rights)], role.bounds)
+    });
+    let access_group = held.access_group.iter().map(|group| vec![cell(&group.group)]);
+    let scopes = held
+        .scopes
+        .iter()
+        .map(|scope| show::cells(&show::fields(&ScopeGrant::from(scope)), &SCOPE_COLUMNS));
+    let tables: [(&[&str], Vec<Vec<String>>); 5] = [
+        (&["group", "from", "until"], groups.collect()),
+        (&["set", "grants", "places", "from", "until"], sets.collect()),
+        (&["role", "without_effect", "rights", "from", "until"], roles.collect()),
+        (&["access_group"], access_group.collect()),
+        (&SCOPE_COLUMNS, scopes.collect()),
+    ];
+    for (columns, rows) in tables {
+        if !rows.is_empty() {
+            text.line("");
+            text.table(columns, rows);
         }
-        let cells: Vec<Vec<String>> = rows.iter().map(|row| show::cells(row, columns)).collect();
-        out.line("")?;
-        out.table(columns, &cells)?;
     }
-    Ok(())
+}
+
+fn cell(value: &impl Serialize) -> String {
+    show::word(&show::fields(value))
+}
+
+/// Appends the `from` and `until` cells to a row.
+fn timed_row<const N: usize>(cells: [String; N], bounds: Bounds) -> Vec<String> {
+    let times = [bounds.not_before, bounds.not_after].map(|at| at.map(moment).unwrap_or_default());
+    cells.into_iter().chain(times).collect()
 }

@@ -13,7 +13,6 @@ use bailiwick_admin::submit::{
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_rpc::api::{At, OutcomeReply, PreviewReply, SubmitRequest};
-use serde_json::{Value, json};
 
 pub use self::outcome::{
     BatchProgress, ChangeResult, Refusal, WriteResult, exit_code, serialize_outcome,
@@ -22,10 +21,9 @@ pub use self::preview::{PreviewResult, impact_lines};
 pub use self::rejection::rejection;
 use super::backend::preview_at_least;
 use super::context::Context;
-use super::exit::{CliError, Exit};
+use super::exit::CliError;
 use super::out::Out;
-use super::render::Render;
-use super::{confirm, proposals};
+use super::{confirm, proposing};
 use crate::api::Api;
 
 /// How [`execute`] submits a change.
@@ -101,8 +99,8 @@ pub(crate) async fn find_earlier<A: Api>(
     let id = request_id::derive(base, fingerprint.as_bytes());
     let Ok(OutcomeReply::Known(reply)) = context.api.outcome(id).await else { return Ok(None) };
     let outcome: SubmitOutcome = reply.into();
-    let proposed = match proposals::made(context, &outcome, id) {
-        Some(last) => proposals::parts(context, last).await?,
+    let proposed = match proposing::created(context, &outcome, id) {
+        Some(last) => proposing::parts(context, last).await?,
         None => Vec::new(),
     };
     Ok(Some(WriteResult {
@@ -122,7 +120,7 @@ pub(crate) async fn submit<A: Api>(
     reason: Option<String>,
 ) -> Result<SubmitOutcome, CliError> {
     context.writable()?;
-    let command = proposals::wrapped(context, command)?;
+    let command = proposing::wrapped(context, command)?;
     let request = submit::request(&command, request_id, reason.as_deref())?;
     Ok(context.api.submit(SubmitRequest { job, ..request }).await)
 }
@@ -152,86 +150,6 @@ pub(crate) async fn ask_preview<A: Api>(
     Ok(preview_at_least(context, &wrap_all(context, commands)?, !without_impact, newest).await?)
 }
 
-/// Runs [`execute`] and prints its result.
-pub(crate) async fn send<A: Api>(
-    context: &Context<'_, A>,
-    commands: &[Command],
-    fingerprint: Option<&str>,
-    show_impact: bool,
-    expect: Option<&str>,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let options = WriteOptions { fingerprint, show_impact, expect };
-    let result = execute(context, commands, options, out).await?;
-    out.report(&result)
-}
-
-/// Runs [`find_earlier`] and prints its result.
-pub(crate) async fn earlier<A: Api>(
-    context: &Context<'_, A>,
-    fingerprint: Option<&str>,
-    show_impact: bool,
-    out: &mut Out<'_>,
-) -> Result<Option<Exit>, CliError> {
-    let options = WriteOptions { fingerprint, show_impact, expect: None };
-    find_earlier(context, options).await?.map(|result| out.report(&result)).transpose()
-}
-
-/// Runs [`dry_run`] and prints its result.
-pub(crate) async fn preview<A: Api>(
-    context: &Context<'_, A>,
-    commands: &[Command],
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    out.report(&dry_run(context, commands).await?)
-}
-
-/// Prints the outcome of a write. `extra` holds additional fields for `--json`.
-pub fn report(
-    outcome: &SubmitOutcome,
-    request_id: RequestId,
-    out: &mut Out<'_>,
-    extra: Value,
-) -> Result<Exit, CliError> {
-    let result = WriteResult::new(outcome.clone(), request_id);
-    if !out.json {
-        return out.report(&result);
-    }
-    print_merged(json!(result), extra, exit_code(outcome), out)
-}
-
-/// Prints a preview. `extra` holds additional fields for `--json`.
-pub fn report_preview(
-    reply: &PreviewReply,
-    out: &mut Out<'_>,
-    extra: Value,
-) -> Result<Exit, CliError> {
-    let result = PreviewResult(reply.clone());
-    if !out.json {
-        return out.report(&result);
-    }
-    print_merged(json!(result), extra, result.exit(), out)
-}
-
-/// A preview for `--json`.
-pub fn preview_json(reply: &PreviewReply) -> Value {
-    json!(PreviewResult(reply.clone()))
-}
-
-fn print_merged(
-    mut value: Value,
-    extra: Value,
-    exit: Exit,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    if let (Value::Object(fields), Value::Object(extra)) = (&mut value, extra) {
-        fields.extend(extra);
-    }
-    out.verdict = exit;
-    out.value(&value)?;
-    Ok(exit)
-}
-
 impl From<SubmitError> for CliError {
     fn from(error: SubmitError) -> Self {
         match error {
@@ -247,7 +165,7 @@ fn wrap_all<A: Api>(
     context: &Context<'_, A>,
     commands: &[Command],
 ) -> Result<Vec<Command>, CliError> {
-    commands.iter().map(|command| proposals::wrapped(context, command)).collect()
+    commands.iter().map(|command| proposing::wrapped(context, command)).collect()
 }
 
 fn progress(submitted: &Submitted, expects_digest: bool) -> Option<BatchProgress> {

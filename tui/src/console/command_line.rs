@@ -1,5 +1,5 @@
-//! Command lines: those that print what a screen shows, and those that are entered in the console. The changes of these are staged,
-//! and their output is shown.
+//! Runs subcommands from the console: stages their changes and shows their results. Also builds the
+//! command lines that are equivalent to a screen, and splits those that are typed after `!`.
 
 use bailiwick_policy::ids::{ConceptCode, ObjectId, OrgCode, ResourceId, StoreCode, ZoneCode};
 use bailiwick_policy::query::{GroupFilter, List};
@@ -12,15 +12,17 @@ use super::screens::answers;
 use super::stage::{Phase, Staged, pipeline};
 use super::widgets::dialog::Form;
 use crate::api::CallError;
-use crate::cli::answer::{Answer, Change, CommandLine};
+use crate::cli::answer::{Answer, Change, Request};
+use crate::cli::args::{AuditVerb, Subcommand};
 use crate::cli::exit::Exit;
+use crate::cli::invocation::Invocation;
 pub(crate) use crate::cli::quoted;
 
-/// A command line whose answer is awaited.
+/// A subcommand whose answer is awaited.
 #[derive(Clone, Debug)]
 pub struct Asked {
     /// What was asked. It stays the same when the terminal's width or the newest revision changes.
-    pub line: CommandLine,
+    pub request: Request,
     /// The description of what it changes; none is the command line itself.
     pub title: Option<String>,
     /// The object that the command is about, so that its row is marked.
@@ -31,17 +33,19 @@ pub struct Asked {
     last_key: Option<(u64, KeyCode)>,
 }
 
-/// Asks what a command line changes or prints. Imports and exports take long: others are asked beside them.
+/// Requests the result of a subcommand, or its change. Imports and exports take long, so they use
+/// a separate query that doesn't block other requests.
 pub fn ask(
     model: &mut Model,
-    words: Vec<String>,
+    command: Invocation,
     about: Option<ObjectId>,
     form: Option<Box<Form>>,
 ) {
-    let key = if words.iter().any(|word| matches!(word.as_str(), "export" | "import")) {
-        answers::TRIAL
-    } else {
-        QueryKey::Words
+    let key = match *command.subcommand {
+        Subcommand::Import(_)
+        | Subcommand::Export(_)
+        | Subcommand::Audit(AuditVerb::Export { .. }) => answers::TRIAL,
+        _ => QueryKey::Words,
     };
     if model.asked.contains_key(&key) {
         let text = "the command before is still being asked about: wait for its answer";
@@ -50,36 +54,29 @@ pub fn ask(
             None => model.notify(Tone::Warn, text),
         };
     }
-    answers::forget_tried(model, &words);
-    ask_as(model, key, words, about, form);
+    answers::forget_tried(model, &command);
+    ask_as(model, key, command, about, form);
 }
 
-/// Asks a command line by this query, in place of the one that was asked by it before.
+/// Sends a request under the given query key, replacing any earlier one.
 pub fn ask_as(
     model: &mut Model,
     key: QueryKey,
-    words: Vec<String>,
+    command: Invocation,
     about: Option<ObjectId>,
     form: Option<Box<Form>>,
 ) {
     model.requests.forget(key);
     // A credential that is listed may be another organisation's.
     let org = about.as_ref().map_or_else(|| model.org.clone(), |id| id.org().cloned());
-    let line = CommandLine { org, ..asking(model, words) };
-    model.asked.insert(key, Asked { line, title: None, about, form, last_key: model.last_key });
+    let request = Request { org, ..request(model, command) };
+    model.asked.insert(key, Asked { request, title: None, about, form, last_key: model.last_key });
 }
 
-/// A command line on the present state. Its output can be as wide as the screen.
-pub fn asking(model: &Model, words: Vec<String>) -> CommandLine {
+/// A request on the state that the console shows, with output as wide as the screen.
+pub fn request(model: &Model, command: impl Into<Invocation>) -> Request {
     let columns = usize::from(model.size.0.saturating_sub(2));
-    CommandLine {
-        words,
-        org: model.org.clone(),
-        at: model.at(),
-        columns,
-        sha256: None,
-        expect: None,
-    }
+    Request { command: command.into(), org: model.org.clone(), at: model.at(), columns }
 }
 
 /// The queries for the command lines whose answers are awaited.
@@ -87,7 +84,7 @@ pub fn queries(model: &Model) -> impl Iterator<Item = Query> {
     model
         .asked
         .iter()
-        .map(|(key, asked)| Query::read(*key, Read::Answer(asked.line.clone()), Fresh::Once))
+        .map(|(key, asked)| Query::read(*key, Read::Answer(asked.request.clone()), Fresh::Once))
 }
 
 /// Handles the answer to a command line.
@@ -102,20 +99,28 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
                 form.corrects = Some(Form::TRIED);
                 form.keep(model);
             }
-            answers::on_tried(model, asked.line.words, (lines, exit), tried, is_busy);
+            answers::on_tried(model, asked.request.command, (lines, exit), tried, is_busy);
         }
         Ok(Response::Answer(Answer::Lines(lines, exit))) => {
             let tone = if exit == Exit::Done { Tone::Good } else { Tone::Bad };
             match lines.as_slice() {
                 [line] if key != answers::ANSWER => model.notify(tone, line.as_str()),
                 [] => model.notify(tone, "done"),
-                _ => answers::show(model, asked.line.words, (Tone::Plain, lines), is_busy),
+                _ => answers::show(
+                    model,
+                    asked.request.command.into(),
+                    (Tone::Plain, lines),
+                    is_busy,
+                ),
             }
         }
         Ok(_) => {}
-        Err(error) if key == answers::ANSWER => {
-            answers::show(model, asked.line.words, (Tone::Bad, vec![error.to_string()]), is_busy)
-        }
+        Err(error) if key == answers::ANSWER => answers::show(
+            model,
+            asked.request.command.into(),
+            (Tone::Bad, vec![error.to_string()]),
+            is_busy,
+        ),
         Err(error) if error == cancelled() => {
             model.notify(Tone::Plain, "no longer waited for: nothing was staged");
             if let Some(form) = asked.form.filter(|_| model.overlay.is_none()) {
@@ -127,13 +132,15 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
                 Form { error: Some(error.to_string()), ..*form }.reopen(model)
             }
             form => {
-                form.into_iter().for_each(|form| form.keep(model));
+                if let Some(form) = form {
+                    form.keep(model);
+                }
                 let refused = if error.is_temporary() { "" } else { " refused" };
                 model.notify(
                     Tone::Bad,
                     format!(
                         "{}{refused}: {error}",
-                        asked.title.unwrap_or_else(|| quoted(&asked.line.words))
+                        asked.title.unwrap_or_else(|| quoted(&asked.request.command.words))
                     ),
                 );
             }
@@ -141,12 +148,9 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
     }
 }
 
-fn stage(
-    model: &mut Model,
-    Asked { line: CommandLine { words, .. }, title, about, mut form, .. }: Asked,
-    change: Change,
-) {
+fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked, change: Change) {
     let Change { commands, warnings, reason, mut secret } = change;
+    let words = request.command.words;
     let title = title.unwrap_or_else(|| quoted(&words));
     if commands.is_empty() {
         model.notify(Tone::Plain, "nothing to change");

@@ -12,7 +12,7 @@ use crossterm::event::Event;
 
 use super::query::Ticket;
 use crate::api::{CallError, Health, Written};
-use crate::cli::answer::{Answer, CommandLine};
+use crate::cli::answer::{Answer, Request};
 use crate::cli::exit::Exit;
 
 /// Effects in the order in which the runtime performs them.
@@ -36,8 +36,8 @@ pub enum Read {
     AuditEntry(Revision),
     Denies(DeniesRequest),
     Lint(Option<OrgCode>),
-    /// What a command line prints, or would change.
-    Answer(CommandLine),
+    /// The result of a subcommand, or the change that it asks for.
+    Answer(Request),
 }
 
 /// The answer to a read, by its kind.
@@ -95,8 +95,8 @@ pub enum Effect {
         id: RequestId,
         delay_ms: u64,
     },
-    /// Run a command line that was tried and confirmed. It reports its progress.
-    Run(CommandLine),
+    /// Run a confirmed import or membership change. It reports its progress.
+    Run(Request),
     Copy(String),
     /// Write the screen to a file.
     Dump,

@@ -29,7 +29,7 @@ use super::terminal::SUSPEND;
 use super::update::update;
 use super::widgets::canvas::width;
 use crate::api::{Api, CallError};
-use crate::cli::answer::{answer, run_tried};
+use crate::cli::answer::{answer, run_confirmed};
 use crate::cli::exit::{CliError, Exit};
 use crate::cli::list_all;
 
@@ -208,13 +208,14 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                     }));
                 }
                 Effect::Run(asking) => {
-                    let (told, ended) = (answers.clone(), answers.clone());
+                    let (progress, ended) = (answers.clone(), answers.clone());
+                    let emit = move |line| drop(progress.send(Msg::Progress(line)));
                     // The command line's output can't move between threads, so it gets a thread of its own. It stops
                     // when the console has ended.
                     let running = spawn_blocking(move || {
                         Handle::current().block_on(async {
                             tokio::select! {
-                                result = run_tried(&*api, &asking, move |line| drop(told.send(Msg::Progress(line)))) => result,
+                                result = run_confirmed(&*api, &asking, emit) => result,
                                 () = ended.closed() => Ok(Exit::Failed),
                             }
                         })

@@ -132,10 +132,10 @@ pub struct Screen {
     // The rest is for screens of records.
     /// The subcommand that lists, shows and changes them.
     pub noun: &'static str,
-    /// The form that creates one.
-    pub new: records::FormOf,
-    /// The form that edits one.
-    pub edit: records::FormOf,
+    /// Opens the form that creates one.
+    pub new: fn(&mut Model),
+    /// Opens the form that edits the one under the cursor.
+    pub edit: fn(&mut Model),
     /// Parses a filter: returns the list to ask for, and the text that the cluster searches for.
     pub list: fn(&str) -> Result<(List, String), String>,
     /// The message for an empty list, and a hint what to do.
@@ -186,8 +186,8 @@ pub const BLANK: Screen = Screen {
     draw: |_, _, _| {},
     command_line: |_| None,
     noun: "",
-    new: ("", &[]),
-    edit: ("", &[]),
+    new: |_| {},
+    edit: |_| {},
     list: |text| Ok((List::Orgs, text.to_owned())),
     empty: ("there is none", "n creates one"),
     fields: &[],

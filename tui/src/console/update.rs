@@ -5,7 +5,7 @@
 //! view updates its derived data, and `query::sync` asks for data that is missing.
 
 use bailiwick_policy::query::Item;
-use bailiwick_rpc::api::ApiError;
+use bailiwick_rpc::api::{ApiError, At};
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 
 use super::effect::{Effect, Effects, Msg, Read, Response};
@@ -22,6 +22,8 @@ use super::widgets::dialog::{self, Overlay};
 use super::widgets::table::first_shown;
 use super::{command_line, tour};
 use crate::api::{CallError, Health};
+use crate::cli::args::Subcommand;
+use crate::cli::invocation::Invocation;
 
 /// Maximum number of keys and pastes that wait for a list.
 const TYPEAHEAD_MAX: usize = 64;
@@ -48,9 +50,7 @@ pub fn update(model: &mut Model, msg: Msg) -> Effects {
         Msg::Reply { ticket, result } => {
             let now_ms = model.now_ms;
             if let Some(read) = model.requests.take(ticket, &result, now_ms) {
-                // A node refuses the receipt itself if a backup was restored since.
-                if matches!(&result, Err(CallError::Api(no)) if no.message.starts_with("receipt "))
-                {
+                if result.as_ref().is_err_and(|error| is_receipt_refused(&read, error)) {
                     model.receipt = None;
                 }
                 if result.is_err() && awaited(model) == Some(ticket.key) {
@@ -70,6 +70,17 @@ pub fn update(model: &mut Model, msg: Msg) -> Effects {
     // All effects pass through here: a read-only console sends no writes, whatever has led to them.
     fx.retain(|effect| !model.read_only || !matches!(effect, Effect::Write(_) | Effect::Run(_)));
     fx
+}
+
+/// Whether a node refused the receipt of a read, as it does once a backup has been restored. Apart
+/// from the receipt, these reads contain only validated IDs, so nothing else can be malformed.
+fn is_receipt_refused(read: &Read, error: &CallError) -> bool {
+    let has_only_receipt = match read {
+        Read::Get(_, At::AtLeast(_)) => true,
+        Read::List(query, At::AtLeast(_)) => query.text.is_empty(),
+        _ => false,
+    };
+    has_only_receipt && error.code() == ApiError::BAD_REQUEST
 }
 
 fn settle(model: &mut Model, fx: &mut Effects) {
@@ -143,7 +154,7 @@ pub fn on_response(
                 && model.who.as_ref().is_some_and(|who| who.kind == "user")
                 && model.view == View::Pulse
             {
-                answers::ask(model, vec!["whoami".to_owned()]);
+                answers::ask(model, Invocation::shown_as(Subcommand::Whoami, &["whoami"]));
             }
         }
         (QueryKey::Status, Ok(Response::Status(status))) => cluster::on_status(model, status),

@@ -42,6 +42,14 @@ pub struct AuditRecord {
 
 impl From<&AuditEntry> for AuditRecord {
     fn from(entry: &AuditEntry) -> Self {
+        let changes = entry.changes.iter().map(Into::into).collect();
+        Self { changes, ..Self::without_changes(entry) }
+    }
+}
+
+impl AuditRecord {
+    /// Converts an entry but not its changes, of which there may be thousands.
+    pub fn without_changes(entry: &AuditEntry) -> Self {
         Self {
             revision: entry.revision,
             at: entry.at,
@@ -56,7 +64,7 @@ impl From<&AuditEntry> for AuditRecord {
             reason: entry.reason.clone(),
             command: entry.command.clone(),
             proposed: entry.proposed.clone(),
-            changes: entry.changes.iter().map(Into::into).collect(),
+            changes: Vec::new(),
             changes_total: entry.changes_total,
         }
     }

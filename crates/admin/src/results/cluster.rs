@@ -30,6 +30,16 @@ pub enum MembershipOutcome {
     },
 }
 
+impl MembershipOutcome {
+    /// The cluster's reply, unless the outcome is unknown.
+    pub fn reply(&self) -> Option<&MemberChangeReply> {
+        match self {
+            Self::Done(reply) | Self::Unchanged(reply) | Self::DryRun(reply) => Some(reply),
+            Self::Unknown { .. } => None,
+        }
+    }
+}
+
 impl From<MemberChangeReply> for MembershipOutcome {
     fn from(reply: MemberChangeReply) -> Self {
         match (reply.done, reply.changed) {

@@ -11,7 +11,7 @@ use super::assign::Bundles;
 use crate::parse::{parse_lasting, parse_switch};
 
 /// A key that is made here: its hash is what travels.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyFlags {
     /// How long the key lets in: 1d to 365d [default: like the key before it, or for ever]
     #[arg(long, value_name = "D", value_parser = parse_lasting)]
@@ -25,7 +25,7 @@ pub struct KeyFlags {
 }
 
 /// Applications.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ApplicationVerb {
     /// Register one; its key is printed once and kept nowhere
     #[command(
@@ -142,7 +142,7 @@ pub enum ApplicationVerb {
 }
 
 /// Roles of an application.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ApplicationRoles {
     /// These are its roles from now on; none denies everything
     #[command(
@@ -160,7 +160,7 @@ pub enum ApplicationRoles {
 }
 
 /// Endpoint privileges.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EndpointPrivilegeVerb {
     /// All of them
     #[command(after_help = "Example:\n  bailiwick --dev endpoint-privilege list")]

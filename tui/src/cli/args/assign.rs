@@ -7,7 +7,7 @@ use crate::parse::parse_place;
 use crate::time::{Moment, parse_ahead, parse_until};
 
 /// Where an assignment lies.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Places {
     /// Where: org, zone:CODE, concept:CODE or store:CODE, and all below; may be repeated
     #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
@@ -15,7 +15,7 @@ pub struct Places {
 }
 
 /// When an assignment is in force.
-#[derive(Args, Clone, Copy, Debug, Default)]
+#[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct When {
     /// In force from then on: a date (its start in UTC), a time as in RFC 3339, or how long from now (8h, 7d)
     #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
@@ -26,7 +26,7 @@ pub struct When {
 }
 
 /// Bundles of one holder, without places.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Bundles {
     /// Whose.
     #[arg(value_name = "ID")]
@@ -40,7 +40,7 @@ pub struct Bundles {
 }
 
 /// Bundles of one holder, at places.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Placed {
     /// Whose.
     #[arg(value_name = "ID")]

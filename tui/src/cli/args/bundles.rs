@@ -7,7 +7,7 @@ use super::Listing;
 use crate::parse::parse_module_grant;
 
 /// Permission sets.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum SetVerb {
     /// A new custom one, from scratch or from another
     #[command(
@@ -69,7 +69,7 @@ pub enum SetVerb {
 }
 
 /// What happens to the rights of a role.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct RightsEdit {
     /// These are its rights from now on; may be repeated
     #[arg(long = "right", value_name = "PRIVILEGE", value_delimiter = ',', conflicts_with_all = ["add", "drop"])]
@@ -88,7 +88,7 @@ pub struct RightsEdit {
 }
 
 /// Roles.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum RoleVerb {
     /// A new custom one: privileges and endpoint privileges, mixed
     #[command(

@@ -8,7 +8,7 @@ use crate::parse::{CellOf, Narrowing, parse_cell, parse_grant, parse_narrowing, 
 use std::path::PathBuf;
 
 /// Resources.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ResourceVerb {
     /// Create one
     #[command(
@@ -39,7 +39,7 @@ pub enum ResourceVerb {
 }
 
 /// What an endpoint has beside its method and path.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct EndpointFields {
     /// The resource it belongs to; an empty text is none
     #[arg(long, value_name = "NAME")]
@@ -71,7 +71,7 @@ pub struct EndpointFields {
 }
 
 /// Endpoints.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EndpointVerb {
     /// Create one
     #[command(
@@ -133,7 +133,7 @@ pub enum EndpointVerb {
 }
 
 /// Narrowed cells (AG-6).
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Narrowings {
     /// Narrow a cell to these endpoints alone: RESOURCE[:data|:config]=METHOD /path,METHOD /path; may be repeated
     #[arg(long, value_name = "CELL=ENDPOINTS", value_parser = parse_narrowing)]
@@ -144,7 +144,7 @@ pub struct Narrowings {
 }
 
 /// Access groups.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum GroupVerb {
     /// A new custom group
     #[command(

@@ -10,7 +10,7 @@ use super::Listing;
 use crate::parse::parse_start;
 
 /// Which stores get which group.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 #[command(group(clap::ArgGroup::new("what").required(true).args(["group", "clear"])))]
 pub struct Allocate {
     /// The access group, by id or name
@@ -40,7 +40,7 @@ pub struct Allocate {
 }
 
 /// What to do with the default.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum DefaultVerb {
     /// Set it
     #[command(after_help = "Example:\n  bailiwick --dev default set POS")]
@@ -60,7 +60,7 @@ pub enum DefaultVerb {
 }
 
 /// What is suspended or resumed.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum Target {
     /// An organisation
     #[command(
@@ -121,7 +121,7 @@ pub enum Target {
 }
 
 /// A policy file.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Apply {
     /// The file, as `export org` writes it; `-` is standard input
     pub file: PathBuf,
@@ -134,14 +134,14 @@ pub struct Apply {
 }
 
 /// A file of tests.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct TestFile {
     /// The file: under `tests` a list of cases, each with `subject`, what is asked as in `check`, and `expect`
     pub file: PathBuf,
 }
 
 /// A stream of changes.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Watch {
     /// Changes after this revision, or after a receipt, which also tells if a backup was restored since [default: from now on]
     #[arg(long, value_name = "REV", value_parser = parse_start)]
@@ -152,7 +152,7 @@ pub struct Watch {
 }
 
 /// The cluster.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ClusterVerb {
     /// How every node is; exit code 1 if too few voters answer, so that nothing can be changed
     #[command(after_help = "Example:\n  bailiwick --dev cluster status --hashes --json")]
@@ -215,7 +215,7 @@ pub enum ClusterVerb {
 }
 
 /// How sure one is of a change of members.
-#[derive(Args, Clone, Copy, Debug, Default)]
+#[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sure {
     /// Say what it would do; change nothing
     #[arg(long, conflicts_with = "yes")]
@@ -223,7 +223,7 @@ pub struct Sure {
 }
 
 /// Credentials.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CredentialVerb {
     /// Make one; its token is printed once and kept nowhere
     #[command(subcommand, arg_required_else_help = true)]
@@ -248,7 +248,7 @@ pub enum CredentialVerb {
 }
 
 /// Whom a new credential lets in.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CredentialOf {
     /// A platform operator: everything, in every organisation
     #[command(
@@ -276,7 +276,7 @@ pub enum CredentialOf {
 }
 
 /// What every credential has.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct NewCredential {
     /// Its id, unique in the cluster.
     pub id: String,

@@ -46,7 +46,7 @@ fn kind_parser() -> impl TypedValueParser<Value = ImportKind> {
 }
 
 /// An import.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Import {
     /// What the file holds
     #[arg(value_parser = kind_parser())]
@@ -75,7 +75,7 @@ pub struct Import {
 }
 
 /// Where a list goes.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Destination {
     /// The file to write [default: standard output]
     pub file: Option<PathBuf>,
@@ -85,7 +85,7 @@ pub struct Destination {
 }
 
 /// Exports. Whatever is written, `import` takes back, and nothing changes.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum Export {
     /// Stores with their access group and whether it is theirs or the default: with --group, what `access-group stores` writes
     #[command(after_help = "\

@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use crate::parse::parse_seconds;
 
 /// Issuers of tokens.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum IssuerVerb {
     /// Believe the tokens (JWT) of one, or believe them on other terms: all of these replace what was said before
     #[command(after_help = "\
@@ -30,7 +30,7 @@ Examples:
 }
 
 /// An issuer as the command line says it.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct IssuerFlags {
     /// Its id, unique in the organisation
     pub id: String,
@@ -55,7 +55,7 @@ pub struct IssuerFlags {
 }
 
 /// Whom tokens name.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 #[group(required = true, multiple = false)]
 pub struct SubjectClaims {
     /// Its tokens name users: the claim that holds their id or e-mail address
@@ -69,7 +69,8 @@ pub struct SubjectClaims {
     pub application: Option<String>,
 }
 
-fn parse_till_claims(text: &str) -> Result<(String, String), String> {
+/// Parses the names of two claims, as in `store,till`.
+pub fn parse_till_claims(text: &str) -> Result<(String, String), String> {
     let (store, till) = text.split_once(',').ok_or("two claims are needed, as in `store,till`")?;
     Ok((store.trim().to_owned(), till.trim().to_owned()))
 }

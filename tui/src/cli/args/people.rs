@@ -8,7 +8,7 @@ use super::assign::{Bundles, Placed};
 use crate::parse::parse_audience;
 
 /// User groups.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum UserGroupVerb {
     /// A new one
     #[command(
@@ -67,7 +67,7 @@ pub enum UserGroupVerb {
 }
 
 /// Access controls of a user group. Without a place they reach the whole organisation.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ControlsVerb {
     /// These are its access controls from now on
     #[command(
@@ -87,7 +87,7 @@ pub enum ControlsVerb {
 }
 
 /// Members of a user group.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum MembersVerb {
     /// These users are its members from now on
     #[command(

@@ -5,7 +5,7 @@ use clap::{Args, Subcommand};
 use crate::parse::parse_switch;
 
 /// How much of a list.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Listing {
     /// Only rows whose key or name contains this
     #[arg(value_name = "TEXT")]
@@ -16,7 +16,7 @@ pub struct Listing {
 }
 
 /// Organisations.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum OrgVerb {
     /// A new one with its first owner and the built-in access groups
     #[command(
@@ -73,7 +73,7 @@ pub enum OrgVerb {
 }
 
 /// Zones and concepts: two trees of the same shape.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum PlaceVerb {
     /// Create one
     #[command(
@@ -122,7 +122,7 @@ pub enum PlaceVerb {
 }
 
 /// What a store has beside its code and name. An empty text clears.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 #[command(next_help_heading = "Of the store (an empty text clears)")]
 pub struct StoreFields {
     /// Its zone
@@ -152,7 +152,7 @@ pub struct StoreFields {
 }
 
 /// Stores.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum StoreVerb {
     /// Create one
     #[command(
@@ -228,7 +228,7 @@ pub enum StoreVerb {
 }
 
 /// Tills.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum TillVerb {
     /// Create one
     #[command(

@@ -9,7 +9,7 @@ use super::Layout;
 use crate::parse::parse_lasting;
 
 /// The platform's catalogue.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CatalogueVerb {
     /// Print it, as `apply` takes it
     #[command(after_help = "Example:\n  bailiwick --dev catalogue show > catalogue.json")]
@@ -51,7 +51,7 @@ Examples:
 }
 
 /// An allocation that goes back by itself.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct BreakGlass {
     /// The stores
     #[arg(value_name = "STORE", required = true)]
@@ -65,7 +65,7 @@ pub struct BreakGlass {
 }
 
 /// Signing in with a one-time code.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Login {
     /// The code, as `user invite` printed it; `-` reads it from standard input
     pub code: String,

@@ -9,7 +9,7 @@ use super::Subcommand;
 use crate::parse::parse_lasting;
 
 /// A change that is proposed instead of made.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Propose {
     /// How long it waits, at most 30 days: 12h, 3d [default: 7d]
     #[arg(long = "for", value_name = "D", value_parser = parse_lasting)]
@@ -23,7 +23,7 @@ pub struct Propose {
 }
 
 /// A proposal that waits.
-#[derive(clap::Subcommand, Clone, Debug)]
+#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ProposalVerb {
     /// Show one: what it would do now, whose access it changes, and the digest of that
     #[command(after_help = "Example:\n  bailiwick --dev proposal show 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
@@ -34,7 +34,7 @@ pub enum ProposalVerb {
 }
 
 /// What is approved.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Approve {
     /// The proposal, as `proposals` lists it
     pub id: RequestId,

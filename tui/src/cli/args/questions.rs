@@ -3,7 +3,7 @@
 use clap::{ArgGroup, Args, ValueEnum};
 
 /// What is asked for: a call, an action on a sub-module, a scope, or an action on an entity.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 #[command(group(ArgGroup::new("asked").required(true).args(["resource", "module", "scope", "entity"])))]
 pub struct Asked {
     /// The HTTP method of a call, or the same as --do
@@ -30,7 +30,7 @@ pub struct Asked {
 }
 
 /// Whose access to what.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Question {
     /// Whose access: till:STORE/TILL, store:STORE, user:ID or application:ID
     #[arg(long, value_name = "TYPE:ID")]
@@ -81,7 +81,7 @@ impl SubjectOf {
 }
 
 /// Who may do something. With a place: there, and of stores and tills those that lie in it.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct WhoCan {
     /// What is asked for.
     #[command(flatten)]
@@ -95,7 +95,7 @@ pub struct WhoCan {
 }
 
 /// What somebody may do.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct WhatCan {
     /// Who: till:STORE/TILL, store:STORE, user:ID or application:ID [default: the caller]
     #[arg(long, value_name = "TYPE:ID")]
@@ -112,7 +112,7 @@ pub struct WhatCan {
 }
 
 /// What differs between two subjects.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Compare {
     /// The one: till:STORE/TILL, store:STORE, user:ID or application:ID
     #[arg(value_name = "TYPE:ID")]

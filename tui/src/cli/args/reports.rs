@@ -8,7 +8,7 @@ use super::Layout;
 use crate::time::{Moment, parse_past, parse_past_until};
 
 /// Which entries of the audit.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct AuditFilter {
     /// By this person: a user's id, name or address
     #[arg(long, value_name = "PERSON", conflicts_with = "actor")]
@@ -28,7 +28,7 @@ pub struct AuditFilter {
 }
 
 /// The audit.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum AuditVerb {
     /// Entries, the newest first
     #[command(
@@ -77,7 +77,7 @@ pub enum AuditVerb {
 }
 
 /// Two revisions.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Diff {
     /// The first revision
     #[arg(value_name = "FROM")]
@@ -88,7 +88,7 @@ pub struct Diff {
 }
 
 /// The deny feed.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Denies {
     /// Only those whose subject, method, path or reason contains this
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
@@ -108,7 +108,7 @@ pub struct Denies {
 }
 
 /// When grants were last used.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Usage {
     /// Only grants of, to or at this object: user:ID, user-group:ID, access-group:ID, permission-set:ID, role:ID, access-control:ID, application:ID, store:CODE, …
     #[arg(long, value_name = "KIND:ID")]
@@ -125,7 +125,7 @@ pub struct Usage {
 const UNUSED: &str = "30";
 
 /// The lint: of the organisation, or of a file.
-#[derive(Args, Clone, Debug)]
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Lint {
     /// Every finding by itself: else what is said of many things is said once, with some of them
     #[arg(long, global = true)]
@@ -136,7 +136,7 @@ pub struct Lint {
 }
 
 /// What else can be looked through.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum LintVerb {
     /// A catalogue of endpoints in a CSV or TSV file, without any cluster
     #[command(
@@ -161,7 +161,7 @@ pub enum LintVerb {
 }
 
 /// Suggestions.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum SuggestVerb {
     /// The smallest access group under which every call of a log would have passed
     #[command(after_help = "\

@@ -7,7 +7,7 @@ use super::Listing;
 use crate::parse::parse_audience;
 
 /// Scopes.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ScopeVerb {
     /// Define one: nobody's access changes until it is assigned
     #[command(
@@ -41,7 +41,7 @@ pub enum ScopeVerb {
 }
 
 /// Custom entities.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EntityVerb {
     /// Create one: it brings four scopes (read and manage, of all instances or one's own) and a node of the navigation
     #[command(after_help = "Example:\n  bailiwick --dev entity create warranty --name Warranties")]
@@ -70,7 +70,7 @@ pub enum EntityVerb {
 }
 
 /// What happens to the scopes of an access control.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct ScopesEdit {
     /// These are its scopes from now on; may be repeated
     #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',', conflicts_with_all = ["add", "drop"])]
@@ -89,7 +89,7 @@ pub struct ScopesEdit {
 }
 
 /// Access controls.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ControlVerb {
     /// A new one: a named set of scopes, for user groups
     #[command(

@@ -12,7 +12,7 @@ use super::assign::{Bundles, Placed};
 use crate::parse::{parse_audience, parse_lasting, parse_place, parse_user_type};
 
 /// What a user has beside its id, name and type. An empty text clears.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 #[command(next_help_heading = "Of the user (an empty text clears)")]
 pub struct UserFields {
     /// Its address, unique in the organisation
@@ -45,7 +45,7 @@ pub struct UserFields {
 }
 
 /// Users.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum UserVerb {
     /// Create one
     #[command(
@@ -129,7 +129,7 @@ pub enum UserVerb {
 }
 
 /// Permission sets of a user.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum SetsVerb {
     /// These are its permission sets from now on
     #[command(
@@ -147,7 +147,7 @@ pub enum SetsVerb {
 }
 
 /// Internal roles of a user.
-#[derive(Subcommand, Clone, Debug)]
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum RolesVerb {
     /// These are its roles from now on
     #[command(after_help = "Example:\n  bailiwick --dev preview user roles set bob 'CS Agent'")]

@@ -1,108 +1,30 @@
-//! Applications, their roles and their keys (APP-1, APP-12 to APP-19).
+//! The `application` commands: applications, their roles and their keys (APP-1, APP-12 to APP-19).
 
 use bailiwick_admin::keys::{self, Lifetime, Rotation};
+use bailiwick_admin::results::item::{ApplicationKey, ItemView, Related};
 use bailiwick_policy::command::{Command, Field, GroupRef, NewKey, Verb};
 use bailiwick_policy::ids::{ApplicationId, ObjectId};
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::query::List;
 use bailiwick_policy::whoami::Who;
 use bailiwick_rpc::api::{At, HoldingsRequest, WhatCanRequest};
 use bailiwick_rpc::token::Token;
-use serde_json::{Value, json};
 
-use super::groups::named;
-use super::{assigns, ms, name, nothing, text_field, values};
+use super::{assignments, ms, nothing_to_change, require_names, values};
 use crate::api::Api;
-use crate::cli::args::{ApplicationRoles, ApplicationVerb, KeyFlags};
+use crate::cli::action::Action;
+use crate::cli::args::{ApplicationRoles, ApplicationVerb, Bundles, KeyFlags};
+use crate::cli::build::{self, text_field};
 use crate::cli::context::Context;
-use crate::cli::exit::{CliError, Exit};
-use crate::cli::out::Out;
-use crate::cli::secret::{self, Fresh};
-use crate::cli::{build, read, who_can};
-use crate::show;
+use crate::cli::exit::CliError;
+use crate::cli::secret::{self, NewSecret, Purpose};
+use crate::cli::{read, who_can};
 
-fn application(id: &str) -> Result<ApplicationId, CliError> {
-    build::value("application", id.trim_start_matches("application:"))
-}
-
-/// The commands for applications; none for subcommands that only read. `token` becomes the new key.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ApplicationVerb,
-    token: &Token,
-) -> Result<Option<Vec<Command>>, CliError> {
-    Ok(Some(vec![match verb {
-        ApplicationVerb::Register { .. } | ApplicationVerb::RotateKey { .. } => {
-            keyed(context, verb, token).await?
-        }
-        ApplicationVerb::Edit { id, name: new, group, scopes, no_scopes, source, external } => {
-            let command = Command::EditApplication {
-                application: application(id)?,
-                name: name(new.as_deref())?,
-                group: match group.as_deref().map(str::trim) {
-                    None => Field::Keep,
-                    Some("") => Field::Clear,
-                    Some(text) => Field::To(GroupRef::from(text)),
-                },
-                scopes: if *no_scopes || !scopes.is_empty() {
-                    Some(values("--scope", scopes)?)
-                } else {
-                    None
-                },
-                source: text_field(source.as_deref()),
-                external: *external,
-                org: context.org().await?,
-            };
-            let said = new.is_some()
-                || group.is_some()
-                || *no_scopes
-                || !scopes.is_empty()
-                || source.is_some()
-                || external.is_some();
-            if !said {
-                return Err(nothing(
-                    "--name, --group, --scope, --no-scopes, --source or --external",
-                ));
-            }
-            command
-        }
-        ApplicationVerb::Remove { id, force } => Command::Remove {
-            target: ObjectId::Application(context.org().await?, application(id)?),
-            force: *force,
-        },
-        ApplicationVerb::Roles(verb) => {
-            let (verb, of) = match verb {
-                ApplicationRoles::Set(of) => (Verb::Set, of),
-                ApplicationRoles::Add(of) => (Verb::Add, of),
-                ApplicationRoles::Remove(of) => (Verb::Remove, of),
-            };
-            named(verb, &of.bundles, "a role")?;
-            let roles = assigns(&of.bundles, &[], context.bounds(of.when).await?);
-            Command::AssignRoles {
-                application: application(&of.holder)?,
-                verb,
-                roles,
-                org: context.org().await?,
-            }
-        }
-        ApplicationVerb::List(_) | ApplicationVerb::Show { .. } => return Ok(None),
-    }]))
-}
-
-fn key(flags: &KeyFlags, id: &str, token: &Token) -> Result<NewKey, CliError> {
-    Ok(NewKey {
-        id: secret::id(flags.key_id.as_deref(), id, "key", token)?,
-        secret: secret::hash(token),
-        lasts_ms: flags.key_lasts.map(ms),
-    })
-}
-
-/// The commands that can create a key.
-async fn keyed<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ApplicationVerb,
-    token: &Token,
-) -> Result<Command, CliError> {
+pub(crate) fn action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a ApplicationVerb,
+) -> Action<'a> {
     match verb {
         ApplicationVerb::Register {
             id,
@@ -115,26 +37,34 @@ async fn keyed<A: Api>(
             source,
             external,
             without_key,
-            key: flags,
-        } => Ok(Command::RegisterApplication {
-            name: build::value("--name", name.as_deref().unwrap_or(id))?,
-            kind: *kind,
-            roles: if *no_roles || !roles.is_empty() {
-                Some(assigns(roles, &[], Default::default()))
-            } else {
-                None
-            },
-            scopes: values("--scope", scopes)?,
-            group: group.as_deref().map(GroupRef::from),
-            source: text_field(source.as_deref()).value().cloned(),
-            external: *external,
-            key: if *without_key { None } else { Some(key(flags, id, token)?) },
-            id: application(id)?,
-            org: context.org().await?,
-        }),
-        ApplicationVerb::RotateKey { id, overlap, key: flags, key_for_ever } => {
-            let (org, application) = (context.org().await?, application(id)?);
-            let NewKey { id: key_id, secret, lasts_ms } = key(flags, id, token)?;
+            key,
+        } => {
+            let register = async move |key: Option<NewKey>| {
+                let names_roles = *no_roles || !roles.is_empty();
+                Ok(Command::RegisterApplication {
+                    name: build::value("--name", name.as_deref().unwrap_or(id))?,
+                    kind: *kind,
+                    roles: names_roles.then(|| assignments(roles, &[], Bounds::default())),
+                    scopes: values("--scope", scopes)?,
+                    group: group.as_deref().map(GroupRef::from),
+                    source: text_field(source.as_deref()).value().cloned(),
+                    external: *external,
+                    key,
+                    id: application_id(id)?,
+                    org: context.org().await?,
+                })
+            };
+            if *without_key {
+                return Action::command(async move { register(None).await });
+            }
+            Action::secret(async move {
+                let (key, secret) = generate_key(id, key)?;
+                Ok((register(Some(key)).await?, secret))
+            })
+        }
+        ApplicationVerb::RotateKey { id, overlap, key, key_for_ever } => Action::secret(async {
+            let (org, application) = (context.org().await?, application_id(id)?);
+            let (NewKey { id: key_id, secret, lasts_ms }, new_secret) = generate_key(id, key)?;
             let lifetime = match lasts_ms {
                 Some(ms) => Lifetime::Millis(ms),
                 None if *key_for_ever => Lifetime::Unlimited,
@@ -142,109 +72,107 @@ async fn keyed<A: Api>(
             };
             let overlap_ms = overlap.map(ms);
             let rotation = Rotation { org, application, key_id, secret, lifetime, overlap_ms };
-            Ok(keys::rotate(context, rotation).await?)
+            Ok((keys::rotate(context, rotation).await?, new_secret))
+        }),
+        ApplicationVerb::Edit { id, name, group, scopes, no_scopes, source, external } => {
+            Action::command(async {
+                let sets_scopes = *no_scopes || !scopes.is_empty();
+                let command = Command::EditApplication {
+                    application: application_id(id)?,
+                    name: build::optional("--name", name.as_deref())?,
+                    group: match group.as_deref().map(str::trim) {
+                        None => Field::Keep,
+                        Some("") => Field::Clear,
+                        Some(text) => Field::To(GroupRef::from(text)),
+                    },
+                    scopes: if sets_scopes { Some(values("--scope", scopes)?) } else { None },
+                    source: text_field(source.as_deref()),
+                    external: *external,
+                    org: context.org().await?,
+                };
+                let sets_text = name.is_some() || group.is_some() || source.is_some();
+                if !sets_text && !sets_scopes && external.is_none() {
+                    let flags = "--name, --group, --scope, --no-scopes, --source or --external";
+                    return Err(nothing_to_change(flags));
+                }
+                Ok(command)
+            })
         }
-        ApplicationVerb::List(_)
-        | ApplicationVerb::Show { .. }
-        | ApplicationVerb::Edit { .. }
-        | ApplicationVerb::Remove { .. }
-        | ApplicationVerb::Roles(_) => Err(CliError::Usage("no key is made".to_owned())),
-    }
-}
-
-/// The flags of the key that a subcommand creates; none if it creates no key.
-pub fn makes_key(verb: &ApplicationVerb) -> Option<(&str, &KeyFlags)> {
-    match verb {
-        ApplicationVerb::Register { id, without_key: false, key, .. }
-        | ApplicationVerb::RotateKey { id, key, .. } => Some((id, key)),
-        ApplicationVerb::Register { without_key: true, .. }
-        | ApplicationVerb::List(_)
-        | ApplicationVerb::Show { .. }
-        | ApplicationVerb::Edit { .. }
-        | ApplicationVerb::Remove { .. }
-        | ApplicationVerb::Roles(_) => None,
-    }
-}
-
-/// Creates a key and shows it, once (APP-12, APP-19).
-pub(crate) async fn with_key<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ApplicationVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let Some((id, flags)) = makes_key(verb) else {
-        return Err(CliError::Usage("no key is made".to_owned()));
-    };
-    context.writable()?;
-    let token = Token::generate();
-    let command = keyed(context, verb, &token).await?;
-    let key_id = secret::id(flags.key_id.as_deref(), id, "key", &token)?;
-    let what = secret::named(&command, &token).unwrap_or_default();
-    let fresh = Fresh {
-        token,
-        what,
-        field: "key",
-        file: flags.key_out.as_deref(),
-        more: json!({"application": id, "key_id": key_id}),
-    };
-    let exit = secret::send(context, &command, fresh, out).await?;
-    if matches!(&command, Command::RegisterApplication { roles: None, .. })
-        && exit == Exit::Done
-        && context.proposing.is_none()
-        && !out.json
-    {
-        let subject = format!("application:{}", application(id)?);
-        let mut question = WhatCanRequest {
-            org: Some(context.org().await?),
-            subject: subject.clone(),
-            at: At::Linearizable,
-            ..WhatCanRequest::default()
-        };
-        // The application is registered, even if its rights can't be read now.
-        if let Ok(reply) = who_can::all_of(context, &mut question, None).await {
-            out.note(&format!(
-                "it may call {}: `bailiwick what-can --subject {subject}` lists them",
-                counted(reply.can.endpoints.len() as u64, "endpoint")
-            ))?;
-        }
-    }
-    Ok(exit)
-}
-
-/// Shows applications.
-pub(crate) async fn reading<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ApplicationVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let org = context.org().await?;
-    match verb {
+        ApplicationVerb::Remove { id, force } => Action::command(async {
+            let target = ObjectId::Application(context.org().await?, application_id(id)?);
+            Ok(Command::Remove { target, force: *force })
+        }),
+        ApplicationVerb::Roles(verb) => Action::command(match verb {
+            ApplicationRoles::Set(args) => assign_roles(context, Verb::Set, args),
+            ApplicationRoles::Add(args) => assign_roles(context, Verb::Add, args),
+            ApplicationRoles::Remove(args) => assign_roles(context, Verb::Remove, args),
+        }),
         ApplicationVerb::List(listing) => {
-            read::list(context, Some(org), List::Applications, listing, out).await
+            Action::query(read::list(context, List::Applications, listing))
         }
-        ApplicationVerb::Show { id } => {
-            let id = application(id)?;
-            let question = HoldingsRequest {
-                org: Some(org.clone()),
-                subject: format!("application:{id}"),
-                at: context.at(),
-            };
-            // Whether the application exists is found out when the object itself is read.
-            let keys = match context.api.holdings(question).await.map(|reply| reply.held.who) {
-                Ok(Who::Application { keys, .. }) => keys,
-                Ok(Who::User { .. }) | Err(_) => Vec::new(),
-            };
-            let keys: Vec<Value> = keys
-                .iter()
-                .map(|key| show::people::bounded(json!({"key": key.id}), key.bounds))
-                .collect();
-            read::show_with(context, ObjectId::Application(org, id), json!({"lets_in": keys}), out)
-                .await
-        }
-        ApplicationVerb::Register { .. }
-        | ApplicationVerb::Edit { .. }
-        | ApplicationVerb::Remove { .. }
-        | ApplicationVerb::Roles(_)
-        | ApplicationVerb::RotateKey { .. } => Err(CliError::Usage("nothing to read".to_owned())),
+        ApplicationVerb::Show { id } => Action::query(show(context, id)),
     }
+}
+
+/// If a committed command registered an application with the default role, says how much that
+/// permits. Returns `None` as well if the rights cannot be read now.
+pub(crate) async fn default_role_note<A: Api>(
+    context: &Context<'_, A>,
+    command: &Command,
+) -> Option<String> {
+    let Command::RegisterApplication { org, id, roles: None, .. } = command else { return None };
+    let subject = format!("application:{id}");
+    let request = WhatCanRequest {
+        org: Some(org.clone()),
+        subject: subject.clone(),
+        at: At::Linearizable,
+        ..WhatCanRequest::default()
+    };
+    let rights = who_can::read_rights(context, request, None).await.ok()?;
+    let endpoints = counted(rights.can.endpoints.len() as u64, "endpoint");
+    Some(format!("it may call {endpoints}: `bailiwick what-can --subject {subject}` lists them"))
+}
+
+fn application_id(id: &str) -> Result<ApplicationId, CliError> {
+    build::value("application", id.trim_start_matches("application:"))
+}
+
+/// Generates a key. Returns its hash for the command, and the secret for the caller (APP-12).
+fn generate_key(application: &str, flags: &KeyFlags) -> Result<(NewKey, NewSecret), CliError> {
+    let token = Token::generate();
+    let key_id = secret::id(flags.key_id.as_deref(), application, "key", &token)?;
+    let key = NewKey {
+        id: key_id.clone(),
+        secret: secret::hash(&token),
+        lasts_ms: flags.key_lasts.map(ms),
+    };
+    let purpose = Purpose::ApplicationKey { application: application.to_owned(), key_id };
+    Ok((key, NewSecret { token, purpose, file: flags.key_out.clone() }))
+}
+
+async fn assign_roles<A: Api>(
+    context: &Context<'_, A>,
+    verb: Verb,
+    args: &Bundles,
+) -> Result<Command, CliError> {
+    require_names(verb, &args.bundles, "a role")?;
+    let roles = assignments(&args.bundles, &[], context.bounds(args.when).await?);
+    let application = application_id(&args.holder)?;
+    Ok(Command::AssignRoles { application, verb, roles, org: context.org().await? })
+}
+
+/// Reads an application with its keys.
+async fn show<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ItemView, CliError> {
+    let (org, id) = (context.org().await?, application_id(id)?);
+    let subject = format!("application:{id}");
+    let request = HoldingsRequest { org: Some(org.clone()), subject, at: context.at() };
+    // An unknown application is reported when the object itself is read.
+    let keys = match context.api.holdings(request).await.map(|reply| reply.held.who) {
+        Ok(Who::Application { keys, .. }) => keys,
+        Ok(Who::User { .. }) | Err(_) => Vec::new(),
+    };
+    let keys =
+        keys.into_iter().map(|key| ApplicationKey { key: key.id, validity: key.bounds.into() });
+    let view = read::show(context, ObjectId::Application(org, id)).await?;
+    Ok(ItemView { related: Some(Related::Keys { lets_in: keys.collect() }), ..view })
 }

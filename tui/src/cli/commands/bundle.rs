@@ -1,6 +1,6 @@
 //! Finds bundles by id or by name.
 
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode};
 use bailiwick_policy::name::fold;
 use bailiwick_policy::query::{Item, List};
 use bailiwick_rpc::api::{ApiError, At};
@@ -39,24 +39,17 @@ impl Kind {
     }
 }
 
-/// Finds a bundle to be shown.
-pub(crate) async fn shown<A: Api>(
+/// Finds an access group in a given state.
+pub(crate) async fn group_id<A: Api>(
     context: &Context<'_, A>,
     org: &OrgCode,
-    kind: Kind,
     text: &str,
-) -> Result<ObjectId, CliError> {
-    find(context, org, kind, text, context.at()).await
-}
-
-/// Finds a bundle to be changed.
-pub(crate) async fn meant<A: Api>(
-    context: &Context<'_, A>,
-    org: &OrgCode,
-    kind: Kind,
-    text: &str,
-) -> Result<ObjectId, CliError> {
-    find(context, org, kind, text, context.at_for_change()).await
+    at: At,
+) -> Result<GroupId, CliError> {
+    match find(context, org, Kind::Group, text, at).await? {
+        ObjectId::Group(_, id) => Ok(id),
+        other => Err(CliError::Local(format!("`{other}` is no access group"))),
+    }
 }
 
 /// Finds a bundle in a given state.

@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::api::{Api, CallError};
+use crate::cli::action::Action;
 use crate::cli::args::{IssuerFlags, IssuerVerb, SubjectClaims};
 use crate::cli::build;
 use crate::cli::context::Context;
@@ -20,22 +21,17 @@ use crate::cli::input::{file_error, read_file};
 use crate::cli::render::{Render, Text};
 use crate::show;
 
-/// The command of a subcommand; none for the list.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
-    verb: &IssuerVerb,
-) -> Result<Option<Vec<Command>>, CliError> {
-    let command = match verb {
-        IssuerVerb::Set(flags) => {
-            Command::PutIssuer { issuer: issuer(flags)?, org: context.org().await? }
-        }
-        IssuerVerb::Remove { id } => Command::RemoveIssuer {
-            issuer: build::value("issuer", id.trim_start_matches("issuer:"))?,
-            org: context.org().await?,
-        },
-        IssuerVerb::List => return Ok(None),
-    };
-    Ok(Some(vec![command]))
+pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a IssuerVerb) -> Action<'a> {
+    match verb {
+        IssuerVerb::Set(flags) => Action::command(async {
+            Ok(Command::PutIssuer { issuer: issuer(flags)?, org: context.org().await? })
+        }),
+        IssuerVerb::Remove { id } => Action::command(async {
+            let issuer = build::value("issuer", id.trim_start_matches("issuer:"))?;
+            Ok(Command::RemoveIssuer { issuer, org: context.org().await? })
+        }),
+        IssuerVerb::List => Action::query(list(context)),
+    }
 }
 
 fn issuer(flags: &IssuerFlags) -> Result<Issuer, CliError> {
@@ -79,7 +75,7 @@ fn keys(file: &Path) -> Result<Vec<PublicKey>, CliError> {
 
 /// The issuers that an organisation trusts.
 #[derive(Serialize)]
-pub(crate) struct IssuerList {
+struct IssuerList {
     items: Vec<IssuerRecord>,
 }
 
@@ -94,7 +90,7 @@ impl Render for IssuerList {
 }
 
 /// Lists the issuers of the organisation.
-pub(crate) async fn list<A: Api>(context: &Context<'_, A>) -> Result<IssuerList, CliError> {
+async fn list<A: Api>(context: &Context<'_, A>) -> Result<IssuerList, CliError> {
     let org = context.org().await?;
     let issuers = match context.get(ObjectId::Settings(org.clone())).await {
         Ok((Item::Settings { settings }, _)) => settings.issuers.clone(),

@@ -1,10 +1,14 @@
-//! The subcommands for scopes, users and applications: makes their commands, and prints tables and single objects. Each file
-//! has one kind of object, or two that belong together. Shared code is in `bundle` and here.
+//! The handlers for each kind of object. Each file maps the verbs of one or two related subcommands
+//! to an [`Action`](super::action::Action). This file has what they share.
 
+pub mod access_groups;
 pub mod applications;
 pub mod bundle;
+pub mod endpoints;
 pub mod groups;
 pub mod issuers;
+pub mod orgs;
+pub mod places;
 pub mod platform;
 pub mod roles;
 pub mod scopes;
@@ -16,54 +20,82 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_policy::command::{Assign, Verb};
-use bailiwick_policy::name::Name;
+use bailiwick_admin::results::item::ItemView;
+use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::place::{Bounds, Place};
 
-use super::build::{self, text_field};
+use self::bundle::Kind;
+use super::context::Context;
 use super::exit::CliError;
+use super::{build, read};
+use crate::api::Api;
 
-/// Assignments of bundles, all at the same places and times.
-fn assigns(bundles: &[String], places: &[Place], bounds: Bounds) -> Vec<Assign> {
+/// Converts a duration to milliseconds.
+pub fn ms(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Reads a bundle that is given by ID or name.
+async fn show_bundle<A: Api>(
+    context: &Context<'_, A>,
+    kind: Kind,
+    name: &str,
+) -> Result<ItemView, CliError> {
+    let org = context.org().await?;
+    read::show(context, bundle::find(context, &org, kind, name, context.at()).await?).await
+}
+
+/// Builds the command that removes a bundle that is given by ID or name.
+async fn remove_bundle<A: Api>(
+    context: &Context<'_, A>,
+    kind: Kind,
+    name: &str,
+    force: bool,
+) -> Result<Command, CliError> {
+    let org = context.org().await?;
+    let target = bundle::find(context, &org, kind, name, context.at_for_change()).await?;
+    Ok(Command::Remove { target, force })
+}
+
+/// Assigns each of the bundles at the same places and for the same period.
+fn assignments(bundles: &[String], places: &[Place], bounds: Bounds) -> Vec<Assign> {
     bundles
         .iter()
-        .map(|text| Assign { bounds, ..Assign::new(text.trim()).at(places.to_vec()) })
+        .map(|name| Assign { bounds, ..Assign::new(name.trim()).at(places.to_vec()) })
         .collect()
 }
 
-/// Several values of one flag.
+/// Fails if `add` or `remove` names nothing. `set` may name nothing, which removes everything.
+fn require_names(verb: Verb, names: &[String], what: &str) -> Result<(), CliError> {
+    if verb != Verb::Set && names.is_empty() {
+        return Err(CliError::Usage(format!(
+            "name {what} at least: only `set` takes none, which takes all away"
+        )));
+    }
+    Ok(())
+}
+
+/// Parses the values of a repeated flag.
 fn values<T: FromStr<Err: Display>>(flag: &str, texts: &[String]) -> Result<Vec<T>, CliError> {
     texts.iter().map(|text| build::value(flag, text.trim())).collect()
 }
 
-/// What to do with the members of a bundle, from the flags that set, add and remove. At most one of them is given.
-fn done_with<T: FromStr<Err: Display>>(
+/// Parses the mutually exclusive flags that replace, add to and remove from a list.
+fn list_edit<T: FromStr<Err: Display>>(
     flags: [(&str, &Vec<String>); 3],
 ) -> Result<(Verb, Vec<T>), CliError> {
-    let [set, add, drop] = flags;
-    let verbs = [(Verb::Set, set), (Verb::Add, add), (Verb::Remove, drop)];
-    match verbs.into_iter().find(|(_, (_, texts))| !texts.is_empty()) {
+    let mut edits = [Verb::Set, Verb::Add, Verb::Remove].into_iter().zip(flags);
+    match edits.find(|(_, (_, texts))| !texts.is_empty()) {
         Some((verb, (flag, texts))) => Ok((verb, values(flag, texts)?)),
         None => Ok((Verb::Add, Vec::new())),
     }
 }
 
-/// A new name, if one is given.
-fn name(text: Option<&str>) -> Result<Option<Name>, CliError> {
-    text.map(|text| build::value("--name", text)).transpose()
-}
-
-/// A new description, if one is given.
-fn description(text: Option<&str>) -> Result<Option<Arc<str>>, CliError> {
+fn optional_description(text: Option<&str>) -> Result<Option<Arc<str>>, CliError> {
     text.map(build::description).transpose()
 }
 
-/// A length of time in milliseconds.
-pub fn ms(lasts: Duration) -> u64 {
-    u64::try_from(lasts.as_millis()).unwrap_or(u64::MAX)
-}
-
-/// The error for a command line without any of these flags.
-fn nothing(flags: &str) -> CliError {
+/// The error for an `edit` without any of its flags.
+fn nothing_to_change(flags: &str) -> CliError {
     CliError::Usage(format!("nothing to change: give {flags}"))
 }

@@ -3,21 +3,23 @@
 use std::path::Path;
 
 use bailiwick_admin::catalogue::{self, CatalogueError};
+use bailiwick_admin::results::item::ItemView;
 use bailiwick_policy::command::{Command, GroupRef};
-use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::Platform;
 use bailiwick_policy::query::Item;
 use bailiwick_rpc::api::{ApiError, At};
 use serde::Serialize;
 use serde_json::json;
 
-use super::{ms, text_field, values};
+use super::{ms, values};
 use crate::api::{Api, CallError};
+use crate::cli::action::Action;
 use crate::cli::args::{BreakGlass, CatalogueVerb};
 use crate::cli::context::Context;
-use crate::cli::exit::{CliError, Exit};
+use crate::cli::escape::safe_json_lines;
+use crate::cli::exit::CliError;
 use crate::cli::input::{file_error, read_file, read_sets};
-use crate::cli::out::{Out, safe_json_lines};
 use crate::cli::read;
 use crate::cli::render::{Render, Text};
 
@@ -39,47 +41,27 @@ pub(crate) async fn break_glass<A: Api>(
     }])
 }
 
-/// The command that changes settings of the org; none if no setting is given.
-pub fn settings(
-    org: OrgCode,
-    contact: Option<&str>,
-    least: Option<bool>,
-    approval: Option<bool>,
-) -> Option<Command> {
-    let said = contact.is_some() || least.is_some() || approval.is_some();
-    let set = || Command::EditSettings {
-        org,
-        contact: text_field(contact),
-        least_privilege_registration: least,
-        approval_required: approval,
-    };
-    said.then(set)
-}
-
-/// The command that replaces the catalogue; none for subcommands that only read.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
-    verb: &CatalogueVerb,
-) -> Result<Option<Vec<Command>>, CliError> {
+pub(crate) fn action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a CatalogueVerb,
+) -> Action<'a> {
     match verb {
-        CatalogueVerb::Show => Ok(None),
-        CatalogueVerb::Apply { file } => {
+        CatalogueVerb::Show => Action::query(fetch_catalogue(context, context.at())),
+        CatalogueVerb::Apply { file } => Action::command(async {
             let new = catalogue::load(&read_file(file)?).map_err(|error| refused(file, &error))?;
             let current = fetch_catalogue(context, context.at_for_change()).await?;
-            Ok(Some(vec![
-                catalogue::replace(new, &current).map_err(|error| refused(file, &error))?,
-            ]))
-        }
-        CatalogueVerb::AllowHost { host, remove } => {
+            catalogue::replace(new, &current).map_err(|error| refused(file, &error))
+        }),
+        CatalogueVerb::AllowHost { host, remove } => Action::command(async {
             let current = fetch_catalogue(context, context.at_for_change()).await?;
-            Ok(Some(vec![catalogue::set_issuer_host(&current, host, !remove)]))
-        }
-        CatalogueVerb::ImportSets { file, layout } => {
+            Ok(catalogue::set_issuer_host(&current, host, !*remove))
+        }),
+        CatalogueVerb::ImportSets { file, layout } => Action::command(async {
             let current = fetch_catalogue(context, context.at_for_change()).await?;
             let merged = read_sets(file, layout, &current)?;
             let command = catalogue::replace(merged.platform, &current);
-            Ok(Some(vec![command.map_err(|error| refused(file, &error))?]))
-        }
+            command.map_err(|error| refused(file, &error))
+        }),
     }
 }
 
@@ -103,50 +85,55 @@ async fn fetch_catalogue<A: Api>(context: &Context<'_, A>, at: At) -> Result<Pla
     }
 }
 
-/// Returns the catalogue, which is printed in a form that can be applied again.
-pub(crate) async fn show<A: Api>(context: &Context<'_, A>) -> Result<Platform, CliError> {
-    fetch_catalogue(context, context.at()).await
-}
-
+/// The catalogue is printed in a form that can be applied again.
 impl Render for Platform {
     fn render(&self, text: &mut Text) {
         text.lines(safe_json_lines(&json!(self)));
     }
 }
 
-/// The settings of an organisation that has never changed any.
+/// The result of `org settings`.
 #[derive(Serialize)]
-struct DefaultSettings {
-    contact: Option<String>,
-    least_privilege_registration: bool,
-    approval: &'static str,
-    at_revision: Revision,
+#[serde(untagged)]
+pub(crate) enum SettingsView {
+    Stored(Box<ItemView>),
+    /// The organisation has never changed a setting.
+    Defaults {
+        contact: Option<String>,
+        least_privilege_registration: bool,
+        approval: &'static str,
+        at_revision: Revision,
+    },
 }
 
-impl Render for DefaultSettings {
+impl Render for SettingsView {
     fn render(&self, text: &mut Text) {
-        text.line("contact                       none: nobody is named to turn to");
-        text.line("least_privilege_registration  no");
-        text.line("approval                      off");
+        match self {
+            Self::Stored(settings) => settings.render(text),
+            Self::Defaults { .. } => text.lines([
+                "contact                       none: nobody is named to turn to",
+                "least_privilege_registration  no",
+                "approval                      off",
+            ]),
+        }
     }
 }
 
-/// Shows the settings of the organisation, or the defaults if it has none.
+/// Reads the settings of the organisation, or the defaults if it has none.
 pub(crate) async fn show_settings<A: Api>(
     context: &Context<'_, A>,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
+) -> Result<SettingsView, CliError> {
     let org = context.org().await?;
-    match read::show(context, ObjectId::Settings(org.clone()), out).await {
+    match read::show(context, ObjectId::Settings(org.clone())).await {
         Err(CliError::Call(CallError::Api(error))) if error.code == ApiError::NOT_FOUND => {
             let (_, at_revision) = context.get(ObjectId::Org(org)).await?;
-            out.report(&DefaultSettings {
+            Ok(SettingsView::Defaults {
                 contact: None,
                 least_privilege_registration: false,
                 approval: "off",
                 at_revision,
             })
         }
-        shown => shown,
+        stored => Ok(SettingsView::Stored(Box::new(stored?))),
     }
 }

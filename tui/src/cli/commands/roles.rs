@@ -1,100 +1,73 @@
-//! Roles and endpoint privileges (APP-6, APP-10, APP-11).
+//! The `role` and `endpoint-privilege` commands (APP-6, APP-10, APP-11).
 
 use bailiwick_policy::command::{Command, Reference};
-use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::query::List;
 
-use super::bundle::{self, Kind};
-use super::{description, done_with, name, nothing, values};
+use super::bundle::Kind;
+use super::{
+    list_edit, nothing_to_change, optional_description, remove_bundle, show_bundle, values,
+};
 use crate::api::Api;
-use crate::cli::args::{EndpointPrivilegeVerb, RightsEdit, RoleVerb};
+use crate::cli::action::Action;
+use crate::cli::args::{EndpointPrivilegeVerb, Listing, RoleVerb};
 use crate::cli::context::Context;
-use crate::cli::exit::{CliError, Exit};
-use crate::cli::out::Out;
 use crate::cli::{build, read};
 
-/// The commands for roles; none for subcommands that only read.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
-    verb: &RoleVerb,
-) -> Result<Option<Vec<Command>>, CliError> {
-    Ok(Some(vec![match verb {
-        RoleVerb::Create { id, name, description, rights } => Command::CreateRole {
-            name: build::value("--name", name.as_deref().unwrap_or(id))?,
-            id: build::value("role", id)?,
-            description: build::description(description)?,
-            rights: values("--right", rights)?,
-            org: context.org().await?,
-        },
-        RoleVerb::Edit { role, name, description, rights } => {
-            edit(context.org().await?, role, name.as_deref(), description.as_deref(), rights)?
-        }
-        RoleVerb::Remove { role, force } => {
-            let org = context.org().await?;
-            Command::Remove {
-                target: bundle::meant(context, &org, Kind::Role, role).await?,
-                force: *force,
-            }
-        }
-        RoleVerb::List(_) | RoleVerb::Show { .. } | RoleVerb::Privileges(_) => return Ok(None),
-    }]))
-}
-
-fn edit(
-    org: OrgCode,
-    role: &str,
-    new: Option<&str>,
-    about: Option<&str>,
-    rights: &RightsEdit,
-) -> Result<Command, CliError> {
-    let (verb, rights) = done_with([
-        ("--right", &rights.set),
-        ("--add-right", &rights.add),
-        ("--drop-right", &rights.drop),
-    ])?;
-    if new.is_none() && about.is_none() && rights.is_empty() {
-        return Err(nothing("--name, --description, --right, --add-right or --drop-right"));
-    }
-    Ok(Command::EditRole {
-        org,
-        role: Reference::from(role),
-        name: name(new)?,
-        description: description(about)?,
-        verb,
-        rights,
-    })
-}
-
-/// Shows roles.
-pub(crate) async fn reading<A: Api>(
-    context: &Context<'_, A>,
-    verb: &RoleVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let org = context.org().await?;
+pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a RoleVerb) -> Action<'a> {
     match verb {
-        RoleVerb::List(listing) => read::list(context, Some(org), List::Roles, listing, out).await,
+        RoleVerb::Create { id, name, description, rights } => Action::command(async {
+            Ok(Command::CreateRole {
+                name: build::value("--name", name.as_deref().unwrap_or(id))?,
+                id: build::value("role", id)?,
+                description: build::description(description)?,
+                rights: values("--right", rights)?,
+                org: context.org().await?,
+            })
+        }),
+        RoleVerb::Edit { role, name, description, rights } => Action::command(async {
+            let org = context.org().await?;
+            let (verb, rights) = list_edit([
+                ("--right", &rights.set),
+                ("--add-right", &rights.add),
+                ("--drop-right", &rights.drop),
+            ])?;
+            if name.is_none() && description.is_none() && rights.is_empty() {
+                let flags = "--name, --description, --right, --add-right or --drop-right";
+                return Err(nothing_to_change(flags));
+            }
+            Ok(Command::EditRole {
+                org,
+                role: Reference::from(role.as_str()),
+                name: build::optional("--name", name.as_deref())?,
+                description: optional_description(description.as_deref())?,
+                verb,
+                rights,
+            })
+        }),
+        RoleVerb::Remove { role, force } => {
+            Action::command(remove_bundle(context, Kind::Role, role, *force))
+        }
+        RoleVerb::List(listing) => Action::query(read::list(context, List::Roles, listing)),
         RoleVerb::Privileges(listing) => {
-            read::list(context, Some(org), List::Privileges, listing, out).await
+            Action::query(read::list(context, List::Privileges, listing))
         }
-        RoleVerb::Show { role } => {
-            let id = bundle::shown(context, &org, Kind::Role, role).await?;
-            read::show(context, id, out).await
-        }
-        RoleVerb::Create { .. } | RoleVerb::Edit { .. } | RoleVerb::Remove { .. } => {
-            Err(CliError::Usage("nothing to read".to_owned()))
-        }
+        RoleVerb::Show { role } => Action::query(show_bundle(context, Kind::Role, role)),
     }
 }
 
-/// Endpoint privileges can't be created; the command is sent so that the cluster says why (APP-6).
-pub(crate) async fn endpoint_privilege<A: Api>(
-    context: &Context<'_, A>,
-    verb: &EndpointPrivilegeVerb,
-) -> Result<Option<Vec<Command>>, CliError> {
-    let EndpointPrivilegeVerb::Create { id } = verb else { return Ok(None) };
-    Ok(Some(vec![Command::CreateEndpointPrivilege {
-        id: build::value("privilege", id)?,
-        org: context.org().await?,
-    }]))
+pub(crate) fn endpoint_privilege_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a EndpointPrivilegeVerb,
+) -> Action<'a> {
+    match verb {
+        // The cluster always rejects this, and its rejection explains why (APP-6).
+        EndpointPrivilegeVerb::Create { id } => Action::command(async {
+            let id = build::value("privilege", id)?;
+            Ok(Command::CreateEndpointPrivilege { id, org: context.org().await? })
+        }),
+        EndpointPrivilegeVerb::List => Action::query(async {
+            let listing = Listing { text: Some("endpoint.".to_owned()), limit: None };
+            read::list(context, List::Privileges, &listing).await
+        }),
+    }
 }

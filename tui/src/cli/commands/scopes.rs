@@ -1,169 +1,114 @@
-//! Scopes, custom entities and access controls (the AC rules).
+//! The `scope`, `entity` and `access-control` commands (the AC rules).
 
 use bailiwick_policy::command::{Command, Reference};
-use bailiwick_policy::ids::{EntityId, ObjectId, OrgCode, ScopeId};
+use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::query::List;
 
-use super::bundle::{self, Kind};
-use super::{description, done_with, name, nothing, values};
+use super::bundle::Kind;
+use super::{
+    list_edit, nothing_to_change, optional_description, remove_bundle, show_bundle, values,
+};
 use crate::api::Api;
-use crate::cli::args::{ControlVerb, EntityVerb, ScopeVerb, ScopesEdit};
+use crate::cli::action::Action;
+use crate::cli::args::{ControlVerb, EntityVerb, ScopeVerb};
 use crate::cli::context::Context;
-use crate::cli::exit::{CliError, Exit};
-use crate::cli::out::Out;
+use crate::cli::exit::CliError;
 use crate::cli::{build, read};
 
-fn scope(id: &str) -> Result<ScopeId, CliError> {
-    build::value("scope", id)
-}
-
-fn entity(id: &str) -> Result<EntityId, CliError> {
-    build::value("entity", id)
-}
-
-/// The commands for scopes; none for subcommands that only read.
-pub(crate) async fn scope_commands<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ScopeVerb,
-) -> Result<Option<Vec<Command>>, CliError> {
-    Ok(Some(vec![match verb {
-        ScopeVerb::Create { id, description, own } => Command::CreateScope {
-            id: scope(id)?,
-            description: build::description(description)?,
-            own: *own,
-            org: context.org().await?,
-        },
-        ScopeVerb::Remove { id } => Command::Remove {
-            target: ObjectId::Scope(context.org().await?, scope(id)?),
-            force: false,
-        },
-        ScopeVerb::List(_) | ScopeVerb::Show { .. } => return Ok(None),
-    }]))
-}
-
-/// Shows scopes.
-pub(crate) async fn scope_reading<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ScopeVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let org = context.org().await?;
+pub(crate) fn scope_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a ScopeVerb,
+) -> Action<'a> {
     match verb {
-        ScopeVerb::List(listing) => {
-            read::list(context, Some(org), List::Scopes, listing, out).await
-        }
-        ScopeVerb::Show { id } | ScopeVerb::Create { id, .. } | ScopeVerb::Remove { id } => {
-            read::show(context, ObjectId::Scope(org, scope(id)?), out).await
+        ScopeVerb::Create { id, description, own } => Action::command(async {
+            Ok(Command::CreateScope {
+                id: build::value("scope", id)?,
+                description: build::description(description)?,
+                own: *own,
+                org: context.org().await?,
+            })
+        }),
+        ScopeVerb::Remove { id } => Action::command(async {
+            Ok(Command::Remove { target: scope_id(context, id).await?, force: false })
+        }),
+        ScopeVerb::List(listing) => Action::query(read::list(context, List::Scopes, listing)),
+        ScopeVerb::Show { id } => {
+            Action::query(async { read::show(context, scope_id(context, id).await?).await })
         }
     }
 }
 
-/// The commands for entities; none for subcommands that only read.
-pub(crate) async fn entity_commands<A: Api>(
-    context: &Context<'_, A>,
-    verb: &EntityVerb,
-) -> Result<Option<Vec<Command>>, CliError> {
-    Ok(Some(vec![match verb {
-        EntityVerb::Create { id, name } => Command::CreateEntity {
-            name: build::value("--name", name.as_deref().unwrap_or(id))?,
-            id: entity(id)?,
-            org: context.org().await?,
-        },
-        EntityVerb::Remove { id } => Command::Remove {
-            target: ObjectId::Entity(context.org().await?, entity(id)?),
-            force: false,
-        },
-        EntityVerb::List(_) | EntityVerb::Show { .. } => return Ok(None),
-    }]))
-}
-
-/// Shows entities.
-pub(crate) async fn entity_reading<A: Api>(
-    context: &Context<'_, A>,
-    verb: &EntityVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let org = context.org().await?;
+pub(crate) fn entity_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a EntityVerb,
+) -> Action<'a> {
     match verb {
-        EntityVerb::List(listing) => {
-            read::list(context, Some(org), List::Entities, listing, out).await
-        }
-        EntityVerb::Show { id } | EntityVerb::Create { id, .. } | EntityVerb::Remove { id } => {
-            read::show(context, ObjectId::Entity(org, entity(id)?), out).await
+        EntityVerb::Create { id, name } => Action::command(async {
+            Ok(Command::CreateEntity {
+                name: build::value("--name", name.as_deref().unwrap_or(id))?,
+                id: build::value("entity", id)?,
+                org: context.org().await?,
+            })
+        }),
+        EntityVerb::Remove { id } => Action::command(async {
+            Ok(Command::Remove { target: entity_id(context, id).await?, force: false })
+        }),
+        EntityVerb::List(listing) => Action::query(read::list(context, List::Entities, listing)),
+        EntityVerb::Show { id } => {
+            Action::query(async { read::show(context, entity_id(context, id).await?).await })
         }
     }
 }
 
-/// The commands for access controls; none for subcommands that only read.
-pub(crate) async fn control_commands<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ControlVerb,
-) -> Result<Option<Vec<Command>>, CliError> {
-    Ok(Some(vec![match verb {
-        ControlVerb::Create { name, description, audience, scopes } => Command::CreateControl {
-            name: build::value("--name", name)?,
-            description: build::description(description)?,
-            audience: *audience,
-            scopes: values("--scope", scopes)?,
-            org: context.org().await?,
-        },
-        ControlVerb::Edit { control, name, description, scopes } => {
-            edit(context.org().await?, control, name.as_deref(), description.as_deref(), scopes)?
-        }
-        ControlVerb::Remove { control, force } => {
+pub(crate) fn control_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a ControlVerb,
+) -> Action<'a> {
+    match verb {
+        ControlVerb::Create { name, description, audience, scopes } => Action::command(async {
+            Ok(Command::CreateControl {
+                name: build::value("--name", name)?,
+                description: build::description(description)?,
+                audience: *audience,
+                scopes: values("--scope", scopes)?,
+                org: context.org().await?,
+            })
+        }),
+        ControlVerb::Edit { control, name, description, scopes } => Action::command(async {
             let org = context.org().await?;
-            Command::Remove {
-                target: bundle::meant(context, &org, Kind::Control, control).await?,
-                force: *force,
+            let (verb, scopes) = list_edit([
+                ("--scope", &scopes.set),
+                ("--add-scope", &scopes.add),
+                ("--drop-scope", &scopes.drop),
+            ])?;
+            if name.is_none() && description.is_none() && scopes.is_empty() {
+                let flags = "--name, --description, --scope, --add-scope or --drop-scope";
+                return Err(nothing_to_change(flags));
             }
+            Ok(Command::EditControl {
+                org,
+                control: Reference::from(control.as_str()),
+                name: build::optional("--name", name.as_deref())?,
+                description: optional_description(description.as_deref())?,
+                verb,
+                scopes,
+                audience: None,
+            })
+        }),
+        ControlVerb::Remove { control, force } => {
+            Action::command(remove_bundle(context, Kind::Control, control, *force))
         }
-        ControlVerb::List(_) | ControlVerb::Show { .. } => return Ok(None),
-    }]))
-}
-
-fn edit(
-    org: OrgCode,
-    control: &str,
-    new: Option<&str>,
-    about: Option<&str>,
-    scopes: &ScopesEdit,
-) -> Result<Command, CliError> {
-    let (verb, scopes) = done_with([
-        ("--scope", &scopes.set),
-        ("--add-scope", &scopes.add),
-        ("--drop-scope", &scopes.drop),
-    ])?;
-    if new.is_none() && about.is_none() && scopes.is_empty() {
-        return Err(nothing("--name, --description, --scope, --add-scope or --drop-scope"));
-    }
-    Ok(Command::EditControl {
-        org,
-        control: Reference::from(control),
-        name: name(new)?,
-        description: description(about)?,
-        verb,
-        scopes,
-        audience: None,
-    })
-}
-
-/// Shows access controls.
-pub(crate) async fn control_reading<A: Api>(
-    context: &Context<'_, A>,
-    verb: &ControlVerb,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let org = context.org().await?;
-    match verb {
-        ControlVerb::List(listing) => {
-            read::list(context, Some(org), List::Controls, listing, out).await
-        }
-        ControlVerb::Show { control }
-        | ControlVerb::Create { name: control, .. }
-        | ControlVerb::Edit { control, .. }
-        | ControlVerb::Remove { control, .. } => {
-            let id = bundle::shown(context, &org, Kind::Control, control).await?;
-            read::show(context, id, out).await
+        ControlVerb::List(listing) => Action::query(read::list(context, List::Controls, listing)),
+        ControlVerb::Show { control } => {
+            Action::query(show_bundle(context, Kind::Control, control))
         }
     }
+}
+
+async fn scope_id<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ObjectId, CliError> {
+    Ok(ObjectId::Scope(context.org().await?, build::value("scope", id)?))
+}
+
+async fn entity_id<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ObjectId, CliError> {
+    Ok(ObjectId::Entity(context.org().await?, build::value("entity", id)?))
 }

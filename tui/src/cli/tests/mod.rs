@@ -27,7 +27,7 @@ use super::args::{Cli, Verb};
 use super::context::{Context, ReadLine};
 use super::exit::Exit;
 use super::out::Out;
-use super::{proposals, run, start};
+use super::{run, start};
 use crate::testing::{Fake, NOW};
 
 /// What a script sees.
@@ -169,7 +169,7 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
             Some(Verb::Preview { subcommand }) => {
                 run::preview(&context, subcommand, &mut out).await
             }
-            Some(Verb::Propose(args)) => proposals::propose(&context, args, &mut out).await,
+            Some(Verb::Propose(args)) => run::propose(&context, args, &mut out).await,
             Some(Verb::Completions { .. } | Verb::Tour) | None => Ok(Exit::Done),
         }
     });

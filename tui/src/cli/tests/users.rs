@@ -229,7 +229,8 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
         };
         let runtime =
             tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-        let ended = runtime.block_on(login(&context, args, &place, &mut out));
+        let ended =
+            runtime.block_on(login(&context, args, &place)).and_then(|done| out.report(&done));
         (ended.ok(), String::from_utf8(stdout).expect("UTF-8"))
     };
     let (exit, said) = sign_in();

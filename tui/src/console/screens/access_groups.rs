@@ -13,6 +13,7 @@ use super::allocate::group_cells;
 use super::matrix::{self, EDIT, NEW, NEW_LIKE, Sheet};
 use super::prelude::*;
 use super::stores::TILLS;
+use crate::cli::args::GroupVerb;
 use crate::console::filter::with_column;
 use crate::console::stage::Bundle;
 
@@ -48,17 +49,7 @@ pub static SCREEN: Screen = Screen {
             "X",
             "download",
             "write the group's stores to a CSV file, which `import` takes back",
-            |model, _| {
-                let file =
-                    format!("stores-of-{}.csv", record(model).map(Item::key).unwrap_or_default());
-                fill(
-                    model,
-                    "Stores to a CSV file",
-                    "what `import stores` and `import allocations` take",
-                    &["access-group", "stores", IT],
-                    &[("--out", &file)],
-                );
-            },
+            |model, _| export_stores(model),
         )
         .when(has_record),
         OBSERVE,
@@ -374,4 +365,13 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
         }
     }
     notes
+}
+
+fn export_stores(model: &mut Model) {
+    let note = "what `import stores` and `import allocations` take";
+    let file = format!("stores-of-{}.csv", record(model).map(Item::key).unwrap_or_default());
+    let words = ["access-group", "stores", IT];
+    fill(model, "Stores to a CSV file", note, &words, [("--out", &file)], |group, [file]| {
+        Ok(Subcommand::AccessGroup(GroupVerb::Stores { group, out: file.text.map(Into::into) }))
+    });
 }

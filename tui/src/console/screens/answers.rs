@@ -2,35 +2,54 @@
 //! differ. Jobs has command lines that are tried first and run once they are confirmed: imports, which are sent batch by batch, and
 //! changes of the cluster's members. Also exports.
 
+use std::path::PathBuf;
+
+use bailiwick_admin::import::ImportKind;
+
 use super::explain::question_here;
 use super::prelude::*;
+use crate::cli::args::{
+    self, Asked, Common, Compare, Destination, Export, Import, SubjectOf, WhatCan, WhoCan,
+};
 use crate::cli::exit::Exit;
 use crate::cli::import::Tried;
+use crate::cli::invocation::Parsed;
 use crate::console::effect::{Effect, Effects};
 use crate::console::stage::Risk;
 use crate::console::widgets::dialog::{Act, Confirm};
+use crate::parse::{parse_at, parse_map};
 
 /// The query for what Answers shows.
 pub const ANSWER: QueryKey = QueryKey::Data(View::Answers, 0);
 const BEGUN: QueryKey = QueryKey::Data(View::Jobs, 0);
 /// The query that tries an import, or exports.
 pub const TRIAL: QueryKey = QueryKey::Data(View::Jobs, 1);
+/// The note of a form that takes subjects.
+const SUBJECTS: &str = "user:ID, application:ID, store:CODE or till:STORE/TILL";
 const TRYING: &str = "finding out what it would do";
 
 /// A command line, and its output as far as it has come.
 #[derive(Clone, Debug, Default)]
 pub struct Output {
     pub words: Vec<String>,
+    /// `None` for a help text.
+    command: Option<Invocation>,
     pub lines: Vec<(Tone, String)>,
     /// What a trial of it has shown, if it can go on.
     tried: Option<Tried>,
     pub is_running: bool,
 }
 
+impl From<Invocation> for Output {
+    fn from(command: Invocation) -> Self {
+        Self { words: command.words.clone(), command: Some(command), ..Self::default() }
+    }
+}
+
 impl Output {
     /// Whether it is an import, and no change of members.
     pub fn is_import(&self) -> bool {
-        self.words.iter().any(|word| word == "import")
+        self.command.as_ref().is_some_and(Invocation::is_import)
     }
 
     /// Draws the lines that the filter lets through. `empty` is the message if there are none yet, and a hint.
@@ -67,7 +86,9 @@ pub static ANSWERS: Screen = Screen {
     title: "Answers",
     needs_org: false,
     keys: &[Binding::new("again", "R", "again", "ask the same again", |model, _| {
-        ask(model, model.answers.words.clone())
+        if let Some(command) = model.answers.command.clone() {
+            ask(model, command);
+        }
     })],
     filter: Some("part of a line"),
     draw: |model, canvas, area| {
@@ -99,7 +120,7 @@ pub static JOBS: Screen = Screen {
     queries: |model| {
         Ok(vec![Query::read(
             BEGUN,
-            Read::Answer(asking(model, vec!["jobs".to_owned()])),
+            Read::Answer(request(model, Subcommand::Jobs)),
             Fresh::Every(5_000),
         )])
     },
@@ -150,28 +171,111 @@ pub static JOBS: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new("import", "i", "import", "try a file: its faults, and what it would change; nothing is sent yet", |model, _| {
-        let note = "stores, tills, zones, concepts, users, endpoints, allocations; map: columns headed otherwise, as in code=Store No";
-        Form::words("Import a file", note, &["import"], &[("what", "stores"), ("file", ""), ("--map", ""), ("--reason", "")]).open(model);
-    })
+    Binding::new(
+        "import",
+        "i",
+        "import",
+        "try a file: its faults, and what it would change; nothing is sent yet",
+        |model, _| import_form(model),
+    )
     .when(none_runs),
-    Binding::change("commit", "enter", "import it", "send the rows that were tried, batch by batch", |model, _| {
-        let Some(tried) = model.jobs.tried.clone() else { return };
-        let words = model.jobs.words.clone();
-        let text = vec![quoted(&words), "batch by batch, each whole or not at all".to_owned()];
-        Confirm::open(model, text, if tried.takes_access { Risk::Loss } else { Risk::Plain }, Act::Run(words, tried));
-    })
-    .when(|model| model.jobs.tried.as_ref().map(|_| ()).ok_or(if is_trying(model) { TRYING } else { "i tries a file first" })),
-    Binding::change("resume", "r", "resume", "go on with an import that was cut short", |model, _| {
-        Form::words("Go on with an import", "what it imports and its id, as they stand below", &["import"], &[("what", "stores"), ("--resume", "")]).open(model);
-    })
-    .when(none_runs),
-    Binding::new("export", "X", "export", "write a list, or the whole policy, to a file that import or apply takes back", |model, _| {
-        // Not the name that imports use, which is likely taken.
-        let file = format!("stores-r{}.csv", model.revision);
-        Form::words("Export", "org, stores, tills, zones, concepts, users, endpoints", &["export"], &[("what", "stores"), ("file", &file)]).open(model);
+    Binding::change(
+        "commit",
+        "enter",
+        "import it",
+        "send the rows that were tried, batch by batch",
+        |model, _| confirm_import(model),
+    )
+    .when(|model| {
+        model.jobs.tried.as_ref().map(|_| ()).ok_or(if is_trying(model) {
+            TRYING
+        } else {
+            "i tries a file first"
+        })
     }),
+    Binding::change(
+        "resume",
+        "r",
+        "resume",
+        "go on with an import that was cut short",
+        |model, _| resume_form(model),
+    )
+    .when(none_runs),
+    Binding::new(
+        "export",
+        "X",
+        "export",
+        "write a list, or the whole policy, to a file that import or apply takes back",
+        |model, _| export_form(model),
+    ),
 ];
+
+fn import_form(model: &mut Model) {
+    let note = "stores, tills, zones, concepts, users, endpoints, allocations; map: columns headed \
+                otherwise, as in code=Store No";
+    let lines = [("what", "stores"), ("file", ""), ("--map", ""), ("--reason", "")];
+    let build = |[kind, file, maps, reason]: [FormEntry; 4]| {
+        let mut args = import_args(&kind)?;
+        args.file = Some(file.required()?.into());
+        args.layout.maps = maps.parse_list(parse_map)?;
+        Ok(Invocation::with_reason(reason.text, Subcommand::Import(args)))
+    };
+    Form::command("Import a file", note, &["import"], lines, build).open(model);
+}
+
+fn resume_form(model: &mut Model) {
+    let note = "what it imports and its id, as they stand below";
+    let lines = [("what", "stores"), ("--resume", "")];
+    let build = |[kind, job]: [FormEntry; 2]| {
+        let args = import_args(&kind)?;
+        Ok(Subcommand::Import(Import { resume: Some(job.parse_required(str::parse)?), ..args }))
+    };
+    Form::command("Go on with an import", note, &["import"], lines, build).open(model);
+}
+
+fn import_args(kind: &FormEntry) -> Result<Import, String> {
+    Ok(Import {
+        kind: kind.parse_required(one_of(ImportKind::ALL.map(|kind| (kind.name(), kind))))?,
+        file: None,
+        layout: args::Layout::default(),
+        dry_run: false,
+        resume: None,
+        errors: None,
+        sha256: None,
+        expect: None,
+    })
+}
+
+fn confirm_import(model: &mut Model) {
+    let Some((command, tried)) = model.jobs.command.clone().zip(model.jobs.tried.clone()) else {
+        return;
+    };
+    let text = vec![quoted(&command.words), "batch by batch, each whole or not at all".to_owned()];
+    let risk = if tried.takes_access { Risk::Loss } else { Risk::Plain };
+    Confirm::open(model, text, risk, Act::Run(command, tried));
+}
+
+fn export_form(model: &mut Model) {
+    let note = "org, stores, tills, zones, concepts, users, endpoints";
+    // The revision keeps the name apart from that of an import's file, which probably exists.
+    let file = format!("stores-r{}.csv", model.revision);
+    let build = |[what, file]: [FormEntry; 2]| {
+        let file = file.required()?;
+        let to = || Destination { file: Some(PathBuf::from(&file)), delimiter: None };
+        let exports = [
+            ("org", Export::Org { file: to().file }),
+            ("stores", Export::Stores { group: None, to: to() }),
+            ("tills", Export::Tills { to: to() }),
+            ("zones", Export::Zones { to: to() }),
+            ("concepts", Export::Concepts { to: to() }),
+            ("users", Export::Users { to: to() }),
+            ("endpoints", Export::Endpoints { to: to() }),
+        ];
+        what.parse_required(one_of(exports)).map(Subcommand::Export)
+    };
+    Form::command("Export", note, &["export"], [("what", "stores"), ("file", &file)], build)
+        .open(model);
+}
 
 pub fn none_runs(model: &Model) -> Result<(), &'static str> {
     if model.jobs.is_running {
@@ -183,14 +287,13 @@ pub fn none_runs(model: &Model) -> Result<(), &'static str> {
 
 /// Whether the import that Jobs shows is being tried.
 fn is_trying(model: &Model) -> bool {
-    model.asked.get(&TRIAL).is_some_and(|asked| asked.line.words == model.jobs.words)
+    model.asked.get(&TRIAL).is_some_and(|asked| asked.request.command.words == model.jobs.words)
 }
 
 /// Forgets the import that was tried before if this is another one: only what the screen shows can be confirmed.
-pub fn forget_tried(model: &mut Model, words: &[String]) {
-    let next = Output { words: words.to_vec(), ..Output::default() };
-    if next.is_import() && !model.jobs.is_running {
-        model.jobs = next;
+pub fn forget_tried(model: &mut Model, command: &Invocation) {
+    if command.is_import() && !model.jobs.is_running {
+        model.jobs = command.clone().into();
     }
 }
 
@@ -206,7 +309,7 @@ fn lead(model: &mut Model, view: View, told: &str, is_busy: bool) {
 /// Shows what a command line would do. One that a typed text confirms is asked about at once, unless the operator is busy.
 pub fn on_tried(
     model: &mut Model,
-    words: Vec<String>,
+    command: Invocation,
     (lines, exit): (Vec<String>, Exit),
     tried: Tried,
     is_busy: bool,
@@ -220,27 +323,27 @@ pub fn on_tried(
         }
         Some(typed) => {
             let risk = Risk::Typed(typed.clone());
-            let text = std::iter::once(quoted(&words)).chain(lines).collect();
-            Confirm::open(model, text, risk, Act::Run(words, tried));
+            let text = std::iter::once(quoted(&command.words)).chain(lines).collect();
+            Confirm::open(model, text, risk, Act::Run(command, tried));
         }
         None => {
             let (tone, tried) =
                 if exit == Exit::Done { (Tone::Plain, Some(tried)) } else { (Tone::Bad, None) };
-            model.jobs = Output {
-                words,
-                tried,
-                is_running: false,
-                lines: lines.into_iter().map(|line| (tone, line)).collect(),
-            };
+            let lines = lines.into_iter().map(|line| (tone, line)).collect();
+            model.jobs = Output { tried, lines, ..command.into() };
             lead(model, View::Jobs, "tried: 0 0 says what it would do", is_busy);
         }
     }
 }
 
-pub fn run(model: &mut Model, words: Vec<String>, tried: Tried, fx: &mut Effects) {
-    let line = asking(model, words.clone());
-    fx.push(Effect::Run(CommandLine { sha256: Some(tried.sha256), expect: tried.digest, ..line }));
-    model.jobs = Output { words, is_running: true, ..Output::default() };
+/// Runs a confirmed command. An import is refused if its file or its impact has changed since the
+/// dry run.
+pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, fx: &mut Effects) {
+    model.jobs = Output { is_running: true, ..command.clone().into() };
+    if let Subcommand::Import(args) = &mut *command.subcommand {
+        (args.dry_run, args.sha256, args.expect) = (false, Some(tried.sha256), tried.digest);
+    }
+    fx.push(Effect::Run(request(model, command)));
     // An import is many changes, and `z` must not undo the one before it.
     if model.jobs.is_import() {
         model.last_commit = None;
@@ -269,48 +372,53 @@ pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     model.notify(tone, text);
 }
 
-/// Runs a command line and shows its output.
-pub fn ask(model: &mut Model, words: Vec<String>) {
-    show(model, words.clone(), (Tone::Plain, Vec::new()), false);
-    command_line::ask_as(model, ANSWER, words, None, None);
+/// Runs a subcommand and shows its result.
+pub fn ask(model: &mut Model, command: Invocation) {
+    show(model, command.clone().into(), (Tone::Plain, Vec::new()), false);
+    command_line::ask_as(model, ANSWER, command, None, None);
 }
 
-/// Keeps the output of a command line, and shows it unless the operator does something else by now.
-pub fn show(
-    model: &mut Model,
-    words: Vec<String>,
-    (tone, lines): (Tone, Vec<String>),
-    is_busy: bool,
-) {
+/// Stores the lines of an output, and shows them unless the user has moved on to something else.
+pub fn show(model: &mut Model, output: Output, (tone, lines): (Tone, Vec<String>), is_busy: bool) {
     model.cursors.remove(&View::Answers);
-    model.answers = Output {
-        words,
-        lines: lines.into_iter().map(|line| (tone, line)).collect(),
-        ..Output::default()
-    };
+    model.answers =
+        Output { lines: lines.into_iter().map(|line| (tone, line)).collect(), ..output };
     lead(model, View::Answers, "answered: `:answers` shows it", is_busy);
 }
 
 /// Asks who can do the thing under the cursor. Without one, opens a form that asks.
 pub fn who_can(model: &mut Model) {
-    let question = question_here(model);
-    let known: &[&str] = match (model.item(), &question) {
-        (Some(Item::Endpoint { endpoint }), _) => {
-            &["who-can", "--action", &endpoint.method, "--resource", &endpoint.template]
-        }
-        (Some(Item::Scope { scope, .. }), _) => &["who-can", "--scope", scope.as_str()],
-        (Some(Item::Module { module }), _) => {
-            &["who-can", "--module", module.id.as_str(), "--do", "view"]
-        }
-        (None, Some(question)) => {
-            &["who-can", "--action", &question.action, "--resource", &question.resource]
-        }
-        _ => &[],
+    let command = |asked, words: &[&str]| {
+        Invocation::shown_as(Subcommand::WhoCan(WhoCan { asked, kind: None, limit: None }), words)
     };
-    let words: Vec<String> = known.iter().map(|word| (*word).to_owned()).collect();
-    if !words.is_empty() {
-        return ask(model, words);
-    }
+    let call = |action: &str, resource: &str| {
+        let words = ["who-can", "--action", action, "--resource", resource];
+        command(call_args(action.to_owned(), resource.to_owned()), &words)
+    };
+    let command = match (model.item(), question_here(model)) {
+        (Some(Item::Endpoint { endpoint }), _) => call(&endpoint.method, &endpoint.template),
+        (Some(Item::Scope { scope, .. }), _) => {
+            let asked = Asked { scope: Some(scope.to_string()), ..Asked::default() };
+            command(asked, &["who-can", "--scope", scope.as_str()])
+        }
+        (Some(Item::Module { module }), _) => {
+            let (id, act) = (module.id.as_str(), Some("view".to_owned()));
+            let asked = Asked { module: Some(id.to_owned()), act, ..Asked::default() };
+            command(asked, &["who-can", "--module", id, "--do", "view"])
+        }
+        (None, Some(question)) => call(&question.action, &question.resource),
+        _ => return who_can_form(model),
+    };
+    ask(model, command);
+}
+
+fn call_args(action: String, resource: String) -> Asked {
+    Asked { action: Some(action), resource: Some(resource), ..Asked::default() }
+}
+
+fn who_can_form(model: &mut Model) {
+    let note = "GET and /v2/customers/42; only there; only of this kind: user, application, store, \
+                till; as it was then: at_exactly=REVISION";
     let place = match model.item() {
         Some(
             item @ (Item::Store { .. }
@@ -320,15 +428,23 @@ pub fn who_can(model: &mut Model) {
         ) => id(item).map(|id| id.to_string()),
         _ => None,
     };
-    let fields = [
-        ("--action", ""),
-        ("--resource", ""),
-        ("--place", place.as_deref().unwrap_or_default()),
-        ("--kind", ""),
-        ("--at", ""),
-    ];
-    let note = "GET and /v2/customers/42; only there; only of this kind: user, application, store, till; as it was then: at_exactly=REVISION";
-    Form::words("Who can do this?", note, &["who-can"], &fields).open(model);
+    let place = place.as_deref().unwrap_or_default();
+    let lines =
+        [("--action", ""), ("--resource", ""), ("--place", place), ("--kind", ""), ("--at", "")];
+    let build = |[action, resource, place, kind, at]: [FormEntry; 5]| {
+        let kinds = [SubjectOf::User, SubjectOf::Application, SubjectOf::Store, SubjectOf::Till];
+        let args = WhoCan {
+            asked: Asked {
+                place: place.text,
+                ..call_args(action.required()?, resource.required()?)
+            },
+            kind: kind.parse(one_of(kinds.map(|kind| (kind.word(), kind))))?,
+            limit: None,
+        };
+        let common = Common { at: at.parse(parse_at)?, ..Common::default() };
+        Ok(Invocation::new(Subcommand::WhoCan(args), common))
+    };
+    Form::command("Who can do this?", note, &["who-can"], lines, build).open(model);
 }
 
 /// The subject under the cursor, or the one that the screen's question is about.
@@ -338,39 +454,45 @@ fn subject_here(model: &Model) -> Option<String> {
 
 /// Asks what the subject under the cursor can do. Without one, opens a form that asks.
 pub fn what_can(model: &mut Model) {
-    match subject_here(model) {
-        Some(subject) => ask(model, vec!["what-can".to_owned(), "--subject".to_owned(), subject]),
-        None => Form::words(
-            "What can this subject do?",
-            "user:ID, application:ID, store:CODE or till:STORE/TILL",
-            &["what-can"],
-            &[("--subject", ""), ("--place", "")],
-        )
-        .open(model),
+    if let Some(subject) = subject_here(model) {
+        let args = WhatCan { subject: Some(subject.clone()), ..WhatCan::default() };
+        let words = ["what-can", "--subject", &subject];
+        return ask(model, Invocation::shown_as(Subcommand::WhatCan(args), &words));
     }
+    let lines = [("--subject", ""), ("--place", "")];
+    let build = |[subject, place]: [FormEntry; 2]| {
+        let args = WhatCan { subject: subject.text, place: place.text, ..WhatCan::default() };
+        Ok(Subcommand::WhatCan(args))
+    };
+    Form::command("What can this subject do?", SUBJECTS, &["what-can"], lines, build).open(model);
 }
 
 pub fn compare(model: &mut Model) {
     let first = subject_here(model).unwrap_or_default();
-    Form::words(
-        "Compare two subjects",
-        "user:ID, application:ID, store:CODE or till:STORE/TILL",
-        &["compare"],
-        &[("the one", &first), ("the other", ""), ("--place", "")],
-    )
-    .open(model);
+    let lines = [("the one", first.as_str()), ("the other", ""), ("--place", "")];
+    let build = |[first, second, place]: [FormEntry; 3]| {
+        let (first, second) = (first.required()?, second.required()?);
+        Ok(Subcommand::Compare(Compare { first, second, place: place.text }))
+    };
+    Form::command("Compare two subjects", SUBJECTS, &["compare"], lines, build).open(model);
 }
 
+/// Opens the form for a typed command line. This is the only place where the console parses one.
 pub fn any(model: &mut Model) {
-    Form::new(
-        "bailiwick …",
-        "any question or change of the command line: changes are staged and previewed here",
-        &[("words", "")],
-        |model, form, _| {
-            let words = command_line::parsed(form.text(0), &model.flags)?;
-            command_line::ask(model, words, None, Some(Box::new(form.clone())));
-            Ok(())
+    let note = "any question or change of the command line: changes are staged and previewed here";
+    Form::new("bailiwick …", note, &[("words", "")], submit_command_line).open(model);
+}
+
+fn submit_command_line(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let words = command_line::parsed(form.text(0), &model.flags)?;
+    match Invocation::parse(words.clone()).map_err(|error| error.to_string())? {
+        Parsed::Command(command) => {
+            command_line::ask(model, command, None, Some(Box::new(form.clone())))
+        }
+        Parsed::Help(lines) => match lines.as_slice() {
+            [version] => model.notify(Tone::Good, version),
+            _ => show(model, Output { words, ..Output::default() }, (Tone::Plain, lines), false),
         },
-    )
-    .open(model);
+    }
+    Ok(())
 }

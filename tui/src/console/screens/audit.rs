@@ -1,5 +1,6 @@
 //! Audit: who changed what, the newest first, with the details of the entry under the cursor, and undo.
 
+use bailiwick_admin::results::audit::AuditRecord;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::outcome::Change;
 use bailiwick_rpc::api::{AuditEntry, AuditQuery, AuditReply, Event};
@@ -231,9 +232,11 @@ fn current(model: &Model) -> Option<&AuditEntry> {
 pub fn undo(model: &mut Model, of: Option<(Revision, String)>) {
     let Some((revision, what)) = of else { return };
     let is_free = !model.asked.contains_key(&QueryKey::Words);
-    command_line::ask(model, vec!["undo".to_owned(), revision.to_string()], None, None);
+    let undo = Subcommand::Undo { revision: revision.0 };
+    let command = Invocation::shown_as(undo, &["undo", &revision.to_string()]);
+    command_line::ask(model, command, None, None);
     if let Some(asked) = model.asked.get_mut(&QueryKey::Words).filter(|_| is_free) {
-        asked.line.org = None;
+        asked.request.org = None;
         asked.title = Some(format!("undo r{revision}: {what}"));
         model.notify(Tone::Plain, format!("asking for what undoes r{revision}: {what}"));
     }
@@ -374,8 +377,11 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     );
     let error = model.requests.error(ENTRY).filter(|_| whole.is_none() && is_part(&entry));
     let error = error.map(|error| (format!("▲ the others can't be read: {error}"), theme.warn));
-    let lines =
-        entry_lines(entry).into_iter().chain(changes).map(|line| (line, theme.text)).chain(error);
+    let lines = entry_lines(&AuditRecord::without_changes(entry))
+        .into_iter()
+        .chain(changes)
+        .map(|line| (line, theme.text))
+        .chain(error);
     canvas.scrolled(
         inner,
         &folded(lines, usize::from(inner.width)),

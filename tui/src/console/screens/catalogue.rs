@@ -2,6 +2,7 @@
 
 use super::endpoints;
 use super::prelude::*;
+use crate::cli::args::{EntityVerb, ResourceVerb, ScopeVerb};
 
 pub static RESOURCES: Screen = Screen {
     title: "Resources",
@@ -13,10 +14,7 @@ pub static RESOURCES: Screen = Screen {
         NEW,
         REMOVE,
     ],
-    new: (
-        "a set of endpoints that access groups grant together; its name is its id",
-        &[("name", ""), ("--description", "")],
-    ),
+    new: new_resource,
     list: |text| only(List::Resources, text),
     fields: &[
         field("name", 16, 36, 0),
@@ -32,10 +30,7 @@ pub static SCOPES: Screen = Screen {
     title: "Scopes",
     noun: "scope",
     keys: &[OPEN, NEW, REMOVE],
-    new: (
-        "its name is its id: orders.approve; nobody's access changes until an access control has it",
-        &[("name", ""), ("--description", "")],
-    ),
+    new: new_scope,
     list: |text| only(List::Scopes, text),
     fields: &[
         field("id", 20, 44, 0),
@@ -52,9 +47,33 @@ pub static ENTITIES: Screen = Screen {
     title: "Entities",
     noun: "entity",
     keys: &[OPEN, NEW, REMOVE],
-    new: ("its id is part of the four scopes that it brings", &[("id", ""), ("--name", "")]),
+    new: new_entity,
     list: |text| only(List::Entities, text),
     fields: &[field("id", 12, 24, 0), field("name", 14, 40, 1), field("scopes", 20, 80, 2)],
     tabs: &[ABOUT, HISTORY],
     ..RECORDS
 };
+
+fn new_resource(model: &mut Model) {
+    let note = "a set of endpoints that access groups grant together; its name is its id";
+    create(model, note, [("name", ""), ("--description", "")], |[name, description]| {
+        let (name, description) = (name.required()?, description.text.unwrap_or_default());
+        Ok(Subcommand::Resource(ResourceVerb::Create { name, description }))
+    });
+}
+
+fn new_scope(model: &mut Model) {
+    let note = "its name is its id: orders.approve; nobody's access changes until an access \
+                control has it";
+    create(model, note, [("name", ""), ("--description", "")], |[name, description]| {
+        let (id, description) = (name.required()?, description.text.unwrap_or_default());
+        Ok(Subcommand::Scope(ScopeVerb::Create { id, description, own: false }))
+    });
+}
+
+fn new_entity(model: &mut Model) {
+    let note = "its id is part of the four scopes that it brings";
+    create(model, note, [("id", ""), ("--name", "")], |[id, name]| {
+        Ok(Subcommand::Entity(EntityVerb::Create { id: id.required()?, name: name.text }))
+    });
+}

@@ -14,6 +14,7 @@ use ratatui::widgets::{RenderDirection, Sparkline, Widget};
 use super::answers::none_runs;
 use super::prelude::*;
 use super::pulse::is_operator;
+use crate::cli::args::{ClusterVerb, Sure};
 use crate::cli::cluster::{LAG_MANY, lag, quorum};
 use crate::console::theme::Theme;
 
@@ -50,20 +51,11 @@ const KEYS: &[Binding] = &[
         "n",
         "add",
         "add a node, as a learner: it gets the log and has no vote",
-        |model, _| {
-            let fields = [("id", ""), ("--peer", ""), ("--client", "")];
-            Form::words(
-                "Add a node",
-                "its id, new for ever; host:port for its peers and for callers",
-                &["cluster", "add"],
-                &fields,
-            )
-            .open(model);
-        },
+        |model, _| add_node(model),
     )
     .when(can_change),
     Binding::change("promote-member", "P", "promote", "make the learner a voter", |model, _| {
-        ask(model, &["cluster", "promote"])
+        ask(model, &["cluster", "promote"], |id, sure| ClusterVerb::Promote { id, sure })
     })
     .when(|model| {
         can_change(model).and_then(|()| {
@@ -75,7 +67,7 @@ const KEYS: &[Binding] = &[
         "d delete",
         "remove",
         "remove the node: its id is never used again",
-        |model, _| ask(model, &["cluster", "remove"]),
+        |model, _| ask(model, &["cluster", "remove"], |id, sure| ClusterVerb::Remove { id, sure }),
     )
     .when(|model| can_change(model).and_then(|()| role(model).map(|_| ()))),
     Binding::change(
@@ -83,7 +75,12 @@ const KEYS: &[Binding] = &[
         "t",
         "lead",
         "move leadership to the node",
-        |model, _| ask(model, &["cluster", "transfer", "--to"]),
+        |model, _| {
+            ask(model, &["cluster", "transfer", "--to"], |id, sure| ClusterVerb::Transfer {
+                to: Some(id),
+                sure,
+            })
+        },
     )
     .when(|model| {
         can_change(model).and_then(|()| {
@@ -109,15 +106,26 @@ fn can_change(model: &Model) -> Result<(), &'static str> {
     none_runs(model)
 }
 
-/// Asks what a command would do with the node under the cursor.
-fn ask(model: &mut Model, words: &[&str]) {
-    let Some(id) = current(model).map(|node| node.id.to_string()) else { return };
-    command_line::ask(
-        model,
-        words.iter().copied().chain([id.as_str()]).map(str::to_owned).collect(),
-        None,
-        None,
-    );
+fn add_node(model: &mut Model) {
+    let note = "its id, new for ever; host:port for its peers and for callers";
+    let lines = [("id", ""), ("--peer", ""), ("--client", "")];
+    let build = |[id, peer, client]: [FormEntry; 3]| {
+        Ok(Subcommand::Cluster(ClusterVerb::Add {
+            id: id.parse_required(str::parse)?,
+            peer: peer.required()?,
+            client: client.required()?,
+            sure: Sure::default(),
+        }))
+    };
+    Form::command("Add a node", note, &["cluster", "add"], lines, build).open(model);
+}
+
+/// Previews a membership change for the node under the cursor.
+fn ask(model: &mut Model, words: &[&str], verb: fn(u64, Sure) -> ClusterVerb) {
+    let Some(id) = current(model).map(|node| node.id) else { return };
+    let mut command = Invocation::shown_as(Subcommand::Cluster(verb(id, Sure::default())), words);
+    command.words.push(id.to_string());
+    command_line::ask(model, command, None, None);
 }
 
 /// Handles the status of the nodes.

@@ -4,6 +4,7 @@ use bailiwick_policy::object::{Credential, CredentialKind};
 
 use super::prelude::*;
 use super::pulse::is_operator;
+use crate::cli::args::{CredentialOf, CredentialVerb, NewCredential};
 
 pub static SCREEN: Screen = Screen {
     title: "Credentials",
@@ -15,45 +16,21 @@ pub static SCREEN: Screen = Screen {
             "n",
             "new",
             "let in a gateway, or any program that asks for decisions: its token is shown once",
-            |model, _| {
-                Form::words(
-                    "New enforcement point",
-                    "a gateway, or another program that asks for decisions",
-                    &["credential", "create", "enforcement-point"],
-                    &[("id", ""), ("--label", "")],
-                )
-                .open(model);
-            },
+            |model, _| new_enforcement_point(model),
         ),
         Binding::create(
             "new-login",
             "u",
             "for a user",
             "let a user in by a token of its own; 4 and i invites one instead",
-            |model, _| {
-                Form::words(
-                    "New credential of a user",
-                    "the user's id; i in Users makes a code to sign in with instead",
-                    &["credential", "create", "user"],
-                    &[("id", ""), ("--user", ""), ("--label", "")],
-                )
-                .open(model);
-            },
+            |model, _| new_user_credential(model),
         ),
         Binding::create(
             "new-operator",
             "O",
             "operator",
             "let in a platform operator: everything, in every org",
-            |model, _| {
-                Form::words(
-                    "New platform operator",
-                    "it may do everything, in every org",
-                    &["credential", "create", "operator"],
-                    &[("id", ""), ("--label", "")],
-                )
-                .open(model);
-            },
+            |model, _| new_operator(model),
         )
         .when(is_operator),
         Binding::new(
@@ -61,7 +38,7 @@ pub static SCREEN: Screen = Screen {
             "d delete",
             "revoke",
             "revoke the credential, for good",
-            |model, _| ask(model, &["credential", "revoke", IT]),
+            |model, _| revoke(model),
         )
         // One's own needs no right to change anything.
         .when(|model| match record(model).and_then(of) {
@@ -127,4 +104,54 @@ fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
             ("invitation", format!("{user} of {org}, once"))
         }
     }
+}
+
+fn new_enforcement_point(model: &mut Model) {
+    let note = "a gateway, or another program that asks for decisions";
+    let words = ["credential", "create", "enforcement-point"];
+    let build = |[id, label]: [FormEntry; 2]| {
+        Ok(create_command(CredentialOf::EnforcementPoint(new_credential(id, label)?)))
+    };
+    Form::command("New enforcement point", note, &words, [("id", ""), ("--label", "")], build)
+        .open(model);
+}
+
+fn new_user_credential(model: &mut Model) {
+    let note = "the user's id; i in Users makes a code to sign in with instead";
+    let words = ["credential", "create", "user"];
+    let lines = [("id", ""), ("--user", ""), ("--label", "")];
+    let build = |[id, user, label]: [FormEntry; 3]| {
+        let new = new_credential(id, label)?;
+        Ok(create_command(CredentialOf::Owner { new, user: user.required()? }))
+    };
+    Form::command("New credential of a user", note, &words, lines, build).open(model);
+}
+
+fn new_operator(model: &mut Model) {
+    let note = "it may do everything, in every org";
+    let words = ["credential", "create", "operator"];
+    let build = |[id, label]: [FormEntry; 2]| {
+        Ok(create_command(CredentialOf::Operator(new_credential(id, label)?)))
+    };
+    Form::command("New platform operator", note, &words, [("id", ""), ("--label", "")], build)
+        .open(model);
+}
+
+fn new_credential(id: FormEntry, label: FormEntry) -> Result<NewCredential, String> {
+    Ok(NewCredential {
+        id: id.required()?,
+        label: label.text,
+        token_out: None,
+        with_certificate: None,
+    })
+}
+
+fn create_command(holder: CredentialOf) -> Subcommand {
+    Subcommand::Credential(CredentialVerb::Create(holder))
+}
+
+fn revoke(model: &mut Model) {
+    ask(model, &["credential", "revoke", IT], |id| {
+        Subcommand::Credential(CredentialVerb::Revoke { id })
+    });
 }

@@ -138,7 +138,11 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let outdated = model.requests.error(ROWS).map(|error| format!("out of date: {error}"));
     let missing = outdated
         .into_iter()
-        .chain(answer(model).map(|(_, reply)| missing(reply)).unwrap_or_default())
+        .chain(
+            answer(model)
+                .map(|(_, reply)| missing(&reply.silent, reply.dropped))
+                .unwrap_or_default(),
+        )
         .collect::<Vec<_>>()
         .join("; ");
     let above = Rect { height: area.height.saturating_sub(u16::from(!missing.is_empty())), ..area };

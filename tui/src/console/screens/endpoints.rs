@@ -10,6 +10,7 @@ use super::access_groups;
 use super::marks::{MARK, UNMARK, chosen, staged};
 use super::matrix::{editing, shown};
 use super::prelude::*;
+use crate::cli::args::{EndpointFields, EndpointVerb};
 use crate::console::stage::CellEdit;
 
 pub static SCREEN: Screen = Screen {
@@ -98,39 +99,14 @@ const KEYS: &[Binding] = &[
     )
     .when(has_item),
     Binding::create("new", "n", "new", "a new endpoint of this resource", |model, _| {
-        let resource = model.resource.as_ref().map(ToString::to_string).unwrap_or_default();
-        let fields = [
-            ("method", "GET"),
-            ("path", ""),
-            ("--resource", &*resource),
-            ("--class", "data"),
-            ("--name", ""),
-            ("--scopes", ""),
-        ];
-        Form::words(
-            "New endpoint",
-            "path: /v2/customers/{id}; class: data or config; scopes open it too",
-            &["endpoint", "create"],
-            &fields,
-        )
-        .open(model);
+        new_endpoint(model)
     }),
     Binding::change(
         "edit",
         "e",
         "edit",
         "edit its resource, class, name and scopes",
-        |model, _| {
-            let Some(endpoint) = record(model).and_then(of).cloned() else { return };
-            let words = ["endpoint", "edit", &*endpoint.method, &*endpoint.template];
-            let fields = [
-                ("--resource", "resource"),
-                ("--class", "class"),
-                ("--name", "name"),
-                ("--scopes", "scopes"),
-            ];
-            edit(model, "class: data or config; scopes by commas open it too", &words, &fields);
-        },
+        |model, _| edit_endpoint(model),
     )
     .when(has_item),
     REMOVE,
@@ -256,4 +232,52 @@ fn notes(model: &Model) -> Vec<TextLine> {
         }
     }
     notes
+}
+
+fn new_endpoint(model: &mut Model) {
+    let note = "path: /v2/customers/{id}; class: data or config; scopes open it too";
+    let resource = model.resource.as_ref().map(ToString::to_string).unwrap_or_default();
+    let lines = [
+        ("method", "GET"),
+        ("path", ""),
+        ("--resource", &*resource),
+        ("--class", "data"),
+        ("--name", ""),
+        ("--scopes", ""),
+    ];
+    let build = |[method, path, fields @ ..]: [FormEntry; 6]| {
+        let (method, path) = (method.required()?, path.required()?);
+        let fields = endpoint_fields(fields)?;
+        Ok(Subcommand::Endpoint(EndpointVerb::Create { method, path, fields }))
+    };
+    Form::command("New endpoint", note, &["endpoint", "create"], lines, build).open(model);
+}
+
+fn edit_endpoint(model: &mut Model) {
+    let Some(endpoint) = record(model).and_then(of).cloned() else { return };
+    let (method, path) = (endpoint.method.to_string(), endpoint.template.to_string());
+    let note = "class: data or config; scopes by commas open it too";
+    let words = ["endpoint", "edit", &endpoint.method, &endpoint.template];
+    let lines = [
+        ("--resource", "resource"),
+        ("--class", "class"),
+        ("--name", "name"),
+        ("--scopes", "scopes"),
+    ];
+    edit(model, note, &words, lines, move |_, fields| {
+        let (method, path, fields) = (method.clone(), path.clone(), endpoint_fields(fields)?);
+        Ok(Subcommand::Endpoint(EndpointVerb::Edit { method, path, fields }))
+    });
+}
+
+fn endpoint_fields(
+    [resource, class, name, scopes]: [FormEntry; 4],
+) -> Result<EndpointFields, String> {
+    Ok(EndpointFields {
+        resource: resource.text,
+        class: class.parse(str::parse)?,
+        name: name.text,
+        scopes: scopes.text,
+        ..EndpointFields::default()
+    })
 }

@@ -7,7 +7,7 @@ use bailiwick_rpc::api::{CheckRequest, ExplainReply, WhoCanRequest, encode_comma
 
 use super::denies;
 use super::prelude::*;
-use crate::cli::check::{at_line, obligation_lines};
+use crate::cli::check::{freshness, obligation_lines};
 use crate::console::navigation::step;
 
 const ANSWER: QueryKey = QueryKey::Data(View::Explain, 0);
@@ -286,7 +286,7 @@ fn text(model: &Model, reply: &ExplainReply) -> Vec<TextLine> {
             ),
             style,
         ),
-        (format!("at {}", at_line(answer)), theme.dim),
+        (format!("at {}", freshness(&answer.into())), theme.dim),
     ];
     // A caller without the right to this question still sees the decision.
     if let Some((Read::WhoCan(asked), Response::WhoCan(others))) = model.requests.reply(OTHERS)
@@ -307,7 +307,7 @@ fn text(model: &Model, reply: &ExplainReply) -> Vec<TextLine> {
         }
     }
     out.push((String::new(), theme.text));
-    out.extend(obligation_lines(answer).into_iter().map(|line| (line, theme.warn)));
+    out.extend(obligation_lines(&answer.into()).into_iter().map(|line| (line, theme.warn)));
     let Some(explanation) = &reply.explanation else { return out };
     // The remedies are the last lines: one can be chosen.
     let lines = explanation.lines();

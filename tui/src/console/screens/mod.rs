@@ -22,6 +22,7 @@ pub mod pulse;
 pub mod records;
 pub mod stores;
 pub mod tree;
+mod user_forms;
 pub mod users;
 
 /// What screens are made with.
@@ -35,9 +36,11 @@ mod prelude {
     pub use ratatui::layout::{Constraint, Layout, Rect};
 
     pub use crate::api::CallError;
-    pub use crate::cli::answer::{Answer, CommandLine};
+    pub use crate::cli::answer::{Answer, Request};
+    pub use crate::cli::args::Subcommand;
+    pub use crate::cli::invocation::Invocation;
     pub(in crate::console) use crate::console::command_line::{
-        self, asking, list_words, of_org, quoted,
+        self, list_words, of_org, quoted, request,
     };
     pub use crate::console::effect::{Read, Response};
     pub use crate::console::keys::Binding;
@@ -48,6 +51,7 @@ mod prelude {
     pub use crate::console::screens::records::*;
     pub use crate::console::stage::{Staged, pipeline};
     pub use crate::console::widgets::canvas::{Canvas, TextLine, folded, tone};
+    pub use crate::console::widgets::command_form::{Entry as FormEntry, one_of};
     pub use crate::console::widgets::dialog::{Form, Picker};
     pub use crate::console::widgets::figures::{ago, bytes, count, micros, span_of};
     pub use crate::console::widgets::table::{

@@ -1,8 +1,19 @@
 //! Organisations: a list of them, the settings of each, and the issuers whose tokens it accepts.
 
+use std::time::Duration;
+
+use bailiwick_policy::issuer::Algorithm;
+
 use super::answers::none_runs;
 use super::prelude::*;
 use super::pulse::NEW_ORG;
+use crate::cli::args::{
+    IssuerFlags, IssuerVerb, OrgVerb, SubjectClaims, parse_approval, parse_till_claims,
+};
+use crate::parse::parse_switch;
+
+/// The default of `issuer set --leeway`.
+const LEEWAY: Duration = Duration::from_secs(30);
 
 pub static SCREEN: Screen = Screen {
     title: "Organisations",
@@ -30,55 +41,25 @@ pub static SCREEN: Screen = Screen {
             "s",
             "settings",
             "whom to turn to, whether changes want a second person, what a new application may",
-            |model, _| {
-                let fields =
-                    [("--contact", ""), ("--approval", ""), ("--least-privilege-registration", "")];
-                fill(
-                    model,
-                    "Settings",
-                    "empty stays as it is; approval: required or off; the last: on or off",
-                    &["org", "settings", "--org", IT],
-                    &fields,
-                );
-            },
+            |model, _| edit_settings(model),
         ),
         Binding::change_record(
             "believe",
             "i",
             "issuer",
             "believe the tokens of an identity provider, or on other terms",
-            |model, _| {
-                let fields = [
-                    ("id", ""),
-                    ("--issuer", ""),
-                    ("--audience", ""),
-                    ("--keys", ""),
-                    ("--user", ""),
-                    ("--till", ""),
-                    ("--application", ""),
-                ];
-                let note = "keys: an address or a file; then the claim that names a user, a till or an application";
-                fill(model, "Issuer of tokens", note, &["issuer", "set", "--org", IT], &fields);
-            },
+            |model, _| set_issuer(model),
         ),
         Binding::change_record(
             "disbelieve",
             "I",
             "",
             "believe the tokens of an issuer no longer",
-            |model, _| {
-                fill(
-                    model,
-                    "Believe an issuer no longer",
-                    "its id: tab leads to the list",
-                    &["issuer", "remove", "--org", IT],
-                    &[("id", "")],
-                );
-            },
+            |model, _| remove_issuer(model),
         ),
         SUSPEND,
     ],
-    edit: ("its code stays", &[("--name", "name")]),
+    edit: rename,
     list: |text| only(List::Orgs, text),
     empty: ("no organisation to be seen", "6 6 tells what you hold, and whom to ask for more"),
     fields: &[
@@ -95,10 +76,15 @@ pub static SCREEN: Screen = Screen {
     tabs: &[
         ABOUT,
         Tab::Asked("Settings", |model, item| {
-            printed(model, &["org", "settings", "--org", &item.key()])
+            let verb = OrgVerb::Settings {
+                contact: None,
+                least_privilege_registration: None,
+                approval: None,
+            };
+            tab_request(model, Invocation::in_org(item.key(), Subcommand::Org(verb)))
         }),
         Tab::Asked("Issuers", |model, item| {
-            printed(model, &["issuer", "list", "--org", &item.key()])
+            tab_request(model, Invocation::in_org(item.key(), Subcommand::Issuer(IssuerVerb::List)))
         }),
         HISTORY,
     ],
@@ -117,4 +103,61 @@ fn can_enter(model: &Model) -> Result<(), &'static str> {
         return Err("changes are staged: apply them or take them back first");
     }
     none_runs(model)
+}
+
+fn rename(model: &mut Model) {
+    edit(model, "its code stays", &["org", "edit", IT], [("--name", "name")], |code, [name]| {
+        Ok(Subcommand::Org(OrgVerb::Edit { code, name: name.required()? }))
+    });
+}
+
+fn edit_settings(model: &mut Model) {
+    let note = "empty stays as it is; approval: required or off; the last: on or off";
+    let words = ["org", "settings", "--org", IT];
+    let lines = [("--contact", ""), ("--approval", ""), ("--least-privilege-registration", "")];
+    fill(model, "Settings", note, &words, lines, |org, [contact, approval, least_privilege]| {
+        let verb = OrgVerb::Settings {
+            contact: contact.text,
+            approval: approval.parse(parse_approval)?,
+            least_privilege_registration: least_privilege.parse(parse_switch)?,
+        };
+        Ok(Invocation::in_org(org, Subcommand::Org(verb)))
+    });
+}
+
+fn set_issuer(model: &mut Model) {
+    let note =
+        "keys: an address or a file; then the claim that names a user, a till or an application";
+    let lines = ["id", "--issuer", "--audience", "--keys", "--user", "--till", "--application"]
+        .map(|label| (label, ""));
+    let words = ["issuer", "set", "--org", IT];
+    fill(model, "Issuer of tokens", note, &words, lines, |org, entries| {
+        let [id, issuer, audience, keys, user, till, application] = entries;
+        let claims =
+            [&user, &till, &application].iter().filter(|claim| claim.text.is_some()).count();
+        let flags = IssuerFlags {
+            id: id.required()?,
+            issuer: issuer.required()?,
+            audiences: audience.required()?.split(',').map(str::to_owned).collect(),
+            keys: keys.required()?,
+            algorithms: vec![Algorithm::RS256],
+            subject: SubjectClaims {
+                user: user.text,
+                till: till.parse(parse_till_claims)?,
+                application: application.text,
+            },
+            leeway: LEEWAY,
+        };
+        if claims != 1 {
+            return Err("exactly one of --user, --till and --application is needed".to_owned());
+        }
+        Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Set(Box::new(flags)))))
+    });
+}
+
+fn remove_issuer(model: &mut Model) {
+    let (title, note) = ("Believe an issuer no longer", "its id: tab leads to the list");
+    fill(model, title, note, &["issuer", "remove", "--org", IT], [("id", "")], |org, [id]| {
+        Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Remove { id: id.required()? })))
+    });
 }

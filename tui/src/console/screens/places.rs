@@ -1,27 +1,31 @@
 //! Zones, concepts and tills as lists. The tree shows how they are nested.
 
 use super::prelude::*;
+use crate::cli::args::{PlaceVerb, TillVerb};
 
-pub static ZONES: Screen =
-    Screen { title: "Zones", noun: "zone", list: |text| only(List::Zones, text), ..PLACES };
+/// The note of the forms for zones and concepts.
+const PARENT: &str = "parent: the code of the one above; empty is the org itself";
+
+pub static ZONES: Screen = Screen {
+    title: "Zones",
+    noun: "zone",
+    list: |text| only(List::Zones, text),
+    new: |model| new_place(model, Subcommand::Zone),
+    edit: |model| edit_place(model, Subcommand::Zone),
+    ..PLACES
+};
 
 pub static CONCEPTS: Screen = Screen {
     title: "Concepts",
     noun: "concept",
     list: |text| only(List::Concepts, text),
+    new: |model| new_place(model, Subcommand::Concept),
+    edit: |model| edit_place(model, Subcommand::Concept),
     ..PLACES
 };
 
 const PLACES: Screen = Screen {
     keys: &[OPEN, NEW, EDIT, SUSPEND, REMOVE],
-    new: (
-        "parent: the code of the one above; empty is the org itself",
-        &[("code", ""), ("--name", ""), ("--parent", "")],
-    ),
-    edit: (
-        "parent: the code of the one above; empty is the org itself",
-        &[("--name", "name"), ("--parent", "parent")],
-    ),
     fields: &[
         field("code", 12, 24, 0),
         field("name", 14, 40, 1),
@@ -45,21 +49,13 @@ pub static TILLS: Screen = Screen {
             "m",
             "move",
             "move the till to another store: it has that store's access group from then on",
-            |model, _| {
-                fill(
-                    model,
-                    "Move",
-                    "the code of the store that it goes to",
-                    &["till", "move", IT],
-                    &[("--to", "")],
-                );
-            },
+            |model, _| move_till(model),
         ),
         SUSPEND,
         REMOVE,
     ],
-    new: ("its id is STORE/TILL: north-7/t9", &[("id", ""), ("--name", "")]),
-    edit: ("an empty name clears it", &[("--name", "name")]),
+    new: new_till,
+    edit: edit_till,
     list: |text| only(List::Tills { store: None }, text),
     fields: &[
         field("id", 12, 30, 0),
@@ -69,3 +65,42 @@ pub static TILLS: Screen = Screen {
     tabs: &[ABOUT, MAY_DO, HISTORY],
     ..RECORDS
 };
+
+fn new_place(model: &mut Model, subcommand: fn(PlaceVerb) -> Subcommand) {
+    let lines = [("code", ""), ("--name", ""), ("--parent", "")];
+    create(model, PARENT, lines, move |[code, name, parent]| {
+        let (code, name) = (code.required()?, name.required()?);
+        Ok(subcommand(PlaceVerb::Create { code, name, parent: parent.text }))
+    });
+}
+
+fn edit_place(model: &mut Model, subcommand: fn(PlaceVerb) -> Subcommand) {
+    let words = [model.view.screen().noun, "edit", IT];
+    let lines = [("--name", "name"), ("--parent", "parent")];
+    edit(model, PARENT, &words, lines, move |code, [name, parent]| {
+        Ok(subcommand(PlaceVerb::Edit { code, name: name.text, parent: parent.text }))
+    });
+}
+
+fn new_till(model: &mut Model) {
+    create(model, "its id is STORE/TILL: north-7/t9", [("id", ""), ("--name", "")], create_till);
+}
+
+/// The subcommand of a form that creates a till.
+pub fn create_till([id, name]: [FormEntry; 2]) -> Result<Subcommand, String> {
+    Ok(Subcommand::Till(TillVerb::Create { id: id.required()?, name: name.text }))
+}
+
+fn edit_till(model: &mut Model) {
+    let words = ["till", "edit", IT];
+    edit(model, "an empty name clears it", &words, [("--name", "name")], |id, [name]| {
+        Ok(Subcommand::Till(TillVerb::Edit { id, name: name.required()? }))
+    });
+}
+
+fn move_till(model: &mut Model) {
+    let note = "the code of the store that it goes to";
+    fill(model, "Move", note, &["till", "move", IT], [("--to", "")], |id, [to]| {
+        Ok(Subcommand::Till(TillVerb::Move { id, to: to.required()? }))
+    });
+}

@@ -1,8 +1,10 @@
 //! Proposals: changes that wait for a second person's approval. The screen shows what each would do now.
 
+use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::proposal::Proposal;
 
 use super::prelude::*;
+use crate::cli::args::{Approve, ProposalVerb};
 
 pub static SCREEN: Screen = Screen {
     title: "Proposals",
@@ -14,29 +16,21 @@ pub static SCREEN: Screen = Screen {
             "a",
             "approve",
             "do what another person proposed: it is previewed once more",
-            |model, _| ask(model, &["approve", IT]),
+            |model, _| approve(model),
         ),
         Binding::change_record(
             "decline",
             "d",
             "decline",
             "take it away, and say why",
-            |model, _| {
-                fill(
-                    model,
-                    "Decline",
-                    "its maker reads the reason in the audit",
-                    &["decline", IT],
-                    &[("--reason", "")],
-                );
-            },
+            |model, _| decline(model),
         ),
         Binding::change_record(
             "withdraw",
             "u",
             "withdraw",
             "take away what you proposed yourself",
-            |model, _| ask(model, &["withdraw", IT]),
+            |model, _| withdraw(model),
         ),
     ],
     list: |text| only(List::Proposals, text),
@@ -53,7 +47,7 @@ pub static SCREEN: Screen = Screen {
     ],
     tabs: &[
         Tab::Asked("What it would do", |model, item| {
-            printed(model, &["proposal", "show", &item.key()])
+            tab_request(model, Subcommand::Proposal(ProposalVerb::Show { id: proposal_id(item)? }))
         }),
         ABOUT,
     ],
@@ -69,4 +63,26 @@ const UNTIL: Field = own(text("ends in", 7, 8, 4), |model, item| {
 
 fn at(item: &Item, moment: impl FnOnce(&Proposal) -> Cell) -> Cell {
     if let Item::Proposal { proposal } = item { moment(proposal) } else { Cell::default() }
+}
+
+fn proposal_id(item: &Item) -> Option<RequestId> {
+    if let Item::Proposal { proposal } = item { Some(proposal.id) } else { None }
+}
+
+fn approve(model: &mut Model) {
+    let Some(id) = record(model).and_then(proposal_id) else { return };
+    ask(model, &["approve", IT], |_| Subcommand::Approve(Approve { id, expect: None }));
+}
+
+fn decline(model: &mut Model) {
+    let Some(id) = record(model).and_then(proposal_id) else { return };
+    let note = "its maker reads the reason in the audit";
+    fill(model, "Decline", note, &["decline", IT], [("--reason", "")], move |_, [reason]| {
+        Ok(Invocation::with_reason(reason.text, Subcommand::Decline { id }))
+    });
+}
+
+fn withdraw(model: &mut Model) {
+    let Some(id) = record(model).and_then(proposal_id) else { return };
+    ask(model, &["withdraw", IT], |_| Subcommand::Withdraw { id });
 }

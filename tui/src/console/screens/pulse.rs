@@ -13,6 +13,7 @@ use super::allocate::stage_opposite;
 use super::getting_started::next_steps;
 use super::prelude::*;
 use super::{answers, audit};
+use crate::cli::args::{Lint, OrgVerb};
 use crate::cli::cluster::{faults, quorum};
 
 /// Milliseconds between queries that read all stores or ask all nodes.
@@ -131,7 +132,10 @@ pub fn on_watch(model: &mut Model, read: &Read, mut reply: WatchReply) {
 
 const KEYS: &[Binding] = &[
     Binding::new("open", "enter", "look", "where the row leads", |model, _| match leads(model) {
-        Some((View::Answers, words)) => answers::ask(model, vec![words]),
+        Some((View::Answers, _)) => {
+            let lint = Subcommand::Lint(Lint { all: false, what: None });
+            answers::ask(model, Invocation::shown_as(lint, &["lint"]))
+        }
         Some((view, filter)) => show_filtered(model, view, &filter),
         None => {}
     })
@@ -153,17 +157,24 @@ const KEYS: &[Binding] = &[
 
 pub const NEW_ORG: Binding =
     Binding::create("new-org", "N", "", "create an org, with its first owner", |model, _| {
-        let code = model.org.as_ref().map(ToString::to_string).unwrap_or_default();
-        let fields = [("code", &*code), ("--name", ""), ("--owner", "owner"), ("--owner-name", "")];
-        Form::words(
-            "New org",
-            "it gets the built-in groups; the owner has full authority in it",
-            &["org", "create"],
-            &fields,
-        )
-        .open(model);
+        new_org(model)
     })
     .when(is_operator);
+
+fn new_org(model: &mut Model) {
+    let note = "it gets the built-in groups; the owner has full authority in it";
+    let code = model.org.as_ref().map(ToString::to_string).unwrap_or_default();
+    let lines = [("code", &*code), ("--name", ""), ("--owner", "owner"), ("--owner-name", "")];
+    let build = |[code, name, owner, owner_name]: [FormEntry; 4]| {
+        Ok(Subcommand::Org(OrgVerb::Create {
+            code: code.required()?,
+            name: name.required()?,
+            owner: owner.required()?,
+            owner_name: owner_name.text,
+        }))
+    };
+    Form::command("New org", note, &["org", "create"], lines, build).open(model);
+}
 
 /// Whether the caller is an operator of the platform.
 pub fn is_operator(model: &Model) -> Result<(), &'static str> {
@@ -281,7 +292,7 @@ fn entries(model: &Model) -> Vec<Entry> {
         found.push((
             Tone::Plain,
             format!("lint: {}", counted(reply.counts.values().sum(), "finding")),
-            Some((View::Answers, "lint".to_owned())),
+            Some((View::Answers, String::new())),
         ));
     }
     found.sort_by_key(|(tone, ..)| Reverse(*tone));

@@ -10,6 +10,7 @@ use ratatui::text::Span;
 use super::access_groups::default_word;
 use super::prelude::*;
 use super::{Draw, panes};
+use crate::cli::args::{Usage, WhatCan};
 use crate::console::filter::{split, status};
 use crate::show;
 
@@ -101,23 +102,22 @@ pub const HISTORY: Tab = Tab::Asked("History", |model, item| {
 });
 
 /// What a user, an application, a till or a store may do.
-pub const MAY_DO: Tab =
-    Tab::Asked("May do", |model, item| printed(model, &["what-can", "--subject", &subject(item)?]));
+pub const MAY_DO: Tab = Tab::Asked("May do", |model, item| {
+    let args = WhatCan { subject: Some(subject(item)?), ..WhatCan::default() };
+    tab_request(model, Subcommand::WhatCan(args))
+});
 
 /// Who has a bundle, or what a subject has, and when each grant was last used.
 pub const GRANTS: Tab = Tab::Asked("Last used", |model, item| {
-    printed(model, &["usage", "--of", &id(item)?.to_string()])
+    let args = Usage { of: Some(id(item)?.to_string()), unused: None, limit: None };
+    tab_request(model, Subcommand::Usage(args))
 });
 
-/// Asks for the output of a command line, as wide as a tab.
-pub fn printed(model: &Model, words: &[&str]) -> Option<Read> {
+/// Requests the result of a subcommand, as wide as a tab.
+pub fn tab_request(model: &Model, command: impl Into<Invocation>) -> Option<Read> {
     let columns = if model.is_narrow() { model.size.0 } else { model.size.0 * 2 / 5 - 2 };
-    let line = asking(model, words.iter().map(|word| (*word).to_owned()).collect());
-    Some(Read::Answer(CommandLine { columns: usize::from(columns), ..line }))
+    Some(Read::Answer(Request { columns: usize::from(columns), ..request(model, command) }))
 }
-
-/// A form: a note, and its lines. Each has a label, and the text or the field of the record that it starts with.
-pub type FormOf = (&'static str, &'static [(&'static str, &'static str)]);
 
 /// The defaults for a screen of records. `noun`, `list` and `fields` must be set.
 pub const RECORDS: Screen = Screen {
@@ -220,9 +220,7 @@ pub const OPEN: Binding = Binding::new(
 .when(has_item);
 
 pub const NEW: Binding = Binding::create("new", "n", "new", "create a new one", |model, _| {
-    let Screen { noun, new: (note, lines), .. } = *model.view.screen();
-    Form::words(format!("New {}", noun.replace('-', " ")), note, &[noun, "create"], lines)
-        .open(model);
+    (model.view.screen().new)(model)
 });
 
 pub const EDIT: Binding = Binding::change_record(
@@ -230,10 +228,7 @@ pub const EDIT: Binding = Binding::change_record(
     "e",
     "edit",
     "edit its name, and what else can be changed of it",
-    |model, _| {
-        let Screen { noun, edit: (note, lines), .. } = *model.view.screen();
-        edit(model, note, &[noun, "edit", IT], lines);
-    },
+    |model, _| (model.view.screen().edit)(model),
 );
 
 pub const REMOVE: Binding = Binding::change(
@@ -266,64 +261,76 @@ pub const REMOVE: Binding = Binding::change(
 )
 .when(has_item);
 
-/// Stands for the record's key among the words of `ask`, `fill` and `edit`.
+/// Stands for the record's key in the command line that [`ask`], [`fill`] and [`edit`] show.
 pub const IT: &str = "{}";
 
 fn with_key<'a>(words: &[&'a str], key: &'a str) -> Vec<&'a str> {
     words.iter().map(|word| if *word == IT { key } else { *word }).collect()
 }
 
-/// Runs a subcommand about the record under the cursor.
-pub fn ask(model: &mut Model, words: &[&str]) {
+/// Runs the subcommand that `build` returns for the key of the record under the cursor.
+pub fn ask(model: &mut Model, words: &[&str], build: impl FnOnce(String) -> Subcommand) {
     let Some(item) = record(model) else { return };
     let (key, about) = (item.key(), id(item));
-    command_line::ask(
-        model,
-        with_key(words, &key).into_iter().map(str::to_owned).collect(),
-        about,
-        None,
-    );
+    let command = Invocation::shown_as(build(key.clone()), &with_key(words, &key));
+    command_line::ask(model, command, about, None);
 }
 
-fn form_about(
-    item: &Item,
-    title: &str,
+/// Opens the form that creates a record of the current screen. See [`Form::command`].
+pub fn create<const N: usize>(
+    model: &mut Model,
     note: &'static str,
-    words: &[&str],
-    lines: &[(&'static str, &str)],
-) -> Form {
-    Form {
-        about: Some(item.clone()),
-        ..Form::words(
-            format!("{title}: {}", name_of(item)),
-            note,
-            &with_key(words, &item.key()),
-            lines,
-        )
-    }
+    lines: [(&'static str, &str); N],
+    build: impl Fn([FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
+) {
+    let noun = model.view.screen().noun;
+    let title = format!("New {}", noun.replace('-', " "));
+    Form::command(title, note, &[noun, "create"], lines, build).open(model);
 }
 
-/// Opens a form for a subcommand about the record under the cursor: pairs of a label and the text that it starts with.
-pub fn fill(
+/// Opens a form about the record under the cursor. `build` also receives the record's key.
+pub fn fill<const N: usize, I: Into<Invocation>>(
     model: &mut Model,
     title: &str,
     note: &'static str,
     words: &[&str],
-    lines: &[(&'static str, &str)],
+    lines: [(&'static str, &str); N],
+    build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
 ) {
     let Some(item) = record(model) else { return };
-    form_about(item, title, note, words, lines).open(model);
+    form_about(item, title, note, words, lines, build).open(model);
 }
 
-/// Opens a form for a subcommand that edits the record under the cursor: pairs of a flag and the field of the record that it
-/// changes. Fields that aren't changed are left out of the command line.
-pub fn edit(model: &mut Model, note: &'static str, words: &[&str], lines: &[(&'static str, &str)]) {
+/// Opens a form that edits the record under the cursor. Each line has a label and the name of the
+/// field that it starts with. `build` receives only the lines that were changed.
+pub fn edit<const N: usize>(
+    model: &mut Model,
+    note: &'static str,
+    words: &[&str],
+    lines: [(&'static str, &str); N],
+    build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
+) {
     let Some(item) = record(model) else { return };
-    let texts: Vec<(&str, String)> =
-        lines.iter().map(|(flag, name)| (*flag, typed(item, name))).collect();
-    let lines: Vec<(&str, &str)> =
-        texts.iter().map(|(flag, text)| (*flag, text.as_str())).collect();
-    Form { only_changed: true, ..form_about(item, "Edit", note, words, &lines) }.open(model);
+    let texts = lines.map(|(label, field)| (label, typed(item, field)));
+    let lines = texts.each_ref().map(|(label, text)| (*label, text.as_str()));
+    Form { only_changed: true, ..form_about(item, "Edit", note, words, lines, build) }.open(model);
+}
+
+fn form_about<const N: usize, I: Into<Invocation>>(
+    item: &Item,
+    title: &str,
+    note: &'static str,
+    words: &[&str],
+    lines: [(&'static str, &str); N],
+    build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
+) -> Form {
+    let (title, key) = (format!("{title}: {}", name_of(item)), item.key());
+    let words = with_key(words, &key);
+    let build = {
+        let key = key.clone();
+        move |entries| build(key.clone(), entries)
+    };
+    Form { about: Some(item.clone()), ..Form::command(title, note, &words, lines, build) }
 }
 
 /// A field of a record, as the command line shows it.

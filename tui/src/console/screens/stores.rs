@@ -4,8 +4,11 @@ use bailiwick_policy::object::Store;
 
 use super::allocate::group_cells;
 use super::matrix;
+use super::places::create_till;
 use super::prelude::*;
+use crate::cli::args::{Asked, BreakGlass, StoreFields, StoreVerb, SubjectOf, WhoCan};
 use crate::console::filter::{STORE_COLUMNS, parse_stores};
+use crate::parse::parse_lasting;
 
 /// The pane of the tills.
 const TILLS_PANE: u8 = 2;
@@ -27,15 +30,7 @@ pub static SCREEN: Screen = Screen {
             "new",
             "create a store; in the tab of its tills: a till of it",
             |model, fx| match record(model).map(Item::key) {
-                Some(store) if pane(model) == TILLS_PANE => {
-                    Form::words(
-                        "New till",
-                        "its id is STORE/TILL",
-                        &["till", "create"],
-                        &[("id", &format!("{store}/")), ("--name", "")],
-                    )
-                    .open(model);
-                }
+                Some(store) if pane(model) == TILLS_PANE => new_till(model, &store),
                 _ => (NEW.run)(model, fx),
             },
         ),
@@ -51,45 +46,15 @@ pub static SCREEN: Screen = Screen {
             "L",
             "lend",
             "lend the store an access group for a while: it goes back by itself",
-            |model, _| {
-                let note = match record(model) {
-                    Some(Item::Store { over: Some(_), .. }) => {
-                        "it is lent already: the new end replaces the old one, even if it is sooner"
-                    }
-                    _ => "which access group, for how long, and why: 2h",
-                };
-                fill(
-                    model,
-                    "Break-glass",
-                    note,
-                    &["break-glass", IT],
-                    &[("--group", ""), ("--for", "2h"), ("--reason", "")],
-                );
-            },
+            |model, _| break_glass(model),
         ),
         SUSPEND,
         REMOVE,
     ],
     filter: Some(STORE_COLUMNS),
     noun: "store",
-    new: (
-        "zone and concept by their codes; currency: GBP",
-        &[("code", ""), ("--name", ""), ("--zone", ""), ("--concept", ""), ("--currency", "")],
-    ),
-    edit: (
-        "an emptied line clears what stood there",
-        &[
-            ("--name", "name"),
-            ("--zone", "zone"),
-            ("--concept", "concept"),
-            ("--external-ids", "external_ids"),
-            ("--currency", "currency"),
-            ("--language", "language"),
-            ("--time-zone", "time_zone"),
-            ("--latitude", "latitude"),
-            ("--longitude", "longitude"),
-        ],
-    ),
+    new: new_store,
+    edit: edit_store,
     list: parse_stores,
     empty: ("no stores", "esc clears the filter; `bailiwick import stores FILE` brings some in"),
     fields: &[
@@ -97,29 +62,7 @@ pub static SCREEN: Screen = Screen {
         field("name", 16, 32, 1),
         own(text("status", 9, 9, 2), status),
     ],
-    tabs: &[
-        Tab::Text("About", about),
-        TILLS,
-        Tab::Asked("Managers", |model, item| {
-            printed(
-                model,
-                &[
-                    "who-can",
-                    "--limit=100",
-                    "--do",
-                    "edit",
-                    "--module",
-                    "Administration/Stores",
-                    "--kind",
-                    "user",
-                    "--place",
-                    &subject(item)?,
-                ],
-            )
-        }),
-        MAY_DO,
-        HISTORY,
-    ],
+    tabs: &[Tab::Text("About", about), TILLS, Tab::Asked("Managers", managers), MAY_DO, HISTORY],
     ..RECORDS
 };
 
@@ -157,4 +100,90 @@ fn about(model: &Model, item: &Item) -> Vec<TextLine> {
             &["access_group", "effective_group", "group", "via", "observing", "observe"],
         ))
         .collect()
+}
+
+/// Requests the users who may edit a store.
+fn managers(model: &Model, store: &Item) -> Option<Read> {
+    let asked = Asked {
+        module: Some("Administration/Stores".to_owned()),
+        act: Some("edit".to_owned()),
+        place: Some(subject(store)?),
+        ..Asked::default()
+    };
+    let args = WhoCan { asked, kind: Some(SubjectOf::User), limit: Some(100) };
+    tab_request(model, Subcommand::WhoCan(args))
+}
+
+fn new_store(model: &mut Model) {
+    let note = "zone and concept by their codes; currency: GBP";
+    let lines = ["code", "--name", "--zone", "--concept", "--currency"].map(|label| (label, ""));
+    create(model, note, lines, |[code, name, zone, concept, currency]| {
+        let fields = Box::new(StoreFields {
+            zone: zone.text,
+            concept: concept.text,
+            currency: currency.text,
+            ..StoreFields::default()
+        });
+        let (code, name) = (code.required()?, name.required()?);
+        Ok(Subcommand::Store(StoreVerb::Create { code, name, fields }))
+    });
+}
+
+fn edit_store(model: &mut Model) {
+    let note = "an emptied line clears what stood there";
+    let lines = [
+        ("--name", "name"),
+        ("--zone", "zone"),
+        ("--concept", "concept"),
+        ("--external-ids", "external_ids"),
+        ("--currency", "currency"),
+        ("--language", "language"),
+        ("--time-zone", "time_zone"),
+        ("--latitude", "latitude"),
+        ("--longitude", "longitude"),
+    ];
+    edit(model, note, &["store", "edit", IT], lines, |code, entries| {
+        let [name, zone, concept, external_ids, currency, language, time_zone, latitude, longitude] =
+            entries.map(|entry| entry.text);
+        let fields = Box::new(StoreFields {
+            zone,
+            concept,
+            external_ids,
+            latitude,
+            longitude,
+            time_zone,
+            language,
+            currency,
+        });
+        Ok(Subcommand::Store(StoreVerb::Edit { code, name, fields }))
+    });
+}
+
+fn new_till(model: &mut Model, store: &str) {
+    let id = format!("{store}/");
+    let lines = [("id", id.as_str()), ("--name", "")];
+    Form::command("New till", "its id is STORE/TILL", &["till", "create"], lines, create_till)
+        .open(model);
+}
+
+fn break_glass(model: &mut Model) {
+    let note = match record(model) {
+        Some(Item::Store { over: Some(_), .. }) => {
+            "it is lent already: the new end replaces the old one, even if it is sooner"
+        }
+        _ => "which access group, for how long, and why: 2h",
+    };
+    let lines = [("--group", ""), ("--for", "2h"), ("--reason", "")];
+    fill(
+        model,
+        "Break-glass",
+        note,
+        &["break-glass", IT],
+        lines,
+        |store, [group, lasts, reason]| {
+            let (group, lasts) = (group.required()?, lasts.parse_required(parse_lasting)?);
+            let args = BreakGlass { stores: vec![store], group, lasts };
+            Ok(Invocation::with_reason(reason.text, Subcommand::BreakGlass(args)))
+        },
+    );
 }

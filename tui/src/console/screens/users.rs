@@ -1,11 +1,10 @@
 //! Users, user groups and applications: which rights they have, where, and until when.
 
 use super::prelude::*;
+use super::user_forms as forms;
 
 /// The tab of a group's members.
 const MEMBERS: u8 = 2;
-/// The note of a form that gives something for a time.
-const UNTIL: &str = "until: a date (included), or from now: 8h, 30d; empty is for good";
 
 pub static USERS: Screen = Screen {
     title: "Users",
@@ -24,19 +23,7 @@ pub static USERS: Screen = Screen {
             "permission set",
             "give the user a permission set, at places",
             |model, _| {
-                Picker::open_for_row(model, "Which permission set?", View::Sets, |model, set| {
-                    // The form starts with the user's own places.
-                    let places =
-                        record(model).map(|user| typed(user, "places")).unwrap_or_default();
-                    let note = "places by commas; until: a date (included), or from now: 8h, 30d; empty is for good";
-                    fill(
-                        model,
-                        "Give a permission set",
-                        note,
-                        &["user", "sets", "add", IT, &set.key()],
-                        &[("--place", &places), ("--until", "")],
-                    );
-                });
+                Picker::open_for_row(model, "Which permission set?", View::Sets, forms::give_set)
             },
         ),
         Binding::change_record(
@@ -49,16 +36,8 @@ pub static USERS: Screen = Screen {
                     model,
                     "Which user group?",
                     View::UserGroups,
-                    |model, group| {
-                        fill(
-                            model,
-                            "Join a group",
-                            UNTIL,
-                            &["user-group", "members", "add", &group.key(), IT],
-                            &[("--until", "")],
-                        );
-                    },
-                );
+                    forms::join_group,
+                )
             },
         ),
         Binding::change_record(
@@ -67,15 +46,7 @@ pub static USERS: Screen = Screen {
             "role",
             "give the user an internal role",
             |model, _| {
-                Picker::open_for_row(model, "Which role?", View::Roles, |model, role| {
-                    fill(
-                        model,
-                        "Give a role",
-                        UNTIL,
-                        &["user", "roles", "add", IT, &role.key()],
-                        &[("--until", "")],
-                    );
-                });
+                Picker::open_for_row(model, "Which role?", View::Roles, forms::give_user_role)
             },
         ),
         Binding::change(
@@ -83,16 +54,7 @@ pub static USERS: Screen = Screen {
             "t",
             "take away",
             "take a permission set away from the user",
-            |model, _| {
-                let Some(first) = first_held(model, "sets") else { return };
-                fill(
-                    model,
-                    "Take a permission set away",
-                    "place: only there; empty is everywhere",
-                    &["user", "sets", "remove", IT],
-                    &[("set", &first), ("--place", "")],
-                );
-            },
+            |model, _| forms::take_set(model),
         )
         .when(|model| {
             has_record(model).and_then(|()| {
@@ -111,22 +73,14 @@ pub static USERS: Screen = Screen {
             "i",
             "invite",
             "make a code with which the user signs in by `bailiwick login`: it is shown once",
-            |model, _| {
-                ask(model, &["user", "invite", IT]);
-            },
+            |model, _| forms::invite(model),
         ),
         SUSPEND,
         REMOVE,
     ],
     noun: "user",
-    new: (
-        "type: standard, admin, owner; place: org, zone:CODE, concept:CODE, store:CODE",
-        &[("id", ""), ("--name", ""), ("--email", ""), ("--type", "standard"), ("--place", "org")],
-    ),
-    edit: (
-        "type: standard, admin, owner; places by commas: org, zone:CODE, concept:CODE, store:CODE",
-        &[("--name", "name"), ("--email", "email"), ("--type", "type"), ("--place", "places")],
-    ),
+    new: forms::new_user,
+    edit: forms::edit_user,
     list: |text| only(List::Users, text),
     fields: &[
         field("id", 10, 24, 0),
@@ -161,17 +115,8 @@ pub static GROUPS: Screen = Screen {
                     model,
                     "Which access control?",
                     View::Controls,
-                    |model, control| {
-                        let note = "places by commas, empty is everywhere; until: a date (included), or from now: 8h, 30d";
-                        fill(
-                            model,
-                            "Give an access control",
-                            note,
-                            &["user-group", "controls", "add", IT, &control.key()],
-                            &[("--place", ""), ("--until", "")],
-                        );
-                    },
-                );
+                    forms::give_control,
+                )
             },
         ),
         Binding::change(
@@ -179,16 +124,7 @@ pub static GROUPS: Screen = Screen {
             "t",
             "take away",
             "take an access control away from the group",
-            |model, _| {
-                let Some(first) = first_held(model, "controls") else { return };
-                fill(
-                    model,
-                    "Take an access control away",
-                    "its members lose what they have by it alone",
-                    &["user-group", "controls", "remove", IT],
-                    &[("control", &first)],
-                );
-            },
+            |model, _| forms::take_control(model),
         )
         .when(|model| {
             has_record(model).and_then(|()| {
@@ -200,17 +136,7 @@ pub static GROUPS: Screen = Screen {
             "m",
             "member",
             "let a user join the group",
-            |model, _| {
-                Picker::open_for_row(model, "Who joins?", View::Users, |model, user| {
-                    fill(
-                        model,
-                        "Add a member",
-                        UNTIL,
-                        &["user-group", "members", "add", IT, &user.key()],
-                        &[("--until", "")],
-                    );
-                });
-            },
+            |model, _| Picker::open_for_row(model, "Who joins?", View::Users, forms::add_member),
         ),
         EDIT,
         Binding::change_record(
@@ -219,19 +145,14 @@ pub static GROUPS: Screen = Screen {
             "remove",
             "remove the group; on a member: the user leaves it",
             |model, fx| match model.item().map(Item::key) {
-                Some(user) if pane(model) == MEMBERS => {
-                    ask(model, &["user-group", "members", "remove", IT, &user])
-                }
+                Some(user) if pane(model) == MEMBERS => forms::remove_member(model, &user),
                 _ => (REMOVE.run)(model, fx),
             },
         ),
     ],
     noun: "user-group",
-    new: (
-        "audience: employee or customer, for good",
-        &[("name", ""), ("--description", ""), ("--audience", "employee")],
-    ),
-    edit: ("the id stays as it is", &[("--name", "name"), ("--description", "description")]),
+    new: forms::new_group,
+    edit: forms::edit_group,
     list: |text| only(List::UserGroups, text),
     fields: &[
         field("name", 16, 36, 0),
@@ -268,22 +189,7 @@ pub static APPLICATIONS: Screen = Screen {
             "n",
             "new",
             "register an application: its key is shown once",
-            |model, _| {
-                let fields = [
-                    ("id", ""),
-                    ("--name", ""),
-                    ("--type", "application"),
-                    ("--role", ""),
-                    ("--key-lasts", ""),
-                ];
-                Form::words(
-                    "Register an application",
-                    "without a role it gets the default one, which may call much; key lasts: 90d",
-                    &["application", "register"],
-                    &fields,
-                )
-                .open(model);
-            },
+            |model, _| forms::register_application(model),
         ),
         Binding::change_record(
             "give-role",
@@ -291,15 +197,12 @@ pub static APPLICATIONS: Screen = Screen {
             "role",
             "give the application a role beside those that it has",
             |model, _| {
-                Picker::open_for_row(model, "Which role?", View::Roles, |model, role| {
-                    fill(
-                        model,
-                        "Give a role",
-                        UNTIL,
-                        &["application", "roles", "add", IT, &role.key()],
-                        &[("--until", "")],
-                    );
-                });
+                Picker::open_for_row(
+                    model,
+                    "Which role?",
+                    View::Roles,
+                    forms::give_application_role,
+                )
             },
         ),
         Binding::change(
@@ -307,16 +210,7 @@ pub static APPLICATIONS: Screen = Screen {
             "t",
             "take away",
             "take a role away from the application",
-            |model, _| {
-                let Some(first) = first_held(model, "roles") else { return };
-                fill(
-                    model,
-                    "Take a role away",
-                    "it may call less from then on",
-                    &["application", "roles", "remove", IT],
-                    &[("role", &first)],
-                );
-            },
+            |model, _| forms::take_application_role(model),
         )
         .when(|model| {
             has_record(model)
@@ -327,15 +221,7 @@ pub static APPLICATIONS: Screen = Screen {
             "K",
             "new key",
             "a new key, shown once; the older ones end after the overlap, or at once",
-            |model, _| {
-                fill(
-                    model,
-                    "A new key",
-                    "leaked? empty the first line: the older keys end at once, not after 2h",
-                    &["application", "rotate-key", IT],
-                    &[("--overlap", "2h"), ("--key-lasts", "")],
-                );
-            },
+            |model, _| forms::rotate_key(model),
         ),
         Binding::change_record(
             "edit",
@@ -348,10 +234,7 @@ pub static APPLICATIONS: Screen = Screen {
         REMOVE,
     ],
     noun: "application",
-    edit: (
-        "group: an access group of its own; scopes by commas",
-        &[("--name", "name"), ("--group", "group"), ("--scope", "scopes"), ("--source", "source")],
-    ),
+    edit: forms::edit_application,
     list: |text| only(List::Applications, text),
     fields: &[
         field("id", 10, 24, 0),

@@ -12,7 +12,8 @@ use ratatui::backend::TestBackend;
 
 use super::world::{ORG, WALL_MS, retailer};
 use crate::api::{Api, CallError, Health, Written};
-use crate::cli::answer::{answer, run_tried};
+use crate::cli::answer::{answer, run_confirmed};
+use crate::cli::invocation::{Invocation, Parsed};
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::keys::Keymap;
 use crate::console::model::Model;
@@ -159,6 +160,7 @@ impl Driver {
     pub fn answer(&self, read: &Read) -> Option<Result<Response, CallError>> {
         match read {
             Read::Answer(asking) => {
+                assert_shown_truthfully(&asking.command);
                 now(answer(&self.world, asking)).map(|answer| answer.map(Response::Answer))
             }
             Read::WhoAmI => now(self.world.whoami()).map(|who| {
@@ -203,7 +205,7 @@ impl Driver {
             Effect::Run(asking) => {
                 let told = std::cell::RefCell::new(Vec::new());
                 let ended =
-                    now(run_tried(&self.world, &asking, |line| told.borrow_mut().push(line)))
+                    now(run_confirmed(&self.world, &asking, |line| told.borrow_mut().push(line)))
                         .expect("it answers at once");
                 told.into_inner().into_iter().for_each(|line| self.send(Msg::Progress(line)));
                 self.send(Msg::Ended(ended.map_err(|trouble| trouble.to_string())));
@@ -264,6 +266,18 @@ impl Driver {
             Terminal::new(TestBackend::new(columns, rows)).expect("a screen in memory");
         let frame = terminal.draw(|frame| view(&self.model, frame)).expect("it draws");
         text_of(frame.buffer)
+    }
+}
+
+/// Checks that the command line shown for a subcommand parses to exactly its typed arguments.
+fn assert_shown_truthfully(command: &Invocation) {
+    if command.words.is_empty() {
+        return;
+    }
+    match Invocation::parse(command.words.clone()) {
+        Ok(Parsed::Command(parsed)) => assert_eq!(parsed, *command),
+        Ok(Parsed::Help(_)) => panic!("{:?} asks for help", command.words),
+        Err(error) => panic!("{:?}: {error}", command.words),
     }
 }
 

@@ -11,6 +11,7 @@ use super::reports::{apply, cell};
 use super::screens::narrowed;
 use super::world::{ORG, WALL_MS};
 use crate::api::CallError;
+use crate::cli::args::{Subcommand, WhoCan};
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::QueryKey;
 use crate::console::screen::View;
@@ -457,12 +458,15 @@ fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
 #[test]
 fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
     let (mut driver, managers) = (Driver::settled(), QueryKey::Data(View::Stores, 3));
+    let is_limited = |subcommand: &Subcommand| {
+        matches!(subcommand, Subcommand::WhoCan(WhoCan { limit: Some(100), .. }))
+    };
     driver.press("3 3 tab tab tab").wait(6_000);
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {
             Effect::Read { ticket, read, .. } if ticket.key == managers => {
                 assert!(
-                    matches!(&read, Read::Answer(line) if line.words.contains(&"--limit=100".to_owned())),
+                    matches!(&read, Read::Answer(request) if is_limited(&request.command.subcommand)),
                     "not everybody is read: {read:?}"
                 );
                 driver.send(Msg::Reply {

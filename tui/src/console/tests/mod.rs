@@ -3,6 +3,7 @@
 pub mod driver;
 mod few_rights;
 mod first_day;
+mod forms;
 mod jobs;
 mod looped;
 mod meanwhile;

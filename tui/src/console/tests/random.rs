@@ -135,7 +135,7 @@ fn carry(driver: &mut Driver, effect: Effect) {
     match effect {
         // These write a file, and random keys would name it.
         Effect::Read { read: Read::Answer(asking), .. }
-            if asking.words.iter().any(|word| names_a_file(word)) => {}
+            if asking.command.words.iter().any(|word| names_a_file(word)) => {}
         Effect::Read { ticket, read, .. } => {
             if let Some(result) = driver.answer(&read) {
                 send(driver, Msg::Reply { ticket, result });

@@ -9,8 +9,9 @@ use bailiwick_policy::place::Place;
 use super::driver::{Driver, event_of};
 use super::screens::SIZES;
 use super::world::{ORG, retailer};
-use crate::cli::answer::{Answer, CommandLine};
+use crate::cli::answer::{Answer, Request};
 use crate::cli::exit::Exit;
+use crate::cli::invocation::{Invocation, Parsed};
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::QueryKey;
 use crate::console::screen::View;
@@ -248,14 +249,11 @@ fn listed_both_ways(driver: &Driver, view: View) -> Option<Vec<serde_json::Value
     let list = driver.model.lists.get(&QueryKey::Rows(view, 0))?;
     let mut words = (view.screen().command_line)(&driver.model)?;
     words.push("--json".to_owned());
-    let asking = CommandLine {
-        words: words.clone(),
-        org: driver.model.org.clone(),
-        at: driver.model.at(),
-        columns: 200,
-        sha256: None,
-        expect: None,
+    let Ok(Parsed::Command(command)) = Invocation::parse(words.clone()) else {
+        panic!("{words:?} is no command")
     };
+    let asking =
+        Request { command, org: driver.model.org.clone(), at: driver.model.at(), columns: 200 };
     let Some(Ok(Response::Answer(Answer::Lines(lines, Exit::Done)))) =
         driver.answer(&Read::Answer(asking))
     else {

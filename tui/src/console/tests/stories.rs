@@ -839,6 +839,20 @@ fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
 }
 
 #[test]
+fn a_refused_receipt_is_dropped_whatever_the_message_says() {
+    let keeps_receipt = |code: &str, message: &str| {
+        let mut driver = Driver::settled();
+        driver.press("2 end enter down b p enter tab enter");
+        assert!(driver.model.receipt.is_some());
+        driver.world.down.set(Some(crate::api::CallError::new(code, message)));
+        driver.press("4");
+        driver.model.receipt.is_some()
+    };
+    assert!(!keeps_receipt("bad_request", "a backup was restored"));
+    assert!(keeps_receipt("behind", "receipt `test.1.9` is ahead of this node"));
+}
+
+#[test]
 fn what_is_committed_is_read_back_at_its_receipt() {
     let mut driver = Driver::settled();
     driver.press("2 end enter down b p enter tab enter");

@@ -10,10 +10,11 @@ use ratatui::widgets::{Block, BorderType, Clear, Widget};
 use unicode_width::UnicodeWidthChar;
 
 use super::canvas::{Canvas, TextLine, folded, width};
+use super::command_form::Builder;
 use super::table::{Column, Table};
 use super::{help, palette};
 use crate::cli::import::Tried;
-use crate::console::command_line;
+use crate::cli::invocation::Invocation;
 use crate::console::effect::{Effect, Effects};
 use crate::console::model::{Model, Tone};
 use crate::console::query::{Query, QueryKey};
@@ -21,7 +22,6 @@ use crate::console::screen::View;
 use crate::console::screens::{answers, records};
 use crate::console::stage::{Phase, Risk, StagedId, pipeline};
 use crate::console::text_input::TextInput;
-use crate::show;
 
 pub const PICKER_ROWS: usize = 13;
 
@@ -110,7 +110,7 @@ pub type Submit = fn(&mut Model, &Form, &mut Effects) -> Result<(), String>;
 pub struct Form {
     pub title: String,
     pub note: &'static str,
-    /// The subcommand that its lines are arguments of.
+    /// The start of the equivalent command line, if the form runs a subcommand.
     pub words: Vec<String>,
     /// The label of each line, and the text that it had at first. If a label starts with two dashes, the line is a flag of the form's
     /// command line.
@@ -120,14 +120,12 @@ pub struct Form {
     pub error: Option<String>,
     pub about: Option<Item>,
     pub submit: Submit,
+    pub builder: Option<Builder>,
     /// Whether lines that weren't changed are left out of the command line. A line that was emptied is kept.
     pub only_changed: bool,
     /// The refused edit that it corrects.
     pub corrects: Option<StagedId>,
 }
-
-/// Flags that take a list, which replaces the whole list that the record has.
-const LISTS: [&str; 4] = ["--place", "--scope", "--scopes", "--external-ids"];
 
 impl Form {
     /// Where the form is kept that was left last. No edit has this id.
@@ -154,21 +152,9 @@ impl Form {
             error: None,
             about: None,
             submit,
+            builder: None,
             only_changed: false,
             corrects: None,
-        }
-    }
-
-    /// A form whose lines are arguments of a subcommand: flags or positional ones.
-    pub fn words(
-        title: impl Into<String>,
-        note: &'static str,
-        words: &[&str],
-        fields: &[(&'static str, &str)],
-    ) -> Self {
-        Self {
-            words: words.iter().map(|word| (*word).to_owned()).collect(),
-            ..Self::new(title, note, fields, ask_words)
         }
     }
 
@@ -216,49 +202,11 @@ impl Form {
     }
 }
 
-/// Submits the form as a command line.
-fn ask_words(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let (mut words, mut plain) = (form.words.clone(), Vec::new());
-    // Others may have changed the record since the form was opened.
-    let has_changed = |before: &Item, now: &Item| {
-        now.key() == before.key() && show::object_of(now.clone()) != show::object_of(before.clone())
-    };
-    let is_outdated = form.about.as_ref().is_some_and(|before| {
-        model.rows(QueryKey::Rows(model.view, 0)).iter().any(|now| has_changed(before, now))
-    });
-    for ((label, first), input) in form.lines.iter().zip(&form.inputs) {
-        let text = input.value().trim();
-        let is_said = if form.only_changed { text != first } else { !text.is_empty() };
-        if is_said && form.only_changed && LISTS.contains(label) && is_outdated {
-            return Err("others have changed it since: esc, then e again".to_owned());
-        }
-        match (label.starts_with("--"), is_said) {
-            // This flag takes one column, and is repeated.
-            (true, true) if *label == "--map" => {
-                words.extend(text.split(',').map(|map| format!("{label}={}", map.trim())))
-            }
-            (true, true) => words.push(format!("{label}={text}")),
-            (true, false) => {}
-            (false, _) if text.is_empty() => return Err(format!("{label} is needed")),
-            (false, _) => plain.push(text.to_owned()),
-        }
-    }
-    words.extend(plain.iter().any(|text| text.starts_with('-')).then(|| "--".to_owned()));
-    words.extend(plain);
-    command_line::ask(
-        model,
-        words,
-        form.about.as_ref().and_then(records::id),
-        Some(Box::new(form.clone())),
-    );
-    Ok(())
-}
-
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Act {
     Send(StagedId),
-    /// Runs a command line that was tried.
-    Run(Vec<String>, Tried),
+    /// Runs an import or a membership change after its dry run.
+    Run(Invocation, Tried),
     Quit,
 }
 
@@ -450,7 +398,7 @@ fn confirm_key(
                 model.notify(Tone::Warn, "nothing was sent: this console is read-only")
             }
             Act::Send(staged) => pipeline::send(model, staged, fx),
-            Act::Run(words, tried) => answers::run(model, words, tried, fx),
+            Act::Run(command, tried) => answers::run(model, command, tried, fx),
         }
         return None;
     }

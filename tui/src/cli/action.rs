@@ -1,0 +1,102 @@
+//! What a subcommand asks for. Building an [`Action`] does no work, so the caller can decide to run
+//! it, preview it, stage it in the console, or refuse it.
+
+use std::path::Path;
+
+use bailiwick_policy::command::Command;
+use bailiwick_rpc::api::MemberChange;
+use futures::future::LocalBoxFuture;
+
+use super::args::{Apply, Approve, AuditFilter, Denies, Export, Import, Sure, Watch};
+use super::exit::CliError;
+use super::render::Report;
+use super::secret::NewSecret;
+
+/// A call of a handler that has not started yet.
+pub(crate) type Task<'a, T> = LocalBoxFuture<'a, Result<T, CliError>>;
+
+/// The kinds of subcommand, by how they are run.
+pub(crate) enum Action<'a> {
+    /// Reads something and returns a result.
+    Query(Task<'a, Box<dyn Report>>),
+    /// Changes the policy.
+    Change(Change<'a>),
+    /// Imports a file in batches.
+    Import(&'a Import),
+    /// Changes the cluster's membership.
+    Membership(MemberChange, Sure),
+    /// Writes a file, or its content to standard output.
+    Download(Download<'a>),
+    /// Prints results as they arrive, until interrupted.
+    Follow(Follow<'a>),
+    /// Signs in. This needs its own connection, so only `start` can run it.
+    Login,
+}
+
+/// A change of the policy. All kinds can be previewed; they differ in how they are submitted.
+pub(crate) enum Change<'a> {
+    Commands(Task<'a, Plan>),
+    /// A command that registers a new secret, which must be handed over afterwards.
+    Secret(Task<'a, (Command, NewSecret)>),
+    Apply(&'a Apply),
+    Approve(&'a Approve),
+}
+
+/// The commands of a change.
+#[derive(Default)]
+pub(crate) struct Plan {
+    pub commands: Vec<Command>,
+    /// Warnings that the cluster cannot derive from the commands.
+    pub warnings: Vec<String>,
+}
+
+/// Something that is written to a file.
+pub(crate) enum Download<'a> {
+    Export(Export),
+    Audit { file: &'a Path, filter: &'a AuditFilter },
+    Backup(&'a Path),
+}
+
+/// An unbounded stream of results.
+pub(crate) enum Follow<'a> {
+    Changes(&'a Watch),
+    Denies(&'a Denies),
+    Audit { filter: &'a AuditFilter, limit: Option<usize> },
+}
+
+impl<'a> Action<'a> {
+    /// A query with the handler's result.
+    pub fn query<R: Report + 'static>(
+        handler: impl Future<Output = Result<R, CliError>> + 'a,
+    ) -> Self {
+        Self::Query(Box::pin(async { Ok(Box::new(handler.await?) as Box<dyn Report>) }))
+    }
+
+    /// A change that consists of one command.
+    pub fn command(handler: impl Future<Output = Result<Command, CliError>> + 'a) -> Self {
+        Self::commands(async { Ok(vec![handler.await?]) })
+    }
+
+    /// A change that consists of several commands.
+    pub fn commands(handler: impl Future<Output = Result<Vec<Command>, CliError>> + 'a) -> Self {
+        Self::plan(async { Ok(handler.await?.into()) })
+    }
+
+    /// A change that may come with warnings.
+    pub fn plan(handler: impl Future<Output = Result<Plan, CliError>> + 'a) -> Self {
+        Self::Change(Change::Commands(Box::pin(handler)))
+    }
+
+    /// A change that registers a new secret.
+    pub fn secret(
+        handler: impl Future<Output = Result<(Command, NewSecret), CliError>> + 'a,
+    ) -> Self {
+        Self::Change(Change::Secret(Box::pin(handler)))
+    }
+}
+
+impl From<Vec<Command>> for Plan {
+    fn from(commands: Vec<Command>) -> Self {
+        Self { commands, warnings: Vec::new() }
+    }
+}

@@ -1,0 +1,104 @@
+//! The `access-group` and `default` commands.
+
+use bailiwick_admin::results::item::DefaultGroup;
+use bailiwick_policy::access::Grant;
+use bailiwick_policy::command::{Command, GroupRef};
+use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::query::{Item, List};
+
+use super::bundle;
+use crate::api::Api;
+use crate::cli::action::{Action, Download};
+use crate::cli::args::{DefaultVerb, Destination, Export, GroupVerb};
+use crate::cli::context::Context;
+use crate::cli::exit::CliError;
+use crate::cli::render::{Render, Text};
+use crate::cli::{build, narrow, read};
+
+pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a GroupVerb) -> Action<'a> {
+    match verb {
+        GroupVerb::Create { name, description, grants, narrowings } => Action::command(async {
+            let org = context.org().await?;
+            build::create_group(org, name, description, narrow::cells(grants, narrowings, None)?)
+        }),
+        GroupVerb::Edit { group, name, description, grants, narrowings, widen } => {
+            Action::command(async {
+                let org = context.org().await?;
+                // A cell that is only narrowed keeps its current levels.
+                let mut current = Vec::new();
+                if !narrowings.only.is_empty() || !narrowings.except.is_empty() {
+                    current = current_grants(context, &org, group).await?;
+                }
+                let cells = narrow::cells(grants, narrowings, Some(&current))?;
+                let widen = narrow::widened(narrowings, widen)?;
+                build::edit_group(org, group, name.as_deref(), description.as_deref(), cells, widen)
+            })
+        }
+        GroupVerb::Deactivate { group } => Action::command(async {
+            Ok(Command::DeactivateGroup { org: context.org().await?, group: group.as_str().into() })
+        }),
+        GroupVerb::Reactivate { group } => Action::command(async {
+            Ok(Command::ReactivateGroup { org: context.org().await?, group: group.as_str().into() })
+        }),
+        GroupVerb::List { listing, active, inactive } => {
+            let active = if *active { Some(true) } else { inactive.then_some(false) };
+            Action::query(read::list(context, List::Groups { active }, listing))
+        }
+        GroupVerb::Show { group } => Action::query(async {
+            let org = context.org().await?;
+            let id = bundle::group_id(context, &org, group, context.at()).await?;
+            read::show(context, ObjectId::Group(org, id)).await
+        }),
+        GroupVerb::Stores { group, out } => Action::Download(Download::Export(Export::Stores {
+            group: Some(group.clone()),
+            to: Destination { file: out.clone(), delimiter: None },
+        })),
+    }
+}
+
+pub(crate) fn default_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a DefaultVerb,
+) -> Action<'a> {
+    let (group, observe) = match verb {
+        DefaultVerb::Set { group, observe } => (Some(GroupRef::from(group.as_str())), *observe),
+        DefaultVerb::Clear => (None, false),
+        DefaultVerb::Show => return Action::query(show_default(context)),
+    };
+    Action::command(
+        async move { Ok(Command::SetDefault { org: context.org().await?, group, observe }) },
+    )
+}
+
+async fn current_grants<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    group: &str,
+) -> Result<Vec<Grant>, CliError> {
+    let id = bundle::group_id(context, org, group, context.at_for_change()).await?;
+    match context.get_at(ObjectId::Group(org.clone(), id), context.at_for_change()).await? {
+        (Item::Group { group, .. }, _) => Ok(group.grants.to_vec()),
+        _ => Ok(Vec::new()),
+    }
+}
+
+async fn show_default<A: Api>(context: &Context<'_, A>) -> Result<DefaultGroup, CliError> {
+    let (item, revision) = context.get(ObjectId::Org(context.org().await?)).await?;
+    let (default_group, default_observe) = match &item {
+        Item::Org { org, .. } => (org.default_group.clone(), org.default_observe),
+        _ => (None, false),
+    };
+    Ok(DefaultGroup { default_group, default_observe, revision })
+}
+
+impl Render for DefaultGroup {
+    fn render(&self, text: &mut Text) {
+        text.line(match &self.default_group {
+            Some(group) if self.default_observe => {
+                format!("{group}: it only observes, so that what it would deny is permitted")
+            }
+            Some(group) => group.to_string(),
+            None => "none: a store without a group of its own is denied everything".to_owned(),
+        });
+    }
+}

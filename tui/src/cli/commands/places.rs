@@ -1,0 +1,138 @@
+//! The `zone`, `concept`, `store` and `till` commands.
+
+use bailiwick_policy::command::{Command, PutMode};
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::query::{GroupFilter, List};
+
+use super::bundle;
+use crate::api::Api;
+use crate::cli::action::Action;
+use crate::cli::args::{PlaceVerb, StoreVerb, TillVerb};
+use crate::cli::context::Context;
+use crate::cli::exit::CliError;
+use crate::cli::{build, read};
+
+/// The two hierarchies that stores belong to.
+#[derive(Clone, Copy)]
+pub(crate) enum Tree {
+    Zones,
+    Concepts,
+}
+
+pub(crate) fn tree_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    tree: Tree,
+    verb: &'a PlaceVerb,
+) -> Action<'a> {
+    let (kind, list) = match tree {
+        Tree::Zones => ("zone", List::Zones),
+        Tree::Concepts => ("concept", List::Concepts),
+    };
+    match verb {
+        PlaceVerb::Create { code, name, parent } => Action::command(async move {
+            let org = context.org().await?;
+            build::put_place(org, kind, PutMode::Create, code, Some(name), parent.as_deref())
+        }),
+        PlaceVerb::Edit { code, name, parent } => Action::command(async move {
+            let org = context.org().await?;
+            build::put_place(org, kind, PutMode::Edit, code, name.as_deref(), parent.as_deref())
+        }),
+        PlaceVerb::Remove { code, force } => Action::command(async move {
+            let target = build::object_id(context.org().await?, kind, code)?;
+            Ok(Command::Remove { target, force: *force })
+        }),
+        PlaceVerb::List(listing) => Action::query(read::list(context, list, listing)),
+        PlaceVerb::Show { code } => Action::query(async move {
+            read::show(context, build::object_id(context.org().await?, kind, code)?).await
+        }),
+    }
+}
+
+pub(crate) fn store_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a StoreVerb,
+) -> Action<'a> {
+    match verb {
+        StoreVerb::Create { code, name, fields } => Action::command(async {
+            build::put_store(context.org().await?, PutMode::Create, code, Some(name), fields)
+        }),
+        StoreVerb::Edit { code, name, fields } => Action::command(async {
+            build::put_store(context.org().await?, PutMode::Edit, code, name.as_deref(), fields)
+        }),
+        StoreVerb::Remove { code, force } => Action::command(async {
+            Ok(Command::Remove { target: store_id(context, code).await?, force: *force })
+        }),
+        StoreVerb::Show { code } => {
+            Action::query(async { read::show(context, store_id(context, code).await?).await })
+        }
+        StoreVerb::List {
+            listing,
+            zone,
+            concept,
+            group,
+            explicit,
+            inheriting,
+            active,
+            suspended,
+        } => Action::query(async {
+            let org = context.org().await?;
+            let group = match group {
+                Some(group) => {
+                    let id = bundle::group_id(context, &org, group, context.at()).await?;
+                    Some(if *explicit {
+                        GroupFilter::Explicit(id)
+                    } else {
+                        GroupFilter::Effective(id)
+                    })
+                }
+                None => inheriting.then_some(GroupFilter::Inheriting),
+            };
+            let list = List::Stores {
+                zone: build::optional("--zone", zone.as_deref())?,
+                concept: build::optional("--concept", concept.as_deref())?,
+                group,
+                active: if *active { Some(true) } else { suspended.then_some(false) },
+                below: true,
+            };
+            read::list_in(context, Some(org), list, listing).await
+        }),
+    }
+}
+
+pub(crate) fn till_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a TillVerb,
+) -> Action<'a> {
+    match verb {
+        TillVerb::Create { id, name } => Action::command(async {
+            build::put_till(context.org().await?, PutMode::Create, id, name.as_deref())
+        }),
+        TillVerb::Edit { id, name } => Action::command(async {
+            build::put_till(context.org().await?, PutMode::Edit, id, Some(name))
+        }),
+        TillVerb::Move { id, to } => Action::command(async {
+            let (store, till) = build::till(id)?;
+            let org = context.org().await?;
+            Ok(Command::MoveTill { org, store, till, to: build::value("--to", to)? })
+        }),
+        TillVerb::Remove { id } => Action::command(async {
+            Ok(Command::Remove { target: till_id(context, id).await?, force: false })
+        }),
+        TillVerb::List { listing, store } => Action::query(async {
+            let store = build::optional("--store", store.as_deref())?;
+            read::list(context, List::Tills { store }, listing).await
+        }),
+        TillVerb::Show { id } => {
+            Action::query(async { read::show(context, till_id(context, id).await?).await })
+        }
+    }
+}
+
+async fn store_id<A: Api>(context: &Context<'_, A>, code: &str) -> Result<ObjectId, CliError> {
+    Ok(ObjectId::Store(context.org().await?, build::value("store", code)?))
+}
+
+async fn till_id<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ObjectId, CliError> {
+    let (store, till) = build::till(id)?;
+    Ok(ObjectId::Till(context.org().await?, store, till))
+}

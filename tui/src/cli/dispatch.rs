@@ -1,0 +1,181 @@
+//! Maps each subcommand to its handler.
+
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::Revision;
+use bailiwick_policy::query::List;
+use bailiwick_rpc::api::{MemberChange, encode_command};
+
+use super::action::{Action, Change, Download, Follow, Plan};
+use super::args::{Cli, ClusterVerb, Lint, ProposalVerb, Question, Subcommand, Verb};
+use super::check::CheckResult;
+use super::commands::{
+    access_groups, applications, endpoints, groups, issuers, orgs, places, platform, roles, scopes,
+    sets, users,
+};
+use super::context::Context;
+use super::exit::CliError;
+use super::secret::NewSecret;
+use super::{
+    allocate, audit, check, cluster, compare, credential, denies, files, jobs, lint, policy_tests,
+    proposals, read, suggest, suspend, usage, who_can, whoami,
+};
+use crate::api::{Api, CallError};
+
+/// Returns what a subcommand asks for, without running it.
+pub(crate) fn action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    subcommand: &'a Subcommand,
+) -> Action<'a> {
+    match subcommand {
+        Subcommand::Check(question) => Action::query(check::check(context, question)),
+        Subcommand::Explain(question) => Action::query(explain(context, question)),
+        Subcommand::WhoCan(args) => Action::query(who_can::who_can(context, args)),
+        Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
+        Subcommand::Compare(args) => Action::query(compare::compare(context, args)),
+        Subcommand::Test(args) => Action::query(policy_tests::run(context, &args.file)),
+        Subcommand::Whoami => Action::query(whoami::whoami(context)),
+
+        Subcommand::Allocate(args) => Action::commands(allocate::commands(context, args)),
+        Subcommand::BreakGlass(args) => Action::commands(platform::break_glass(context, args)),
+        Subcommand::Suspend(target) => Action::command(suspend::command(context, target, false)),
+        Subcommand::Resume(target) => Action::command(suspend::command(context, target, true)),
+        Subcommand::Undo { revision } => Action::command(audit::undo(context, Revision(*revision))),
+
+        Subcommand::Org(verb) => orgs::action(context, verb),
+        Subcommand::Zone(verb) => places::tree_action(context, places::Tree::Zones, verb),
+        Subcommand::Concept(verb) => places::tree_action(context, places::Tree::Concepts, verb),
+        Subcommand::Store(verb) => places::store_action(context, verb),
+        Subcommand::Till(verb) => places::till_action(context, verb),
+        Subcommand::Resource(verb) => endpoints::resource_action(context, verb),
+        Subcommand::Endpoint(verb) => endpoints::action(context, verb),
+        Subcommand::AccessGroup(verb) => access_groups::action(context, verb),
+        Subcommand::Default(verb) => access_groups::default_action(context, verb),
+        Subcommand::Scope(verb) => scopes::scope_action(context, verb),
+        Subcommand::Entity(verb) => scopes::entity_action(context, verb),
+        Subcommand::AccessControl(verb) => scopes::control_action(context, verb),
+        Subcommand::UserGroup(verb) => groups::action(context, verb),
+        Subcommand::User(verb) => users::action(context, verb),
+        Subcommand::PermissionSet(verb) => sets::action(context, verb),
+        Subcommand::Role(verb) => roles::action(context, verb),
+        Subcommand::EndpointPrivilege(verb) => roles::endpoint_privilege_action(context, verb),
+        Subcommand::Application(verb) => applications::action(context, verb),
+        Subcommand::Issuer(verb) => issuers::action(context, verb),
+        Subcommand::Catalogue(verb) => platform::action(context, verb),
+        Subcommand::Credential(verb) => credential::action(context, verb),
+
+        Subcommand::Apply(args) => Action::Change(Change::Apply(args)),
+        Subcommand::Import(args) => Action::Import(args),
+        Subcommand::Export(export) => Action::Download(Download::Export(export.clone())),
+        Subcommand::Jobs => Action::query(async { jobs::list(context) }),
+
+        Subcommand::Proposals(listing) => {
+            Action::query(read::list(context, List::Proposals, listing))
+        }
+        Subcommand::Proposal(ProposalVerb::Show { id }) => {
+            Action::query(proposals::show(context, *id))
+        }
+        Subcommand::Approve(args) => Action::Change(Change::Approve(args)),
+        Subcommand::Decline { id } => Action::command(async {
+            Ok(Command::Decline { org: context.org().await?, proposal: *id })
+        }),
+        Subcommand::Withdraw { id } => Action::command(async {
+            Ok(Command::Withdraw { org: context.org().await?, proposal: *id })
+        }),
+
+        Subcommand::Watch(args) => Action::Follow(Follow::Changes(args)),
+        Subcommand::Audit(verb) => audit::action(context, verb),
+        Subcommand::Diff(args) => Action::query(audit::diff(context, args)),
+        Subcommand::Denies(args) if args.follow => Action::Follow(Follow::Denies(args)),
+        Subcommand::Denies(args) => Action::query(denies::list(context, args)),
+        Subcommand::Usage(args) => Action::query(usage::usage(context, args)),
+        Subcommand::Lint(Lint { what: None, all }) => Action::query(lint::org(context, *all)),
+        Subcommand::Lint(Lint { what: Some(verb), all }) => {
+            Action::query(async { lint::file(verb, *all) })
+        }
+        Subcommand::Suggest(verb) => suggest::action(context, verb),
+
+        Subcommand::Cluster(verb) => cluster_action(context, verb),
+        Subcommand::Login(_) => Action::Login,
+    }
+}
+
+/// Builds the commands of a change without submitting them. Also returns the secret that they
+/// register, if any.
+pub(crate) async fn plan<A: Api>(
+    context: &Context<'_, A>,
+    change: Change<'_>,
+) -> Result<(Plan, Option<NewSecret>), CliError> {
+    Ok(match change {
+        Change::Commands(task) => (task.await?, None),
+        Change::Secret(task) => {
+            let (command, secret) = task.await?;
+            (vec![command].into(), Some(secret))
+        }
+        Change::Apply(args) => (files::commands(context, args).await?.into(), None),
+        Change::Approve(args) => {
+            (vec![Command::Approve { org: context.org().await?, proposal: args.id }].into(), None)
+        }
+    })
+}
+
+/// Like [`plan`], for a subcommand. Fails if that is not a change of the policy.
+pub(crate) async fn plan_of<A: Api>(
+    context: &Context<'_, A>,
+    subcommand: &Subcommand,
+) -> Result<(Plan, Option<NewSecret>), CliError> {
+    match action(context, subcommand) {
+        Action::Change(change) => plan(context, change).await,
+        _ => Err(not_a_change()),
+    }
+}
+
+fn cluster_action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ClusterVerb) -> Action<'a> {
+    match verb {
+        ClusterVerb::Status { hashes } => Action::query(cluster::status(context, *hashes)),
+        ClusterVerb::Backup { file } => Action::Download(Download::Backup(file)),
+        ClusterVerb::Add { id, peer, client, sure } => Action::Membership(
+            MemberChange::Add { id: *id, peer: peer.clone(), client: client.clone() },
+            *sure,
+        ),
+        ClusterVerb::Promote { id, sure } => {
+            Action::Membership(MemberChange::Promote { id: *id }, *sure)
+        }
+        ClusterVerb::Remove { id, sure } => {
+            Action::Membership(MemberChange::Remove { id: *id }, *sure)
+        }
+        ClusterVerb::Transfer { to, sure } => {
+            Action::Membership(MemberChange::Transfer { to: *to }, *sure)
+        }
+    }
+}
+
+/// Runs `explain`, whose `--if` flags contain other subcommands.
+async fn explain<A: Api>(
+    context: &Context<'_, A>,
+    question: &Question,
+) -> Result<CheckResult, CliError> {
+    let mut request = check::request(context, question)?;
+    for line in &question.given {
+        for command in assumed_commands(context, line).await? {
+            request.given.push(encode_command(&command).map_err(CallError::Api)?);
+        }
+    }
+    check::explain(context, question, request).await
+}
+
+async fn assumed_commands<A: Api>(
+    context: &Context<'_, A>,
+    line: &str,
+) -> Result<Vec<Command>, CliError> {
+    let words = shell_words::split(line)
+        .map_err(|_| CliError::Usage(format!("--if '{line}': a quote isn't closed")))?;
+    let cli = Cli::from_words(words.iter().filter(|word| !word.is_empty()))
+        .map_err(|error| CliError::from(&error))?;
+    let Some(Verb::Subcommand(subcommand)) = &cli.verb else { return Err(not_a_change()) };
+    let (plan, _secret) = plan_of(context, subcommand).await?;
+    Ok(plan.commands)
+}
+
+fn not_a_change() -> CliError {
+    CliError::Usage("a command that changes something is needed".to_owned())
+}

@@ -1,0 +1,85 @@
+//! Escapes untrusted text, so that control and bidirectional characters never reach a terminal.
+//! Right-to-left words are isolated, so that they don't reorder the text beside them.
+
+use std::fmt::Write as _;
+
+use bailiwick_policy::name::is_bidirectional_control;
+use serde_json::Value;
+
+pub(super) fn unsafe_char(c: char) -> bool {
+    c.is_control() || is_bidirectional_control(c) || matches!(c, '\u{2028}' | '\u{2029}')
+}
+
+/// The text in its printed form, for a terminal or for other outputs.
+pub fn for_output(text: &str, terminal: bool) -> String {
+    if terminal { isolated(&safe(text)) } else { safe(text) }
+}
+
+/// The text with every control and bidirectional character as an escape.
+pub fn safe(text: &str) -> String {
+    if !text.contains(unsafe_char) {
+        return text.to_owned();
+    }
+    text.chars().fold(String::with_capacity(text.len() + 16), |mut shown, c| {
+        if unsafe_char(c) {
+            let _ = write!(shown, "\\u{{{:x}}}", c as u32);
+        } else {
+            shown.push(c);
+        }
+        shown
+    })
+}
+
+/// JSON on one line. Characters that a terminal would act on are written as `\uXXXX`, which means the same.
+pub fn safe_json(value: &Value) -> String {
+    escaped(value.to_string())
+}
+
+/// Like [`safe_json`], but indented on many lines, for people and editors.
+pub fn safe_json_lines(value: &Value) -> Vec<String> {
+    let text = serde_json::to_string_pretty(value).unwrap_or_else(|_| value.to_string());
+    text.lines().map(|line| escaped(line.to_owned())).collect()
+}
+
+fn escaped(text: String) -> String {
+    if !text.contains(unsafe_char) {
+        return text;
+    }
+    text.chars().fold(String::with_capacity(text.len() + 16), |mut shown, c| {
+        if unsafe_char(c) {
+            let _ = write!(shown, "\\u{:04x}", c as u32);
+        } else {
+            shown.push(c);
+        }
+        shown
+    })
+}
+
+/// Characters that are written from right to left, by their Unicode blocks.
+fn is_right_to_left(c: char) -> bool {
+    matches!(c, '\u{590}'..='\u{8ff}' | '\u{fb1d}'..='\u{fdff}' | '\u{fe70}'..='\u{fefe}' | '\u{10800}'..='\u{10fff}' | '\u{1e800}'..='\u{1efff}')
+}
+
+/// Isolates each stretch of right-to-left words, so that a terminal which reorders them leaves the numbers and columns beside
+/// them in place. Two blanks separate columns and so end a stretch.
+pub(super) fn isolated(text: &str) -> String {
+    const ISOLATE: &str = "\u{2068}";
+    const END: &str = "\u{2069}";
+    let mut shown = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some((before, from)) =
+        rest.find(is_right_to_left).and_then(|start| rest.split_at_checked(start))
+    {
+        let other =
+            from.find(|c: char| c.is_alphanumeric() && !is_right_to_left(c)).unwrap_or(from.len());
+        let within = from.get(..from.find("  ").unwrap_or(from.len()).min(other)).unwrap_or(from);
+        let end = within
+            .char_indices()
+            .rfind(|(_, c)| is_right_to_left(*c))
+            .map_or(within.len(), |(at, c)| at + c.len_utf8());
+        let (stretch, after) = from.split_at_checked(end).unwrap_or((from, ""));
+        shown.extend([before, ISOLATE, stretch, END]);
+        rest = after;
+    }
+    shown + rest
+}

@@ -1,0 +1,55 @@
+//! Turns commands into proposals when the context asks for that, and identifies the proposals that
+//! a write has created.
+
+use bailiwick_admin::request_id;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::query::{Item, List};
+
+use super::context::{Context, Proposing};
+use super::exit::CliError;
+use crate::api::{Api, Written};
+
+/// Returns the command as it is submitted: unchanged, or wrapped in a proposal.
+pub(crate) fn wrapped<A: Api>(
+    context: &Context<'_, A>,
+    command: &Command,
+) -> Result<Command, CliError> {
+    let Some(Proposing { lasts_ms }) = context.proposing else { return Ok(command.clone()) };
+    let Some(org) = command.org().or(context.org.as_ref()) else {
+        return Err(CliError::Usage(format!(
+            "`{}` is about no organisation, so nobody there could approve it",
+            command.name()
+        )));
+    };
+    Ok(Command::Propose { org: org.clone(), command: Box::new(command.clone()), lasts_ms })
+}
+
+/// The ID of the proposal that a write has created, if any.
+pub(crate) fn created<A>(
+    context: &Context<'_, A>,
+    outcome: &Written,
+    id: RequestId,
+) -> Option<RequestId> {
+    let changed = matches!(outcome, Written::Committed { changed: true, .. });
+    (changed && context.proposing.is_some()).then_some(id)
+}
+
+/// The pending proposals of a change of several batches, in order, given the ID of the last.
+pub(crate) async fn parts<A: Api>(
+    context: &Context<'_, A>,
+    last: RequestId,
+) -> Result<Vec<RequestId>, CliError> {
+    let org = Some(context.org().await?);
+    let listed = context.list_at(org, List::Proposals, "", None, context.at_for_change()).await?;
+    let mut parts = Vec::new();
+    for item in listed.items {
+        if let Item::Proposal { proposal } = item
+            && request_id::have_same_base(proposal.id, last)
+        {
+            parts.push((proposal.meta.revision, proposal.id));
+        }
+    }
+    parts.sort();
+    Ok(parts.into_iter().map(|(_, id)| id).collect())
+}

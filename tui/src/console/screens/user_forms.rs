@@ -1,0 +1,259 @@
+//! The forms of the screens for users, user groups and applications.
+
+use std::time::Duration;
+
+use bailiwick_policy::object::ApplicationType;
+
+use super::prelude::*;
+use crate::cli::args::{
+    ApplicationRoles, ApplicationVerb, Bundles, ControlsVerb, KeyFlags, MembersVerb, Placed,
+    Places, RolesVerb, SetsVerb, UserFields, UserGroupVerb, UserVerb, When,
+};
+use crate::parse::{parse_audience, parse_lasting, parse_place, parse_user_type};
+use crate::time::parse_until;
+
+/// The note of a form for an assignment that may expire.
+const UNTIL: &str = "until: a date (included), or from now: 8h, 30d; empty is for good";
+/// The default of `user invite --lasts`.
+const INVITATION_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+pub fn new_user(model: &mut Model) {
+    let note = "type: standard, admin, owner; place: org, zone:CODE, concept:CODE, store:CODE";
+    let lines =
+        [("id", ""), ("--name", ""), ("--email", ""), ("--type", "standard"), ("--place", "org")];
+    create(model, note, lines, |[id, name, email, user_type, places]| {
+        Ok(Subcommand::User(UserVerb::Create {
+            id: id.required()?,
+            name: name.text,
+            user_type: user_type.parse(parse_user_type)?,
+            audience: None,
+            fields: user_fields(email, &places)?,
+        }))
+    });
+}
+
+pub fn edit_user(model: &mut Model) {
+    let note =
+        "type: standard, admin, owner; places by commas: org, zone:CODE, concept:CODE, store:CODE";
+    let lines =
+        [("--name", "name"), ("--email", "email"), ("--type", "type"), ("--place", "places")];
+    edit(model, note, &["user", "edit", IT], lines, |id, [name, email, user_type, places]| {
+        Ok(Subcommand::User(UserVerb::Edit {
+            id,
+            name: name.text,
+            user_type: user_type.parse(parse_user_type)?,
+            fields: user_fields(email, &places)?,
+        }))
+    });
+}
+
+pub fn give_set(model: &mut Model, set: &Item) {
+    let note =
+        "places by commas; until: a date (included), or from now: 8h, 30d; empty is for good";
+    // The form starts with the user's own places.
+    let places = record(model).map(|user| typed(user, "places")).unwrap_or_default();
+    let (set, lines) = (set.key(), [("--place", places.as_str()), ("--until", "")]);
+    let words = ["user", "sets", "add", IT, &set.clone()];
+    fill(model, "Give a permission set", note, &words, lines, move |user, [places, until]| {
+        let args = placed(user, &set, Some(&places), Some(&until))?;
+        Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Add(args))))
+    });
+}
+
+pub fn take_set(model: &mut Model) {
+    let Some(first) = first_held(model, "sets") else { return };
+    let (title, note) = ("Take a permission set away", "place: only there; empty is everywhere");
+    let lines = [("set", first.as_str()), ("--place", "")];
+    fill(model, title, note, &["user", "sets", "remove", IT], lines, |user, [set, places]| {
+        let args = placed(user, &set.required()?, Some(&places), None)?;
+        Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Remove(args))))
+    });
+}
+
+pub fn join_group(model: &mut Model, group: &Item) {
+    let group = group.key();
+    let words = ["user-group", "members", "add", &group.clone(), IT];
+    fill(model, "Join a group", UNTIL, &words, [("--until", "")], move |user, [until]| {
+        let args = bundle(group.clone(), &user, Some(&until))?;
+        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
+    });
+}
+
+pub fn give_user_role(model: &mut Model, role: &Item) {
+    let role = role.key();
+    let words = ["user", "roles", "add", IT, &role.clone()];
+    fill(model, "Give a role", UNTIL, &words, [("--until", "")], move |user, [until]| {
+        let args = bundle(user, &role, Some(&until))?;
+        Ok(Subcommand::User(UserVerb::Roles(RolesVerb::Add(args))))
+    });
+}
+
+pub fn invite(model: &mut Model) {
+    ask(model, &["user", "invite", IT], |id| {
+        Subcommand::User(UserVerb::Invite { id, lasts: INVITATION_LIFETIME, code_out: None })
+    });
+}
+
+pub fn new_group(model: &mut Model) {
+    let note = "audience: employee or customer, for good";
+    let lines = [("name", ""), ("--description", ""), ("--audience", "employee")];
+    create(model, note, lines, |[name, description, audience]| {
+        Ok(Subcommand::UserGroup(UserGroupVerb::Create {
+            name: name.required()?,
+            description: description.text.unwrap_or_default(),
+            audience: audience.parse(parse_audience)?,
+        }))
+    });
+}
+
+pub fn edit_group(model: &mut Model) {
+    let words = ["user-group", "edit", IT];
+    let lines = [("--name", "name"), ("--description", "description")];
+    edit(model, "the id stays as it is", &words, lines, |group, [name, description]| {
+        let (name, description) = (name.text, description.text);
+        Ok(Subcommand::UserGroup(UserGroupVerb::Edit { group, name, description }))
+    });
+}
+
+pub fn give_control(model: &mut Model, control: &Item) {
+    let note =
+        "places by commas, empty is everywhere; until: a date (included), or from now: 8h, 30d";
+    let (control, lines) = (control.key(), [("--place", ""), ("--until", "")]);
+    let words = ["user-group", "controls", "add", IT, &control.clone()];
+    fill(model, "Give an access control", note, &words, lines, move |group, [places, until]| {
+        let args = placed(group, &control, Some(&places), Some(&until))?;
+        Ok(Subcommand::UserGroup(UserGroupVerb::Controls(ControlsVerb::Add(args))))
+    });
+}
+
+pub fn take_control(model: &mut Model) {
+    let Some(first) = first_held(model, "controls") else { return };
+    let (title, note) =
+        ("Take an access control away", "its members lose what they have by it alone");
+    let words = ["user-group", "controls", "remove", IT];
+    fill(model, title, note, &words, [("control", &first)], |group, [control]| {
+        let args = placed(group, &control.required()?, None, None)?;
+        Ok(Subcommand::UserGroup(UserGroupVerb::Controls(ControlsVerb::Remove(args))))
+    });
+}
+
+pub fn add_member(model: &mut Model, user: &Item) {
+    let user = user.key();
+    let words = ["user-group", "members", "add", IT, &user.clone()];
+    fill(model, "Add a member", UNTIL, &words, [("--until", "")], move |group, [until]| {
+        let args = bundle(group, &user, Some(&until))?;
+        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
+    });
+}
+
+pub fn remove_member(model: &mut Model, user: &str) {
+    ask(model, &["user-group", "members", "remove", IT, user], |group| {
+        let args = Bundles { holder: group, bundles: vec![user.to_owned()], when: When::default() };
+        Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Remove(args)))
+    });
+}
+
+pub fn register_application(model: &mut Model) {
+    let title = "Register an application";
+    let note = "without a role it gets the default one, which may call much; key lasts: 90d";
+    let lines = [
+        ("id", ""),
+        ("--name", ""),
+        ("--type", "application"),
+        ("--role", ""),
+        ("--key-lasts", ""),
+    ];
+    let build = |[id, name, kind, roles, lifetime]: [FormEntry; 5]| {
+        Ok(Subcommand::Application(ApplicationVerb::Register {
+            id: id.required()?,
+            name: name.text,
+            kind: kind.parse(str::parse)?.unwrap_or(ApplicationType::Application),
+            roles: roles.list(),
+            no_roles: false,
+            scopes: Vec::new(),
+            group: None,
+            source: None,
+            external: false,
+            without_key: false,
+            key: key_flags(&lifetime)?,
+        }))
+    };
+    Form::command(title, note, &["application", "register"], lines, build).open(model);
+}
+
+pub fn edit_application(model: &mut Model) {
+    let note = "group: an access group of its own; scopes by commas";
+    let lines =
+        [("--name", "name"), ("--group", "group"), ("--scope", "scopes"), ("--source", "source")];
+    edit(model, note, &["application", "edit", IT], lines, |id, [name, group, scopes, source]| {
+        Ok(Subcommand::Application(ApplicationVerb::Edit {
+            id,
+            name: name.text,
+            group: group.text,
+            scopes: scopes.list(),
+            no_scopes: false,
+            source: source.text,
+            external: None,
+        }))
+    });
+}
+
+pub fn give_application_role(model: &mut Model, role: &Item) {
+    let role = role.key();
+    let words = ["application", "roles", "add", IT, &role.clone()];
+    fill(model, "Give a role", UNTIL, &words, [("--until", "")], move |application, [until]| {
+        let args = bundle(application, &role, Some(&until))?;
+        Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Add(args))))
+    });
+}
+
+pub fn take_application_role(model: &mut Model) {
+    let Some(first) = first_held(model, "roles") else { return };
+    let (title, note) = ("Take a role away", "it may call less from then on");
+    let words = ["application", "roles", "remove", IT];
+    fill(model, title, note, &words, [("role", &first)], |application, [role]| {
+        let args = bundle(application, &role.required()?, None)?;
+        Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Remove(args))))
+    });
+}
+
+pub fn rotate_key(model: &mut Model) {
+    let note = "leaked? empty the first line: the older keys end at once, not after 2h";
+    let words = ["application", "rotate-key", IT];
+    let lines = [("--overlap", "2h"), ("--key-lasts", "")];
+    fill(model, "A new key", note, &words, lines, |id, [overlap, lifetime]| {
+        Ok(Subcommand::Application(ApplicationVerb::RotateKey {
+            id,
+            overlap: overlap.parse(parse_lasting)?,
+            key: key_flags(&lifetime)?,
+            key_for_ever: false,
+        }))
+    });
+}
+
+fn user_fields(email: FormEntry, places: &FormEntry) -> Result<Box<UserFields>, String> {
+    let places = places.parse_list(parse_place)?;
+    Ok(Box::new(UserFields { email: email.text, places, ..UserFields::default() }))
+}
+
+fn key_flags(lifetime: &FormEntry) -> Result<KeyFlags, String> {
+    Ok(KeyFlags { key_lasts: lifetime.parse(parse_lasting)?, ..KeyFlags::default() })
+}
+
+/// The arguments that assign one bundle to a holder.
+fn bundle(holder: String, name: &str, until: Option<&FormEntry>) -> Result<Bundles, String> {
+    let until = until.map_or(Ok(None), |until| until.parse(parse_until))?;
+    Ok(Bundles { holder, bundles: vec![name.to_owned()], when: When { from: None, until } })
+}
+
+/// Like [`bundle`], at places.
+fn placed(
+    holder: String,
+    name: &str,
+    places: Option<&FormEntry>,
+    until: Option<&FormEntry>,
+) -> Result<Placed, String> {
+    let places = places.map_or(Ok(Vec::new()), |places| places.parse_list(parse_place))?;
+    let Bundles { holder, bundles, when } = bundle(holder, name, until)?;
+    Ok(Placed { holder, bundles, places: Places { places }, when })
+}

@@ -1,0 +1,161 @@
+//! Forms that run a subcommand. Each has a function that turns its lines into typed arguments.
+
+use std::fmt::{self, Debug, Display};
+use std::sync::Arc;
+
+use bailiwick_policy::query::Item;
+
+use super::dialog::Form;
+use crate::cli::invocation::Invocation;
+use crate::console::command_line;
+use crate::console::effect::Effects;
+use crate::console::model::Model;
+use crate::console::query::QueryKey;
+use crate::console::screens::records;
+use crate::show;
+
+/// The lines whose value replaces a whole list of the record.
+const LISTS: [&str; 4] = ["--place", "--scope", "--scopes", "--external-ids"];
+
+/// A line of a submitted form.
+pub struct Entry {
+    label: &'static str,
+    /// `None` if the line is empty or, in a form that edits a record, unchanged.
+    pub text: Option<String>,
+}
+
+type Build = dyn Fn(&Form) -> Result<Invocation, String> + Send + Sync;
+
+/// Builds the typed subcommand of a form.
+#[derive(Clone)]
+pub struct Builder(Arc<Build>);
+
+impl Debug for Builder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Builder")
+    }
+}
+
+impl Form {
+    /// A form that runs the subcommand that `build` returns for its lines. `words` start the
+    /// equivalent command line that is shown to the user; a line whose label starts with `--` is
+    /// shown as a flag.
+    pub fn command<const N: usize, I: Into<Invocation>>(
+        title: impl Into<String>,
+        note: &'static str,
+        words: &[&str],
+        lines: [(&'static str, &str); N],
+        build: impl Fn([Entry; N]) -> Result<I, String> + Send + Sync + 'static,
+    ) -> Self {
+        let build = move |form: &Form| build(std::array::from_fn(|at| form.entry(at))).map(I::into);
+        Self {
+            words: words.iter().map(|word| (*word).to_owned()).collect(),
+            builder: Some(Builder(Arc::new(build))),
+            ..Self::new(title, note, &lines, submit)
+        }
+    }
+
+    fn entry(&self, at: usize) -> Entry {
+        let (label, initial) = self.lines.get(at).map_or(("", ""), |(label, text)| (label, text));
+        let text = self.text(at);
+        let is_given = if self.only_changed { text != initial } else { !text.is_empty() };
+        Entry { label, text: is_given.then(|| text.to_owned()) }
+    }
+
+    fn entries(&self) -> impl Iterator<Item = Entry> {
+        (0..self.lines.len()).map(|at| self.entry(at))
+    }
+
+    /// The equivalent command line.
+    fn shown_words(&self) -> Vec<String> {
+        let (mut words, mut positional) = (self.words.clone(), Vec::new());
+        for Entry { label, text } in self.entries() {
+            let Some(text) = text else { continue };
+            if label == "--map" {
+                // This flag takes one value and is repeated.
+                words.extend(text.split(',').map(|map| format!("{label}={}", map.trim())));
+            } else if label.starts_with("--") {
+                words.push(format!("{label}={text}"));
+            } else {
+                positional.push(text);
+            }
+        }
+        if positional.iter().any(|text| text.starts_with('-')) {
+            words.push("--".to_owned());
+        }
+        words.extend(positional);
+        words
+    }
+}
+
+impl Entry {
+    /// The text of a line that must not be empty.
+    pub fn required(self) -> Result<String, String> {
+        self.text.ok_or_else(|| format!("{} is needed", self.label))
+    }
+
+    /// The comma-separated parts of the line.
+    pub fn list(&self) -> Vec<String> {
+        self.text.iter().flat_map(|text| text.split(',')).map(str::to_owned).collect()
+    }
+
+    /// Parses the line, if it is given.
+    pub fn parse<T, E: Display>(
+        &self,
+        parse: impl Fn(&str) -> Result<T, E>,
+    ) -> Result<Option<T>, String> {
+        self.text.as_deref().map(|text| self.checked(text, parse(text))).transpose()
+    }
+
+    /// Parses a line that must not be empty.
+    pub fn parse_required<T, E: Display>(
+        &self,
+        parse: impl Fn(&str) -> Result<T, E>,
+    ) -> Result<T, String> {
+        self.parse(parse)?.ok_or_else(|| format!("{} is needed", self.label))
+    }
+
+    /// Parses each comma-separated part of the line.
+    pub fn parse_list<T, E: Display>(
+        &self,
+        parse: impl Fn(&str) -> Result<T, E>,
+    ) -> Result<Vec<T>, String> {
+        self.list().iter().map(|part| self.checked(part, parse(part))).collect()
+    }
+
+    fn checked<T, E: Display>(&self, text: &str, parsed: Result<T, E>) -> Result<T, String> {
+        parsed.map_err(|error| format!("invalid value '{text}' for '{}': {error}", self.label))
+    }
+}
+
+/// A parser that accepts the given names.
+pub fn one_of<T: Clone, const N: usize>(
+    choices: [(&'static str, T); N],
+) -> impl Fn(&str) -> Result<T, String> {
+    move |text| match choices.iter().find(|(name, _)| *name == text) {
+        Some((_, value)) => Ok(value.clone()),
+        None => {
+            Err(format!("it is one of {}", choices.each_ref().map(|(name, _)| *name).join(", ")))
+        }
+    }
+}
+
+fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let Some(Builder(build)) = &form.builder else { return Ok(()) };
+    let replaces_list = form.only_changed
+        && form.entries().any(|entry| entry.text.is_some() && LISTS.contains(&entry.label));
+    if replaces_list && form.about.as_ref().is_some_and(|record| is_outdated(model, record)) {
+        return Err("others have changed it since: esc, then e again".to_owned());
+    }
+    let command = Invocation { words: form.shown_words(), ..build(form)? };
+    let about = form.about.as_ref().and_then(records::id);
+    command_line::ask(model, command, about, Some(Box::new(form.clone())));
+    Ok(())
+}
+
+/// Whether a record has changed since a form was opened for it.
+fn is_outdated(model: &Model, before: &Item) -> bool {
+    model.rows(QueryKey::Rows(model.view, 0)).iter().any(|now| {
+        now.key() == before.key() && show::object_of(now.clone()) != show::object_of(before.clone())
+    })
+}
