@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-pub use bailiwick_admin::backend::{CallError, SubmitOutcome as Written};
+pub use bailiwick_admin::backend::{CallError, SubmitOutcome};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
@@ -44,7 +44,7 @@ pub trait Api: Send + Sync + 'static {
         &self,
         request: CheckRequest,
     ) -> impl Future<Output = Result<ExplainReply, CallError>> + Send;
-    fn submit(&self, request: SubmitRequest) -> impl Future<Output = Written> + Send;
+    fn submit(&self, request: SubmitRequest) -> impl Future<Output = SubmitOutcome> + Send;
     /// Returns the outcome of a write that may have been applied.
     fn outcome(
         &self,

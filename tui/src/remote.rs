@@ -20,7 +20,7 @@ use bailiwick_rpc::api::{
 };
 use tokio::sync::watch;
 
-use crate::api::{Api, CallError, Health, Written};
+use crate::api::{Api, CallError, Health, SubmitOutcome};
 
 /// A cluster that is called over the network.
 pub struct Remote {
@@ -76,14 +76,14 @@ impl Api for Remote {
         self.client.explain(request).await.map_err(call_error)
     }
 
-    async fn submit(&self, request: SubmitRequest) -> Written {
+    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
         match self.client.submit_request(request, self.write_timeout).await {
             Ok(WriteOutcome::Committed(Committed {
                 receipt, revision, changed, warnings, ..
-            })) => Written::Committed { receipt, revision, changed, warnings },
-            Ok(WriteOutcome::Rejected(body)) => Written::Rejected(body),
-            Ok(WriteOutcome::Unknown { message, .. }) => Written::Unknown(message),
-            Err(error) => Written::Failed(call_error(error)),
+            })) => SubmitOutcome::Committed { receipt, revision, changed, warnings },
+            Ok(WriteOutcome::Rejected(body)) => SubmitOutcome::Rejected(body),
+            Ok(WriteOutcome::Unknown { message, .. }) => SubmitOutcome::Unknown(message),
+            Err(error) => SubmitOutcome::Failed(call_error(error)),
         }
     }
 

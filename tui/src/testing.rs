@@ -24,7 +24,7 @@ use bailiwick_policy::{impact, lint, plan, preview, suggest, usage, whocan};
 use bailiwick_rpc::api::*;
 use sha2::Digest;
 
-use crate::api::{Api, CallError, Health, Written};
+use crate::api::{Api, CallError, Health, SubmitOutcome};
 
 /// The time in the command line's tests. Request ids are made at it, so that none is too old or ahead of it.
 pub const NOW: u64 = 1_700_000_000_000;
@@ -69,7 +69,7 @@ pub struct Fake {
     /// The state of a node that lags behind, which reads at `local` get instead.
     pub behind: Shared<Option<State>>,
     /// The results of the next writes. `None` applies the command by the rules.
-    pub writes: Shared<VecDeque<Option<Written>>>,
+    pub writes: Shared<VecDeque<Option<SubmitOutcome>>>,
     /// Writes that arrived, in order.
     pub arrived: Shared<Vec<SubmitRequest>>,
     /// The error of every other call, until it is removed.
@@ -286,15 +286,15 @@ impl Fake {
         preview::preview(&self.state.borrow(), &actor, commands, Tick(self.now), impact)
     }
 
-    fn written(&self, outcome: &Outcome) -> Written {
+    fn written(&self, outcome: &Outcome) -> SubmitOutcome {
         match outcome {
-            Outcome::Committed { revision, changed, warnings } => Written::Committed {
+            Outcome::Committed { revision, changed, warnings } => SubmitOutcome::Committed {
                 receipt: Receipt::new("test", 1, *revision),
                 revision: *revision,
                 changed: *changed,
                 warnings: warnings.iter().map(ToString::to_string).collect(),
             },
-            Outcome::Rejected(rejection) => Written::Rejected(body(rejection)),
+            Outcome::Rejected(rejection) => SubmitOutcome::Rejected(body(rejection)),
         }
     }
 
@@ -470,7 +470,7 @@ impl Api for Fake {
         Ok(ExplainReply { reply, explanation: Some(explanation) })
     }
 
-    async fn submit(&self, request: SubmitRequest) -> Written {
+    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
         self.arrived.borrow_mut().push(request.clone());
         if let Some(Some(written)) = self.writes.borrow_mut().pop_front() {
             return written;
@@ -486,7 +486,7 @@ impl Api for Fake {
                 let message =
                     "the change or its impact is no longer what was previewed: preview it again"
                         .to_owned();
-                return Written::Rejected(RejectionBody {
+                return SubmitOutcome::Rejected(RejectionBody {
                     code: RejectionCode::Conflict.as_str().to_owned(),
                     message,
                     ..RejectionBody::default()
@@ -510,12 +510,12 @@ impl Api for Fake {
             Known::NotApplied => OutcomeReply::NotApplied,
             Known::Expired => OutcomeReply::Expired,
             Known::Applied(outcome) => OutcomeReply::Known(match self.written(&outcome) {
-                Written::Committed { receipt, revision, changed, warnings } => {
+                SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
                     SubmitReply::Committed { receipt, revision, changed, warnings }
                 }
-                Written::Rejected(body) => SubmitReply::Rejected(body),
-                Written::Unknown(message) => SubmitReply::Unknown { message },
-                Written::Failed(error) => return Err(error),
+                SubmitOutcome::Rejected(body) => SubmitReply::Rejected(body),
+                SubmitOutcome::Unknown(message) => SubmitReply::Unknown { message },
+                SubmitOutcome::Failed(error) => return Err(error),
             }),
         })
     }

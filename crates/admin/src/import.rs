@@ -1,7 +1,7 @@
 //! Imports CSV files (AG-40). The whole file is parsed and validated before anything is sent, and
 //! then applied in batches, each of which is atomic.
 //!
-//! The steps are [`read`], [`validate`] and [`batches`]. The same file and state always give the
+//! The steps are [`read`], [`validate()`] and [`batches`]. The same file and state always give the
 //! same batches, so that an interrupted import can be resumed.
 
 mod allocations;
@@ -33,7 +33,7 @@ pub(crate) use self::rows::{
 pub use self::table::{Column, Record, Table};
 pub use self::validate::{Validation, validate};
 use crate::backend::Reader;
-use crate::parse::Mapping;
+use crate::parse::ColumnMapping;
 
 /// What a file contains.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,7 +88,7 @@ impl ImportKind {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Layout {
     /// The columns that have another name in the file.
-    pub maps: Vec<Mapping>,
+    pub maps: Vec<ColumnMapping>,
     /// Detected from the header if absent.
     pub delimiter: Option<u8>,
     /// UTF-8 if absent. A byte order mark takes precedence.
@@ -113,7 +113,7 @@ impl Layout {
 }
 
 /// Parses a file, orders its rows, and matches them with the organisation's users and groups.
-/// Errors in the file's content are collected for [`validate`] to return.
+/// Errors in the file's content are collected for [`validate()`] to return.
 pub async fn read(
     reader: &impl Reader,
     org: &OrgCode,

@@ -93,16 +93,16 @@ pub fn parse_seconds(text: &str) -> Result<Duration, ParseError> {
 pub fn parse_grant(text: &str) -> Result<Grant, ParseError> {
     let (cell, levels) = text.rsplit_once('=').ok_or_else(|| ParseError::Grant(text.to_owned()))?;
     let levels: Levels = levels.parse().map_err(ParseError::value)?;
-    let CellOf(resource, class) = parse_cell(cell)?;
+    let MatrixCell(resource, class) = parse_cell(cell)?;
     Ok(Grant { resource, class, levels, narrow: None })
 }
 
 /// Identifies a cell of an access group's matrix.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct CellOf(pub ResourceId, pub Class);
+pub struct MatrixCell(pub ResourceId, pub Class);
 
 /// Parses `RESOURCE[:data|:config]`.
-pub fn parse_cell(text: &str) -> Result<CellOf, ParseError> {
+pub fn parse_cell(text: &str) -> Result<MatrixCell, ParseError> {
     let (resource, class) = match text.rsplit_once(':') {
         Some((resource, class)) => match class.parse::<Class>() {
             Ok(class) => (resource, class),
@@ -110,7 +110,7 @@ pub fn parse_cell(text: &str) -> Result<CellOf, ParseError> {
         },
         None => (text, Class::Data),
     };
-    Ok(CellOf(resource.trim().parse().map_err(ParseError::value)?, class))
+    Ok(MatrixCell(resource.trim().parse().map_err(ParseError::value)?, class))
 }
 
 /// The endpoints that a matrix cell is limited to, or that it excludes (AG-6).
@@ -130,7 +130,7 @@ pub fn parse_narrowing(text: &str) -> Result<Narrowing, ParseError> {
         .find(|at| text.get(at + 1..).is_some_and(starts_with_method))
         .ok_or_else(|| ParseError::Narrowing(text.to_owned()))?;
     let (cell, list) = (text.get(..at).unwrap_or_default(), text.get(at + 1..).unwrap_or_default());
-    let CellOf(resource, class) = parse_cell(cell)?;
+    let MatrixCell(resource, class) = parse_cell(cell)?;
     let mut parts: Vec<String> = Vec::new();
     for part in list.split(',') {
         match parts.last_mut() {
@@ -163,7 +163,7 @@ pub fn parse_endpoint(text: &str) -> Result<EndpointId, ParseError> {
 
 /// Maps one of Bailiwick's columns to a differently named column of a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Mapping {
+pub struct ColumnMapping {
     /// Bailiwick's name for the column, in lower case.
     pub ours: String,
     /// The name in the file's header.
@@ -171,10 +171,13 @@ pub struct Mapping {
 }
 
 /// Parses `OURS=THEIRS`.
-pub fn parse_map(text: &str) -> Result<Mapping, ParseError> {
+pub fn parse_map(text: &str) -> Result<ColumnMapping, ParseError> {
     match text.split_once('=') {
         Some((ours, theirs)) if !ours.trim().is_empty() && !theirs.trim().is_empty() => {
-            Ok(Mapping { ours: ours.trim().to_ascii_lowercase(), theirs: theirs.trim().to_owned() })
+            Ok(ColumnMapping {
+                ours: ours.trim().to_ascii_lowercase(),
+                theirs: theirs.trim().to_owned(),
+            })
         }
         Some(_) | None => Err(ParseError::Mapping),
     }

@@ -8,7 +8,7 @@ use bailiwick_admin::import::standard_sets::{self, Merged};
 use bailiwick_admin::import::{self, Column, ImportError, Table};
 use bailiwick_policy::object::Platform;
 
-use super::args::Layout;
+use super::args::LayoutFlags;
 use super::exit::CliError;
 
 /// Reads a whole file.
@@ -21,7 +21,7 @@ pub(crate) fn read_table(
     path: &Path,
     columns: &'static [Column],
     noun: &'static str,
-    layout: &Layout,
+    layout: &LayoutFlags,
 ) -> Result<Table, CliError> {
     import::read_table(&read_file(path)?, columns, noun, &layout.into())
         .map_err(|error| csv_error(path, error))
@@ -30,7 +30,7 @@ pub(crate) fn read_table(
 /// Reads a CSV file of standard permission sets into a copy of the catalogue.
 pub(crate) fn read_sets(
     path: &Path,
-    layout: &Layout,
+    layout: &LayoutFlags,
     catalogue: &Platform,
 ) -> Result<Merged, CliError> {
     standard_sets::merge(&read_file(path)?, &layout.into(), catalogue)

@@ -11,7 +11,7 @@ use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::lint::{self, CatalogueRow};
 use serde::Serialize;
 
-use super::args::{Layout, LintVerb};
+use super::args::{LayoutFlags, LintVerb};
 use super::context::Context;
 use super::exit::CliError;
 use super::input::{read_sets, read_table};
@@ -48,7 +48,7 @@ pub(crate) fn file(verb: &LintVerb, all: bool) -> Result<LintView, CliError> {
 }
 
 /// Checks permission sets against the catalogue that this version ships with.
-fn permission_sets(file: &Path, layout: &Layout) -> Result<LintReport, CliError> {
+fn permission_sets(file: &Path, layout: &LayoutFlags) -> Result<LintReport, CliError> {
     let known = authored();
     let mut merged = read_sets(file, layout, &known)?;
     merged.platform.sets.retain(|set| merged.sets.contains(&set.id));
@@ -65,7 +65,7 @@ fn permission_sets(file: &Path, layout: &Layout) -> Result<LintReport, CliError>
     Ok(LintReport::complete(source, findings))
 }
 
-fn endpoints(file: &Path, layout: &Layout) -> Result<LintReport, CliError> {
+fn endpoints(file: &Path, layout: &LayoutFlags) -> Result<LintReport, CliError> {
     let table = read_table(file, ImportKind::Endpoints.columns(), "endpoints", layout)?;
     let catalogue: Vec<CatalogueRow> = table
         .records

@@ -6,7 +6,7 @@ use bailiwick_policy::ids::{EndpointId, ResourceId};
 
 use super::args::Narrowings;
 use super::exit::CliError;
-use crate::parse::CellOf;
+use crate::parse::MatrixCell;
 
 /// The cells of a command, with their narrowings. `present` holds the cells of a group that is edited; it is none for a new
 /// group.
@@ -43,9 +43,9 @@ pub fn cells(
 /// The cells to be widened. Fails if the same command line narrows one of them.
 pub fn widened(
     narrowings: &Narrowings,
-    widen: &[CellOf],
+    widen: &[MatrixCell],
 ) -> Result<Vec<(ResourceId, Class)>, CliError> {
-    for CellOf(resource, class) in widen {
+    for MatrixCell(resource, class) in widen {
         if narrowings
             .only
             .iter()
@@ -57,7 +57,7 @@ pub fn widened(
             )));
         }
     }
-    Ok(widen.iter().map(|CellOf(resource, class)| (resource.clone(), *class)).collect())
+    Ok(widen.iter().map(|MatrixCell(resource, class)| (resource.clone(), *class)).collect())
 }
 
 type Wanted = (ResourceId, Class, Narrow);

@@ -22,7 +22,7 @@ use super::exit::{CliError, Exit};
 use super::out::Out;
 use super::render::{Render, Text};
 use super::write::{self, PreviewResult, WriteResult};
-use crate::api::{Api, CallError, Written};
+use crate::api::{Api, CallError, SubmitOutcome};
 
 /// The outcome of an approval.
 #[derive(Serialize)]
@@ -65,7 +65,7 @@ pub(crate) async fn approve<A: Api>(
         job: None,
     };
     let mut outcome = context.api.submit(request).await;
-    if let Written::Committed { warnings, .. } = &mut outcome {
+    if let SubmitOutcome::Committed { warnings, .. } = &mut outcome {
         warnings.retain(|warning| !shown_warnings.contains(warning));
     }
     Ok(Approval {

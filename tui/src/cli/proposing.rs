@@ -8,7 +8,7 @@ use bailiwick_policy::query::{Item, List};
 
 use super::context::{Context, Proposing};
 use super::exit::CliError;
-use crate::api::{Api, Written};
+use crate::api::{Api, SubmitOutcome};
 
 /// Returns the command as it is submitted: unchanged, or wrapped in a proposal.
 pub(crate) fn wrapped<A: Api>(
@@ -28,10 +28,10 @@ pub(crate) fn wrapped<A: Api>(
 /// The ID of the proposal that a write has created, if any.
 pub(crate) fn created<A>(
     context: &Context<'_, A>,
-    outcome: &Written,
+    outcome: &SubmitOutcome,
     id: RequestId,
 ) -> Option<RequestId> {
-    let changed = matches!(outcome, Written::Committed { changed: true, .. });
+    let changed = matches!(outcome, SubmitOutcome::Committed { changed: true, .. });
     (changed && context.proposing.is_some()).then_some(id)
 }
 

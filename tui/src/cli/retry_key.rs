@@ -22,7 +22,7 @@ use sha2::{Digest, Sha256};
 
 use super::args::*;
 use super::context::Proposing;
-use crate::parse::{CellOf, Mapping, Narrowing};
+use crate::parse::{ColumnMapping, MatrixCell, Narrowing};
 
 /// Encodes `Name { field: value, ... }`.
 macro_rules! record {
@@ -329,7 +329,7 @@ encode! {
     ModuleGrant => |ModuleGrant { module, actions }| {
         record!("ModuleGrant", "module": module, "actions": actions)
     };
-    CellOf => |CellOf(resource, class)| {
+    MatrixCell => |MatrixCell(resource, class)| {
         format!("CellOf({}, {})", resource.encode(), class.encode())
     };
     Narrowing => |Narrowing { resource, class, endpoints }| {
@@ -357,8 +357,8 @@ encode! {
     }| record!("UserFields",
         "email": email, "places": places, "no_place": no_place, "designation": designation,
         "title": title, "first": first, "middle": middle, "last": last, "mobile": mobile);
-    Mapping => |Mapping { ours, theirs }| record!("Mapping", "ours": ours, "theirs": theirs);
-    Layout => |Layout { maps, delimiter, encoding }| {
+    ColumnMapping => |ColumnMapping { ours, theirs }| record!("Mapping", "ours": ours, "theirs": theirs);
+    LayoutFlags => |LayoutFlags { maps, delimiter, encoding }| {
         record!("Layout", "maps": maps, "delimiter": delimiter, "encoding": encoding)
     };
 }

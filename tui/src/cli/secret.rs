@@ -16,7 +16,7 @@ use super::exit::{CliError, Exit};
 use super::render::{Render, Text};
 use super::write::{self, WriteResult};
 use super::{build, new_file, proposing};
-use crate::api::{Api, Written};
+use crate::api::{Api, SubmitOutcome};
 
 /// A secret that a command registers.
 pub(crate) struct NewSecret {
@@ -178,7 +178,7 @@ pub async fn submit<A: Api>(
     id: RequestId,
     token: &Token,
     file: Option<&Path>,
-) -> Result<Written, CliError> {
+) -> Result<SubmitOutcome, CliError> {
     if let Some(path) = file {
         new_file::private(path, &format!("{}\n", token.reveal()))
             .map_err(|error| CliError::Local(format!("{}: {error}", path.display())))?;
@@ -188,7 +188,7 @@ pub async fn submit<A: Api>(
         // Polled first, so that signals are caught before anything is sent.
         biased;
         Ok(()) = interrupted() => {
-            Ok(Written::Unknown(format!("interrupted while request {id} was under way")))
+            Ok(SubmitOutcome::Unknown(format!("interrupted while request {id} was under way")))
         }
         outcome = write::submit(context, command, id, None, reason) => outcome,
     };
@@ -204,17 +204,19 @@ pub async fn submit<A: Api>(
 /// outcome.
 pub fn render_outcome(write: &WriteResult, advice: &str, text: &mut Text) {
     match &write.outcome {
-        Written::Unknown(message) => text.note(format!("outcome unknown: {message}; {advice}")),
+        SubmitOutcome::Unknown(message) => {
+            text.note(format!("outcome unknown: {message}; {advice}"))
+        }
         _ => write.render(text),
     }
 }
 
 /// Whether the secret is or may be registered. After an unknown outcome, it may be the only way to
 /// sign in.
-pub fn may_be_valid(outcome: &Written) -> bool {
+pub fn may_be_valid(outcome: &SubmitOutcome) -> bool {
     match outcome {
-        Written::Committed { .. } | Written::Unknown(_) => true,
-        Written::Rejected(_) | Written::Failed(_) => false,
+        SubmitOutcome::Committed { .. } | SubmitOutcome::Unknown(_) => true,
+        SubmitOutcome::Rejected(_) | SubmitOutcome::Failed(_) => false,
     }
 }
 

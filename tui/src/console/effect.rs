@@ -11,7 +11,7 @@ use bailiwick_rpc::api::{
 use crossterm::event::Event;
 
 use super::query::Ticket;
-use crate::api::{CallError, Health, Written};
+use crate::api::{CallError, Health, SubmitOutcome};
 use crate::cli::answer::{Answer, Request};
 use crate::cli::exit::Exit;
 
@@ -124,7 +124,7 @@ pub enum Msg {
     },
     Written {
         id: RequestId,
-        written: Written,
+        written: SubmitOutcome,
     },
     /// The answer to `Effect::AskOutcome`, or why there is none.
     Outcome {

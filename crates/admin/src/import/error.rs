@@ -3,14 +3,14 @@
 use bailiwick_rpc::api::ApiError;
 
 use crate::backend::CallError;
-use crate::parse::Mapping;
+use crate::parse::ColumnMapping;
 
 /// Why a file can't be processed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ImportError {
     /// A mapping names a column that such files don't have.
     #[error("{}={}: {noun} have {}", mapping.ours, mapping.theirs, known.join(", "))]
-    UnknownMapping { mapping: Mapping, noun: &'static str, known: Vec<&'static str> },
+    UnknownMapping { mapping: ColumnMapping, noun: &'static str, known: Vec<&'static str> },
     #[error("{0}=…: given twice")]
     DuplicateMapping(String),
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]

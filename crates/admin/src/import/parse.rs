@@ -220,10 +220,10 @@ mod tests {
     use bailiwick_policy::command::Field;
     use proptest::prelude::*;
 
-    use crate::parse::Mapping;
+    use crate::parse::ColumnMapping;
 
     fn layout(maps: &[(&str, &str)]) -> Layout {
-        let maps = maps.iter().map(|(ours, theirs)| Mapping {
+        let maps = maps.iter().map(|(ours, theirs)| ColumnMapping {
             ours: (*ours).to_owned(),
             theirs: (*theirs).to_owned(),
         });

@@ -10,7 +10,7 @@ use super::Layout;
 use super::error::{RowError, RowErrorCode};
 use super::text::{self, LineCounter};
 use crate::cell::{self, DamagedCell};
-use crate::parse::Mapping;
+use crate::parse::ColumnMapping;
 
 /// The delimiters to try if neither the caller nor the file specifies one.
 const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
@@ -219,7 +219,7 @@ pub fn read(
     Ok(table)
 }
 
-/// Calls `each` with the line and the cells of each row, until it returns false. Blank lines are skipped.
+/// Calls `each` with the line and the cells of each non-blank row, until it returns false.
 fn for_each_row(
     text: &str,
     delimiter: u8,
@@ -257,7 +257,7 @@ impl Header {
         delimiter: u8,
         first_line: u64,
         columns: &'static [Column],
-        maps: &[Mapping],
+        maps: &[ColumnMapping],
     ) -> Option<Self> {
         let (mut best, mut seen): (Option<Self>, usize) = (None, 0);
         for_each_row(text, delimiter, first_line, |line, row| {
@@ -281,7 +281,7 @@ impl Header {
 fn locate_columns(
     header: &[String],
     columns: &'static [Column],
-    maps: &[Mapping],
+    maps: &[ColumnMapping],
     line: u64,
 ) -> (Vec<(&'static str, usize)>, Vec<RowError>) {
     let (mut indexes, mut errors) = (Vec::new(), Vec::new());
@@ -371,7 +371,7 @@ mod tests {
         &[Column::required("code"), Column::required("name"), Column::optional("time_zone")];
 
     fn with(maps: &[(&str, &str)]) -> Layout {
-        let map = |(ours, theirs): &(&str, &str)| Mapping {
+        let map = |(ours, theirs): &(&str, &str)| ColumnMapping {
             ours: (*ours).to_owned(),
             theirs: (*theirs).to_owned(),
         };

@@ -81,7 +81,7 @@ pub fn parse_switch(text: &str) -> Result<bool, ParseError> {
 }
 
 /// Parses a lifetime: a positive whole number with the unit `s`, `m`, `h`, `d` or `w`.
-pub fn parse_lasting(text: &str) -> Result<Duration, ParseError> {
+pub fn parse_lifetime(text: &str) -> Result<Duration, ParseError> {
     match length_ms(text.trim()) {
         Some(ms) if ms > 0 => Ok(Duration::from_millis(ms)),
         Some(_) | None => Err(ParseError::Lifetime(text.to_owned())),
@@ -183,9 +183,9 @@ mod tests {
 
     #[test]
     fn a_lifetime_is_positive_and_has_a_unit() {
-        assert_eq!(parse_lasting("7d"), Ok(Duration::from_secs(604_800)));
+        assert_eq!(parse_lifetime("7d"), Ok(Duration::from_secs(604_800)));
         for invalid in ["", "0s", "soon", "7"] {
-            assert!(parse_lasting(invalid).is_err(), "{invalid}");
+            assert!(parse_lifetime(invalid).is_err(), "{invalid}");
         }
     }
 }

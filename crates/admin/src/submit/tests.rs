@@ -37,7 +37,8 @@ fn allocate(store: &str) -> Command {
     }
 }
 
-/// Organisation `acme` with the default group POS, the store `a`, and an endpoint that Admin grants.
+/// Organisation `acme` with the default group POS, the store `a`, and an endpoint that only Admin
+/// grants.
 fn backend() -> TestBackend {
     let backend = TestBackend::new();
     backend.given(set_default("POS"));

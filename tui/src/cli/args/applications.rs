@@ -8,13 +8,13 @@ use clap::{Args, Subcommand};
 
 use super::Listing;
 use super::assign::Bundles;
-use crate::parse::{parse_lasting, parse_switch};
+use crate::parse::{parse_lifetime, parse_switch};
 
 /// A key that is made here: its hash is what travels.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyFlags {
     /// How long the key lets in: 1d to 365d [default: like the key before it, or for ever]
-    #[arg(long, value_name = "D", value_parser = parse_lasting)]
+    #[arg(long, value_name = "D", value_parser = parse_lifetime)]
     pub key_lasts: Option<Duration>,
     /// The key's id, unique in the cluster [default: made from the application's]
     #[arg(long, value_name = "ID")]
@@ -130,7 +130,7 @@ pub enum ApplicationVerb {
         /// Its id.
         id: String,
         /// How long the older keys still let in: 30m, 2h, 7d
-        #[arg(long, value_name = "D", value_parser = parse_lasting)]
+        #[arg(long, value_name = "D", value_parser = parse_lifetime)]
         overlap: Option<Duration>,
         /// The new key.
         #[command(flatten)]

@@ -4,7 +4,7 @@ use bailiwick_policy::access::{Class, Grant, Level};
 use clap::{Args, Subcommand};
 
 use super::Listing;
-use crate::parse::{CellOf, Narrowing, parse_cell, parse_grant, parse_narrowing, parse_switch};
+use crate::parse::{MatrixCell, Narrowing, parse_cell, parse_grant, parse_narrowing, parse_switch};
 use std::path::PathBuf;
 
 /// Resources.
@@ -203,7 +203,7 @@ pub enum GroupVerb {
         narrowings: Narrowings,
         /// Take a cell's narrowing away: RESOURCE[:data|:config]; may be repeated
         #[arg(long, value_name = "CELL", value_parser = parse_cell)]
-        widen: Vec<CellOf>,
+        widen: Vec<MatrixCell>,
     },
     /// Take a custom group out of use: no store may have it
     #[command(

@@ -2,20 +2,20 @@
 
 use std::path::{Path, PathBuf};
 
-use bailiwick_admin::import::{self, ImportKind};
+use bailiwick_admin::import::{ImportKind, Layout};
 use bailiwick_policy::ids::RequestId;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use encoding_rs::Encoding;
 
-use crate::parse::{Mapping, parse_delimiter, parse_encoding, parse_map};
+use crate::parse::{ColumnMapping, parse_delimiter, parse_encoding, parse_map};
 
 /// How a file of rows is written.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Layout {
+pub struct LayoutFlags {
     /// Our column is headed otherwise in the file; may be repeated
     #[arg(long = "map", value_name = "OURS=THEIRS", value_parser = parse_map)]
-    pub maps: Vec<Mapping>,
+    pub maps: Vec<ColumnMapping>,
     /// What separates the columns: `,`, `;`, `|` or `tab` [default: as the header has it]
     #[arg(long, value_name = "CHARACTER", value_parser = parse_delimiter)]
     pub delimiter: Option<u8>,
@@ -24,8 +24,8 @@ pub struct Layout {
     pub encoding: Option<&'static Encoding>,
 }
 
-impl From<&Layout> for import::Layout {
-    fn from(flags: &Layout) -> Self {
+impl From<&LayoutFlags> for Layout {
+    fn from(flags: &LayoutFlags) -> Self {
         Self { maps: flags.maps.clone(), delimiter: flags.delimiter, encoding: flags.encoding }
     }
 }
@@ -56,7 +56,7 @@ pub struct Import {
     pub file: Option<PathBuf>,
     /// How it is written.
     #[command(flatten)]
-    pub layout: Layout,
+    pub layout: LayoutFlags,
     /// Check every row and show what would change; change nothing
     #[arg(long)]
     pub dry_run: bool,

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
-use super::Layout;
-use crate::parse::parse_lasting;
+use super::LayoutFlags;
+use crate::parse::parse_lifetime;
 
 /// The platform's catalogue.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -46,7 +46,7 @@ Examples:
         file: PathBuf,
         /// How it is written.
         #[command(flatten)]
-        layout: Layout,
+        layout: LayoutFlags,
     },
 }
 
@@ -60,7 +60,7 @@ pub struct BreakGlass {
     #[arg(long, value_name = "GROUP")]
     pub group: String,
     /// For how long, at most a week in all: 30m, 2h, 1d
-    #[arg(long = "for", value_name = "D", value_parser = parse_lasting)]
+    #[arg(long = "for", value_name = "D", value_parser = parse_lifetime)]
     pub lasts: Duration,
 }
 

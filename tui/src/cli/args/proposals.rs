@@ -6,13 +6,13 @@ use bailiwick_policy::ids::RequestId;
 use clap::Args;
 
 use super::Subcommand;
-use crate::parse::parse_lasting;
+use crate::parse::parse_lifetime;
 
 /// A change that is proposed instead of made.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Propose {
     /// How long it waits, at most 30 days: 12h, 3d [default: 7d]
-    #[arg(long = "for", value_name = "D", value_parser = parse_lasting)]
+    #[arg(long = "for", value_name = "D", value_parser = parse_lifetime)]
     pub lasts: Option<Duration>,
     /// Show what it would do once approved; propose nothing
     #[arg(long)]

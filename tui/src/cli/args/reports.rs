@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
-use super::Layout;
+use super::LayoutFlags;
 use crate::time::{Moment, parse_past, parse_past_until};
 
 /// Which entries of the audit.
@@ -147,7 +147,7 @@ pub enum LintVerb {
         file: PathBuf,
         /// How it is written.
         #[command(flatten)]
-        layout: Layout,
+        layout: LayoutFlags,
     },
     /// Permission sets in a CSV or TSV file, without any cluster: names that lie, sub-modules that no catalogue knows
     #[command(after_help = "Example:\n  bailiwick lint permission-sets sets.tsv")]
@@ -156,7 +156,7 @@ pub enum LintVerb {
         file: PathBuf,
         /// How it is written.
         #[command(flatten)]
-        layout: Layout,
+        layout: LayoutFlags,
     },
 }
 
@@ -176,7 +176,7 @@ Examples:
         log: PathBuf,
         /// How it is written.
         #[command(flatten)]
-        layout: Layout,
+        layout: LayoutFlags,
         /// The name of the group
         #[arg(long, value_name = "NAME", required_if_eq("create", "true"))]
         name: Option<String>,

@@ -9,7 +9,7 @@ use clap::{Args, Subcommand};
 
 use super::Listing;
 use super::assign::{Bundles, Placed};
-use crate::parse::{parse_audience, parse_lasting, parse_place, parse_user_type};
+use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_user_type};
 
 /// What a user has beside its id, name and type. An empty text clears.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -120,7 +120,7 @@ pub enum UserVerb {
         /// Its id.
         id: String,
         /// How long the code can be used: 2h, 7d
-        #[arg(long, value_name = "D", default_value = "7d", value_parser = parse_lasting)]
+        #[arg(long, value_name = "D", default_value = "7d", value_parser = parse_lifetime)]
         lasts: Duration,
         /// Write the code to this file, readable by its owner only, instead of printing it
         #[arg(long, value_name = "FILE")]

@@ -11,7 +11,7 @@ use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::tls::KeyFiles;
 
 use super::{Exit, bailiwick, done};
-use crate::api::{CallError, Written};
+use crate::api::{CallError, SubmitOutcome};
 use crate::cli::secret::INTERRUPTED;
 use crate::cli::start::reminder;
 use crate::testing::Fake;
@@ -107,7 +107,9 @@ fn ag_24_a_till_is_refused_by_the_cluster() {
 #[test]
 fn what_is_not_known_is_said_with_the_id_to_ask_by() {
     let fake = Fake::acme();
-    fake.writes.borrow_mut().push_back(Some(Written::Unknown("the node went away".to_owned())));
+    fake.writes
+        .borrow_mut()
+        .push_back(Some(SubmitOutcome::Unknown("the node went away".to_owned())));
     let id = "01HF7YAT00ABCDEFGHJKMNPQRS";
     let seen = bailiwick(&fake, &format!("default clear --request-id {id}"));
     assert_eq!(seen.exit, Exit::Unknown);
@@ -224,9 +226,9 @@ fn a_retry_that_reads_a_pipe_makes_no_other_version_of_the_catalogue() {
 #[test]
 fn nothing_was_changed_is_another_thing_than_not_known() {
     let fake = Fake::acme();
-    fake.writes
-        .borrow_mut()
-        .push_back(Some(Written::Failed(CallError::NoNode("no node answered in time".to_owned()))));
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Failed(CallError::NoNode(
+        "no node answered in time".to_owned(),
+    ))));
     let seen = bailiwick(&fake, "default clear");
     assert_eq!(
         (seen.exit, seen.stderr.as_str()),
@@ -258,7 +260,7 @@ fn a_large_allocation_goes_in_batches_with_ids_that_a_retry_finds() {
     std::fs::write(&path, file).expect("written");
     assert_eq!(bailiwick(&fake, &format!("import stores {}", path.display())).exit, Exit::Done);
     fake.arrived.borrow_mut().clear();
-    fake.writes.borrow_mut().extend([None, Some(Written::Unknown("gone".to_owned()))]);
+    fake.writes.borrow_mut().extend([None, Some(SubmitOutcome::Unknown("gone".to_owned()))]);
     let id = "01HF7YAT00ABCDEFGHJKMNPQRS";
     let line = format!("allocate --group Instore --zone east --request-id {id}");
     let cut = bailiwick(&fake, &line);

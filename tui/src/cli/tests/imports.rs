@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Exit, bailiwick};
-use crate::api::Written;
+use crate::api::SubmitOutcome;
 use crate::testing::Fake;
 use bailiwick_rpc::api::RejectionBody;
 
@@ -181,7 +181,7 @@ fn an_import_that_cannot_be_resumed_is_made_and_says_so() {
     // A file takes the place of the folder, so that no job can be saved.
     std::fs::remove_dir_all(fake.jobs.path()).expect("removed");
     std::fs::write(fake.jobs.path(), "").expect("written");
-    fake.writes.borrow_mut().push_back(Some(Written::Unknown("gone".to_owned())));
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));
     let cut = bailiwick(&fake, &line);
     assert!(
         cut.exit == Exit::Unknown
@@ -228,7 +228,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
         message: "there is no zone `north`".to_owned(),
         ..RejectionBody::default()
     };
-    fake.writes.borrow_mut().extend([None, Some(Written::Rejected(conflict))]);
+    fake.writes.borrow_mut().extend([None, Some(SubmitOutcome::Rejected(conflict))]);
     let cut = bailiwick(&fake, &format!("import stores {path}"));
     assert_eq!((cut.exit, count(&fake)), (Exit::Failed, 2_003));
     let id = job(&cut.stderr);
@@ -243,7 +243,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
         let seen = bailiwick(&fake, &format!("{other} --resume {id}"));
         assert_eq!((seen.exit, count(&fake)), (Exit::Usage, 2_003), "{other}: {}", seen.stderr);
     }
-    fake.writes.borrow_mut().push_back(Some(Written::Unknown("gone".to_owned())));
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));
     let unknown = bailiwick(&fake, &format!("import stores --resume {id}"));
     assert_eq!((unknown.exit, count(&fake)), (Exit::Unknown, 2_003));
 
@@ -272,7 +272,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
 fn a_job_goes_on_only_with_the_file_it_began_with() {
     let fake = Fake::acme();
     let path = file(&fake, "s.csv", &stores(3));
-    fake.writes.borrow_mut().push_back(Some(Written::Unknown("gone".to_owned())));
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));
     let cut = bailiwick(&fake, &format!("import stores {path}"));
     let id = job(&cut.stderr);
     file(&fake, "s.csv", &stores(4));
@@ -332,7 +332,7 @@ fn ag_40_another_encoding_is_named_and_then_taken_also_when_an_import_goes_on() 
         "{}",
         seen.stderr
     );
-    fake.writes.borrow_mut().push_back(Some(Written::Unknown("gone".to_owned())));
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));
     let cut = bailiwick(&fake, &format!("import stores {path} --encoding windows-1252"));
     assert_eq!(
         bailiwick(&fake, &format!("import stores --resume {}", job(&cut.stderr))).exit,
@@ -466,7 +466,7 @@ fn case_keycloak_15024_um_18_a_made_id_never_falls_to_another_person() {
 fn ag_40_a_job_goes_on_where_it_began_and_within_a_day() {
     let fake = Fake::acme();
     let path = file(&fake, "s.csv", &stores(3));
-    fake.writes.borrow_mut().push_back(Some(Written::Unknown("gone".to_owned())));
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));
     let id = job(&bailiwick(&fake, &format!("import stores {path}")).stderr);
     let saved = fake.jobs.path().join(format!("{id}.json"));
     let text = std::fs::read_to_string(&saved).expect("the job");

@@ -6,7 +6,7 @@ use bailiwick_rpc::token::Token;
 use serde_json::Value;
 
 use super::{Exit, shelled as bailiwick};
-use crate::api::{CallError, Written};
+use crate::api::{CallError, SubmitOutcome};
 use crate::testing::Fake;
 
 /// Runs command lines that must succeed.
@@ -137,9 +137,9 @@ fn um_23_a_secret_that_is_not_in_force_leaves_no_file_and_none_is_sent_twice() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("code");
     let invite = format!("--org acme user invite bob --code-out {}", file.display());
-    fake.writes
-        .borrow_mut()
-        .push_back(Some(Written::Failed(CallError::NoNode("no node answered in time".to_owned()))));
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Failed(CallError::NoNode(
+        "no node answered in time".to_owned(),
+    ))));
     assert_eq!((bailiwick(&fake, &invite).exit, file.exists()), (Exit::Failed, false));
     assert_eq!((bailiwick(&fake, &invite).exit, file.exists()), (Exit::Done, true));
     // A second try would make another secret, and the cluster keep the first.

@@ -237,7 +237,7 @@ fn import_args(kind: &FormEntry) -> Result<Import, String> {
     Ok(Import {
         kind: kind.parse_required(one_of(ImportKind::ALL.map(|kind| (kind.name(), kind))))?,
         file: None,
-        layout: args::Layout::default(),
+        layout: args::LayoutFlags::default(),
         dry_run: false,
         resume: None,
         errors: None,

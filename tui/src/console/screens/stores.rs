@@ -8,7 +8,7 @@ use super::places::create_till;
 use super::prelude::*;
 use crate::cli::args::{Asked, BreakGlass, StoreFields, StoreVerb, SubjectOf, WhoCan};
 use crate::console::filter::{STORE_COLUMNS, parse_stores};
-use crate::parse::parse_lasting;
+use crate::parse::parse_lifetime;
 
 /// The pane of the tills.
 const TILLS_PANE: u8 = 2;
@@ -181,7 +181,7 @@ fn break_glass(model: &mut Model) {
         &["break-glass", IT],
         lines,
         |store, [group, lasts, reason]| {
-            let (group, lasts) = (group.required()?, lasts.parse_required(parse_lasting)?);
+            let (group, lasts) = (group.required()?, lasts.parse_required(parse_lifetime)?);
             let args = BreakGlass { stores: vec![store], group, lasts };
             Ok(Invocation::with_reason(reason.text, Subcommand::BreakGlass(args)))
         },

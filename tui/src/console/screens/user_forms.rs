@@ -9,7 +9,7 @@ use crate::cli::args::{
     ApplicationRoles, ApplicationVerb, Bundles, ControlsVerb, KeyFlags, MembersVerb, Placed,
     Places, RolesVerb, SetsVerb, UserFields, UserGroupVerb, UserVerb, When,
 };
-use crate::parse::{parse_audience, parse_lasting, parse_place, parse_user_type};
+use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_user_type};
 use crate::time::parse_until;
 
 /// The note of a form for an assignment that may expire.
@@ -224,7 +224,7 @@ pub fn rotate_key(model: &mut Model) {
     fill(model, "A new key", note, &words, lines, |id, [overlap, lifetime]| {
         Ok(Subcommand::Application(ApplicationVerb::RotateKey {
             id,
-            overlap: overlap.parse(parse_lasting)?,
+            overlap: overlap.parse(parse_lifetime)?,
             key: key_flags(&lifetime)?,
             key_for_ever: false,
         }))
@@ -237,7 +237,7 @@ fn user_fields(email: FormEntry, places: &FormEntry) -> Result<Box<UserFields>, 
 }
 
 fn key_flags(lifetime: &FormEntry) -> Result<KeyFlags, String> {
-    Ok(KeyFlags { key_lasts: lifetime.parse(parse_lasting)?, ..KeyFlags::default() })
+    Ok(KeyFlags { key_lasts: lifetime.parse(parse_lifetime)?, ..KeyFlags::default() })
 }
 
 /// The arguments that assign one bundle to a holder.

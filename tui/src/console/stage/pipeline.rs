@@ -12,7 +12,7 @@ use bailiwick_rpc::api::{
 };
 
 use super::{Phase, Previewed, Stage, Staged, StagedId};
-use crate::api::{CallError, Written};
+use crate::api::{CallError, SubmitOutcome};
 use crate::console::command_line::quoted;
 use crate::console::effect::{Effect, Effects, Read, Response};
 use crate::console::model::{Model, Tone};
@@ -288,11 +288,11 @@ pub fn discard(model: &mut Model) {
 }
 
 /// Handles the outcome of a write, or the news that it isn't known yet.
-pub fn on_written(model: &mut Model, request: RequestId, written: Written, fx: &mut Effects) {
+pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome, fx: &mut Effects) {
     let Some(staged) = model.stage.sent_mut(request) else { return };
     let Phase::Sent { sent, unknown, asked, .. } = &mut staged.phase else { return };
     match written {
-        Written::Committed { receipt, revision, changed, warnings } => {
+        SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
             // No undo is promised if the preview left some changes out. It can be tried.
             let (can_undo, is_whole) = (
                 is_undoable(&staged.command, &sent.reply.changes),
@@ -325,27 +325,27 @@ pub fn on_written(model: &mut Model, request: RequestId, written: Written, fx: &
             let tone = if warnings.is_empty() { Tone::Good } else { Tone::Warn };
             model.notify(tone, [vec![text], warnings].concat().join("; "));
         }
-        Written::Rejected(body) if body.code == RejectionCode::Conflict.as_str() => {
+        SubmitOutcome::Rejected(body) if body.code == RejectionCode::Conflict.as_str() => {
             staged.phase =
                 Phase::Conflict { message: body.to_string(), sent: sent.clone(), theirs: None };
             model.notify(Tone::Bad, "conflict: nothing was changed; it stays staged");
         }
-        Written::Rejected(body) => {
+        SubmitOutcome::Rejected(body) => {
             let text = body.to_string();
             staged.phase = Phase::Refused(body);
             model.notify(Tone::Bad, text);
         }
         // Only the repetition failed. Whether the first attempt arrived is still not known.
-        Written::Failed(error) if unknown.is_some() => {
+        SubmitOutcome::Failed(error) if unknown.is_some() => {
             *unknown = Some(format!("not sent again: {error}"));
             fx.push(Effect::AskOutcome { id: request, delay_ms: ASK_MS.1 });
         }
-        Written::Failed(error) => {
+        SubmitOutcome::Failed(error) => {
             let why = format!("nothing was proposed: {error}");
             staged.phase = Phase::Failed(why.clone());
             model.notify(Tone::Bad, format!("{why}; it stays staged"));
         }
-        Written::Unknown(message) => {
+        SubmitOutcome::Unknown(message) => {
             (*unknown, *asked) = (Some(message), 0);
             fx.push(Effect::AskOutcome { id: request, delay_ms: ASK_MS.0 });
             model.notify(Tone::Warn, "outcome unknown, asking…");

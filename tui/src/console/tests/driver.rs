@@ -11,7 +11,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use super::world::{ORG, WALL_MS, retailer};
-use crate::api::{Api, CallError, Health, Written};
+use crate::api::{Api, CallError, Health, SubmitOutcome};
 use crate::cli::answer::{answer, run_confirmed};
 use crate::cli::invocation::{Invocation, Parsed};
 use crate::console::effect::{Effect, Msg, Read, Response};
@@ -46,7 +46,7 @@ pub struct Driver {
     /// What was copied.
     pub copied: Vec<String>,
     /// If set, the outcome of writes, which then aren't executed.
-    pub write_fate: Option<Written>,
+    pub write_fate: Option<SubmitOutcome>,
     pub now_ms: u64,
     /// What the cluster says that its clock says; none if it doesn't, so that the console goes by the driver's.
     pub cluster_clock: Option<Tick>,

@@ -11,7 +11,7 @@ use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use super::driver::{Driver, GROUPS, RESOURCES, STORES, event_of};
 use super::reports::apply;
 use super::world::{ORG, WALL_MS, bare, retailer};
-use crate::api::{CallError, Written};
+use crate::api::{CallError, SubmitOutcome};
 use crate::cli::args::Cli;
 use crate::console::effect::{Effect, Msg};
 use crate::console::model::Model;
@@ -196,7 +196,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
     assert_eq!(told(&driver), "");
     // It may have come into force.
     let mut driver = Driver::settled();
-    driver.write_fate = Some(Written::Unknown("the connection broke".into()));
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("4 4 4 4 n").type_text("edge-1").press("enter enter enter tab enter");
     assert!(
         told(&driver).contains("outcome unknown") && told(&driver).contains("edge-1: bw_"),

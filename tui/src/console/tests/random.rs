@@ -12,7 +12,7 @@ use ratatui::backend::TestBackend;
 
 use super::driver::{Driver, event_of, now};
 use super::world::{ORG, WALL_MS, retailer};
-use crate::api::{Api, CallError, Written};
+use crate::api::{Api, CallError, SubmitOutcome};
 use crate::cli::exit::Exit;
 use crate::console::effect::{Effect, Msg, Read};
 use crate::console::keys::Keymap;
@@ -212,9 +212,9 @@ fn run(steps: Vec<Step>, read_only: bool) {
             }
             Step::Fate(unknown) => {
                 driver.write_fate = Some(if unknown {
-                    Written::Unknown("the connection broke".into())
+                    SubmitOutcome::Unknown("the connection broke".into())
                 } else {
-                    Written::Failed(CallError::NoNode("no leader".into()))
+                    SubmitOutcome::Failed(CallError::NoNode("no leader".into()))
                 });
             }
             Step::Wait(ms) => {

@@ -9,7 +9,7 @@ use crossterm::event::Event;
 use super::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, STORES, TARGETS, event_of, now};
 use super::reports::apply;
 use super::world::{ORG, retailer};
-use crate::api::{Api, Health, Written};
+use crate::api::{Api, Health, SubmitOutcome};
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::{QueryKey, REST_MS};
 use crate::console::screen::View;
@@ -201,7 +201,7 @@ fn a_conflict_keeps_the_edit() {
 fn an_unknown_outcome_is_asked_for_until_it_is_known() {
     let mut driver = Driver::settled();
     driver.press("2 end enter down b p enter tab");
-    driver.write_fate = Some(Written::Unknown("the connection broke".into()));
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let staged = driver.model.stage.edits.first().expect("it isn't forgotten").clone();
     let Phase::Sent { not_applied, sent, .. } = staged.phase else { panic!("{:?}", staged.phase) };
@@ -229,7 +229,7 @@ fn an_unknown_outcome_is_asked_for_until_it_is_known() {
 fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
     let mut driver = Driver::settled();
     driver.press("2 end enter down b p enter tab");
-    driver.write_fate = Some(Written::Unknown("the connection broke".into()));
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let id = driver
         .model

@@ -9,7 +9,7 @@ use super::driver::{Driver, SHEET, now};
 use super::records::{id, staffed};
 use super::reports::apply;
 use super::world::ORG;
-use crate::api::{Api, Written};
+use crate::api::{Api, SubmitOutcome};
 use crate::console::effect::Effect;
 use crate::console::stage::Phase;
 use crate::console::widgets::dialog::Overlay;
@@ -156,7 +156,7 @@ fn after_a_proposal_z_undoes_nothing_older() {
 fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
     let mut driver = Driver::settled();
     driver.press("2 end enter down b p enter tab");
-    driver.write_fate = Some(Written::Unknown("the connection broke".into()));
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     driver.write_fate = None;
     let staged = driver.model.stage.edits[0].clone();
