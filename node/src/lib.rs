@@ -1,22 +1,18 @@
-//! Joins policy, storage and rpc into a process: Raft wiring, doors, configuration, and the operator's verbs.
+//! A Bailiwick node: replicates the policy with Raft and serves it through several APIs.
+//!
+//! Requests flow from `api` through `service` to `cluster`, and `server` wires the three together.
+//! A test compares the imports between these modules with the table in ARCHITECTURE.md.
 
-pub mod app;
-pub mod backup;
-pub mod certs;
+mod api;
 pub mod cli;
+pub mod cluster;
 pub mod config;
-pub mod dev;
-pub mod doors;
-mod log_writer;
-pub mod metrics;
-pub mod open_files;
-pub mod operator;
-pub mod raft;
-pub mod renewal;
-mod scheduling;
-pub mod serve;
-pub mod verify;
+mod error;
+pub mod process;
+mod recovery;
+mod server;
+mod service;
 
-/// A change allocates a lot, and frees it on other threads: the C library's allocator is slower at that (docs/BENCHMARKS.md).
+/// A write allocates a lot and frees it on other threads, which the system allocator does slowly.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

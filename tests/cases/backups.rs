@@ -402,7 +402,7 @@ async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
     ] {
         let told = cluster.node_cli().run(command);
         assert!(
-            told.code == 1 && told.stderr.contains("is wrong: go on from another node"),
+            told.code == 1 && told.stderr.contains("is wrong: use another remaining node"),
             "{told:?}"
         );
     }
@@ -432,7 +432,7 @@ async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
     })
     .await;
     let told = cluster.node(2).process.log_text();
-    assert!(told.contains("If a backup was restored, end the nodes of before first"), "{told}");
+    assert!(told.contains("If a backup was restored, stop the old nodes first"), "{told}");
 
     story.phase("once that one is gone, all nodes are one cluster");
     cluster.node(3).process.kill();

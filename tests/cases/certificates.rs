@@ -4,7 +4,7 @@
 use std::process::Command as Process;
 use std::time::{Duration, SystemTime};
 
-use bailiwick_node::raft::wire;
+use bailiwick_node::cluster::wire;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_rpc::api::{

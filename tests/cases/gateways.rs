@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use bailiwick_node::doors::web::envoy::{HttpRequest, Peer};
+use bailiwick_pdp::http::envoy::{HttpRequest, Peer};
 use bailiwick_policy::catalogue;
 use bailiwick_policy::command::{
     Assign, Command, EndpointRow, Field, NewKey, PutMode, StoreRow, UserRow, Verb,

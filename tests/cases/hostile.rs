@@ -3,21 +3,21 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+
+use std::time::Instant;
 
 use bailiwick_client::{Client, ClientConfig};
 use bailiwick_node::config::Shares;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::outcome::Change;
-use bailiwick_rpc::api::{AdminClient, ApiError, At, OutcomeReply, SubmitReply, SubmitRequest};
-use bailiwick_rpc::codec::context_within;
+use bailiwick_rpc::api::{ApiError, At, OutcomeReply, SubmitReply, SubmitRequest};
+
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::flood::{self, Attack, Flood, HONEST, HOSTILE, written};
 use bailiwick_tests::harness::*;
-use futures::future::{join_all, select_all};
+use futures::future::join_all;
 
 use crate::support::settings;
 
@@ -51,37 +51,17 @@ async fn changes(cluster: &Cluster, owner: &Token, count: usize) {
     }
 }
 
-/// Waits until a node's status says that a credential is throttled.
-async fn throttled(node: &Node) {
-    until("a throttle", BOUND, async || {
+/// Waits until a node raises the alarm for an exceeded quota.
+async fn quota_alarm(node: &Node) {
+    until("the quota alarm", BOUND, async || {
         let alarms = node.caller.status(false).await.expect("a status").alarms;
         alarms
             .iter()
-            .any(|alarm| alarm.contains("is throttled"))
+            .any(|alarm| alarm.contains("quota"))
             .then_some(())
             .ok_or(format!("{alarms:?}"))
     })
     .await;
-}
-
-/// The processors that threads of this name may use, in the kernel's words.
-fn processors(process: u32, name: &str) -> String {
-    let read =
-        |thread: &Path, file: &str| std::fs::read_to_string(thread.join(file)).unwrap_or_default();
-    let threads = std::fs::read_dir(format!("/proc/{process}/task"))
-        .expect("a process")
-        .map(|thread| thread.expect("a thread").path());
-    let status = threads
-        .filter(|thread| read(thread, "comm").trim() == name)
-        .map(|thread| read(&thread, "status"))
-        .next()
-        .expect("a thread of this name");
-    status
-        .lines()
-        .find_map(|line| line.strip_prefix("Cpus_allowed_list:"))
-        .expect("a list")
-        .trim()
-        .to_owned()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,13 +74,6 @@ async fn an_org_at_full_speed_stops_no_other() {
         (flood::tills(&cluster, HONEST).await, flood::owner(&cluster, HONEST).await);
     let hostile = flood::owner(&cluster, HOSTILE).await;
     cluster.equal().await;
-
-    story.phase("one processor is left to checks");
-    let node = cluster.node(1).process.pid().expect("it runs");
-    let all = processors(node, "doors");
-    for patient in ["questions", "messages"] {
-        assert_eq!(processors(node, patient) != all, all.contains([',', '-']), "{patient}: {all}");
-    }
 
     story.phase("a change that all others would wait for is refused");
     let owner_of_hostile = cluster.caller(1, &Credential::Token(hostile.clone()));
@@ -116,8 +89,7 @@ async fn an_org_at_full_speed_stops_no_other() {
     let refused =
         submit(new_id(), Command::Apply { org: code(HOSTILE), changes: parts.clone() }).await;
     assert!(
-        refused.as_ref().is_err_and(|why| why.code() == Some(ApiError::BAD_REQUEST)
-            && why.to_string().contains("make it in parts")),
+        refused.as_ref().is_err_and(|why| why.code() == Some(ApiError::BAD_REQUEST)),
         "{refused:?}"
     );
     let id = new_id();
@@ -151,7 +123,7 @@ async fn an_org_at_full_speed_stops_no_other() {
             changes(&cluster, &owner, CHANGES)
         )
     };
-    futures::join!(throttled(cluster.others(spared)[0]), honest());
+    futures::join!(quota_alarm(cluster.others(spared)[0]), honest());
     honest().await;
     let (answered, overloaded) = flood.end().await;
     story.note(&format!(
@@ -178,17 +150,12 @@ async fn an_org_at_full_speed_stops_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_credential_that_ignores_refusals_is_throttled() {
-    let story = Story::begin("hostile::a_credential_that_ignores_refusals_is_throttled");
-    story.phase(
-        "establish: an org with two credentials, each of which may make ten changes a second",
-    );
-    let cluster = Cluster::start(Settings {
-        nodes: 1,
-        shares: Shares { changes_per_s: 20, ..Shares::default() },
-        ..settings()
-    })
-    .await;
+async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
+    let story =
+        Story::begin("hostile::a_credential_beyond_its_rate_is_rejected_and_can_be_revoked");
+    story.phase("an org with two credentials, each of which may make five requests a second");
+    let shares = Shares { requests_per_s: 10, ..Shares::default() };
+    let cluster = Cluster::start(Settings { nodes: 1, shares, ..settings() }).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, HOSTILE, 4).await;
     let [leaked, owner] =
@@ -196,103 +163,46 @@ async fn a_credential_that_ignores_refusals_is_throttled() {
             .map(Credential::Token);
     let (thief, owner) = (cluster.caller(1, &leaked), cluster.caller(1, &owner));
     let id = thief.whoami().await.expect("a credential").credential;
-    let change = seed::allocate(HOSTILE, &["s2"], Some("Admin"));
 
-    story.phase("one of them keeps a hundred under way, until it is told that it is throttled");
-    let is_told = async || {
-        thief
-            .submit(request(new_id(), &change))
-            .await
-            .is_err_and(|why| why.to_string().contains("is throttled on this node"))
-    };
-    let insisting = (0..100).map(|_| Box::pin(async { while !is_told().await {} }));
-    drop(tokio::time::timeout(BOUND, select_all(insisting)).await.expect("a refusal that says so"));
-    throttled(node).await;
-    until("the log names it", BOUND, async || {
+    story.phase("one of them sends a hundred at once");
+    let replies = join_all((0..100).map(|_| thief.whoami())).await;
+    let codes: BTreeSet<_> =
+        replies.iter().filter_map(|reply| reply.as_ref().err()?.code()).collect();
+    assert_eq!(codes, BTreeSet::from([ApiError::OVERLOADED]));
+    quota_alarm(node).await;
+    until("the log to name the credential", BOUND, async || {
         let log = node.process.log_text();
         log.lines()
-            .any(|line| line.contains("is throttled") && line.contains(&id))
+            .any(|line| line.contains("quota exceeded") && line.contains(&id))
             .then_some(())
             .ok_or(log)
     })
     .await;
 
-    story.phase("on a new connection too, a flood of its checks is answered, and takes little of the node's time");
-    let again = cluster.caller(1, &leaked);
-    checks(&again, HOSTILE, 3).await;
-    let answered = AtomicU64::new(0);
-    let flooding = join_all((0..20).map(async |_| {
-        loop {
-            checks(&again, HOSTILE, 1).await;
-            answered.fetch_add(1, Ordering::Relaxed);
-        }
-    }));
-    let measured = async {
-        let (began, before) = (Instant::now(), node.process.processor_time());
-        // This is the time that is measured.
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        (node.process.processor_time() - before).div_duration_f64(began.elapsed())
-    };
-    let used = tokio::select! {
-        used = measured => used,
-        _never = flooding => unreachable!("the flood has no end"),
-    };
-    assert!(
-        used < 0.25 && answered.load(Ordering::Relaxed) > 0,
-        "the node used {used:.2} processors for {answered:?} checks"
-    );
+    story.phase("the metrics count the rejections and the connections");
+    let key = format!("Bearer {}", flood::tills(&cluster, HOSTILE).await.reveal());
+    let web = web::Web::new(&node.web_addr, Some(&cluster.ca()));
+    let metrics = web
+        .send("GET", "/metrics", &[("authorization", &key)], "")
+        .await
+        .expect("a response")
+        .text();
+    for series in [
+        r#"quota_rejections_total{limit="rate"}"#,
+        r#"rpc_connections{listener="client"}"#,
+        r#"rpc_connection_attempts_total{listener="client",result="accepted"}"#,
+    ] {
+        let value = metrics.lines().find_map(|line| {
+            line.strip_prefix("bailiwick_")?.strip_prefix(series)?.trim().parse::<u64>().ok()
+        });
+        assert!(value > Some(0), "{series} in {metrics}");
+    }
 
-    story.phase("the org's other credential isn't held back, and revokes it");
-    checks(&owner, HOSTILE, CHECKS).await;
+    story.phase("its checks are not limited, and the other credential revokes it");
+    checks(&thief, HOSTILE, 100).await;
     owner.change(&Command::RevokeCredential { id: code(&id) }).await;
-    assert!(
-        cluster
-            .caller(1, &leaked)
-            .whoami()
-            .await
-            .is_err_and(|why| why.to_string().contains("revoked"))
-    );
-
-    story.phase("messages that are held back don't keep the node from stopping");
-    cluster.stop(1);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_change_that_is_held_back_beyond_its_deadline_is_not_made() {
-    let story = Story::begin("hostile::a_change_that_is_held_back_beyond_its_deadline_is_not_made");
-    story.phase("establish: a credential whose large messages are read at 1 MiB a second has just sent 3 MiB");
-    let cluster = Cluster::start(Settings {
-        nodes: 1,
-        shares: Shares { large_mib_per_s: 2, ..Shares::default() },
-        ..settings()
-    })
-    .await;
-    seed::retailer(&cluster.node(1).caller, HOSTILE, 4).await;
-    let owner = cluster.caller(1, &Credential::Token(flood::owner(&cluster, HOSTILE).await));
-    let connected = owner.connect("admin").await.expect("a connection");
-    let admin = AdminClient::new(connected.client_config(), connected.transport()).spawn();
-    let large = |id| SubmitRequest {
-        reads: vec![(seed::store_id(HOSTILE, &"s".repeat(50)), Revision(0)); 5_000],
-        ..request(id, &seed::allocate(HOSTILE, &["s2"], Some("Admin")))
-    };
-    admin
-        .submit(
-            context_within(BOUND),
-            SubmitRequest { command: vec![0; 3 << 20].into(), ..large(new_id()) },
-        )
-        .await
-        .expect("an answer")
-        .expect_err("no command");
-
-    story.phase("the sender of the next one gives up while it waits");
-    let (late, next) = (new_id(), new_id());
-    admin
-        .submit(context_within(Duration::from_millis(200)), large(late))
-        .await
-        .expect_err("no answer in time");
-    let made = admin.submit(context_within(BOUND), large(next)).await.expect("an answer");
-    assert!(matches!(made, Ok(SubmitReply::Committed { changed: true, .. })), "{made:?}");
-    assert!(matches!(owner.outcome(late).await, Ok(OutcomeReply::NotApplied)));
+    let refused = thief.whoami().await.expect_err("revoked");
+    assert_eq!(refused.code(), Some(ApiError::FORBIDDEN), "{refused}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

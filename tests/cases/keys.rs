@@ -10,7 +10,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 
-use bailiwick_node::dev::demo;
+use bailiwick_node::cli::dev::demo;
 use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;

@@ -26,6 +26,7 @@ mod majority_stopped;
 mod moments;
 mod namespaces;
 mod owners;
+mod ownership;
 mod power;
 mod proposals;
 mod reasons;

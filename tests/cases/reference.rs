@@ -129,7 +129,7 @@ fn fields(source: &str, of: &str) -> Vec<(String, String)> {
 fn the_reference_of_settings_is_made_from_the_code() {
     let _story = Story::begin("reference::the_reference_of_settings_is_made_from_the_code");
     let source =
-        std::fs::read_to_string(tidy::root().join("node/src/config.rs")).expect("the source");
+        std::fs::read_to_string(tidy::root().join("node/src/config/mod.rs")).expect("the source");
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("node.toml");
     std::fs::write(&file, LEAST).expect("written");
@@ -167,6 +167,7 @@ fn the_reference_of_settings_is_made_from_the_code() {
         for (field, meaning) in fields(&source, section) {
             let default = match whole.get(&name).and_then(|section| section.get(&field)) {
                 Some(value) if !least.contains_key(&name) && field != "file" => value.to_string(),
+                None if name == "shares" => "none".to_owned(),
                 _ => "needed".to_owned(),
             };
             writeln!(made, "| `{name}.{field}` | {default} | {meaning} |").expect("a line");

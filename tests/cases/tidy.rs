@@ -30,31 +30,69 @@ fn crates_use_only_what_the_table_allows() {
     assert!(faults.is_empty(), "ARCHITECTURE.md has the table of edges:\n{}", faults.join("\n"));
 }
 
-#[test]
-fn folders_of_the_policy_use_only_those_above_them() {
-    let _story = Story::begin("tidy::folders_of_the_policy_use_only_those_above_them");
+/// Compares a crate's imports with its table in ARCHITECTURE.md. A module may use only the modules
+/// in the rows above it, which rules out cycles.
+fn assert_layered(src: &str, prefix: &str) {
     let architecture =
         std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
-    let edges = module_edges(&files(), "crates/policy/src/");
-    let table = table(&architecture, "policy::");
+    let (edges, table) = (module_edges(&files(), src), table(&architecture, prefix));
     assert!(
         edges.len() >= 7 && table.len() >= 7,
-        "folders {:?}, table {:?}",
+        "modules {:?}, table {:?}",
         edges.keys(),
         table.keys()
     );
     let faults = edge_faults(&edges, &table);
-    assert!(faults.is_empty(), "ARCHITECTURE.md has the table of folders:\n{}", faults.join("\n"));
-    // The table has no cycle: a folder uses only those above it.
+    assert!(faults.is_empty(), "ARCHITECTURE.md has the table of modules:\n{}", faults.join("\n"));
     let rows: Vec<&str> = architecture
         .lines()
-        .filter_map(|line| line.strip_prefix("| `policy::")?.split('`').next())
+        .filter_map(|line| line.strip_prefix("| `")?.strip_prefix(prefix)?.split('`').next())
         .collect();
     for (row, name) in rows.iter().enumerate() {
-        let above = &rows[..row];
-        let below: Vec<&String> =
-            edges[*name].normal.iter().filter(|used| !above.contains(&used.as_str())).collect();
-        assert!(below.is_empty(), "`{name}` uses {below:?}, which stand below it");
+        let below: Vec<&String> = edges[*name]
+            .normal
+            .iter()
+            .filter(|used| !rows[..row].contains(&used.as_str()))
+            .collect();
+        assert!(below.is_empty(), "`{name}` uses {below:?}, which are listed below it");
+    }
+}
+
+#[test]
+fn modules_of_the_policy_use_only_those_above_them() {
+    let _story = Story::begin("tidy::modules_of_the_policy_use_only_those_above_them");
+    assert_layered("crates/policy/src/", "policy::");
+}
+
+#[test]
+fn modules_of_the_node_use_only_those_above_them() {
+    let _story = Story::begin("tidy::modules_of_the_node_use_only_those_above_them");
+    assert_layered("node/src/", "node::");
+}
+
+/// The names of all crates that a package is built from, directly or not.
+fn dependencies(package: &str) -> BTreeSet<String> {
+    let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());
+    let run = Command::new(cargo)
+        .args(["tree", "--offline", "--edges", "normal", "--prefix", "none", "--package", package])
+        .current_dir(root())
+        .output()
+        .expect("cargo runs");
+    assert!(run.status.success(), "{}", String::from_utf8_lossy(&run.stderr));
+    let tree = String::from_utf8_lossy(&run.stdout);
+    tree.lines().filter_map(|line| Some(line.split(' ').next()?.to_owned())).collect()
+}
+
+#[test]
+fn shared_crates_are_built_without_raft_rocksdb_or_a_terminal() {
+    let _story = Story::begin("tidy::shared_crates_are_built_without_raft_rocksdb_or_a_terminal");
+    let banned = ["openraft", "rocksdb", "librocksdb-sys", "clap", "ratatui", "crossterm"];
+    let everything = dependencies("bailiwick-tests");
+    assert!(banned.iter().all(|name| everything.contains(*name)), "the names are outdated");
+    for package in ["bailiwick-pdp", "bailiwick-admin"] {
+        let used = dependencies(package);
+        let found: Vec<_> = banned.iter().filter(|name| used.contains(**name)).collect();
+        assert!(found.is_empty(), "`{package}` depends on {found:?}");
     }
 }
 

@@ -86,33 +86,55 @@ pub fn edges(metadata: &Value) -> BTreeMap<String, Edges> {
         .collect()
 }
 
-/// The edges between the modules at the top of a crate, from the `crate::…` paths in their code. `src` is the path of the
-/// crate's sources, with a slash at its end.
+/// The edges between the top-level modules of a crate, from the paths in their code that start at
+/// the crate root. `src` is the crate's source directory, with a trailing slash.
 pub fn module_edges(files: &[(String, String)], src: &str) -> BTreeMap<String, Edges> {
     let mut edges: BTreeMap<String, Edges> = BTreeMap::new();
     for (path, text) in files {
-        let Some(own) = path.strip_prefix(src).and_then(|path| path.strip_suffix(".rs")) else {
+        let Some(module) = path.strip_prefix(src).and_then(|path| path.strip_suffix(".rs")) else {
             continue;
         };
-        let own = own.split('/').next().unwrap_or(own);
-        if own == "lib" {
+        let segments: Vec<&str> = module.split('/').filter(|segment| *segment != "mod").collect();
+        let own = segments[0];
+        if own == "lib" || own == "main" {
             continue;
         }
-        let used = &mut edges.entry(own.to_owned()).or_default().normal;
-        for (_, line) in code_lines(text) {
-            let named = line.match_indices("crate::").filter(|(at, _)| {
-                !line[..*at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == '$')
-            });
-            let names = named.map(|(at, found)| {
-                line[at + found.len()..]
-                    .chars()
-                    .take_while(|c| c.is_alphanumeric() || *c == '_')
-                    .collect::<String>()
-            });
-            used.extend(names.filter(|name| name != own && !name.is_empty()));
-        }
+        let code = code_lines(text).map(|(_, line)| line).collect::<Vec<_>>().join("\n");
+        // Inside a test module, `super` is the file itself.
+        let outside_tests = code.split("mod tests {").next().unwrap_or_default();
+        let mut used = names_after(&code, "crate::");
+        used.extend(names_after(outside_tests, &"super::".repeat(segments.len())));
+        used.remove(own);
+        edges.entry(own.to_owned()).or_default().normal.extend(used);
     }
     edges
+}
+
+/// The first segment of every path that follows `prefix`, including those in a `{…}` group.
+fn names_after(code: &str, prefix: &str) -> BTreeSet<String> {
+    let is_word = |c: char| c.is_alphanumeric() || c == '_';
+    let first_word =
+        |text: &str| text.trim_start().chars().take_while(|c| is_word(*c)).collect::<String>();
+    let mut names = BTreeSet::new();
+    for (at, _) in code.match_indices(prefix) {
+        if code[..at].ends_with(|c| is_word(c) || c == '$') {
+            continue;
+        }
+        let rest = &code[at + prefix.len()..];
+        names.insert(first_word(rest));
+        let mut depth = 0;
+        for (at, c) in rest.char_indices() {
+            depth += i32::from(c == '{') - i32::from(c == '}');
+            if depth <= 0 {
+                break;
+            }
+            if depth == 1 && matches!(c, '{' | ',') {
+                names.insert(first_word(&rest[at + 1..]));
+            }
+        }
+    }
+    names.remove("");
+    names
 }
 
 /// Reads a table of ARCHITECTURE.md. Its rows are crates or modules whose names start with `prefix`, and what each may
@@ -216,6 +238,13 @@ pub fn rules(text: &str) -> BTreeSet<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn grouped_and_relative_imports_are_edges() {
+        let code = "use crate::{a::{B, C},\n d};\nuse super::super::e::F;\nuse super::g;";
+        let edges = module_edges(&[("src/api/rpc.rs".to_owned(), code.to_owned())], "src/");
+        assert_eq!(edges["api"].normal, ["a", "d", "e"].map(str::to_owned).into());
+    }
 
     #[test]
     fn a_forbidden_edge_is_named() {

@@ -2,7 +2,7 @@
 //! be asked. It knows neither what a command means nor that there is more than one node.
 //!
 //! Read in this order: `limits`; `codec` and `transport` are bytes; `token`, `identity`, `certs`, `tls` and `renewal` are who;
-//! `preface`, `net`, `connect`, `pending_connections` and `server` are how two come together; `api`, `reports` and `services` are
+//! `preface`, `net`, `connect`, `accept` and `server` are how two come together; `api`, `reports` and `services` are
 //! what callers say, `peer` is what nodes say to each other.
 
 pub mod limits;
@@ -16,9 +16,9 @@ pub mod renewal;
 pub mod tls;
 pub mod token;
 
+pub mod accept;
 pub mod connect;
 pub mod net;
-pub mod pending_connections;
 pub mod pool;
 pub mod preface;
 pub mod server;

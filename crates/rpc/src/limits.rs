@@ -39,6 +39,3 @@ pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long the preface may take once TLS stands, either side.
 pub const PREFACE_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// What a subscriber should let through of the libraries below: at `info`, tarpc makes two spans for each request.
-pub const LOG_DIRECTIVES: &str = "tarpc=warn,rustls=warn";

@@ -1,9 +1,10 @@
 //! The place of one connection: opened when first wanted, shared by all who want it, and opened anew once it has broken.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
+use parking_lot::Mutex;
 
 use crate::connect::ConnectError;
 
@@ -34,7 +35,7 @@ impl<L: Link> Slot<L> {
     /// The connection that stands, or that is being made; else a new one by `dial`, which several may await.
     pub async fn get(&self, dial: impl FnOnce() -> BoxFuture<'static, Dialled<L>>) -> Dialled<L> {
         let shared = {
-            let mut place = self.dial.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut place = self.dial.lock();
             let usable = place.as_ref().filter(|shared| match shared.peek() {
                 None => true,
                 Some(Ok(live)) => live.is_alive(),
@@ -50,7 +51,7 @@ impl<L: Link> Slot<L> {
 
     /// Gives up a connection that is taking too long to come about; the next call dials anew.
     pub fn give_up(&self) {
-        let mut place = self.dial.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut place = self.dial.lock();
         if place.as_ref().is_some_and(|shared| shared.peek().is_none()) {
             *place = None;
         }
@@ -58,7 +59,7 @@ impl<L: Link> Slot<L> {
 
     /// Forgets the connection: what is under way on it ends its calls, new calls connect anew.
     pub fn forget(&self) {
-        let mut place = self.dial.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut place = self.dial.lock();
         if let Some(Ok(live)) = place.as_ref().and_then(Shared::peek) {
             live.discard();
         }

@@ -1,4 +1,4 @@
-//! A door: takes connections in, finds out who is there, and hands them to the node with the service they want.
+//! A server: takes connections in, finds out who is there, and hands them to the node with the service they want.
 //!
 //! Nothing here grows without bound. Handshakes run off the accept loop with a timeout; when too many are unfinished,
 //! the oldest makes room, so that those who never finish can't keep out those who do. Connections are counted, and
@@ -19,24 +19,22 @@ use tarpc::Response;
 use tarpc::server::{BaseChannel, Channel, Serve};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::JoinSet;
+
 use tokio::time::{sleep, timeout};
 use tokio_rustls::{TlsAcceptor, TlsStream};
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, error, info, warn};
+use tracing::{debug, info};
 
+pub use crate::accept::Stats;
+use crate::accept::{self, GaugeGuard, accept_connections};
 use crate::limits::{HANDSHAKE_TIMEOUT, PREFACE_TIMEOUT};
 use crate::net::{BoxIo, Listener};
-use crate::pending_connections::Waiting;
 use crate::preface::{self, Accepted, ClientHello, MAGIC, Refusal, RefusalCode, ServerHello};
 use crate::renewal::end;
 use crate::tls::ServerTls;
 use crate::transport::{AnswerWriter, MessageMemory, SecureIo, ServerTransport};
 
-/// How long the accept loop waits after the system refused it a connection (no descriptors left, mostly).
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-
-/// Limits of one door.
+/// Limits of one server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Limits {
     /// Connections that were let in. One more is refused and told to try another node.
@@ -83,12 +81,12 @@ pub struct NodeName {
     pub folder: String,
 }
 
-/// What a node does with new connections. `I` is what the door's TLS has found out about the other end.
+/// What a node does with new connections. `I` is what the server's TLS has found out about the other end.
 pub trait Handler<I>: Send + Sync + 'static {
     /// What was found out or reserved when a connection was admitted.
     type Admitted: Send;
 
-    /// The services of this door.
+    /// The services of this server.
     fn services(&self) -> &[&'static str];
 
     /// Whether this one may use this service, of those there are. Asked once for each connection; what may change
@@ -97,21 +95,6 @@ pub trait Handler<I>: Send + Sync + 'static {
 
     /// Serves the connection until it ends: finds the service by its name and calls [`Connection::run`].
     fn serve(&self, connection: Connection<I>, admitted: Self::Admitted) -> BoxFuture<'static, ()>;
-}
-
-/// Counts of one door, for metrics.
-#[derive(Debug, Default)]
-pub struct Stats {
-    /// Connections that stand.
-    pub connections: AtomicU64,
-    /// Connections let in since the start.
-    pub accepted_total: AtomicU64,
-    /// Connections refused in the preface since the start.
-    pub refused_total: AtomicU64,
-    /// Connections that failed or timed out before they were let in, since the start.
-    pub failed_total: AtomicU64,
-    /// Unfinished handshakes that had to make room, since the start.
-    pub evicted_total: AtomicU64,
 }
 
 fn count(counter: &AtomicU64) {
@@ -130,7 +113,7 @@ pub struct Connection<I> {
     pub from: String,
     /// What messages may take. None is as much as they like.
     pub memory: Option<MessageMemory>,
-    /// Once this is cancelled, no more requests are read; those under way have their grace. The door's stop cancels it too.
+    /// Once this is cancelled, no more requests are read; those under way have their grace. The server's stop cancels it too.
     pub stop: CancellationToken,
     io: SecureIo,
     limits: Limits,
@@ -201,9 +184,9 @@ fn source_of(error: &dyn std::error::Error) -> String {
     error.source().map(ToString::to_string).unwrap_or_default()
 }
 
-/// Serves a door until `stop`, then until its connections have ended or their grace is over.
+/// Serves a server until `stop`, then until its connections have ended or their grace is over.
 pub async fn serve_connections<T, H>(
-    mut listener: Box<dyn Listener>,
+    listener: Box<dyn Listener>,
     tls: Arc<T>,
     limits: Limits,
     us: NodeName,
@@ -214,78 +197,47 @@ pub async fn serve_connections<T, H>(
     T: ServerTls,
     H: Handler<T::Identity>,
 {
-    let door = Arc::new(Door {
+    let server = Arc::new(Server {
         tls,
         us,
         handler,
         stats,
         connections: Arc::new(Semaphore::new(limits.connections_max.min(Semaphore::MAX_PERMITS))),
-        waiting: Waiting::default(),
         limits,
         stop: stop.clone(),
     });
-    let mut tasks = JoinSet::new();
-    loop {
-        tokio::select! {
-            () = stop.cancelled() => break,
-            Some(ended) = tasks.join_next(), if !tasks.is_empty() => report(ended),
-            arrived = listener.accept() => match arrived {
-                Ok((io, from)) => {
-                    let (number, evicted) = door.waiting.enter(door.limits.handshakes_max, &from, &door.stats.evicted_total);
-                    tasks.spawn(door.clone().attend(io, from, number, evicted));
-                }
-                Err(error) => {
-                    warn!(%error, "no connection could be accepted");
-                    sleep(ACCEPT_PAUSE).await;
-                }
-            },
-        }
-    }
-    drop(listener);
-    while let Some(ended) = tasks.join_next().await {
-        report(ended);
-    }
+    let (pending_max, stats) = (server.limits.handshakes_max, server.stats.clone());
+    accept_connections(listener, pending_max, stats, stop, |accepted| {
+        server.clone().serve(accepted)
+    })
+    .await;
 }
 
-fn report(ended: Result<(), tokio::task::JoinError>) {
-    if let Err(fault) = ended {
-        error!(%fault, "a connection's task died");
-    }
-}
-
-struct Door<T, H> {
+struct Server<T, H> {
     tls: Arc<T>,
     us: NodeName,
     handler: Arc<H>,
     stats: Arc<Stats>,
     connections: Arc<Semaphore>,
-    waiting: Waiting,
     limits: Limits,
     stop: CancellationToken,
 }
 
 /// A connection that passed the preface, what its handler has admitted it as, and its place among those that stand.
-type LetIn<I, A> = (Connection<I>, A, OwnedSemaphorePermit);
+type Admission<I, A> = (Connection<I>, A, OwnedSemaphorePermit);
 
-impl<T, H> Door<T, H>
+impl<T, H> Server<T, H>
 where
     T: ServerTls,
     H: Handler<T::Identity>,
 {
     /// One connection from its first byte to its last.
-    async fn attend(
-        self: Arc<Self>,
-        io: BoxIo,
-        from: String,
-        number: u64,
-        evicted: CancellationToken,
-    ) {
+    async fn serve(self: Arc<Self>, accept::Accepted { io, from, pending }: accept::Accepted) {
         let greeted = tokio::select! {
             greeted = self.greet(io, from.clone()) => greeted,
-            () = evicted.cancelled() => Err(io::Error::other("it had to make room for another handshake")),
             () = self.stop.cancelled() => Err(io::Error::other("the node is stopping")),
         };
-        self.waiting.leave(number);
+        drop(pending);
         let (connection, admitted, place) = match greeted {
             Ok(Some(let_in)) => let_in,
             Ok(None) => return,
@@ -296,12 +248,10 @@ where
             }
         };
         count(&self.stats.accepted_total);
-        count(&self.stats.connections);
-        // Also when the service panics: the count must not drift.
-        let stands = Stands(&self.stats);
+        let _open = GaugeGuard::new(&self.stats.connections);
         debug!(service = connection.hello.service, client = connection.hello.client_name(), from, who = ?connection.who, "connection let in");
         self.handler.serve(connection, admitted).await;
-        drop(stands);
+
         drop(place);
     }
 
@@ -310,7 +260,7 @@ where
         &self,
         io: BoxIo,
         from: String,
-    ) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
+    ) -> io::Result<Option<Admission<T::Identity, H::Admitted>>> {
         let late = |what: &str| io::Error::new(io::ErrorKind::TimedOut, what.to_owned());
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(io);
         let handshaken = timeout(self.limits.handshake_timeout, handshake)
@@ -326,7 +276,7 @@ where
         &self,
         mut io: SecureIo,
         from: String,
-    ) -> io::Result<Option<LetIn<T::Identity, H::Admitted>>> {
+    ) -> io::Result<Option<Admission<T::Identity, H::Admitted>>> {
         let asked = match preface::receive::<ClientHello>(&mut io).await {
             Ok(hello) => self.judge(&io, &hello).map(|judged| (hello, judged)),
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
@@ -388,14 +338,5 @@ where
             rules: RULES,
             folder: self.us.folder.clone(),
         }
-    }
-}
-
-/// Counts a connection down when it ends, however it ends.
-struct Stands<'a>(&'a Stats);
-
-impl Drop for Stands<'_> {
-    fn drop(&mut self) {
-        self.0.connections.fetch_sub(1, Ordering::Relaxed);
     }
 }

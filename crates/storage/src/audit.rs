@@ -4,12 +4,13 @@
 //! seen a revision finds its row.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::engine::{Engine, Order, Space, Visit};
 use crate::fault::{Fault, FaultKind};
@@ -65,7 +66,7 @@ impl PendingRows {
     }
 
     fn rows(&self) -> MutexGuard<'_, BTreeMap<Revision, Arc<Chained>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn matching(&self, has: impl Fn(&AuditRow) -> bool) -> BTreeMap<Revision, Arc<Chained>> {

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{Fault, FaultKind};
+use crate::fault::Fault;
 
 /// Below this share of the device free, in percent, an alarm is raised; on a small device growth is refused.
 const NEAR_FULL_PERCENT: u64 = 5;
@@ -102,34 +102,13 @@ fn room(free: u64, total: u64, margin: u64) -> Room {
 
 /// The room on the device that holds a path.
 pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
-    use std::os::unix::ffi::OsStrExt;
-    let place = path.display().to_string();
-    let c_path = std::ffi::CString::new(path.as_os_str().as_bytes())
-        .map_err(|_zero| Fault::new(FaultKind::Misuse, &place, "the path has a zero byte"))?;
-    let mut answer = std::mem::MaybeUninit::<libc::statvfs>::uninit();
-    #[expect(
-        unsafe_code,
-        reason = "statvfs has no safe form in std; it fills the struct if it returns 0"
-    )]
-    let answer = unsafe {
-        if libc::statvfs(c_path.as_ptr(), answer.as_mut_ptr()) != 0 {
-            return Err(Fault::io(place, &std::io::Error::last_os_error()));
-        }
-        answer.assume_init()
-    };
-    #[expect(clippy::useless_conversion, reason = "the fields' widths differ by platform")]
-    let (block, free, total, free_files, total_files) = (
-        answer.f_frsize as u64,
-        u64::from(answer.f_bavail),
-        u64::from(answer.f_blocks),
-        u64::from(answer.f_favail),
-        u64::from(answer.f_files),
-    );
+    let device = rustix::fs::statvfs(path)
+        .map_err(|error| Fault::io(path.display().to_string(), &error.into()))?;
     Ok(DiskSpace {
-        free_bytes: block.saturating_mul(free),
-        total_bytes: block.saturating_mul(total),
-        free_files,
-        total_files,
+        free_bytes: device.f_frsize.saturating_mul(device.f_bavail),
+        total_bytes: device.f_frsize.saturating_mul(device.f_blocks),
+        free_files: device.f_favail,
+        total_files: device.f_files,
     })
 }
 

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fmt, fs};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{frame, strict};
@@ -112,6 +113,10 @@ pub struct Folders {
     file: PathBuf,
     own: String,
     record: Mutex<Record>,
+    /// Whether `record` has changes that are not on disk.
+    is_dirty: AtomicBool,
+    /// Held while the file is written. `record` is not, so readers never wait for the disk.
+    writing: Mutex<()>,
 }
 
 impl Folders {
@@ -151,7 +156,13 @@ impl Folders {
         let surplus = record.own.numbers.len().saturating_sub(KEPT);
         record.own.numbers.drain(..surplus);
         disk::write_whole(&file, &encode(&record))?;
-        Ok(Self { file, own: record.own.to_string(), record: Mutex::new(record) })
+        Ok(Self {
+            file,
+            own: record.own.to_string(),
+            record: Mutex::new(record),
+            is_dirty: AtomicBool::new(false),
+            writing: Mutex::new(()),
+        })
     }
 
     /// Why the state in a stopped node's folder can't be right, if a majority of the nodes has found so.
@@ -176,31 +187,46 @@ impl Folders {
 
     /// Why the state in this folder can't be right, if a majority of the nodes has found so.
     pub fn wrong(&self) -> Option<String> {
-        self.record.lock().unwrap_or_else(PoisonError::into_inner).wrong.clone()
+        self.record.lock().wrong.clone()
     }
 
     /// Notes why the state can't be right, or that it is. The node must know when it starts again.
     pub fn set_wrong(&self, why: Option<&str>) -> Result<(), Fault> {
-        let mut record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
-        if record.wrong.as_deref() == why {
-            return Ok(());
+        let previous = std::mem::replace(&mut self.record.lock().wrong, why.map(str::to_owned));
+        if previous.as_deref() != why {
+            self.is_dirty.store(true, Ordering::Release);
         }
-        record.wrong = why.map(str::to_owned);
-        disk::write_whole(&self.file, &encode(&record))
+        self.flush()
     }
 
     /// Notes that another node has refused this one for having forgotten something, so that it doesn't try until it is let in.
     pub fn refused(&self) -> Result<(), Fault> {
-        let mut record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
-        record.refused = true;
-        disk::write_whole(&self.file, &encode(&record))
+        self.record.lock().refused = true;
+        self.is_dirty.store(true, Ordering::Release);
+        self.flush()
+    }
+
+    /// Whether [`Self::flush`] has anything to write or to wait for.
+    pub fn needs_flush(&self) -> bool {
+        self.is_dirty.load(Ordering::Acquire) || self.writing.is_locked()
+    }
+
+    /// Writes what [`Self::meet`] has learned. Blocks until the disk has synced it.
+    pub fn flush(&self) -> Result<(), Fault> {
+        let _writing = self.writing.lock();
+        if !self.is_dirty.swap(false, Ordering::AcqRel) {
+            return Ok(());
+        }
+        let bytes = encode(&self.record.lock());
+        disk::write_whole(&self.file, &bytes)
+            .inspect_err(|_| self.is_dirty.store(true, Ordering::Release))
     }
 
     /// Whether another node says that it has started again since it was met, on the folder that it had. A copy of its disk says the same.
     /// `own` is the incarnation that this node is in.
     pub fn has_started_again(&self, node: u64, told: &str, own: u64) -> bool {
         let Some(theirs) = Folder::parse(told) else { return false };
-        let record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
+        let record = self.record.lock();
         record.known(node, own).is_some_and(|known| {
             known.id == theirs.id && known.starts < theirs.starts && theirs.goes_on_from(known)
         })
@@ -208,9 +234,11 @@ impl Folders {
 
     /// Takes in what another node says of its folder. Refuses one that has forgotten something, with what to do. The incarnations
     /// of the cluster are this node's and the other's, 0 for one without a state.
+    ///
+    /// Never touches the disk: call [`Self::flush`] afterwards.
     pub fn meet(&self, node: u64, told: &str, (own, its): (u64, u64)) -> Result<(), String> {
         let Some(mut theirs) = Folder::parse(told) else { return Ok(()) };
-        let mut record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut record = self.record.lock();
         let what = match record.known(node, own) {
             Some(known) if known.id != theirs.id => "another data folder than it had",
             Some(known) if !theirs.goes_on_from(known) => "an older copy of its data folder",
@@ -222,10 +250,7 @@ impl Folders {
                     0 => record.incarnations.remove(&node),
                     its => record.incarnations.insert(node, its),
                 };
-                if let Err(fault) = disk::write_whole(&self.file, &encode(&record)) {
-                    // It is known until this node stops.
-                    tracing::warn!(%fault, node, "a node's data folder can't be written down");
-                }
+                self.is_dirty.store(true, Ordering::Release);
                 return Ok(());
             }
         };
@@ -256,6 +281,7 @@ mod tests {
         let us = started(ours.path());
         assert_eq!(us.meet(2, &first, (1, 1)), Ok(()));
         assert_eq!(us.meet(2, &second, (1, 1)), Ok(()));
+        us.flush().unwrap();
         for us in [us, started(ours.path())] {
             assert!(us.meet(2, &first, (1, 1)).unwrap_err().contains("an older copy"));
             assert!(
@@ -369,6 +395,20 @@ mod tests {
         // When a cluster begins, no node has a state.
         assert_eq!(us.meet(2, old.own(), (0, 0)), Ok(()));
         assert!(us.meet(2, new.own(), (9, 9)).unwrap_err().contains("another data folder"));
+    }
+
+    #[test]
+    fn meeting_a_peer_does_not_wait_for_a_write_in_progress() {
+        let [ours, theirs] = [0; 2].map(|_| tempfile::tempdir().unwrap());
+        let (us, peer) = (started(ours.path()), started(theirs.path()));
+        let on_disk = || fs::read(ours.path().join(FILE)).unwrap();
+        let (before, hung_write) = (on_disk(), us.writing.lock());
+        assert_eq!(us.meet(2, peer.own(), (1, 1)), Ok(()));
+        assert_eq!((us.wrong(), on_disk()), (None, before.clone()));
+        drop(hung_write);
+        assert!(us.needs_flush());
+        us.flush().unwrap();
+        assert!(!us.needs_flush() && on_disk() != before);
     }
 
     #[test]

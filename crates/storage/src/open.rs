@@ -19,6 +19,7 @@ use std::thread;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::index::Index;
 
 use crate::audit::{AuditReader, PendingRows};
@@ -409,9 +410,7 @@ fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Ope
 
 fn first_view(loaded: &Loaded, index: &Index) -> View {
     View {
-        state: loaded.state.clone(),
-        index: index.clone(),
-        revision: loaded.state.revision,
+        policy: Arc::new(PolicyView::with_index(index.clone(), loaded.state.clone())),
         applied: loaded.mark.applied,
         membership: StoredMembership::clone(&loaded.mark.membership),
     }

@@ -2,13 +2,14 @@
 //! state takes one view and keeps it; one load is one revision.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::index::Index;
-use bailiwick_policy::state::State;
+use parking_lot::{Mutex, MutexGuard};
+
+use bailiwick_policy::decide::PolicyView;
 use tokio::sync::watch;
 
 use crate::types::{LogId, StoredMembership};
@@ -25,16 +26,20 @@ const RECORD_BYTES: u64 = 1_000;
 /// The state at one place of the log, with the index that checks read.
 #[derive(Clone, Debug)]
 pub struct View {
-    /// All policy, and what replicating it needs.
-    pub state: State,
-    /// The projection that checks read: always of this state.
-    pub index: Index,
-    /// The state's revision.
-    pub revision: Revision,
+    /// The policy, which is all that a check needs.
+    pub policy: Arc<PolicyView>,
     /// The last entry applied.
     pub applied: Option<LogId>,
     /// Voters and learners as of that entry.
     pub membership: StoredMembership,
+}
+
+impl std::ops::Deref for View {
+    type Target = PolicyView;
+
+    fn deref(&self) -> &PolicyView {
+        &self.policy
+    }
 }
 
 impl View {
@@ -92,9 +97,9 @@ impl Views {
         self.0.present.load_full()
     }
 
-    /// The present view for as long as one answer takes, without touching its count of owners: the hot path.
-    pub fn peek(&self) -> arc_swap::Guard<Arc<View>> {
-        self.0.present.load()
+    /// The policy of the current view. Takes no lock.
+    pub fn policy(&self) -> Arc<PolicyView> {
+        self.0.present.load().policy.clone()
     }
 
     /// The view at exactly this revision, if it is kept. A revision in the middle of a batch was never published;
@@ -156,23 +161,23 @@ impl Views {
     }
 
     fn kept(&self) -> MutexGuard<'_, VecDeque<Kept>> {
-        self.0.kept.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.kept.lock()
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::index::Index;
     use bailiwick_policy::object::Object;
     use bailiwick_policy::outcome::Change;
+    use bailiwick_policy::state::State;
 
     use super::*;
 
     fn view(revision: u64, applied: u64) -> View {
         let state = State { revision: Revision(revision), ..State::default() };
         View {
-            index: Index::build(&state),
-            state,
-            revision: Revision(revision),
+            policy: Arc::new(PolicyView::new(state)),
             applied: Some(crate::sample::log_id(1, 1, applied)),
             membership: StoredMembership::default(),
         }
@@ -203,7 +208,9 @@ mod tests {
                 .collect();
             changes.iter().for_each(|change| state.apply(change));
             index.apply(&state, &changes);
-            View { state: state.clone(), index: index.clone(), ..view(revision, revision) }
+            let state = State { revision: Revision(revision), ..state.clone() };
+            let policy = Arc::new(PolicyView::with_index(index.clone(), state));
+            View { policy, ..view(revision, revision) }
         };
         let views = Views::new(put(0, crate::sample::objects()));
         for batch in 1..=100 {

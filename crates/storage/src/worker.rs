@@ -1,11 +1,12 @@
 //! A step that drains a queue, and its two drivers. A node runs each step on its own thread. Tests
 //! can run it inline in the caller, which makes the order of events deterministic.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use crate::fault::{Fault, FaultKind};
@@ -115,13 +116,13 @@ impl<S: Step> Worker<S> {
     pub(crate) fn close(&self) {
         match &self.0 {
             Inner::Inline(step) => {
-                if let Some(mut step) = step.lock().unwrap_or_else(PoisonError::into_inner).take() {
+                if let Some(mut step) = step.lock().take() {
                     step.close();
                 }
             }
             Inner::Thread { tx, handle } => {
                 tx.store(None);
-                let handle = handle.lock().unwrap_or_else(PoisonError::into_inner).take();
+                let handle = handle.lock().take();
                 if let Some(handle) = handle
                     && handle.thread().id() != std::thread::current().id()
                     && handle.join().is_err()
@@ -144,7 +145,7 @@ fn stopped<S: Step>() -> Fault {
 }
 
 fn inline<S: Step>(step: &Mutex<Option<S>>, request: S::Request) -> Result<(), Fault> {
-    let mut step = step.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut step = step.lock();
     let step = step.as_mut().ok_or_else(stopped::<S>)?;
     step.step(vec![request]);
     Ok(())

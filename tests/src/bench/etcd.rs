@@ -6,7 +6,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
-use bailiwick_node::doors::web::grpc::framed;
+use bailiwick_pdp::http::grpc::frame;
 use prost::Message;
 
 use super::Row;
@@ -151,7 +151,7 @@ async fn call<M: Message + Default>(
 ) -> Result<M, String> {
     let headers = [("content-type", "application/grpc"), ("te", "trailers")];
     let reply =
-        node.send("POST", &format!("/etcdserverpb.{method}"), &headers, framed(request)).await?;
+        node.send("POST", &format!("/etcdserverpb.{method}"), &headers, frame(request)).await?;
     let is_ok = reply.trailers.get("grpc-status").is_some_and(|status| status == "0");
     let message = reply.body.get(HEAD..).filter(|_| is_ok).ok_or_else(|| format!("{reply:?}"))?;
     M::decode(message).map_err(|why| why.to_string())

@@ -23,7 +23,7 @@ struct Options {
     /// Nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: u64,
-    /// Seconds of each measurement. That of a flood begins with the flood's first answer; a first throttle lasts 60
+    /// Seconds of each measurement. That of a flood begins with the flood's first answer
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=600))]
     seconds: u32,
     /// Pairs of measurements. Each flood has a new credential

@@ -6,8 +6,8 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Child, Command, ExitCode, Stdio};
 
-use bailiwick_node::doors::web::envoy::{AttributeContext, CheckRequest, HttpRequest, Request};
-use bailiwick_node::doors::web::grpc::framed;
+use bailiwick_pdp::http::envoy::{AttributeContext, CheckRequest, HttpRequest, Request};
+use bailiwick_pdp::http::grpc::frame;
 use bailiwick_tests::bench::idle;
 use bailiwick_tests::harness::{Asked, BOUND, Cluster, Gateway, Settings, ports, seed, until};
 use clap::Parser;
@@ -175,7 +175,7 @@ async fn run(options: Options) -> Result<(), String> {
         attributes: Some(AttributeContext { request, context_extensions, source: None }),
     };
     let body = folder.path().join("question");
-    std::fs::write(&body, framed(&question)).map_err(|why| why.to_string())?;
+    std::fs::write(&body, frame(&question)).map_err(|why| why.to_string())?;
     let envoy = [
         ("content-type", "application/grpc"),
         ("te", "trailers"),

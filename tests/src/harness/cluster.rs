@@ -451,10 +451,15 @@ impl Cluster {
             raft: self.settings.raft.clone(),
             shares: self.settings.shares.clone(),
             decision_log: None,
+            request_threads: None,
         };
         let path = folder.join(format!("{stem}.toml"));
-        std::fs::write(&path, toml::to_string(&config).expect("a configuration is TOML"))
-            .expect("written");
+        let mut table = toml::Table::try_from(&config).expect("a configuration is TOML");
+        // Quotas at their default are left out, so that released nodes accept the file too.
+        let defaults = toml::Table::try_from(Shares::default()).expect("quotas are TOML");
+        let quotas = table["shares"].as_table_mut().expect("a table");
+        quotas.retain(|key, value| defaults.get(key) != Some(value));
+        std::fs::write(&path, table.to_string()).expect("written");
         path
     }
 

@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use bailiwick_node::doors::web::envoy::*;
-use bailiwick_node::doors::web::grpc::framed;
+use bailiwick_pdp::http::envoy::*;
+use bailiwick_pdp::http::grpc::frame;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::issuer::{Algorithm, KeyNumbers, PublicKey};
@@ -151,7 +151,7 @@ impl Gateway {
                 "POST",
                 "/envoy.service.auth.v3.Authorization/Check",
                 &headers,
-                framed(&CheckRequest { attributes }),
+                frame(&CheckRequest { attributes }),
             )
             .await?;
         if reply.trailers.get("grpc-status").is_none_or(|status| status != "0") {

@@ -77,7 +77,7 @@ pub async fn idle_connections(
     tls: &TlsConnector,
     count: usize,
 ) -> Vec<TlsStream<TcpStream>> {
-    bailiwick_node::open_files::raise_limit();
+    bailiwick_node::process::raise_open_file_limit();
     let attempts = stream::iter(0..count).map(|_| connect(address, tls)).buffer_unordered(64);
     attempts.filter_map(async |attempt| attempt.ok()).collect().await
 }

@@ -25,6 +25,9 @@ pub mod evaluate;
 pub mod index;
 pub mod recent_uses;
 pub mod request;
+mod view;
+
+pub use view::PolicyView;
 
 use index::{Index, Use};
 use recent_uses::RecentUses;

@@ -4,7 +4,6 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::limits::{FRAME_BYTES_MAX, PREFACE_BYTES_MAX};
 use bailiwick_rpc::preface::{ClientHello, RefusalCode, ServerHello};
 use bailiwick_rpc::server::Limits;
@@ -189,21 +188,6 @@ async fn many_answers_on_one_connection_have_no_more_room_than_a_few_large_ones(
         receive(&mut greedy).await.unwrap();
     }
     assert_eq!(client.sized(soon(), BYTES).await.unwrap().len(), BYTES);
-}
-
-#[tokio::test]
-async fn a_request_that_was_held_back_has_less_time_left() {
-    let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
-    let client = client(
-        call_door(&door, &pki.ca(), None, ClientHello::new("game", "test").with_token(token()))
-            .await
-            .unwrap(),
-    );
-    for _ in 0..2 {
-        let left = client.time_left(context_within(PATIENCE)).await.unwrap();
-        assert!(left <= PATIENCE - PAUSE && !left.is_zero(), "{left:?}");
-    }
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ use bailiwick_rpc::tls::{
     CallerTls, KeyFiles, NodeFiles, PeerTls, ServerTls, caller_client_config, server_name_of,
 };
 use bailiwick_rpc::token::Token;
-use bailiwick_rpc::transport::{MessageMemory, Pacer};
+use bailiwick_rpc::transport::MessageMemory;
 use futures::future::BoxFuture;
 use serde_bytes::ByteBuf;
 use tarpc::context::Context;
@@ -40,7 +40,6 @@ pub trait Toy {
     async fn sized(bytes: usize) -> ByteBuf;
     async fn measure(data: ByteBuf) -> usize;
     async fn wait(ms: u64) -> ();
-    async fn time_left() -> Duration;
 }
 
 #[derive(Clone)]
@@ -62,22 +61,6 @@ impl Toy for ToyServer {
     async fn wait(self, _: Context, ms: u64) {
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }
-    async fn time_left(self, context: Context) -> Duration {
-        context.deadline.saturating_duration_since(std::time::Instant::now())
-    }
-}
-
-/// How long each message to the service `game` is held back.
-pub const PAUSE: Duration = Duration::from_millis(200);
-
-struct Slow;
-
-impl Pacer for Slow {
-    fn pause(&self, _: usize) -> Option<BoxFuture<'static, ()>> {
-        Some(Box::pin(tokio::time::sleep(PAUSE)))
-    }
-    fn took(&self, _: Duration) {}
-    fn refused(&self, _: usize) {}
 }
 
 /// Lets in the callers that the test allows.
@@ -97,12 +80,8 @@ impl<I: Debug + Send + Sync + 'static> Handler<I> for ToyHandler<I> {
         (self.admit)(who)
     }
     fn serve(&self, mut connection: Connection<I>, (): ()) -> BoxFuture<'static, ()> {
-        let pacer = (connection.hello.service == "game").then(|| Arc::new(Slow) as Arc<dyn Pacer>);
-        connection.memory = Some(MessageMemory {
-            rooms: vec![self.room.clone()],
-            reader: Handle::current(),
-            pacer,
-        });
+        connection.memory =
+            Some(MessageMemory { budgets: vec![self.room.clone()], decoder: Handle::current() });
         let server = ToyServer(format!("{:?}", connection.who));
         Box::pin(connection.run(server.serve()))
     }

@@ -9,14 +9,15 @@ mod receive;
 use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use arc_swap::ArcSwapOption;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::state::State;
 use bytes::Bytes;
+use parking_lot::Mutex;
 
 pub(crate) use build::build;
 pub(crate) use install::{Installed, install};
@@ -236,13 +237,12 @@ impl SnapshotStore {
     /// Notes that a snapshot couldn't be written or received, and will be tried again.
     pub(crate) fn note(&self, fault: &Fault) {
         tracing::warn!(place = fault.place, cause = fault.cause, "no snapshot: it is tried again");
-        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some((Instant::now(), fault.clone()));
+        *self.trouble.lock() = Some((Instant::now(), fault.clone()));
     }
 
     /// What was noted lately, unless a snapshot was adopted since.
     pub(crate) fn trouble(&self) -> Option<Fault> {
-        let trouble = self.trouble.lock().unwrap_or_else(PoisonError::into_inner);
+        let trouble = self.trouble.lock();
         trouble
             .as_ref()
             .filter(|(at, _)| at.elapsed() < TROUBLE_TOLD)
@@ -251,7 +251,7 @@ impl SnapshotStore {
 
     /// Makes a finished file the present one, unless one is that is as new; the present one afterwards.
     pub(crate) fn adopt(&self, file: SnapshotFile) -> Result<SnapshotFile, Fault> {
-        let _turn = self.adopting.lock().unwrap_or_else(PoisonError::into_inner);
+        let _turn = self.adopting.lock();
         let present = self.current_file();
         if let Some(present) = &present
             && !newer(&file.meta, &present.meta)
@@ -273,7 +273,7 @@ impl SnapshotStore {
         let file = SnapshotFile { path: to, _temporary: None, ..file };
         self.expected.store(file.len, Ordering::Relaxed);
         self.current.store(Some(Arc::new(file.clone())));
-        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.trouble.lock() = None;
         // The one before, and one that was damaged. Whoever still sends it holds it open.
         let others =
             fs::read_dir(&self.folder).into_iter().flatten().flatten().map(|entry| entry.path());

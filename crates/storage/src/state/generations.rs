@@ -3,7 +3,9 @@
 
 #[cfg(feature = "rocksdb")]
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::engine::MemoryEngine;
 use crate::fault::{Fault, FaultKind};
@@ -33,13 +35,13 @@ impl MemoryHome {
     /// The next generation is published, and then its folder can't be synced.
     #[cfg(test)]
     pub(crate) fn fail_next(&self, fault: Fault) {
-        *self.fail_next.lock().unwrap_or_else(PoisonError::into_inner) = Some(fault);
+        *self.fail_next.lock() = Some(fault);
     }
 }
 
 impl Home<MemoryEngine> for MemoryHome {
     fn current(&self) -> Result<Option<Arc<MemoryEngine>>, Fault> {
-        match self.current.lock().unwrap_or_else(PoisonError::into_inner).clone() {
+        match self.current.lock().clone() {
             Some(engine) if engine.is_retired() => Err(Fault::new(
                 FaultKind::Missing,
                 "memory",
@@ -54,8 +56,8 @@ impl Home<MemoryEngine> for MemoryHome {
     }
 
     fn publish(&self, _generation: u64, engine: &Arc<MemoryEngine>) -> Result<(), Fault> {
-        *self.current.lock().unwrap_or_else(PoisonError::into_inner) = Some(engine.clone());
-        self.fail_next.lock().unwrap_or_else(PoisonError::into_inner).take().map_or(Ok(()), Err)
+        *self.current.lock() = Some(engine.clone());
+        self.fail_next.lock().take().map_or(Ok(()), Err)
     }
 }
 

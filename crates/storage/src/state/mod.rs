@@ -9,6 +9,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::state::State;
@@ -122,9 +123,7 @@ impl Work {
 
     fn view(&self) -> View {
         View {
-            state: self.state.clone(),
-            index: self.index.clone(),
-            revision: self.state.revision,
+            policy: Arc::new(PolicyView::with_index(self.index.clone(), self.state.clone())),
             applied: self.applied,
             membership: self.membership.clone(),
         }

@@ -1,0 +1,150 @@
+//! The remaining quota of one organisation or credential.
+
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use governor::clock::Clock;
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+use super::{
+    CONNECTIONS_MAX, QUEUE_WAIT_MAX, Quotas, REMOTE_CALLS_MAX, REPORT_INTERVAL, WRITES_MAX, Work,
+};
+
+/// A credential's quota is its organisation's quota divided by this.
+pub(super) const CREDENTIAL_DIVISOR: u32 = 2;
+/// How much unused write rate can be saved up for a burst.
+const WRITE_BURST: Duration = Duration::from_secs(1);
+
+pub(super) struct Account {
+    pub connections: Arc<Semaphore>,
+    /// Memory of requests in flight.
+    pub memory_kib: Arc<Semaphore>,
+    /// Memory of large RPC messages being received, and of responses waiting to be sent.
+    pub messages_kib: Arc<Semaphore>,
+    pub requests: Bucket,
+    pub checks: Option<Bucket>,
+    pub write_rate: WriteRate,
+    queries: Arc<Semaphore>,
+    remote_calls: Arc<Semaphore>,
+    writes: Arc<Semaphore>,
+    was_used: AtomicBool,
+    rejection_logged: Mutex<Option<Instant>>,
+}
+
+impl Account {
+    /// Creates an account with every quota divided by `divisor`.
+    pub fn new(quotas: &Quotas, divisor: u32) -> Self {
+        let semaphore = |total: usize| Arc::new(Semaphore::new((total / divisor as usize).max(1)));
+        let memory_kib = quotas.memory_mib as usize * 1_024;
+        Self {
+            connections: semaphore(CONNECTIONS_MAX / 2),
+            memory_kib: semaphore(memory_kib),
+            messages_kib: semaphore(memory_kib),
+            requests: Bucket::new(quotas.requests_per_s / divisor),
+            checks: quotas.checks_per_s.map(|rate| Bucket::new(rate / divisor)),
+            write_rate: WriteRate::new(
+                Duration::from_secs(1) * divisor / quotas.writes_per_s.max(1),
+            ),
+            queries: semaphore(quotas.queries as usize),
+            remote_calls: semaphore(REMOTE_CALLS_MAX),
+            writes: semaphore(WRITES_MAX),
+            was_used: AtomicBool::new(true),
+            rejection_logged: Mutex::default(),
+        }
+    }
+
+    pub fn concurrency(&self, work: Work) -> &Arc<Semaphore> {
+        match work {
+            Work::Query => &self.queries,
+            Work::Remote => &self.remote_calls,
+            Work::Write(_) => &self.writes,
+        }
+    }
+
+    pub fn mark_used(&self) {
+        self.was_used.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether dropping the account would reset a quota: it was used since the previous call, has
+    /// permits outstanding, or still has to wait for earlier writes.
+    pub fn is_active(&self) -> bool {
+        let semaphores = [
+            &self.connections,
+            &self.memory_kib,
+            &self.messages_kib,
+            &self.queries,
+            &self.remote_calls,
+            &self.writes,
+        ];
+        self.was_used.swap(false, Ordering::Relaxed)
+            || semaphores.into_iter().any(|semaphore| Arc::strong_count(semaphore) > 1)
+            || *self.write_rate.next.lock() > Instant::now()
+    }
+
+    pub fn should_log_rejection(&self) -> bool {
+        let mut logged = self.rejection_logged.lock();
+        let is_due = logged.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL);
+        if is_due {
+            *logged = Some(Instant::now());
+        }
+        is_due
+    }
+}
+
+/// A token bucket that holds one second's worth of tokens.
+pub(super) struct Bucket {
+    limiter: DefaultDirectRateLimiter,
+    capacity: NonZeroU32,
+}
+
+impl Bucket {
+    fn new(per_second: u32) -> Self {
+        let capacity = NonZeroU32::new(per_second).unwrap_or(NonZeroU32::MIN);
+        Self { limiter: RateLimiter::direct(Quota::per_second(capacity)), capacity }
+    }
+
+    /// Takes tokens, or returns the time until there are enough. A request that costs more than
+    /// the bucket holds takes the whole bucket.
+    pub fn take(&self, count: NonZeroU32) -> Result<(), Duration> {
+        match self.limiter.check_n(count.min(self.capacity)) {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(not_until)) => Err(not_until.wait_time_from(self.limiter.clock().now())),
+            Err(_insufficient_capacity) => Err(Duration::from_secs(1)),
+        }
+    }
+}
+
+/// Spaces writes out in time. Unlike a [`Bucket`], it can be charged after the fact.
+pub(super) struct WriteRate {
+    interval: Duration,
+    /// When the writes admitted so far have used up their time.
+    next: Mutex<Instant>,
+}
+
+impl WriteRate {
+    pub fn new(interval: Duration) -> Self {
+        Self { interval, next: Mutex::new(Instant::now()) }
+    }
+
+    /// Returns when a write that counts `count` times may start. If that is more than
+    /// [`QUEUE_WAIT_MAX`] away, charges nothing and returns the time until a retry can succeed.
+    pub fn schedule(&self, now: Instant, count: u32) -> Result<Instant, Duration> {
+        let mut next = self.next.lock();
+        let start = (*next).max(now.checked_sub(WRITE_BURST).unwrap_or(now));
+        let latest = now + QUEUE_WAIT_MAX;
+        if start > latest {
+            return Err(start - latest);
+        }
+        *next = start + self.interval * count;
+        Ok(start)
+    }
+
+    pub fn charge(&self, count: u32) {
+        *self.next.lock() += self.interval * count;
+    }
+}

@@ -1,0 +1,429 @@
+//! Tokens of identity providers: whose they are, whether they hold, and whom they name.
+//!
+//! Until the signature is verified, a token is what somebody claims: it chooses among the issuers that the org believes, and
+//! can choose neither the algorithm nor the key. Each issuer has its own, and one mismatch ends it.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bailiwick_policy::ids::{OrgCode, Tick};
+use bailiwick_policy::issuer::{
+    Algorithm, Issuer, KeyNumbers, KeySource, PublicKey, TokenSubject, host_of,
+};
+use bailiwick_policy::state::OrgState;
+use jsonwebtoken::errors::ErrorKind;
+use jsonwebtoken::{DecodingKey, Validation};
+use serde_json::{Map, Value};
+
+use super::Principal;
+use crate::admission::{Tenant, Work};
+use crate::consistency::time_left;
+use crate::gateway::Refusal;
+use crate::{Error, Pdp};
+
+/// The longest token that is looked at.
+const TOKEN_BYTES_MAX: usize = 16 * 1_024;
+
+/// Types of tokens that are signed for other purposes than calls.
+const OTHER_TYPES: [&str; 3] = ["logout+jwt", "dpop+jwt", "secevent+jwt"];
+
+/// Claims that name the application through which a token was got. Tokens of people who signed in there have them too.
+const CLIENT_CLAIMS: [&str; 4] = ["azp", "client_id", "cid", "appid"];
+
+/// Entra ID's counterpart of `email_verified`: whether the owner of the address's domain is verified.
+const ENTRA_EMAIL_VERIFIED: &str = "xms_edov";
+
+/// The claims of a token.
+type Claims = Map<String, Value>;
+
+/// Whether a bearer token has the shape of a JWT. No key of ours has a dot.
+pub fn is_jwt(text: &str) -> bool {
+    text.split('.').count() == 3
+}
+
+/// The result of verifying a token with the keys at hand.
+enum Verification {
+    /// The token is valid and names this subject.
+    Valid(String),
+    /// The token may be signed with a key that has not been fetched from `url` yet. If fetching
+    /// does not help, the call is refused with `otherwise`.
+    UnknownKey { url: Arc<str>, otherwise: Refusal },
+}
+
+impl Pdp {
+    /// Verifies a token and returns its subject. Waits until `deadline` at most for an unknown key.
+    pub(crate) async fn subject_of_jwt(
+        &self,
+        gateway: &Principal,
+        org: &OrgCode,
+        token: &str,
+        deadline: Instant,
+    ) -> Result<String, Refusal> {
+        let url = match self.verify(org, token)? {
+            Verification::Valid(subject) => return Ok(subject),
+            Verification::UnknownKey { url, .. } => url,
+        };
+        // Anyone can name an unknown key, so waiting for it counts against the gateway's quota.
+        let tenant = Tenant::of(gateway);
+        let _memory = self.admission().reserve_memory(tenant, token.len()).map_err(Error::from)?;
+        let _permit = self.acquire(tenant, Work::Remote, time_left(deadline)).await?;
+        let is_current = self.0.key_sets.refresh(&url, time_left(deadline)).await;
+        // The issuer or the user may have changed during the wait, so everything is verified again.
+        match self.verify(org, token)? {
+            Verification::Valid(subject) => Ok(subject),
+            Verification::UnknownKey { otherwise, .. } if is_current => Err(otherwise),
+            // Clients discard a token on 401, and this one may prove valid in a moment.
+            Verification::UnknownKey { .. } => Err(Refusal::issuer_unavailable(
+                "the keys of the token's issuer are being fetched: retry",
+            )),
+        }
+    }
+
+    fn verify(&self, org: &OrgCode, token: &str) -> Result<Verification, Refusal> {
+        let refuse = |reason: String| match self.reader().readiness() {
+            Ok(()) => Refusal::credential(reason),
+            // The issuer, its keys or the user may have changed on other nodes.
+            Err(stale) => Refusal::state_unavailable(format!(
+                "{reason}, as far as this node knows, but {stale}"
+            )),
+        };
+        let view = self.reader().latest();
+        let org =
+            view.state.orgs.get(org).ok_or_else(|| refuse("the org was removed".to_owned()))?;
+        let (issuer, header) = issuer(org, token).map_err(refuse)?;
+        let verify_with =
+            |keys: &[PublicKey]| verified(issuer, &header, keys, (token, self.reader().now()));
+        let claims = match &issuer.keys {
+            KeySource::Fixed(keys) => verify_with(keys).map_err(refuse)?,
+            KeySource::Url(url) => {
+                if !host_of(url).is_ok_and(|host| view.state.platform.allows_host(host)) {
+                    return Err(refuse(format!(
+                        "the keys of issuer `{}` are on a host that is not allowed",
+                        issuer.id
+                    )));
+                }
+                let unknown_key =
+                    |otherwise| Verification::UnknownKey { url: url.clone(), otherwise };
+                let Some(keys) = self.0.key_sets.get(url) else {
+                    let message =
+                        format!("the keys of issuer `{}` have not been fetched yet", issuer.id);
+                    return Ok(unknown_key(Refusal::issuer_unavailable(message)));
+                };
+                let is_named = |key: &PublicKey| {
+                    header.key.is_some() && key.id.is_some() && header.may_be_of(key)
+                };
+                match verify_with(&keys) {
+                    Ok(claims) => claims,
+                    Err(reason) if keys.iter().any(is_named) => return Err(refuse(reason)),
+                    Err(reason) => return Ok(unknown_key(refuse(reason))),
+                }
+            }
+        };
+        named(org, &issuer.subject, &claims).map(Verification::Valid).map_err(refuse)
+    }
+}
+
+/// What a token says of its signature.
+struct Header {
+    algorithm: Algorithm,
+    key: Option<String>,
+}
+
+impl Header {
+    /// Whether a key may have signed the token.
+    fn may_be_of(&self, key: &PublicKey) -> bool {
+        let is_named = match (&self.key, &key.id) {
+            (Some(named), Some(id)) => **named == **id,
+            (None, _) | (_, None) => true,
+        };
+        is_named
+            && self.algorithm.fits(&key.numbers)
+            && key.algorithm.is_none_or(|only| only == self.algorithm)
+    }
+}
+
+/// The one issuer of the org whose a token claims to be.
+fn issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), String> {
+    if token.len() > TOKEN_BYTES_MAX {
+        return Err(format!(
+            "the token has {} bytes: {TOKEN_BYTES_MAX} are looked at",
+            token.len()
+        ));
+    }
+    let header = jsonwebtoken::decode_header(token)
+        .map_err(|why| format!("the token can't be read: {why}"))?;
+    let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token)
+        .map_err(|why| format!("the token can't be read: {why}"))?;
+    check_purpose(header.typ.as_deref(), &claims)?;
+    let name =
+        claims.get("iss").and_then(Value::as_str).ok_or("the token doesn't say who made it")?;
+    let is_for = |audience: &str| match claims.get("aud") {
+        Some(Value::String(one)) => one == audience,
+        Some(Value::Array(several)) => several.iter().any(|one| one.as_str() == Some(audience)),
+        Some(_) | None => false,
+    };
+    let mut known = org.issuers().iter().filter(|issuer| *issuer.issuer == *name).peekable();
+    if known.peek().is_none() {
+        return Err("the org believes no issuer of this name".to_owned());
+    }
+    let mut meant = known.filter(|issuer| issuer.audiences.iter().any(|audience| is_for(audience)));
+    let issuer = match (meant.next(), meant.next()) {
+        (Some(one), None) => one,
+        (None, _) => {
+            return Err(
+                "the token is meant for others: its audience isn't one of the issuer's here"
+                    .to_owned(),
+            );
+        }
+        (Some(_), Some(_)) => {
+            return Err(
+                "the token is meant for two issuers here, so it could name two callers".to_owned()
+            );
+        }
+    };
+    let named = format!("{:?}", header.alg);
+    let algorithm = issuer.algorithms.iter().find(|allowed| allowed.as_str() == named);
+    let algorithm =
+        *algorithm.ok_or_else(|| format!("issuer `{}` doesn't sign by {named}", issuer.id))?;
+    Ok((issuer, Header { algorithm, key: header.kid }))
+}
+
+/// Refuses what isn't an access token, and what only the holder of a key may use: a gateway's question doesn't prove who that is.
+fn check_purpose(kind: Option<&str>, claims: &Claims) -> Result<(), String> {
+    let kind = kind.unwrap_or_default().to_ascii_lowercase();
+    let kind = kind.strip_prefix("application/").unwrap_or(&kind);
+    // A token that tells of an event, such as a logout, need not have a type (RFC 8417).
+    if OTHER_TYPES.contains(&kind) || claims.get("events").is_some_and(Value::is_object) {
+        return Err(
+            "this is no access token: its `typ` or its `events` say that it has another purpose"
+                .to_owned(),
+        );
+    }
+    if claims.contains_key("cnf") {
+        return Err("the token is bound to a key or certificate of its holder (`cnf`), which nodes can't check: have the issuer give tokens without it".to_owned());
+    }
+    Ok(())
+}
+
+/// Fails unless it is the token's time. That is by the clocks of most nodes: this machine's own may be wrong.
+fn check_time(claims: &Claims, leeway_s: u32, now: Tick) -> Result<(), String> {
+    let (now_s, leeway_s) = (Duration::from_millis(now.0).as_secs_f64(), f64::from(leeway_s));
+    let moment = |claim: &str| {
+        claims
+            .get(claim)
+            .map(|at| at.as_f64().ok_or_else(|| format!("the token's `{claim}` is no time")))
+            .transpose()
+    };
+    if moment("exp")?.is_none_or(|end_s| end_s + leeway_s <= now_s) {
+        return Err("the token has expired".to_owned());
+    }
+    if moment("nbf")?.is_some_and(|begin_s| begin_s - leeway_s > now_s) {
+        return Err("the token isn't valid yet".to_owned());
+    }
+    Ok(())
+}
+
+/// The claims of a token that the issuer has signed, that is meant for us, and whose time it is.
+fn verified(
+    issuer: &Issuer,
+    header: &Header,
+    keys: &[PublicKey],
+    (token, now): (&str, Tick),
+) -> Result<Claims, String> {
+    let mut rules = Validation::new(library(header.algorithm));
+    rules.validate_exp = false;
+    rules.set_issuer(&[&*issuer.issuer]);
+    rules.set_audience(&issuer.audiences);
+    rules.set_required_spec_claims(&["exp", "iss", "aud"]);
+    let mut why = format!("issuer `{}` has no key that the token could be signed with", issuer.id);
+    for key in keys.iter().filter(|key| header.may_be_of(key) && key.signs_for(&issuer.issuer)) {
+        let read =
+            decoding_key(key).and_then(|key| jsonwebtoken::decode::<Claims>(token, &key, &rules));
+        match read {
+            Ok(token) => {
+                return check_time(&token.claims, issuer.leeway_s, now).map(|()| token.claims);
+            }
+            Err(error) => {
+                why = match error.kind() {
+                    ErrorKind::InvalidSignature => {
+                        format!("issuer `{}` has not signed the token", issuer.id)
+                    }
+                    _other => format!("the token isn't believed: {error}"),
+                };
+            }
+        }
+    }
+    Err(why)
+}
+
+fn decoding_key(key: &PublicKey) -> jsonwebtoken::errors::Result<DecodingKey> {
+    match &key.numbers {
+        KeyNumbers::Rsa { n, e } => DecodingKey::from_rsa_components(n, e),
+        KeyNumbers::P256 { x, y } | KeyNumbers::P384 { x, y } => {
+            DecodingKey::from_ec_components(x, y)
+        }
+        KeyNumbers::Ed25519 { x } => DecodingKey::from_ed_components(x),
+    }
+}
+
+fn library(algorithm: Algorithm) -> jsonwebtoken::Algorithm {
+    use jsonwebtoken::Algorithm as Library;
+    match algorithm {
+        Algorithm::RS256 => Library::RS256,
+        Algorithm::RS384 => Library::RS384,
+        Algorithm::RS512 => Library::RS512,
+        Algorithm::PS256 => Library::PS256,
+        Algorithm::PS384 => Library::PS384,
+        Algorithm::PS512 => Library::PS512,
+        Algorithm::ES256 => Library::ES256,
+        Algorithm::ES384 => Library::ES384,
+        Algorithm::EdDSA => Library::EdDSA,
+    }
+}
+
+/// Whether a token was given to an application itself. Its `sub` then names the application as well (RFC 9068, section 2.2), at Auth0 with
+/// `@clients` behind it. Where it names an account of the application, Keycloak adds `clientHost`, and Entra can add `idtyp`.
+fn is_own(claims: &Claims, application: &str) -> bool {
+    let names_itself = match claims.get("sub") {
+        Some(sub) => sub
+            .as_str()
+            .is_some_and(|sub| sub.strip_suffix("@clients").unwrap_or(sub) == application),
+        // Keycloak can leave `sub` out of people's tokens as well, and AD FS does. These have a session, or the time of signing in.
+        None => !claims.contains_key("sid") && !claims.contains_key("auth_time"),
+    };
+    names_itself
+        || claims.contains_key("clientHost")
+        || claims.get("idtyp").is_some_and(|kind| *kind == "app")
+}
+
+/// Whether a verification claim is present with any value other than true.
+fn is_denied(claims: &Claims, claim: &str) -> bool {
+    match claims.get(claim) {
+        None | Some(Value::Bool(true)) => false,
+        // Some issuers send booleans as strings.
+        Some(Value::String(text)) => {
+            text != "true" && !(claim == ENTRA_EMAIL_VERIFIED && text == "1")
+        }
+        Some(_) => true,
+    }
+}
+
+/// Whether the claim is `email`, or a namespaced form such as `https://shop.example/email`.
+fn is_email_claim(claim: &str) -> bool {
+    claim.rsplit(['/', ':']).next() == Some("email")
+}
+
+/// Whom the claims name. Whether that one is there, the check says.
+fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<String, String> {
+    let text = |claim: &str| match claims.get(claim) {
+        Some(Value::String(text)) if !text.is_empty() => Ok(text.as_str()),
+        Some(_) | None => {
+            Err(format!("the token has no text as `{claim}`, which is to say who calls"))
+        }
+    };
+    // No such issuer can be set any more, but an older one may be there.
+    if let Some(claim) = subject.self_described_claim() {
+        return Err(format!(
+            "people choose their `{claim}` themselves: have the issuer's tokens name the caller by another claim"
+        ));
+    }
+    match subject {
+        TokenSubject::User(claim) => {
+            let user = text(claim)?;
+            if is_denied(claims, &format!("{claim}_verified")) {
+                return Err(format!("the issuer has not verified the token's `{claim}`"));
+            }
+            if !user.contains('@') {
+                // An issuer may accept any text as an address. That text must not pass for a user ID.
+                if is_email_claim(claim) {
+                    return Err(format!("the token's `{claim}` is not an e-mail address"));
+                }
+                return Ok(format!("user:{user}"));
+            }
+            if subject.is_chosen() && text("email") != Ok(user) {
+                return Err(format!(
+                    "`{claim}` looks like an e-mail address, and need not be the caller's: have the issuer's `--user` name `email`"
+                ));
+            }
+            // An unverified address is whatever its user typed in.
+            if is_denied(claims, "email_verified") || is_denied(claims, ENTRA_EMAIL_VERIFIED) {
+                return Err("the issuer has not verified the e-mail address".to_owned());
+            }
+            let id =
+                org.user_with_email(user).ok_or("no user has the e-mail address of the token")?;
+            Ok(format!("user:{id}"))
+        }
+        TokenSubject::Till { store, till } => Ok(format!("till:{}/{}", text(store)?, text(till)?)),
+        TokenSubject::Application(claim) => {
+            let application = text(claim)?;
+            if CLIENT_CLAIMS.contains(&&**claim) && !is_own(claims, application) {
+                return Err(format!(
+                    "`{claim}` also names the application through which a person signed in, and nothing shows that this token is the application's own"
+                ));
+            }
+            Ok(format!("application:{application}"))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn claims(json: &Value) -> Claims {
+        json.as_object().expect("claims").clone()
+    }
+
+    #[test]
+    fn only_access_tokens_that_anybody_may_show_are_for_calls() {
+        let logout = json!({"events": {"http://schemas.openid.net/event/backchannel-logout": {}}});
+        for (kind, more, fits) in [
+            (None, json!({}), true),
+            (Some("JWT"), json!({"events": "all"}), true),
+            (Some("at+jwt"), json!({}), true),
+            (Some("logout+jwt"), json!({}), false),
+            (Some("application/Logout+JWT"), json!({}), false),
+            (Some("dpop+jwt"), json!({}), false),
+            (Some("secevent+jwt"), json!({}), false),
+            (Some("JWT"), logout, false),
+            (Some("at+jwt"), json!({"cnf": {"jkt": "x"}}), false),
+        ] {
+            assert_eq!(check_purpose(kind, &claims(&more)).is_ok(), fits, "{kind:?} {more}");
+        }
+    }
+
+    #[test]
+    fn a_token_counts_from_its_beginning_to_its_end() {
+        let at = |more: Value| {
+            check_time(&claims(&more), 60, Tick(1_000_000)).map_err(|why| why.contains("expired"))
+        };
+        assert_eq!(at(json!({"exp": 941})), Ok(()));
+        assert_eq!(at(json!({"exp": 940.0})), Err(true));
+        assert_eq!(at(json!({"exp": "2000"})), Err(false));
+        assert_eq!(at(json!({})), Err(true));
+        assert_eq!(at(json!({"exp": 2_000, "nbf": 1_060})), Ok(()));
+        assert_eq!(at(json!({"exp": 2_000, "nbf": 1_061})), Err(false));
+    }
+
+    #[test]
+    fn a_token_of_somebody_who_signed_in_through_an_application_is_not_its_own() {
+        for (more, own) in [
+            (json!({}), true),
+            (json!({"sub": "erp"}), true),
+            (json!({"sub": "erp@clients"}), true),
+            (json!({"sub": "5f2c", "clientHost": "10.0.0.9"}), true),
+            (json!({"sub": "5f2c", "idtyp": "app"}), true),
+            (json!({"sub": "ann"}), false),
+            (json!({"sub": "ann", "idtyp": "user"}), false),
+            (json!({"sub": null}), false),
+            (json!({"sid": "8a41"}), false),
+            (
+                json!({"appid": "erp", "email": "ann@example.com", "auth_time": "2026-02-13T08:27:46.918Z"}),
+                false,
+            ),
+        ] {
+            assert_eq!(is_own(&claims(&more), "erp"), own, "{more}");
+        }
+    }
+}

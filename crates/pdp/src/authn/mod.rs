@@ -1,0 +1,176 @@
+//! Authentication: finds the credential for a certificate or key, and the subject of a JWT.
+
+pub mod jwks;
+pub(crate) mod jwt;
+mod signatures;
+
+use std::borrow::Cow;
+use std::ops::Deref;
+use std::time::{Duration, Instant};
+
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::{CredentialId, Revision};
+use bailiwick_policy::object::{Credential, CredentialKind, Secret};
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::At;
+use bailiwick_rpc::identity::CallerIdentity;
+
+use crate::consistency::{ReadError, ReadView};
+use crate::freshness::wall_clock;
+use crate::{Error, Pdp};
+
+/// How often the credential of an open connection is verified. Each request verifies it too.
+const CONNECTION_RECHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// An authenticated caller. Only [`Pdp::authenticate`] creates one.
+#[derive(Clone, Debug)]
+pub struct Principal {
+    viewer: Viewer,
+    identity: CallerIdentity,
+    /// The revision at which the credential was valid.
+    revision: Revision,
+}
+
+impl Deref for Principal {
+    type Target = Viewer;
+
+    fn deref(&self) -> &Viewer {
+        &self.viewer
+    }
+}
+
+impl Pdp {
+    /// Finds the caller's credential in the latest view, however stale that is.
+    pub fn authenticate(&self, identity: &CallerIdentity) -> Result<Principal, Error> {
+        let view = self.reader().latest();
+        let Some(viewer) =
+            secrets(identity).find_map(|secret| Viewer::of_secret(&view.state, &secret))
+        else {
+            // A lagging node may not know a credential that was just created.
+            return Err(if view.state.cluster.is_some() && self.reader().is_fresh() {
+                Error::Unauthenticated(explain_failure(&view.state, identity))
+            } else {
+                Error::Unavailable(
+                    "this node's state is too stale to know the credential: try another node"
+                        .to_owned(),
+                )
+            });
+        };
+        self.usage().record_credential(view.revision, &viewer);
+        Ok(Principal { viewer, identity: identity.clone(), revision: view.revision })
+    }
+
+    /// Returns a view that satisfies `at`, provided that the caller's credential is still valid.
+    ///
+    /// Waiting for the view can bring in the revocation of that credential, so it is verified
+    /// after the wait. Without a deadline, a default wait applies.
+    pub async fn read_as(
+        &self,
+        principal: &Principal,
+        at: &At,
+        deadline: Option<Instant>,
+    ) -> Result<ReadView, ReadError> {
+        let read = match deadline {
+            Some(deadline) => self.reader().read_before(at, deadline).await?,
+            None => self.reader().read(at).await?,
+        };
+        if read.view.revision != principal.revision || matches!(at, At::AtExactly(_)) {
+            self.reauthenticate(principal)?;
+        }
+        Ok(read)
+    }
+
+    /// Fails if the credential has become invalid since the caller was authenticated.
+    pub fn reauthenticate(&self, principal: &Principal) -> Result<(), Error> {
+        self.authenticate(&principal.identity).map(drop)
+    }
+
+    /// The viewer whose rights filter `view`. For a past revision this depends on the caller's
+    /// current rights too.
+    pub fn viewer_at<'v>(
+        &self,
+        viewer: &'v Viewer,
+        at: &At,
+        view: &PolicyView,
+    ) -> Result<Cow<'v, Viewer>, Error> {
+        if !matches!(at, At::AtExactly(_)) {
+            return Ok(Cow::Borrowed(viewer));
+        }
+        viewer.at(&self.reader().latest().state, &view.state).map(Cow::Owned).ok_or_else(|| {
+            Error::Forbidden(format!(
+                "your rights have changed since revision {}: query the current revision, or ask \
+                 an owner to run this query",
+                view.revision
+            ))
+        })
+    }
+
+    /// Waits until a connection must be closed because its credential has become invalid or its
+    /// client certificate has expired. `certificate_expiry` is in seconds since the Unix epoch.
+    pub async fn connection_expired(
+        &self,
+        credential: impl Fn() -> Option<CredentialId>,
+        certificate_expiry: Option<u64>,
+    ) {
+        loop {
+            // Sleeping first lets the first request of a new connection report the reason.
+            tokio::time::sleep(CONNECTION_RECHECK_INTERVAL).await;
+            let is_expired = certificate_expiry.is_some_and(|at| wall_clock().0 / 1_000 >= at);
+            let is_invalid = credential().is_some_and(|id| {
+                Viewer::of_credential(&self.reader().latest().state, &id).is_none()
+            });
+            if is_expired || is_invalid {
+                return;
+            }
+        }
+    }
+}
+
+/// The error for an invitation code that is used for anything but signing in.
+pub fn invitation_forbidden() -> Error {
+    Error::Forbidden("an invitation can only be redeemed for a credential of its user".to_owned())
+}
+
+fn secrets(identity: &CallerIdentity) -> impl Iterator<Item = Secret> {
+    let token = identity.token_hash.map(Secret::TokenHash);
+    token.into_iter().chain(identity.certificate_fingerprint.map(Secret::CertificateFingerprint))
+}
+
+fn explain_failure(state: &State, identity: &CallerIdentity) -> String {
+    // A revoked credential is reported like an unknown one.
+    let known = secrets(identity)
+        .find_map(|secret| state.credential_with(&secret).filter(|found| !found.revoked).cloned());
+    match known {
+        Some(credential) => explain_inactive(state, &credential),
+        None if identity.token_hash.is_none() => "no credential has this certificate: register it \
+            with `credential create … --with-certificate FILE`"
+            .to_owned(),
+        None => "this certificate or token is not a valid credential: it was revoked or used up, \
+            has expired, or belongs to another cluster; ask for a new code (`user invite`) and \
+            `login` with it. If someone else may have used your code, have your credentials \
+            revoked first"
+            .to_owned(),
+    }
+}
+
+fn explain_inactive(state: &State, credential: &Credential) -> String {
+    let Credential { id, bounds, kind, .. } = credential;
+    if bounds.not_after.is_some_and(|until| until <= state.clock) {
+        return format!("credential `{id}` has expired: ask for a new one");
+    }
+    if !bounds.hold(state.clock) {
+        return format!("credential `{id}` is not valid yet");
+    }
+    match kind {
+        CredentialKind::Application { application, .. } => {
+            format!("credential `{id}`: application `{application}` is suspended or was removed")
+        }
+        CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => {
+            format!("credential `{id}`: user `{user}` is suspended or was removed")
+        }
+        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => {
+            format!("credential `{id}`: its org was removed")
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! Explains a decision, optionally as if some commands had been applied.
+
+use std::time::Instant;
+
+use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::decide::decide;
+use bailiwick_policy::decision::{Decision, Request};
+use bailiwick_policy::explain::{Explanation, explain};
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::preview::preview;
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::{
+    CheckReply, CheckRequest, ExplainReply, PREVIEW_COMMANDS_MAX, decode_command,
+};
+use bailiwick_rpc::identity::CallerIdentity;
+
+use super::record::hidden_reason;
+use super::{authorize_check, build_reply, normalize_action, parse_request, request_size};
+use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
+use crate::authn::Principal;
+use crate::consistency::{ReadError, ReadView};
+use crate::{Error, Pdp};
+
+impl Pdp {
+    /// Decides one request, and returns the chain of reasons and the changes that would permit it.
+    pub async fn explain(
+        &self,
+        caller: &CallerIdentity,
+        request: CheckRequest,
+        deadline: Instant,
+    ) -> Result<ExplainReply, Error> {
+        let principal = self.authenticate(caller)?;
+        let tenant = Tenant::of(&principal);
+        let memory = self.admission().admit_request(tenant, request_size(&request))?;
+        authorize_check(&principal)?;
+        let permit = memory.and(self.acquire(tenant, Work::Query, QUEUE_WAIT_MAX).await?);
+        permit.run(self.clone().explain_admitted(principal, request, deadline)).await
+    }
+
+    async fn explain_admitted(
+        self,
+        principal: Principal,
+        request: CheckRequest,
+        deadline: Instant,
+    ) -> Result<ExplainReply, Error> {
+        // A malformed request fails at once, without waiting for a view.
+        parse_request(&principal, &request, &normalize_action(&request.action))?;
+        let read = match self.read_as(&principal, &request.at, Some(deadline)).await {
+            Ok(read) => read,
+            Err(ReadError::Failed(error)) => return Err(error),
+            Err(ReadError::Indeterminate(reason)) => {
+                let reply = self.indeterminate_reply(reason);
+                return Ok(ExplainReply { reply, explanation: None });
+            }
+        };
+        let viewer = self.viewer_at(&principal, &request.at, &read.view)?.into_owned();
+        let pool = self.admission().pool().clone();
+        pool.run_blocking(move || self.explain_at(&viewer, &request, &read)).await?
+    }
+
+    fn explain_at(
+        &self,
+        viewer: &Viewer,
+        request: &CheckRequest,
+        read: &ReadView,
+    ) -> Result<ExplainReply, Error> {
+        let action = normalize_action(&request.action);
+        let parsed = parse_request(viewer, request, &action)?;
+        let now = self.reader().now();
+        let hypothetical = apply_given(viewer, request, &read.view.state, now)?;
+        let state = hypothetical.as_ref().unwrap_or(&read.view.state);
+        if let Some(reason) = hidden_reason(viewer, state, &parsed) {
+            self.metrics().count_decision(reason);
+            let reply = build_reply(reason.into(), read, &parsed);
+            return Ok(ExplainReply { reply, explanation: None });
+        }
+        let explanation = explain_for(viewer, state, &parsed, now);
+        let reply = if hypothetical.is_some() {
+            // A hypothetical state has no index, so the explanation supplies the decision.
+            let Explanation { reason, obligations, would_deny, .. } = explanation;
+            let places = explanation.places.iter().map(ToString::to_string).collect();
+            let decision = Decision { reason, obligations, would_deny };
+            CheckReply { places, ..build_reply(decision, read, &parsed) }
+        } else {
+            let decision = decide(&read.view.index, &parsed);
+            self.metrics().count_decision(decision.reason);
+            build_reply(decision, read, &parsed)
+        };
+        Ok(ExplainReply { reply, explanation: Some(explanation) })
+    }
+}
+
+/// The state after the request's hypothetical commands, or `None` if it has none.
+fn apply_given(
+    viewer: &Viewer,
+    request: &CheckRequest,
+    state: &State,
+    now: Tick,
+) -> Result<Option<State>, Error> {
+    let count = request.given.len();
+    if count == 0 {
+        return Ok(None);
+    }
+    if count > PREVIEW_COMMANDS_MAX {
+        return Err(Error::BadRequest(format!(
+            "{count} commands: one request has at most {PREVIEW_COMMANDS_MAX}"
+        )));
+    }
+    let commands =
+        request.given.iter().map(|bytes| decode_command(bytes)).collect::<Result<Vec<_>, _>>()?;
+    let planned =
+        preview(state, &Actor::Credential(viewer.credential.clone()), &commands, now, false);
+    if let Some((_, rejection)) = planned.rejected {
+        return Err(Error::BadRequest(format!(
+            "the hypothetical change would be rejected: {}",
+            rejection.message
+        )));
+    }
+    let mut after = state.clone();
+    planned.changes.iter().for_each(|change| after.apply(change));
+    Ok(Some(after))
+}
+
+/// Explains a decision to a viewer. Suggested fixes name objects and count their holders, so the
+/// viewer gets only the fixes that they could apply or propose.
+fn explain_for(viewer: &Viewer, state: &State, request: &Request<'_>, now: Tick) -> Explanation {
+    let mut explanation = explain(state, request);
+    if viewer.sees_all(state, request.org) {
+        return explanation;
+    }
+    let actor = Actor::Credential(viewer.credential.clone());
+    let rejection = |commands: &[Command]| preview(state, &actor, commands, now, false).rejected;
+    let may_propose = |command: &Command| {
+        request.org.parse().is_ok_and(|org| {
+            let command = Box::new(command.clone());
+            rejection(&[Command::Propose { org, command, lasts_ms: None }]).is_none()
+        })
+    };
+    explanation.remedies.retain(|remedy| match rejection(&remedy.commands) {
+        None => true,
+        Some((_, rejection)) if rejection.code == RejectionCode::ApprovalRequired => {
+            remedy.commands.iter().all(may_propose)
+        }
+        Some(_) => false,
+    });
+    explanation
+}

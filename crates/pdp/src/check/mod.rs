@@ -1,0 +1,375 @@
+//! Checks: selects the view, decides, and records the decision. At the default consistency level
+//! this involves no disk, network or consensus.
+
+mod explain;
+mod record;
+
+use std::borrow::Cow;
+use std::time::{Duration, Instant};
+
+use bailiwick_policy::decision::{Ask, Decision, Obligations, Reason, Request, Subject};
+use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::reference::people;
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::{
+    At, CHECKS_MAX, CheckContext, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest,
+};
+use bailiwick_rpc::identity::CallerIdentity;
+
+use crate::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Work};
+use crate::authn::{Principal, invitation_forbidden};
+use crate::consistency::{ReadError, ReadView, time_left};
+use crate::freshness::millis_rounded_up;
+use crate::{Error, Pdp};
+use record::Purpose;
+
+/// The most places that the permits in one reply may list in total.
+pub const PLACES_MAX: usize = 50_000;
+
+/// Returns the reason why the caller will deny a call although the policy permits it.
+pub(crate) type Veto = fn(&CheckReply) -> Option<&'static str>;
+
+impl Pdp {
+    /// Decides one request.
+    pub async fn check(
+        &self,
+        caller: &CallerIdentity,
+        request: CheckRequest,
+        deadline: Instant,
+    ) -> Result<CheckReply, Error> {
+        if !request.given.is_empty() {
+            return Err(Error::BadRequest(
+                "only `explain` accepts hypothetical changes".to_owned(),
+            ));
+        }
+        let principal = self.admit_checks(caller, 1)?;
+        let permit =
+            self.admit_read(&principal, &request.at, request_size(&request), deadline).await?;
+        let pdp = self.clone();
+        permit.run(async move { pdp.decide_one(&principal, &request, deadline, None).await }).await
+    }
+
+    /// Decides a batch of requests at one revision.
+    pub async fn check_many(
+        &self,
+        caller: &CallerIdentity,
+        request: CheckManyRequest,
+        deadline: Instant,
+    ) -> Result<CheckManyReply, Error> {
+        let principal = self.admit_checks(caller, request.checks.len())?;
+        let permit =
+            self.admit_read(&principal, &request.at, batch_size(&request), deadline).await?;
+        let pdp = self.clone();
+        permit.run(async move { pdp.decide_batch(&principal, &request, deadline).await }).await
+    }
+
+    /// Admits a cheap read according to what it has to wait for: nothing, a revision, the leader,
+    /// or the reconstruction of a past view. Rejects it before `deadline`, because a client takes
+    /// a missed deadline for a failed node.
+    pub async fn admit_read(
+        &self,
+        viewer: &Viewer,
+        at: &At,
+        bytes: usize,
+        deadline: Instant,
+    ) -> Result<Permit, Error> {
+        let work = match at {
+            At::Local => return Ok(Permit::default()),
+            At::MaxStaleness(ms) if self.reader().is_fresh_within(Duration::from_millis(*ms)) => {
+                return Ok(Permit::default());
+            }
+            At::AtLeast(_) => None,
+            At::MaxStaleness(_) | At::Linearizable => Some(Work::Remote),
+            At::AtExactly(_) => Some(Work::Query),
+        };
+        let tenant = Tenant::of(viewer);
+        let memory = self.admission().reserve_memory(tenant, bytes)?;
+        match work {
+            Some(work) => Ok(memory.and(self.acquire(tenant, work, time_left(deadline)).await?)),
+            None => Ok(memory),
+        }
+    }
+
+    /// Waits for a concurrency permit. While there is no quorum, earlier requests cannot finish
+    /// and the tenant is not at fault, so a timeout is then reported as unavailability.
+    pub async fn acquire(
+        &self,
+        tenant: Tenant<'_>,
+        work: Work,
+        wait: Duration,
+    ) -> Result<Permit, Error> {
+        match self.admission().acquire(tenant, work, wait).await {
+            Ok(permit) => Ok(permit),
+            Err(overloaded) if self.reader().is_fresh_within(QUEUE_WAIT_MAX) => {
+                Err(overloaded.into())
+            }
+            Err(_) => Err(Error::Unavailable(
+                "earlier requests are waiting for a majority of the nodes: retry, and keep the \
+                 request ID of a change"
+                    .to_owned(),
+            )),
+        }
+    }
+
+    /// Decides one admitted request. A permit that `veto` rejects is recorded as a denial.
+    pub(crate) async fn decide_one(
+        &self,
+        principal: &Principal,
+        request: &CheckRequest,
+        deadline: Instant,
+        veto: Option<Veto>,
+    ) -> Result<CheckReply, Error> {
+        let _timer = self.metrics().time_check();
+        let action = normalize_action(&request.action);
+        let parsed = parse_request(principal, request, &action)?;
+        let read = match self.read_as(principal, &request.at, Some(deadline)).await {
+            Ok(read) => read,
+            Err(ReadError::Failed(error)) => return Err(error),
+            Err(ReadError::Indeterminate(reason)) => {
+                self.metrics().count_decision(reason);
+                return Ok(self.indeterminate_reply(reason));
+            }
+        };
+        let viewer = self.viewer_at(principal, &request.at, &read.view)?;
+        let is_live = !request.is_test && veto.is_none() && !is_historical(&request.at);
+        let purpose = if is_live { Purpose::Enforce } else { Purpose::Inspect };
+        let decision = self.decide(&viewer, &parsed, &request.resource, purpose, &read.view);
+        let reply = build_reply(decision, &read, &parsed);
+        if let Some(veto) = veto {
+            let vetoed = veto(&reply);
+            if vetoed.is_none() {
+                // Only now is it certain that the grant was used.
+                self.usage().decide(&read.view, &parsed);
+            }
+            self.record(&parsed, &request.resource, &read.view, decision, vetoed);
+        }
+        Ok(reply)
+    }
+
+    fn admit_checks(&self, caller: &CallerIdentity, count: usize) -> Result<Principal, Error> {
+        let principal = self.authenticate(caller)?;
+        self.admission().admit_checks(Tenant::of(&principal), count)?;
+        authorize_check(&principal)?;
+        Ok(principal)
+    }
+
+    async fn decide_batch(
+        &self,
+        principal: &Principal,
+        request: &CheckManyRequest,
+        deadline: Instant,
+    ) -> Result<CheckManyReply, Error> {
+        validate_batch(request)?;
+        let org = resolve_org(principal, request.org.as_deref())?;
+        let actions: Vec<_> =
+            request.checks.iter().map(|(_, action, _)| normalize_action(action)).collect();
+        let no_context = CheckContext::default();
+        let mut batch = Vec::with_capacity(request.checks.len());
+        for (index, ((subject, _, resource), action)) in
+            request.checks.iter().zip(&actions).enumerate()
+        {
+            cooperate(index).await;
+            let context = request.contexts.get(index).unwrap_or(&no_context);
+            let parsed = parse(org, subject, action, resource, context)
+                .map_err(|error| Error::BadRequest(format!("check {index}: {error}")))?;
+            batch.push((parsed, resource.as_str()));
+        }
+        let read = match self.read_as(principal, &request.at, Some(deadline)).await {
+            Ok(read) => read,
+            Err(ReadError::Failed(error)) => return Err(error),
+            Err(ReadError::Indeterminate(reason)) => {
+                batch.iter().for_each(|_| self.metrics().count_decision(reason));
+                let CheckReply { revision, staleness_ms, .. } = self.indeterminate_reply(reason);
+                let answers = vec![batch_answer(reason.into()); batch.len()];
+                return Ok(CheckManyReply {
+                    answers,
+                    revision,
+                    staleness_ms,
+                    ..CheckManyReply::default()
+                });
+            }
+        };
+        let viewer = self.viewer_at(principal, &request.at, &read.view)?;
+        let purpose = if is_historical(&request.at) { Purpose::Inspect } else { Purpose::Enforce };
+        let mut reply = CheckManyReply {
+            revision: read.view.revision,
+            staleness_ms: read.staleness_ms(),
+            ..CheckManyReply::default()
+        };
+        let mut places_listed = 0;
+        for (index, (parsed, resource)) in batch.iter().enumerate() {
+            cooperate(index).await;
+            let decision = self.decide(&viewer, parsed, resource, purpose, &read.view);
+            reply.answers.push(batch_answer(decision));
+            if let Some(reason) = decision.would_deny {
+                reply.would_deny.push((index as u64, reason.as_str().to_owned()));
+            }
+            if decision.obligations.is_empty() {
+                continue;
+            }
+            let (obligations, places) = list_obligations(decision, &read.view.state, parsed);
+            reply.obligations.push((index as u64, obligations));
+            places_listed += places.len();
+            if places_listed > PLACES_MAX {
+                return Err(Error::BadRequest(format!(
+                    "the permits up to check {index} list more than {PLACES_MAX} places: send a \
+                     smaller batch"
+                )));
+            }
+            if !places.is_empty() {
+                reply.places.push((index as u64, places));
+                // Listing places can take as long as many checks.
+                tokio::task::yield_now().await;
+            }
+        }
+        Ok(reply)
+    }
+
+    fn indeterminate_reply(&self, reason: Reason) -> CheckReply {
+        CheckReply {
+            revision: self.reader().latest().revision,
+            staleness_ms: self.reader().staleness().map_or(u64::MAX, millis_rounded_up),
+            ..decision_reply(reason.into())
+        }
+    }
+}
+
+/// Converts an action to upper case, in which HTTP methods are matched (AG-4).
+pub fn normalize_action(action: &str) -> Cow<'_, str> {
+    if action.bytes().any(|byte| byte.is_ascii_lowercase()) {
+        Cow::Owned(action.to_ascii_uppercase())
+    } else {
+        Cow::Borrowed(action)
+    }
+}
+
+/// Lists the obligations of a decision, and the places to which it is limited.
+pub fn list_obligations(
+    decision: Decision,
+    state: &State,
+    request: &Request<'_>,
+) -> (Vec<String>, Vec<String>) {
+    let obligations = decision.obligations.names().map(str::to_owned).collect();
+    if !decision.obligations.contains(Obligations::PLACES) {
+        return (obligations, Vec::new());
+    }
+    (obligations, people::places(state, request).iter().map(ToString::to_string).collect())
+}
+
+/// Every credential may check, except an invitation. Which subjects it may ask about is decided
+/// for each request.
+fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
+    match &viewer.kind {
+        CredentialKind::Invitation { .. } => Err(invitation_forbidden()),
+        CredentialKind::Operator
+        | CredentialKind::User { .. }
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Application { .. } => Ok(()),
+    }
+}
+
+fn validate_batch(request: &CheckManyRequest) -> Result<(), Error> {
+    let (checks, contexts) = (request.checks.len(), request.contexts.len());
+    if checks > CHECKS_MAX {
+        return Err(Error::BadRequest(format!(
+            "{checks} checks: one call has at most {CHECKS_MAX}"
+        )));
+    }
+    if contexts != 0 && contexts != checks {
+        return Err(Error::BadRequest(format!(
+            "{contexts} contexts for {checks} checks: send none, or one for each check"
+        )));
+    }
+    Ok(())
+}
+
+fn resolve_org<'a>(viewer: &'a Viewer, requested: Option<&'a str>) -> Result<&'a str, Error> {
+    requested.or(viewer.org().map(|org| org.as_str())).ok_or_else(Error::org_required)
+}
+
+/// Parses a request. `action` is the request's action, normalized.
+fn parse_request<'a>(
+    viewer: &'a Viewer,
+    request: &'a CheckRequest,
+    action: &'a str,
+) -> Result<Request<'a>, Error> {
+    let org = resolve_org(viewer, request.org.as_deref())?;
+    parse(org, &request.subject, action, &request.resource, &request.context)
+}
+
+fn parse<'a>(
+    org: &'a str,
+    subject: &'a str,
+    action: &'a str,
+    resource: &'a str,
+    context: &'a CheckContext,
+) -> Result<Request<'a>, Error> {
+    let subject = Subject::parse(subject).map_err(Error::BadRequest)?;
+    let ask = Ask::parse(action, resource).map_err(Error::BadRequest)?;
+    Ok(Request { org, subject, ask, context: context.read() })
+}
+
+fn is_historical(at: &At) -> bool {
+    matches!(at, At::AtExactly(_))
+}
+
+fn decision_reply(decision: Decision) -> CheckReply {
+    let verdict = decision.verdict();
+    CheckReply {
+        decision: verdict.as_str().to_owned(),
+        code: verdict.code(),
+        reason: decision.reason.as_str().to_owned(),
+        would_deny: decision.would_deny.map(|reason| reason.as_str().to_owned()),
+        ..CheckReply::default()
+    }
+}
+
+fn build_reply(decision: Decision, read: &ReadView, request: &Request<'_>) -> CheckReply {
+    let (obligations, places) = list_obligations(decision, &read.view.state, request);
+    CheckReply {
+        revision: read.view.revision,
+        staleness_ms: read.staleness_ms(),
+        obligations,
+        places,
+        ..decision_reply(decision)
+    }
+}
+
+fn batch_answer(decision: Decision) -> (String, String) {
+    (decision.verdict().as_str().to_owned(), decision.reason.as_str().to_owned())
+}
+
+/// Keeps a large batch from monopolising its thread: Tokio yields after 128 units of budget.
+async fn cooperate(index: usize) {
+    const CHECKS_PER_UNIT: usize = 2;
+    if index.is_multiple_of(CHECKS_PER_UNIT) {
+        tokio::task::coop::consume_budget().await;
+    }
+}
+
+fn request_size(request: &CheckRequest) -> usize {
+    let CheckRequest { org, subject, action, resource, context, at, given, is_test: _ } = request;
+    let text = org.as_ref().map_or(0, String::len) + subject.len() + action.len() + resource.len();
+    let commands: usize = given.iter().map(|command| command.len()).sum();
+    text + commands + context_size(context) + receipt_size(at)
+}
+
+fn batch_size(request: &CheckManyRequest) -> usize {
+    let checks = request
+        .checks
+        .iter()
+        .map(|(subject, action, resource)| subject.len() + action.len() + resource.len());
+    checks.chain(request.contexts.iter().map(context_size)).sum::<usize>()
+        + receipt_size(&request.at)
+}
+
+fn context_size(context: &CheckContext) -> usize {
+    let CheckContext { place, instance: _, created_by, assigned_to, body_type, by_token: _ } =
+        context;
+    [place, created_by, assigned_to, body_type].into_iter().flatten().map(String::len).sum()
+}
+
+fn receipt_size(at: &At) -> usize {
+    if let At::AtLeast(receipt) = at { receipt.0.len() } else { 0 }
+}

@@ -1,0 +1,146 @@
+//! Decides a parsed request for a caller, and records the decision in the metrics, the usage
+//! queue, the deny feed and the decision log.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use bailiwick_policy::decide::{PolicyView, decide};
+use bailiwick_policy::decision::{Ask, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_policy::object::ApplicationType;
+use bailiwick_policy::path::query_once;
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::Viewer;
+
+use crate::Pdp;
+
+/// Whether a decision is about a real call.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// The caller acts on the decision, so it counts as a use or as a denial.
+    Enforce,
+    /// A test or a query about the past, which only the metrics count.
+    Inspect,
+}
+
+impl Pdp {
+    /// Decides a request. `resource` is the resource as the caller wrote it.
+    pub(super) fn decide(
+        &self,
+        viewer: &Viewer,
+        request: &Request<'_>,
+        resource: &str,
+        purpose: Purpose,
+        view: &Arc<PolicyView>,
+    ) -> Decision {
+        let hidden = hidden_reason(viewer, &view.state, request);
+        let decision = match (hidden, purpose) {
+            (Some(reason), _) => reason.into(),
+            (None, Purpose::Enforce) => self.usage().decide(view, request),
+            (None, Purpose::Inspect) => decide(&view.index, request),
+        };
+        self.metrics().count_decision(decision.reason);
+        // Probing for places outside one's scope is recorded; other hidden subjects are not.
+        if purpose == Purpose::Enforce && hidden.is_none_or(|reason| reason == Reason::OutOfScope) {
+            self.record(request, resource, view, decision, None);
+        }
+        decision
+    }
+
+    /// Adds a denial to the deny feed, and a sample of all decisions to the decision log.
+    /// `vetoed` is the reason why a gateway denies a call that the policy permits.
+    pub(super) fn record(
+        &self,
+        request: &Request<'_>,
+        resource: &str,
+        view: &Arc<PolicyView>,
+        decision: Decision,
+        vetoed: Option<&'static str>,
+    ) {
+        if decision.verdict() != Verdict::Permit
+            || decision.would_deny.is_some()
+            || vetoed.is_some()
+        {
+            let (action, target) = describe(request, resource);
+            let subject = request.subject.to_string();
+            self.deny_feed().record(request.org, &subject, &action, &target, (decision, vetoed));
+        }
+        let log = &self.0.decision_log;
+        if log.should_sample() {
+            let (action, _) = describe(request, resource);
+            log.record(view, request, (&action, resource), (decision, vetoed));
+        }
+    }
+}
+
+/// The reason to report if the viewer may not ask about this subject or place. It is the reason
+/// for a subject that does not exist, so that the answer reveals nothing.
+pub(super) fn hidden_reason(
+    viewer: &Viewer,
+    state: &State,
+    request: &Request<'_>,
+) -> Option<Reason> {
+    if viewer.may_check(state, request.org, request.subject, request.context.place) {
+        return None;
+    }
+    if viewer.org().is_some_and(|own| own.as_str() != request.org) {
+        return Some(Reason::OrgUnknown);
+    }
+    if viewer.may_check(state, request.org, request.subject, None) {
+        // This reveals neither whether the place exists nor whether it is open.
+        return Some(Reason::OutOfScope);
+    }
+    Some(match request.subject {
+        Subject::Store(_) => Reason::StoreUnknown,
+        Subject::Till(_) => Reason::TillUnknown,
+        Subject::User(_) | Subject::Application(_) => Reason::SubjectUnknown,
+    })
+}
+
+/// The action and target of a request, for display. The query string may hold secrets and is
+/// dropped, except for the application type, which affects the decision (APP-4). A `#` is kept,
+/// because it is the reason why such a path is denied.
+fn describe<'a>(request: &Request<'a>, resource: &'a str) -> (Cow<'a, str>, Cow<'a, str>) {
+    match request.ask {
+        Ask::Endpoint { method, path } => {
+            let kind =
+                query_once(path, "type").and_then(|kind| kind.parse::<ApplicationType>().ok());
+            let path = path
+                .split('?')
+                .next()
+                .and_then(|path| path.split_inclusive('#').next())
+                .unwrap_or_default();
+            (method.into(), kind.map_or(path.into(), |kind| format!("{path}?type={kind}").into()))
+        }
+        Ask::Module { action, .. } => (action.to_string().into(), resource.into()),
+        Ask::Scope { .. } => ("use".into(), resource.into()),
+        Ask::Entity { action, .. } => (action.to_string().into(), resource.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_recorded_path_keeps_only_the_application_type_of_its_query() {
+        let paths = [
+            ("/orders", "/orders"),
+            ("/orders?access_token=bw_1", "/orders"),
+            ("/orders#access_token=bw_1?", "/orders#"),
+            ("?access_token=bw_1", ""),
+            (
+                "/ccadmin/v1/applicationIds?access_token=bw_1&type=extension",
+                "/ccadmin/v1/applicationIds?type=extension",
+            ),
+            (
+                "/ccadmin/v1/applicationIds?type=extension&type=application",
+                "/ccadmin/v1/applicationIds",
+            ),
+            ("/orders?type=bw_1", "/orders"),
+        ];
+        for (path, kept) in paths {
+            let request = Request::call("acme", Subject::User("ann"), "GET", path);
+            assert_eq!(describe(&request, path).1, kept);
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! Selects the view that may answer a request at its consistency level.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::decision::Reason;
+use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_rpc::api::{ApiError, At, Receipt};
+use tokio::time::timeout;
+
+use crate::Error;
+use crate::freshness::{Freshness, millis_rounded_up};
+
+/// How long a request without a deadline waits for a revision, and the limit for a read barrier.
+const READ_WAIT: Duration = Duration::from_secs(2);
+/// The longest wait for a revision, however late the caller's deadline.
+const REVISION_WAIT_MAX: Duration = Duration::from_secs(30);
+/// The part of a caller's deadline that is reserved for sending the response.
+const RESPONSE_MARGIN: Duration = Duration::from_millis(100);
+
+/// A replicated copy of the policy.
+#[async_trait]
+pub trait StateSource: Send + Sync + 'static {
+    /// The latest view. Must not block.
+    fn view(&self) -> Arc<PolicyView>;
+
+    /// How stale the latest view can be.
+    fn freshness(&self) -> &Freshness;
+
+    /// Why this copy must not be used at all, if it is known to be wrong.
+    fn corruption(&self) -> Option<Arc<String>>;
+
+    /// The time by which tokens are validated and previews are planned.
+    fn now(&self) -> Tick;
+
+    /// Waits until the view contains every change acknowledged before this call. Returns `None` if
+    /// the leader cannot be reached.
+    async fn read_barrier(&self) -> Option<ReadView>;
+
+    /// Waits until the view has reached `revision`. Returns `false` if it never will.
+    async fn wait_for(&self, revision: Revision) -> bool;
+
+    /// The view at exactly `revision`, which this copy has already reached.
+    async fn view_at(&self, revision: Revision) -> Result<Arc<PolicyView>, ReadError>;
+}
+
+/// A view and an upper bound for its staleness.
+pub struct ReadView {
+    /// The policy at one revision.
+    pub view: Arc<PolicyView>,
+    /// Every change acknowledged longer ago than this is in the view.
+    pub staleness: Duration,
+}
+
+impl ReadView {
+    /// The staleness as replies report it.
+    pub fn staleness_ms(&self) -> u64 {
+        millis_rounded_up(self.staleness)
+    }
+}
+
+/// Why no view can answer a request.
+#[derive(Debug)]
+pub enum ReadError {
+    /// The node cannot tell. A check reports this as its decision; other requests fail.
+    Indeterminate(Reason),
+    /// The request fails, also if it is a check.
+    Failed(Error),
+}
+
+impl From<Error> for ReadError {
+    fn from(error: Error) -> Self {
+        Self::Failed(error)
+    }
+}
+
+impl From<ReadError> for Error {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Failed(error) => error,
+            ReadError::Indeterminate(Reason::Behind) => Self::Other(ApiError::new(
+                ApiError::BEHIND,
+                "this node has not reached the requested revision: retry, or use another node",
+            )),
+            ReadError::Indeterminate(Reason::Compacted) => Self::Other(ApiError::new(
+                ApiError::COMPACTED,
+                "that revision is no longer held: request a later one",
+            )),
+            ReadError::Indeterminate(reason) => Self::Unavailable(format!(
+                "{reason}: this node's state is too stale, or no leader can be reached"
+            )),
+        }
+    }
+}
+
+/// Why a node does not serve checks.
+#[derive(Debug, thiserror::Error)]
+pub enum NotReady {
+    /// The state is known to be wrong.
+    #[error("{0}")]
+    Corrupt(Arc<String>),
+    /// The state exceeds the staleness bound.
+    #[error("the state is {} ms old, and {} ms are allowed", .staleness.as_millis(), .bound.as_millis())]
+    Stale { staleness: Duration, bound: Duration },
+    /// No read barrier has succeeded since the process started.
+    #[error("no leader has been reached yet")]
+    NoLeader,
+}
+
+/// Reads a [`StateSource`] within a staleness bound.
+#[derive(Clone)]
+pub struct Reader {
+    source: Arc<dyn StateSource>,
+    bound: Duration,
+}
+
+impl Reader {
+    /// Creates a reader that never returns a view that is staler than `bound`.
+    pub fn new(source: Arc<dyn StateSource>, bound: Duration) -> Self {
+        Self { source, bound }
+    }
+
+    /// The latest view, however stale.
+    pub fn latest(&self) -> Arc<PolicyView> {
+        self.source.view()
+    }
+
+    /// The time by which tokens are validated and previews are planned.
+    pub fn now(&self) -> Tick {
+        self.source.now()
+    }
+
+    /// How stale the latest view can be, or `None` if that is unknown.
+    pub fn staleness(&self) -> Option<Duration> {
+        self.source.freshness().staleness()
+    }
+
+    /// Whether the latest view is known to be no staler than `bound`.
+    pub fn is_fresh_within(&self, bound: Duration) -> bool {
+        self.staleness().is_some_and(|staleness| staleness <= bound)
+    }
+
+    /// Whether the latest view is within the staleness bound.
+    pub fn is_fresh(&self) -> bool {
+        self.is_fresh_within(self.bound)
+    }
+
+    /// Succeeds if checks are answered, rather than reported as indeterminate.
+    pub fn readiness(&self) -> Result<(), NotReady> {
+        if let Some(reason) = self.source.corruption() {
+            return Err(NotReady::Corrupt(reason));
+        }
+        match self.staleness() {
+            Some(staleness) if staleness <= self.bound => Ok(()),
+            Some(staleness) => Err(NotReady::Stale { staleness, bound: self.bound }),
+            None => Err(NotReady::NoLeader),
+        }
+    }
+
+    /// Returns a view that satisfies `at`, waiting a default time for it.
+    pub async fn read(&self, at: &At) -> Result<ReadView, ReadError> {
+        self.read_within(at, READ_WAIT).await
+    }
+
+    /// Returns a view that satisfies `at`, or fails in time to respond before `deadline`.
+    pub async fn read_before(&self, at: &At, deadline: Instant) -> Result<ReadView, ReadError> {
+        self.read_within(at, time_left(deadline).min(REVISION_WAIT_MAX)).await
+    }
+
+    /// The revision of a receipt, provided that this incarnation of this cluster issued it.
+    pub fn revision_of(&self, receipt: &Receipt) -> Result<Revision, ReadError> {
+        // Released clients recognise these errors by the prefix "receipt ".
+        let invalid = |reason: &str| Error::BadRequest(format!("receipt `{receipt}`: {reason}"));
+        let (cluster, incarnation, revision) = receipt.parts().ok_or_else(|| {
+            invalid("expected CLUSTER.INCARNATION.REVISION, as a write returns it")
+        })?;
+        match &self.latest().state.cluster {
+            Some(own) if *own.id != *cluster => Err(invalid("it is from another cluster").into()),
+            Some(own) if own.incarnation != incarnation => {
+                Err(invalid("it is from before a backup was restored").into())
+            }
+            Some(_) => Ok(revision),
+            None => Err(ReadError::Indeterminate(Reason::StateUnavailable)),
+        }
+    }
+
+    async fn read_within(&self, at: &At, wait: Duration) -> Result<ReadView, ReadError> {
+        if self.source.corruption().is_some() {
+            return Err(ReadError::Indeterminate(Reason::StateUnavailable));
+        }
+        match at {
+            At::Local => self.read_local(wait).await,
+            At::MaxStaleness(ms) => match self.latest_within(Duration::from_millis(*ms)) {
+                Some(read) => Ok(read),
+                None => self.read_barrier(wait, Reason::StateUnavailable).await,
+            },
+            At::AtLeast(receipt) => {
+                self.wait_for(self.revision_of(receipt)?, wait).await?;
+                self.read_local(wait).await
+            }
+            At::Linearizable => self.read_barrier(wait, Reason::Unavailable).await,
+            At::AtExactly(revision) => {
+                self.wait_for(*revision, wait).await?;
+                // An old revision never changes, but a partitioned node may not know that the
+                // caller's credential has been revoked.
+                let staleness = self.read_local(wait).await?.staleness;
+                Ok(ReadView { view: self.source.view_at(*revision).await?, staleness })
+            }
+        }
+    }
+
+    /// Returns the latest view if it is fresh enough. If only a jump of the wall clock makes it
+    /// look stale, asks the leader at once instead of failing.
+    async fn read_local(&self, wait: Duration) -> Result<ReadView, ReadError> {
+        match self.latest_within(self.bound) {
+            Some(read) => Ok(read),
+            None if self.source.freshness().is_in_doubt(self.bound) => {
+                self.read_barrier(wait, Reason::StateUnavailable).await
+            }
+            None => Err(ReadError::Indeterminate(Reason::StateUnavailable)),
+        }
+    }
+
+    fn latest_within(&self, bound: Duration) -> Option<ReadView> {
+        // The staleness is read first, so the view is at least as fresh as reported.
+        let staleness = self.staleness()?;
+        let is_usable = staleness <= bound.min(self.bound) && self.source.corruption().is_none();
+        is_usable.then(|| ReadView { view: self.latest(), staleness })
+    }
+
+    async fn read_barrier(&self, wait: Duration, failure: Reason) -> Result<ReadView, ReadError> {
+        let read = timeout(wait.min(READ_WAIT), self.source.read_barrier()).await;
+        read.ok().flatten().ok_or(ReadError::Indeterminate(failure))
+    }
+
+    async fn wait_for(&self, revision: Revision, wait: Duration) -> Result<(), ReadError> {
+        match timeout(wait, self.source.wait_for(revision)).await {
+            Ok(true) => Ok(()),
+            Ok(false) | Err(_) => Err(ReadError::Indeterminate(Reason::Behind)),
+        }
+    }
+}
+
+/// How long a request can wait and still be answered before `deadline`.
+pub(crate) fn time_left(deadline: Instant) -> Duration {
+    deadline.saturating_duration_since(Instant::now()).saturating_sub(RESPONSE_MARGIN)
+}

@@ -1,0 +1,469 @@
+//! Authorizes a call on behalf of a gateway: authenticates the gateway, identifies its caller, and
+//! runs an ordinary check.
+//!
+//! A gateway needs an enforcement point's credential. With a user's credential, everyone behind
+//! the gateway would be taken for that user. Callers can also check themselves with their own key,
+//! but only on a separate route. Otherwise a gateway that lost its key would let in callers of
+//! other organisations, under those organisations' policies.
+
+use std::time::Instant;
+
+use bailiwick_policy::decide::decide;
+use bailiwick_policy::decision::{Reason, Request, Subject};
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
+use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::token::Token;
+
+use crate::admission::{ConnectionSlot, Limit, Tenant};
+use crate::authn::{Principal, jwt};
+use crate::check::normalize_action;
+use crate::{Error, Pdp};
+
+/// The subject for a call to an open endpoint whose caller is unknown or may do nothing else.
+const ANONYMOUS: Subject<'static> = Subject::Store("");
+/// Methods whose calls have no body.
+const BODILESS_METHODS: [&str; 2] = ["GET", "HEAD"];
+/// The longest list of places in a header. Many servers reject more than 8 KiB of headers.
+const PLACES_BYTES_MAX: usize = 6 * 1_024;
+
+/// A call that a gateway wants to forward.
+#[derive(Clone, Debug, Default)]
+pub struct Call<'a> {
+    /// The gateway's own certificate or key, if it presented one.
+    pub gateway: CallerIdentity,
+    /// Whether the request came by the route on which callers check themselves.
+    pub is_self_check: bool,
+    /// The SHA-256 of the certificate that the caller presented to the gateway.
+    pub certificate: Option<[u8; 32]>,
+    /// The call's `Authorization` header.
+    pub authorization: Option<&'a str>,
+    /// The caller as the gateway itself identified it, such as `till:north-7/t1`.
+    pub subject: Option<&'a str>,
+    pub method: &'a str,
+    /// The path and query, exactly as the caller sent them.
+    pub path: &'a str,
+}
+
+/// The response to a gateway.
+#[derive(Clone, Debug)]
+pub struct Answer {
+    pub outcome: Outcome,
+    /// The reason code of the check, or of a [`Refusal`].
+    pub reason: String,
+    /// An explanation for whoever configures the gateway. Empty if the reason is enough.
+    pub message: String,
+    /// The caller, if identified.
+    pub subject: Option<String>,
+    /// Seconds after which a request that exceeded a quota can be retried.
+    pub retry_after_s: Option<u64>,
+    /// The result of the check, if one was made.
+    pub reply: CheckReply,
+}
+
+/// What the gateway must do with the call.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Outcome {
+    Permit,
+    Deny,
+    /// This node cannot decide now. Another node may.
+    Indeterminate,
+    /// The caller must present a valid credential.
+    Unauthenticated,
+    /// The gateway exceeded the configured check rate.
+    RateLimited,
+}
+
+impl Outcome {
+    /// The HTTP status.
+    pub fn status(self) -> u16 {
+        match self {
+            Self::Permit => 200,
+            Self::Unauthenticated => 401,
+            Self::Deny => 403,
+            Self::RateLimited => 429,
+            Self::Indeterminate => 503,
+        }
+    }
+
+    /// The `code` in the response body.
+    pub fn code(self) -> u16 {
+        match self {
+            Self::Permit => 0,
+            Self::Deny | Self::Unauthenticated => 4000,
+            Self::Indeterminate | Self::RateLimited => 4001,
+        }
+    }
+}
+
+/// A response that is not the decision of a check.
+#[derive(Debug)]
+pub struct Refusal {
+    outcome: Outcome,
+    reason: &'static str,
+    message: String,
+    retry_after_s: Option<u64>,
+}
+
+impl Refusal {
+    /// The gateway's description of the call cannot be understood.
+    pub fn malformed(message: impl Into<String>) -> Self {
+        Self::new(Outcome::Deny, "request_malformed", message)
+    }
+
+    /// The gateway's own credential is missing, invalid, or not an enforcement point's.
+    pub fn gateway(message: impl Into<String>) -> Self {
+        Self::new(Outcome::Deny, "gateway_refused", message)
+    }
+
+    /// The caller's key or token is invalid.
+    pub fn credential(message: impl Into<String>) -> Self {
+        Self::new(Outcome::Unauthenticated, "credential_refused", message)
+    }
+
+    /// The node's state is too stale to tell.
+    pub fn state_unavailable(message: impl Into<String>) -> Self {
+        Self::new(Outcome::Indeterminate, "state_unavailable", message)
+    }
+
+    /// The keys of the token's issuer have not been fetched.
+    pub fn issuer_unavailable(message: impl Into<String>) -> Self {
+        Self::new(Outcome::Indeterminate, "issuer_unavailable", message)
+    }
+
+    /// Converts a temporary error to the matching refusal, and any other error with `otherwise`.
+    pub fn from_error(error: Error, otherwise: impl FnOnce(String) -> Self) -> Self {
+        match error {
+            Error::Unavailable(message) => Self::state_unavailable(message),
+            Error::Overloaded(overloaded) => {
+                // Gateways retry a 503 on another node, which may have capacity.
+                let outcome = match overloaded.limit {
+                    Limit::Rate => Outcome::RateLimited,
+                    Limit::Connections | Limit::Memory | Limit::Concurrency => {
+                        Outcome::Indeterminate
+                    }
+                };
+                let retry_after_s = Some(overloaded.retry_after_s());
+                Self { retry_after_s, ..Self::new(outcome, "overloaded", overloaded.to_string()) }
+            }
+            other => otherwise(other.to_string()),
+        }
+    }
+
+    /// The call carries nothing that identifies its caller.
+    fn caller_unknown(message: impl Into<String>) -> Self {
+        Self::new(Outcome::Unauthenticated, "caller_unknown", message)
+    }
+
+    fn new(outcome: Outcome, reason: &'static str, message: impl Into<String>) -> Self {
+        Self { outcome, reason, message: message.into(), retry_after_s: None }
+    }
+}
+
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Unauthenticated(message) => Self::gateway(message),
+            other => Self::from_error(other, Self::malformed),
+        }
+    }
+}
+
+impl From<Refusal> for Answer {
+    fn from(Refusal { outcome, reason, message, retry_after_s }: Refusal) -> Self {
+        let (reason, reply) = (reason.to_owned(), CheckReply::default());
+        Self { outcome, reason, message, subject: None, retry_after_s, reply }
+    }
+}
+
+impl Pdp {
+    /// Decides a call before `deadline`. A request that exceeds a quota is neither decided nor
+    /// recorded as a use.
+    pub(crate) async fn authorize_call(
+        &self,
+        call: &Call<'_>,
+        connection: &ConnectionSlot,
+        deadline: Instant,
+    ) -> Result<Answer, Refusal> {
+        // If the view must be refreshed, do it before any credential is looked up in it. The check
+        // reports a failure, unless the call is refused earlier.
+        if !self.reader().is_fresh() {
+            drop(self.reader().read_before(&At::Local, deadline).await);
+        }
+        let principal = if call.is_self_check {
+            self.authenticate_self_check(call)?
+        } else {
+            self.authenticate_gateway(&call.gateway)?
+        };
+        let tenant = Tenant::of(&principal);
+        self.admission().admit_connection(tenant, connection).map_err(Error::from)?;
+        self.admission().admit_checks(tenant, 1)?;
+
+        let subject = self.subject_of(&principal, call, deadline).await?;
+        let request = CheckRequest {
+            subject: subject.clone().unwrap_or_else(|| ANONYMOUS.to_string()),
+            action: call.method.to_owned(),
+            resource: format!("endpoint:{}", call.path),
+            at: At::Local,
+            context: CheckContext {
+                // Gateways do not send the body, whose type may differ from the query's (APP-4).
+                body_type: (!BODILESS_METHODS.contains(&call.method)).then(String::new),
+                by_token: has_jwt(call),
+                ..CheckContext::default()
+            },
+            ..CheckRequest::default()
+        };
+        let reply = self.decide_one(&principal, &request, deadline, Some(veto)).await?;
+        if let Some(reason) = veto(&reply) {
+            return Err(Refusal::new(Outcome::Deny, reason, explain_veto(&request, &reply)));
+        }
+        let outcome = match reply.decision.as_str() {
+            "permit" => Outcome::Permit,
+            "deny" => Outcome::Deny,
+            _ => Outcome::Indeterminate,
+        };
+        let reason = reply.reason.clone();
+        Ok(Answer { outcome, reason, message: String::new(), subject, retry_after_s: None, reply })
+    }
+
+    /// Authenticates a gateway, which must be an enforcement point.
+    pub(crate) fn authenticate_gateway(
+        &self,
+        identity: &CallerIdentity,
+    ) -> Result<Principal, Refusal> {
+        if *identity == CallerIdentity::default() {
+            return Err(Refusal::gateway(
+                "the gateway presented no credential: send its key in `X-Bailiwick-Key`, or use a \
+                 client certificate",
+            ));
+        }
+        let principal = self.authenticate(identity)?;
+        match principal.kind {
+            CredentialKind::EnforcementPoint { .. } => Ok(principal),
+            CredentialKind::Operator
+            | CredentialKind::User { .. }
+            | CredentialKind::Application { .. }
+            | CredentialKind::Invitation { .. } => Err(Refusal::gateway(format!(
+                "credential `{}` is not an enforcement point: create one with `bailiwick \
+                 credential create enforcement-point`",
+                principal.credential
+            ))),
+        }
+    }
+
+    fn authenticate_self_check(&self, call: &Call<'_>) -> Result<Principal, Refusal> {
+        if call.gateway != CallerIdentity::default() {
+            return Err(Refusal::gateway(
+                "this route is for callers that check themselves: a gateway must use another \
+                 route, such as `/authorize/request`",
+            ));
+        }
+        let key = bearer_token(call.authorization).filter(|token| !jwt::is_jwt(token));
+        let key = key.ok_or_else(|| {
+            Refusal::caller_unknown(
+                "this route needs the caller's own Bailiwick key in `Authorization`",
+            )
+        })?;
+        let principal = self
+            .authenticate(&key_identity(key)?)
+            .map_err(|error| Refusal::from_error(error, Refusal::credential))?;
+        match own_subject(&principal) {
+            Ok(_) => Ok(principal),
+            Err(refusal) => Err(Refusal::gateway(refusal.message)),
+        }
+    }
+
+    /// The subject to check, or `None` for an anonymous call to an open endpoint.
+    async fn subject_of(
+        &self,
+        principal: &Principal,
+        call: &Call<'_>,
+        deadline: Instant,
+    ) -> Result<Option<String>, Refusal> {
+        let CredentialKind::EnforcementPoint { org } = &principal.kind else {
+            return own_subject(principal).map(Some);
+        };
+        let caller = self.identify_caller(principal, org, call, deadline).await;
+        if !self.is_open(org, call, ANONYMOUS) {
+            return caller.map(Some);
+        }
+        // An open endpoint also admits callers with an invalid token, and unknown or suspended
+        // subjects. A check would deny those before it looked at the endpoint.
+        let is_permitted = |caller: &String| {
+            Subject::parse(caller).is_ok_and(|subject| self.is_open(org, call, subject))
+        };
+        Ok(caller.ok().filter(is_permitted))
+    }
+
+    /// Whether the call is permitted because its endpoint is open to everyone, as a CORS preflight
+    /// must be.
+    fn is_open(&self, org: &OrgCode, call: &Call<'_>, subject: Subject<'_>) -> bool {
+        let method = normalize_action(call.method);
+        let mut request = Request::call(org.as_str(), subject, &method, call.path);
+        request.context.by_token = has_jwt(call);
+        decide(&self.reader().latest().index, &request).reason == Reason::PermitOpen
+    }
+
+    /// Identifies the caller by its certificate, else by its bearer token, else as the gateway
+    /// names it. An invalid token is never skipped in favour of the gateway's word.
+    async fn identify_caller(
+        &self,
+        gateway: &Principal,
+        org: &OrgCode,
+        call: &Call<'_>,
+        deadline: Instant,
+    ) -> Result<String, Refusal> {
+        let mut certificate_error = None;
+        if let Some(fingerprint) = call.certificate {
+            let identity =
+                CallerIdentity { certificate_fingerprint: Some(fingerprint), token_hash: None };
+            // The certificate may be meant for another system, so an unknown one is skipped.
+            match self.authenticate(&identity).map(|caller| subject_in_org(org, &caller)) {
+                Ok(Ok(subject)) => return Ok(subject),
+                Ok(Err(_)) => {}
+                Err(error) => certificate_error = Some(error),
+            }
+        }
+        match (bearer_token(call.authorization), call.subject) {
+            (Some(token), _) if jwt::is_jwt(token) => {
+                self.subject_of_jwt(gateway, org, token, deadline).await
+            }
+            (Some(key), _) => self.subject_of_key(org, key),
+            (None, Some(subject)) => Ok(subject.to_owned()),
+            (None, None) => {
+                let unknown = Refusal::caller_unknown(
+                    "the call has no certificate or bearer token that identifies its caller, and \
+                     the gateway names no subject",
+                );
+                // A stale node may not know a new certificate yet.
+                Err(match certificate_error {
+                    Some(error) => Refusal::from_error(error, |_| unknown),
+                    None => unknown,
+                })
+            }
+        }
+    }
+
+    fn subject_of_key(&self, org: &OrgCode, key: &str) -> Result<String, Refusal> {
+        let identity = key_identity(key)?;
+        let caller = self.authenticate(&identity).map_err(|error| {
+            // Why another organisation's key is invalid must not be revealed to this one.
+            let view = self.reader().latest();
+            let credential = identity
+                .token_hash
+                .and_then(|hash| view.state.credential_with(&Secret::TokenHash(hash)));
+            let is_own = credential.is_some_and(|credential| credential.kind.org() == Some(org));
+            Refusal::from_error(error, |reason| {
+                if is_own { Refusal::credential(reason) } else { invalid_key() }
+            })
+        })?;
+        subject_in_org(org, &caller)
+    }
+}
+
+/// The token of a `Bearer` header. Other schemes are meant for other systems.
+pub fn bearer_token(authorization: Option<&str>) -> Option<&str> {
+    let (scheme, token) = authorization?.trim().split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
+}
+
+/// The identity of whoever presents a Bailiwick key.
+pub fn key_identity(key: &str) -> Result<CallerIdentity, Refusal> {
+    let key = Token::parse(key).map_err(|error| Refusal::credential(error.to_string()))?;
+    Ok(CallerIdentity { certificate_fingerprint: None, token_hash: Some(key.hash()) })
+}
+
+/// Denies a permit that is limited to some places if the gateway cannot pass those on to the API.
+fn veto(reply: &CheckReply) -> Option<&'static str> {
+    if reply.places.is_empty() {
+        // The API would take an empty list for a permit everywhere.
+        let is_limited = reply.obligations.iter().any(|obligation| obligation == "places");
+        return is_limited.then_some(Reason::OutOfScope.as_str());
+    }
+    let bytes: usize = reply.places.iter().map(|place| place.len() + 1).sum();
+    (bytes > PLACES_BYTES_MAX).then_some("places_too_many")
+}
+
+fn explain_veto(request: &CheckRequest, reply: &CheckReply) -> String {
+    let subject = &request.subject;
+    match reply.places.len() {
+        0 => format!("no store is in the places where `{subject}` may do this"),
+        places => format!(
+            "`{subject}` may do this only at {places} places, too many for a header: make the API \
+             call the check itself"
+        ),
+    }
+}
+
+fn has_jwt(call: &Call<'_>) -> bool {
+    bearer_token(call.authorization).is_some_and(jwt::is_jwt)
+}
+
+/// The user or application that a credential belongs to.
+fn own_subject(viewer: &Viewer) -> Result<String, Refusal> {
+    match &viewer.kind {
+        CredentialKind::User { user, .. } => Ok(format!("user:{user}")),
+        CredentialKind::Application { application, .. } => Ok(format!("application:{application}")),
+        CredentialKind::Operator
+        | CredentialKind::EnforcementPoint { .. }
+        | CredentialKind::Invitation { .. } => Err(Refusal::credential(format!(
+            "credential `{}` belongs to neither a user nor an application",
+            viewer.credential
+        ))),
+    }
+}
+
+/// The subject of a credential of `org`. Another organisation's credential is reported as invalid.
+fn subject_in_org(org: &OrgCode, viewer: &Viewer) -> Result<String, Refusal> {
+    if viewer.org() != Some(org) {
+        return Err(invalid_key());
+    }
+    own_subject(viewer)
+}
+
+fn invalid_key() -> Refusal {
+    Refusal::credential("this key is not a valid credential")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_bearer_scheme_is_read() {
+        assert_eq!(bearer_token(Some("Bearer bw_1")), Some("bw_1"));
+        assert_eq!(bearer_token(Some("bearer  bw_1 ")), Some("bw_1"));
+        for other in [None, Some("Basic YTpi"), Some("bw_1"), Some("")] {
+            assert_eq!(bearer_token(other), None, "{other:?}");
+        }
+    }
+
+    #[test]
+    fn a_permit_limited_to_places_passes_only_if_they_fit_into_a_header() {
+        let reply = |places: usize, obligation: &str| CheckReply {
+            obligations: vec![obligation.to_owned()],
+            places: (0..places).map(|number| format!("store:{number}")).collect(),
+            ..CheckReply::default()
+        };
+        let replies =
+            [reply(0, "mask"), reply(0, "places"), reply(9, "places"), reply(900, "places")];
+        assert_eq!(
+            replies.map(|reply| veto(&reply)),
+            [None, Some("out_of_scope"), None, Some("places_too_many")]
+        );
+    }
+
+    #[test]
+    fn a_credential_has_a_subject_only_in_its_own_org() {
+        let viewer = |kind| Viewer { credential: "c".parse().unwrap(), label: "c".into(), kind };
+        let (acme, beta): (OrgCode, OrgCode) = ("acme".parse().unwrap(), "beta".parse().unwrap());
+        let ann = viewer(CredentialKind::User { org: acme.clone(), user: "ann".parse().unwrap() });
+        assert_eq!(subject_in_org(&acme, &ann).ok().as_deref(), Some("user:ann"));
+        assert_eq!(subject_in_org(&beta, &ann).unwrap_err().outcome, Outcome::Unauthenticated);
+        let gateway = viewer(CredentialKind::EnforcementPoint { org: acme.clone() });
+        assert!(subject_in_org(&acme, &gateway).is_err());
+        assert!(subject_in_org(&acme, &viewer(CredentialKind::Operator)).is_err());
+    }
+}

@@ -1,0 +1,86 @@
+//! One question and one answer by gRPC, over HTTP/2: each a message behind its length. Envoy asks nothing else.
+
+use std::convert::Infallible;
+
+use axum::body::Body;
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Request, Response};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use http_body_util::StreamBody;
+use hyper::body::Frame;
+use prost::Message;
+
+const STATUS: HeaderName = HeaderName::from_static("grpc-status");
+const MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
+/// Before each message: whether it is compressed, and its length.
+const HEAD: usize = 5;
+
+/// Why a question can't be answered: a code of gRPC, and words of ASCII.
+pub type Failed = (Code, &'static str);
+
+/// The codes that are used here.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Code {
+    Ok = 0,
+    InvalidArgument = 3,
+    PermissionDenied = 7,
+    ResourceExhausted = 8,
+    Unimplemented = 12,
+    Unavailable = 14,
+    Unauthenticated = 16,
+}
+
+/// Whether a request is one by gRPC.
+pub fn is_grpc<B>(request: &Request<B>) -> bool {
+    request
+        .headers()
+        .get(CONTENT_TYPE)
+        .is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
+}
+
+/// Reads the one message of a request, of so many bytes at most.
+pub async fn read_message<M: Message + Default>(body: Body, bytes_max: usize) -> Result<M, Failed> {
+    let mut bytes = axum::body::to_bytes(body, bytes_max).await.map_err(|_broken_or_long| {
+        (Code::ResourceExhausted, "the question is too long, or broke off")
+    })?;
+
+    if bytes.len() < HEAD {
+        return Err((Code::InvalidArgument, "there is no question"));
+    }
+    let (is_compressed, length) = (bytes.get_u8() != 0, bytes.get_u32());
+    if is_compressed {
+        return Err((Code::Unimplemented, "questions are not to be compressed"));
+    }
+    if usize::try_from(length).ok() != Some(bytes.len()) {
+        return Err((Code::InvalidArgument, "the question has another length than it says"));
+    }
+    M::decode(bytes).map_err(|_garbled| (Code::InvalidArgument, "the question can't be read"))
+}
+
+/// A message as it is sent.
+pub fn frame(message: &impl Message) -> Bytes {
+    let length = message.encoded_len();
+    let mut bytes = BytesMut::with_capacity(HEAD + length);
+    bytes.put_u8(0);
+    bytes.put_u32(u32::try_from(length).unwrap_or(u32::MAX));
+    bytes.put_slice(&message.encode_to_vec());
+    bytes.freeze()
+}
+
+/// An answer, or why there is none.
+pub fn respond(answer: Result<&impl Message, Failed>) -> Response<Body> {
+    let (message, (code, words)) = match answer {
+        Ok(message) => (Some(frame(message)), (Code::Ok, "")),
+        Err(failed) => (None, failed),
+    };
+    let mut trailers = HeaderMap::new();
+    trailers.insert(STATUS, HeaderValue::from(code as u16));
+    if !words.is_empty() {
+        trailers.insert(MESSAGE, HeaderValue::from_static(words));
+    }
+    let frames: Vec<Result<Frame<Bytes>, Infallible>> =
+        message.map(Frame::data).into_iter().chain([Frame::trailers(trailers)]).map(Ok).collect();
+    let mut response = Response::new(Body::new(StreamBody::new(futures::stream::iter(frames))));
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    response
+}

@@ -1,0 +1,95 @@
+//! The HTTP routes for gateways and health probes, and the TLS listener that serves a router.
+//!
+//! | Route | Module |
+//! |---|---|
+//! | `/authorize/…` | `forward_auth`: nginx, Traefik, Caddy, APISIX, Kong |
+//! | `/envoy.service.auth.v3.Authorization/Check` | `ext_authz`: Envoy, over gRPC |
+//! | `/livez`, `/readyz` | this module |
+
+pub mod envoy;
+mod ext_authz;
+mod forward_auth;
+pub mod grpc;
+mod headers;
+mod listener;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::header::{AUTHORIZATION, CACHE_CONTROL};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::routing::any;
+use bailiwick_rpc::identity::CallerIdentity;
+use tower_http::set_header::SetResponseHeaderLayer;
+
+pub use listener::serve;
+
+use crate::admission::ConnectionSlot;
+use crate::gateway::{Refusal, bearer_token, key_identity};
+use crate::{Error, Pdp};
+
+/// The longest that a gRPC request may take, including the upload of its message.
+const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The connection of a request. The listener adds it to every request as an extension.
+#[derive(Clone)]
+pub struct Connection {
+    /// The SHA-256 of the client certificate, if the client presented one.
+    pub certificate: Option<[u8; 32]>,
+    /// The connection's quota.
+    pub slot: Arc<ConnectionSlot>,
+}
+
+impl Connection {
+    /// Who sent a request on their own behalf: the holder of the client certificate, or else of
+    /// the key in `Authorization: Bearer`.
+    pub fn caller(&self, headers: &HeaderMap) -> Result<CallerIdentity, Error> {
+        let authorization = headers::single(headers, AUTHORIZATION.as_str());
+        authorization.and_then(|value| self.identity(bearer_token(value))).map_err(|_| {
+            Error::Unauthenticated("send one `Authorization: Bearer KEY` header".to_owned())
+        })
+    }
+
+    fn identity(&self, key: Option<&str>) -> Result<CallerIdentity, Refusal> {
+        match (self.certificate, key) {
+            (None, Some(key)) => key_identity(key),
+            (certificate_fingerprint, _) => {
+                Ok(CallerIdentity { certificate_fingerprint, token_hash: None })
+            }
+        }
+    }
+}
+
+/// Returns the check and health routes, merged with `more`. No response may be cached: a gateway
+/// would give one caller's permit to the next.
+pub fn router(pdp: Pdp, more: Router) -> Router {
+    let timeout = tower_http::timeout::TimeoutLayer::with_status_code(
+        StatusCode::REQUEST_TIMEOUT,
+        GRPC_REQUEST_TIMEOUT,
+    );
+    forward_auth::routes()
+        .route(ext_authz::PATH, any(ext_authz::check).layer(timeout))
+        .route("/livez", any(livez))
+        .route("/readyz", any(readyz))
+        .with_state(pdp)
+        .merge(more)
+        .layer(SetResponseHeaderLayer::overriding(
+            CACHE_CONTROL,
+            HeaderValue::from_static("no-store"),
+        ))
+}
+
+/// Succeeds as long as the process responds. A restart does not help a node that has no leader.
+async fn livez() -> &'static str {
+    "alive\n"
+}
+
+/// Succeeds if checks are answered within the staleness bound.
+async fn readyz(State(pdp): State<Pdp>) -> (StatusCode, String) {
+    match pdp.reader().readiness() {
+        Ok(()) => (StatusCode::OK, "ready\n".to_owned()),
+        Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
+    }
+}

@@ -1,0 +1,94 @@
+//! The policy decision point (PDP): everything needed to serve checks from a replicated state.
+//!
+//! This crate knows neither Raft nor RocksDB. It reads the state through [`StateSource`], which a
+//! cluster node implements. Every public operation of [`Pdp`] authenticates its caller and applies
+//! the caller's quotas before it does any work.
+//!
+//! Start at `check`, then read `gateway` and [`http`].
+
+pub mod admission;
+pub mod authn;
+pub mod check;
+pub mod consistency;
+pub mod decision_log;
+pub mod deny_feed;
+mod error;
+pub mod freshness;
+mod gateway;
+pub mod http;
+pub mod metrics;
+pub mod task;
+pub mod usage;
+
+use std::sync::Arc;
+
+pub use consistency::StateSource;
+pub use error::Error;
+
+use admission::Admission;
+use authn::jwks::KeySets;
+use consistency::Reader;
+use decision_log::DecisionLog;
+use deny_feed::DenyFeed;
+use metrics::Metrics;
+use usage::UsageRecorder;
+
+/// Serves checks from memory. Clones share their state.
+#[derive(Clone)]
+pub struct Pdp(Arc<Inner>);
+
+struct Inner {
+    reader: Reader,
+    admission: Admission,
+    key_sets: KeySets,
+    decision_log: DecisionLog,
+    deny_feed: DenyFeed,
+    usage: UsageRecorder,
+    metrics: Metrics,
+}
+
+impl Pdp {
+    /// Creates a decision point. The owner must also run [`Self::refresh_key_sets`] and
+    /// [`Admission::evict_idle_accounts`].
+    pub fn new(
+        reader: Reader,
+        admission: Admission,
+        key_sets: KeySets,
+        decision_log: DecisionLog,
+    ) -> Self {
+        Self(Arc::new(Inner {
+            reader,
+            admission,
+            key_sets,
+            decision_log,
+            deny_feed: DenyFeed::default(),
+            usage: UsageRecorder::default(),
+            metrics: Metrics::default(),
+        }))
+    }
+
+    /// Reads the state at a consistency level, without regard to who asks.
+    pub fn reader(&self) -> &Reader {
+        &self.0.reader
+    }
+
+    /// The quotas that all APIs of the process share.
+    pub fn admission(&self) -> &Admission {
+        &self.0.admission
+    }
+
+    /// The calls that this process denied recently.
+    pub fn deny_feed(&self) -> &DenyFeed {
+        &self.0.deny_feed
+    }
+
+    /// The uses of grants that have not been collected yet.
+    pub fn usage(&self) -> &UsageRecorder {
+        &self.0.usage
+    }
+
+    /// Counters of checks and gateway responses.
+    pub fn metrics(&self) -> &Metrics {
+        &self.0.metrics
+    }
+}

@@ -1,0 +1,67 @@
+//! The node's HTTP routes, in addition to the check and health routes of `bailiwick_pdp::http`.
+
+#[cfg(test)]
+mod tests;
+
+use axum::Router;
+use axum::extract::{Extension, State};
+use axum::http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::any;
+use bailiwick_pdp::Error;
+use bailiwick_pdp::admission::Limit;
+use bailiwick_pdp::http::Connection;
+
+use crate::service::Service;
+
+const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+/// The routes that need the service layer.
+pub fn routes(service: Service) -> Router {
+    Router::new().route("/metrics", any(metrics)).with_state(service)
+}
+
+async fn metrics(
+    State(service): State<Service>,
+    Extension(connection): Extension<Connection>,
+    headers: HeaderMap,
+) -> Result<impl IntoResponse, HttpError> {
+    let text = service.metrics(&connection.caller(&headers)?, &connection.slot).await?;
+    Ok(([(CONTENT_TYPE, OPENMETRICS)], text))
+}
+
+/// An error of the service layer, as a plain-text response.
+struct HttpError(Error);
+
+impl From<Error> for HttpError {
+    fn from(error: Error) -> Self {
+        Self(error)
+    }
+}
+
+impl IntoResponse for HttpError {
+    fn into_response(self) -> Response {
+        let message = format!("{}\n", self.0);
+        match self.0 {
+            Error::Unauthenticated(_) => {
+                (StatusCode::UNAUTHORIZED, [(WWW_AUTHENTICATE, "Bearer")], message).into_response()
+            }
+            Error::Forbidden(_) => (StatusCode::FORBIDDEN, message).into_response(),
+            Error::BadRequest(_) => (StatusCode::BAD_REQUEST, message).into_response(),
+            Error::NotFound(_) => (StatusCode::NOT_FOUND, message).into_response(),
+            Error::Unavailable(_) | Error::Other(_) => {
+                (StatusCode::SERVICE_UNAVAILABLE, message).into_response()
+            }
+            Error::Overloaded(overloaded) => {
+                let status = match overloaded.limit {
+                    Limit::Connections => StatusCode::SERVICE_UNAVAILABLE,
+                    Limit::Memory | Limit::Concurrency | Limit::Rate => {
+                        StatusCode::TOO_MANY_REQUESTS
+                    }
+                };
+                (status, [(RETRY_AFTER, overloaded.retry_after_s())], message).into_response()
+            }
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! The tarpc API: the four services of `bailiwick_rpc::api`.
+
+use std::pin::pin;
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::query::ListQuery;
+use bailiwick_rpc::api::*;
+use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
+use bailiwick_rpc::server::{Connection, Handler};
+use futures::future::BoxFuture;
+use serde_bytes::ByteBuf;
+use tarpc::context::Context;
+
+use crate::service::{Service, Session, WriteOptions};
+
+/// Admits client connections and serves the tarpc service that each one asks for.
+pub struct RpcApi(pub Service);
+
+impl Handler<CallerIdentity> for RpcApi {
+    type Admitted = Session;
+
+    fn services(&self) -> &[&'static str] {
+        &SERVICES
+    }
+
+    fn admit(&self, _: &ClientHello, who: &CallerIdentity) -> Result<Session, Refusal> {
+        self.0.open_session(who).map_err(|error| {
+            let code = match error {
+                Error::Unavailable(_) => RefusalCode::UNAVAILABLE,
+                Error::Overloaded(_) => RefusalCode::BUSY,
+                _ => RefusalCode::CREDENTIAL,
+            };
+            Refusal::new(code, error.to_string())
+        })
+    }
+
+    fn serve(
+        &self,
+        mut connection: Connection<CallerIdentity>,
+        session: Session,
+    ) -> BoxFuture<'static, ()> {
+        connection.memory = Some(session.message_memory());
+        let adapter = Adapter {
+            service: self.0.clone(),
+            caller: connection.who.clone(),
+            client_rules: connection.hello.rules,
+        };
+        let (expiry, stop) = (connection.certificate_ends(), connection.stop.clone());
+        Box::pin(async move {
+            let mut serving = pin!(adapter.serve_connection(connection));
+            tokio::select! {
+                () = &mut serving => return,
+                () = session.expired(expiry) => stop.cancel(),
+            }
+            // A request in flight may be the one that revoked the credential.
+            serving.await;
+        })
+    }
+}
+
+/// Serves the requests of one connection.
+#[derive(Clone)]
+struct Adapter {
+    service: Service,
+    caller: CallerIdentity,
+    /// The rules version that the client announced, or 0.
+    client_rules: u32,
+}
+
+impl Adapter {
+    async fn serve_connection(self, connection: Connection<CallerIdentity>) {
+        match connection.hello.service.as_str() {
+            "check" => connection.run(Check::serve(self)).await,
+            "admin" => connection.run(Admin::serve(self)).await,
+            "browse" => connection.run(Browse::serve(self)).await,
+            // The listener has refused any name that is not in `SERVICES`.
+            _ => connection.run(Cluster::serve(self)).await,
+        }
+    }
+}
+
+impl Check for Adapter {
+    async fn check(self, context: Context, request: CheckRequest) -> Result<CheckReply, ApiError> {
+        Ok(self.service.check(&self.caller, request, context.deadline).await?)
+    }
+
+    async fn check_many(
+        self,
+        context: Context,
+        request: CheckManyRequest,
+    ) -> Result<CheckManyReply, ApiError> {
+        Ok(self.service.check_many(&self.caller, request, context.deadline).await?)
+    }
+
+    async fn explain(
+        self,
+        context: Context,
+        request: CheckRequest,
+    ) -> Result<ExplainReply, ApiError> {
+        Ok(self.service.explain(&self.caller, request, context.deadline).await?)
+    }
+}
+
+impl Admin for Adapter {
+    async fn submit(
+        self,
+        context: Context,
+        request: SubmitRequest,
+    ) -> Result<SubmitReply, ApiError> {
+        let options = WriteOptions { deadline: context.deadline, client_rules: self.client_rules };
+        Ok(self.service.submit(&self.caller, request, options).await?)
+    }
+
+    async fn outcome(self, _: Context, request_id: RequestId) -> Result<OutcomeReply, ApiError> {
+        Ok(self.service.outcome(&self.caller, request_id).await?)
+    }
+
+    async fn preview(self, _: Context, request: PreviewRequest) -> Result<PreviewReply, ApiError> {
+        Ok(self.service.preview(&self.caller, request).await?)
+    }
+
+    async fn faults(
+        self,
+        _: Context,
+        command: ByteBuf,
+    ) -> Result<(Revision, Vec<RowFault>), ApiError> {
+        Ok(self.service.validate_rows(&self.caller, command).await?)
+    }
+
+    async fn inverse(self, _: Context, of: Revision) -> Result<ByteBuf, ApiError> {
+        Ok(self.service.inverse(&self.caller, of).await?)
+    }
+}
+
+impl Browse for Adapter {
+    async fn whoami(self, _: Context) -> Result<WhoAmI, ApiError> {
+        Ok(self.service.whoami(&self.caller).await?)
+    }
+
+    async fn list(self, _: Context, query: ListQuery, at: At) -> Result<ListReply, ApiError> {
+        Ok(self.service.list(&self.caller, query, at).await?)
+    }
+
+    async fn get(self, context: Context, id: ObjectId, at: At) -> Result<GetReply, ApiError> {
+        Ok(self.service.get(&self.caller, id, at, context.deadline).await?)
+    }
+
+    async fn watch(self, _: Context, request: WatchRequest) -> Result<WatchReply, ApiError> {
+        Ok(self.service.watch(&self.caller, request).await?)
+    }
+
+    async fn audit(self, _: Context, query: AuditQuery) -> Result<AuditReply, ApiError> {
+        Ok(self.service.audit(&self.caller, query).await?)
+    }
+
+    async fn audit_entry(self, _: Context, revision: Revision) -> Result<AuditEntry, ApiError> {
+        Ok(self.service.audit_entry(&self.caller, revision).await?)
+    }
+
+    async fn diff(
+        self,
+        _: Context,
+        org: Option<OrgCode>,
+        from: Revision,
+        to: Revision,
+    ) -> Result<DiffReply, ApiError> {
+        Ok(self.service.diff(&self.caller, org, from, to).await?)
+    }
+
+    async fn denies(self, _: Context, request: DeniesRequest) -> Result<DeniesReply, ApiError> {
+        Ok(self.service.denies(&self.caller, request).await?)
+    }
+
+    async fn suggest(self, _: Context, request: SuggestRequest) -> Result<SuggestReply, ApiError> {
+        Ok(self.service.suggest(&self.caller, request).await?)
+    }
+
+    async fn who_can(self, _: Context, request: WhoCanRequest) -> Result<WhoCanReply, ApiError> {
+        Ok(self.service.who_can(&self.caller, request).await?)
+    }
+
+    async fn what_can(self, _: Context, request: WhatCanRequest) -> Result<WhatCanReply, ApiError> {
+        Ok(self.service.what_can(&self.caller, request).await?)
+    }
+
+    async fn effective_scopes(
+        self,
+        _: Context,
+        request: ScopesRequest,
+    ) -> Result<ScopesReply, ApiError> {
+        Ok(self.service.effective_scopes(&self.caller, request).await?)
+    }
+
+    async fn holdings(
+        self,
+        _: Context,
+        request: HoldingsRequest,
+    ) -> Result<HoldingsReply, ApiError> {
+        Ok(self.service.holdings(&self.caller, request).await?)
+    }
+
+    async fn usage(self, _: Context, request: UsageRequest) -> Result<UsageReply, ApiError> {
+        Ok(self.service.usage(&self.caller, request).await?)
+    }
+
+    async fn lint(self, _: Context, org: Option<OrgCode>) -> Result<LintReply, ApiError> {
+        Ok(self.service.lint(&self.caller, org).await?)
+    }
+}
+
+impl Cluster for Adapter {
+    async fn status(self, _: Context, hashes: bool) -> Result<ClusterStatus, ApiError> {
+        Ok(self.service.cluster_status(&self.caller, hashes).await?)
+    }
+
+    async fn node(self, _: Context, hashes: bool) -> Result<NodeStatus, ApiError> {
+        Ok(self.service.node_status(&self.caller, hashes).await?)
+    }
+
+    async fn change_members(
+        self,
+        _: Context,
+        request: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, ApiError> {
+        Ok(self.service.change_members(&self.caller, request).await?)
+    }
+
+    async fn backup(self, _: Context, request: BackupRequest) -> Result<BackupReply, ApiError> {
+        Ok(self.service.backup(&self.caller, request).await?)
+    }
+}

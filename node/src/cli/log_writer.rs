@@ -1,0 +1,150 @@
+//! Writes the log to standard error without holding up whoever logs. A pipe that nobody reads blocks its writer, and so does a file on
+//! a disk that hangs. So a thread of its own writes, and lines that find its queue full are dropped.
+//!
+//! The crate `tracing-appender` does the same, but if its queue is full when the process ends, it prints to standard output. That may be
+//! the same pipe.
+
+use std::io::{self, Write};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::thread;
+use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
+
+/// Lines that may wait to be written: more than a node logs at once, and about a mebibyte.
+const LINES_MAX: usize = 4_096;
+/// How long a process that ends waits for its last lines to be written.
+const FLUSH_MAX: Duration = Duration::from_secs(1);
+
+/// Takes one whole line with each write. Clones share the queue.
+#[derive(Clone)]
+pub struct LogWriter {
+    queue: SyncSender<Vec<u8>>,
+    counts: Arc<Counts>,
+}
+
+#[derive(Default)]
+struct Counts {
+    /// Lines that are in the queue, or being written.
+    waiting: Mutex<u64>,
+    /// Notified when none are left.
+    written: Condvar,
+    /// Lines that were dropped since the last one that found room.
+    dropped: AtomicU64,
+}
+
+impl Counts {
+    fn waiting(&self) -> MutexGuard<'_, u64> {
+        self.waiting.lock()
+    }
+
+    /// Notes that a line was written or dropped.
+    fn line_done(&self) {
+        let mut waiting = self.waiting();
+        *waiting -= 1;
+        if *waiting == 0 {
+            self.written.notify_all();
+        }
+    }
+}
+
+impl LogWriter {
+    /// Starts the thread that writes to `output`.
+    pub fn start(mut output: impl Write + Send + 'static) -> Self {
+        let (queue, lines) = sync_channel::<Vec<u8>>(LINES_MAX);
+        let counts = Arc::new(Counts::default());
+        let shared = counts.clone();
+        thread::spawn(move || {
+            for line in lines {
+                // A terminal that is gone can't be written to, and is no reason to end.
+                drop(output.write_all(&line));
+                shared.line_done();
+            }
+        });
+        Self { queue, counts }
+    }
+}
+
+impl Write for LogWriter {
+    /// Never waits for the output, and never fails. The next line that finds room says how many were dropped before it.
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        let dropped = self.counts.dropped.swap(0, Ordering::Relaxed);
+        let text = match dropped {
+            0 => line.to_vec(),
+            _ => [
+                format!("log lines that could not be written in time: {dropped}\n").as_bytes(),
+                line,
+            ]
+            .concat(),
+        };
+        *self.counts.waiting() += 1;
+        if self.queue.try_send(text).is_err() {
+            self.counts.line_done();
+            self.counts.dropped.fetch_add(dropped + 1, Ordering::Relaxed);
+        }
+        Ok(line.len())
+    }
+
+    /// Waits until all lines are written, for a second at most.
+    fn flush(&mut self) -> io::Result<()> {
+        let mut waiting = self.counts.waiting();
+        if self
+            .counts
+            .written
+            .wait_while_for(&mut waiting, |lines| *lines > 0, FLUSH_MAX)
+            .timed_out()
+        {
+            Err(io::ErrorKind::TimedOut.into())
+        } else {
+            Ok(())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::mpsc::{Receiver, Sender, channel};
+
+    /// Takes one line, and more only once the other end of `reads` is dropped.
+    struct Output {
+        lines: Sender<String>,
+        reads: Receiver<()>,
+    }
+
+    impl Write for Output {
+        fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+            self.lines
+                .send(String::from_utf8_lossy(line).into_owned())
+                .expect("the test takes lines");
+            let _dropped = self.reads.recv();
+            Ok(line.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn lines_that_nobody_reads_are_dropped_and_counted() {
+        let ((lines, written), (reader, reads)) = (channel(), channel());
+        let mut log = LogWriter::start(Output { lines, reads });
+        log.write_all(b"first\n").unwrap();
+        assert_eq!(written.recv().unwrap(), "first\n");
+        // The thread is stuck now.
+        for _ in 0..LINES_MAX + 3 {
+            log.write_all(b"more\n").unwrap();
+        }
+        drop(reader);
+        assert!(written.iter().take(LINES_MAX).all(|line| line == "more\n"));
+        log.write_all(b"last\n").unwrap();
+        log.flush().unwrap();
+        assert_eq!(
+            written.try_iter().collect::<Vec<_>>(),
+            ["log lines that could not be written in time: 3\nlast\n"]
+        );
+    }
+}

@@ -1,0 +1,146 @@
+//! Forms a new cluster. Of the initial members, the one with the lowest ID initialises Raft, and
+//! the first leader writes the first entry. Any other node waits until it is added.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::object::Secret;
+use bailiwick_storage::PeerNode;
+use futures::future::join_all;
+use openraft::async_runtime::WatchReceiver;
+use tokio::time::{sleep, timeout};
+use tracing::{error, info, warn};
+
+use super::Cluster;
+use super::consensus::Proposed;
+
+/// How long another initial member has to report whether the cluster already exists.
+const PROBE_WAIT: Duration = Duration::from_secs(1);
+/// How often a node without a state contacts the initial members.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+/// How long the first entry waits for a quorum.
+const FIRST_ENTRY_WAIT: Duration = Duration::from_secs(5);
+/// The pause after a failed attempt to write the first entry.
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// Returns once this node's state contains the cluster's first entry.
+pub(super) async fn run(cluster: &Cluster, operator: Secret) {
+    let raft = &cluster.consensus.raft;
+    if !raft.is_initialized().await.unwrap_or(true) {
+        initialize(cluster).await;
+    }
+    let is_formed = || cluster.views.load().state.cluster.is_some();
+    let mut metrics = raft.metrics();
+    while !is_formed() {
+        if cluster.consensus.is_leader() {
+            let is_settled = || is_formed() || !cluster.consensus.is_leader();
+            retry_until(is_settled, || write_first_entry(cluster, &operator)).await;
+            continue;
+        }
+        match timeout(PROBE_INTERVAL, metrics.changed()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(_raft_stopped)) => return,
+            // A member that knows this node with other data refuses it, which stops the node.
+            Err(_) => drop(find_existing_member(cluster).await),
+        }
+    }
+}
+
+/// Repeats an attempt until `is_done`. An attempt can fail at once, so it pauses between them.
+async fn retry_until<F: Future<Output = ()>>(is_done: impl Fn() -> bool, attempt: impl Fn() -> F) {
+    while !is_done() {
+        attempt().await;
+        if !is_done() {
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+}
+
+async fn initialize(cluster: &Cluster) {
+    let config = &cluster.config;
+    let existing = find_existing_member(cluster).await;
+    let mut ids = config.initial_members.iter().map(|member| member.id);
+    if ids.clone().min() != Some(config.node) {
+        if !ids.any(|id| id == config.node) {
+            info!(
+                node = config.node,
+                "not a member of the cluster yet: {} adds this node",
+                config.add_command()
+            );
+        }
+        return;
+    }
+    if let Some(other) = existing {
+        error!(
+            node = config.node,
+            "the cluster was formed before, says node {other}, but this node has no log: its data \
+             was lost. Remove it, and add it under an ID that was never used"
+        );
+        return;
+    }
+    let members: BTreeMap<u64, PeerNode> = config
+        .initial_members
+        .iter()
+        .map(|member| {
+            (member.id, PeerNode { peer: member.peer.clone(), client: member.client.clone() })
+        })
+        .collect();
+    match cluster.consensus.raft.initialize(members).await {
+        Ok(()) => info!(cluster = config.cluster, "cluster formed"),
+        Err(error) => warn!(%error, "this node did not form the cluster"),
+    }
+}
+
+/// Another initial member that already belongs to a cluster. If there is one, this node started
+/// late or has lost its data.
+async fn find_existing_member(cluster: &Cluster) -> Option<u64> {
+    let mut probes = Vec::new();
+    for member in
+        cluster.config.initial_members.iter().filter(|member| member.id != cluster.config.node)
+    {
+        probes.push(async move {
+            let status = cluster
+                .consensus
+                .status_of((member.id, &member.peer), false, PROBE_WAIT)
+                .await
+                .ok()?;
+            // A member refuses its status to a node that it has removed.
+            (!status.members.is_empty() || status.error.is_some()).then_some(member.id)
+        });
+    }
+    join_all(probes).await.into_iter().flatten().next()
+}
+
+async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
+    let Some(at) = cluster.clock.timestamp().await else { return };
+    let command = Command::InitCluster {
+        cluster: cluster.config.cluster.as_str().into(),
+        operator: operator.clone(),
+    };
+    match cluster
+        .consensus
+        .propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT)
+        .await
+    {
+        Proposed::Applied { outcome, .. } => info!(?outcome, "first entry"),
+        Proposed::NotLeader => {}
+        Proposed::Unknown(reason) => warn!(reason, "first entry"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use tokio::time::Instant;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn attempts_that_fail_at_once_are_spaced_out() {
+        let (attempts, start) = (Cell::new(0), Instant::now());
+        retry_until(|| attempts.get() == 4, || async { attempts.update(|count| count + 1) }).await;
+        assert_eq!(start.elapsed(), 3 * RETRY_PAUSE);
+    }
+}

@@ -1,0 +1,317 @@
+//! A handle on Raft: who leads, proposals, read indexes, and requests to the other members.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use bailiwick_pdp::admission::Permit;
+use bailiwick_policy::command::{Actor, Command, Envelope};
+use bailiwick_policy::ids::{RequestId, Tick};
+use bailiwick_policy::outcome::Outcome;
+use bailiwick_rpc::api::NodeStatus;
+use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
+use bailiwick_storage::engine::RocksEngine;
+use bailiwick_storage::{
+    LogStore, Payload, PeerNode, Reply, StateMachine, TypeConfig, encode_envelope,
+};
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use futures::{FutureExt, StreamExt, TryFutureExt};
+use openraft::ReadPolicy;
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::{ClientWriteError, Fatal};
+use openraft::metrics::RaftMetrics;
+use openraft::raft::WriteResult;
+use tokio::time::timeout;
+
+use super::network::Network;
+use super::peers::{PeerError, Peers, Purpose};
+use super::proposals::Proposals;
+use super::wire;
+use crate::config::Config;
+use crate::error::BoxError;
+
+/// Raft with this node's storage.
+pub type Raft = openraft::Raft<TypeConfig, StateMachine<RocksEngine>>;
+
+/// How long the leader may take to return a read index.
+const READ_INDEX_WAIT: Duration = Duration::from_secs(1);
+/// How long a deposed leader waits for its own metrics to show that.
+const STEP_DOWN_WAIT: Duration = Duration::from_millis(200);
+
+/// Raft and the connections to its other members. Clones share them.
+#[derive(Clone)]
+pub struct Consensus {
+    /// This node's ID.
+    pub id: u64,
+    pub raft: Raft,
+    pub peers: Peers,
+    proposals: Proposals<Payload, Proposed>,
+    leader_changes: Arc<AtomicU64>,
+}
+
+/// What became of a proposal.
+pub enum Proposed {
+    /// The entry was applied. `cost_bytes` is what it added to each node's log and audit log.
+    Applied { outcome: Outcome, cost_bytes: usize },
+    /// This node is not the leader. Nothing was appended.
+    NotLeader,
+    /// The entry may have been appended, and may still be applied.
+    Unknown(String),
+}
+
+impl Consensus {
+    /// Starts Raft. Proposals are submitted only while the returned future runs.
+    pub async fn start(
+        config: &Config,
+        peers: Peers,
+        log: LogStore<RocksEngine>,
+        machine: StateMachine<RocksEngine>,
+    ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
+        let network = Network::new(peers.clone());
+        let raft = Raft::new(config.node, raft_config(config)?, network, log, machine).await?;
+        let writer = raft.clone();
+        let (proposals, batching) = Proposals::new(move |payloads: Vec<Payload>| {
+            let raft = writer.clone();
+            async move { raft.client_write_many(payloads).await }
+                .try_flatten_stream()
+                .map(to_proposed)
+                .boxed()
+        });
+        let consensus =
+            Self { id: config.node, raft, peers, proposals, leader_changes: Arc::default() };
+        Ok((consensus, batching.boxed()))
+    }
+
+    /// A copy of Raft's current metrics.
+    pub fn metrics(&self) -> RaftMetrics<TypeConfig> {
+        self.raft.metrics().borrow_watched().clone()
+    }
+
+    /// Whether this node is the leader, as far as it knows.
+    pub fn is_leader(&self) -> bool {
+        self.raft.metrics().borrow_watched().current_leader == Some(self.id)
+    }
+
+    /// The addresses of a member.
+    pub fn member(&self, id: u64) -> Option<PeerNode> {
+        self.raft.metrics().borrow_watched().membership_config.membership().get_node(&id).cloned()
+    }
+
+    /// The leader and its addresses, as far as this node knows.
+    pub fn leader(&self) -> Option<(u64, PeerNode)> {
+        let leader = self.raft.metrics().borrow_watched().current_leader?;
+        Some((leader, self.member(leader)?))
+    }
+
+    /// The leader, waiting up to `wait` for an election.
+    pub async fn leader_within(&self, wait: Duration) -> Option<(u64, PeerNode)> {
+        if let Some(leader) = self.leader() {
+            return Some(leader);
+        }
+        let elected =
+            self.raft.wait(Some(wait)).metrics(|m| m.current_leader.is_some(), "a leader").await;
+        elected.ok().and_then(|_| self.leader())
+    }
+
+    /// Waits briefly until this node no longer considers itself the leader.
+    pub async fn wait_for_step_down(&self) {
+        let id = self.id;
+        // After a timeout, the caller's next attempt finds out who leads.
+        drop(
+            self.raft
+                .wait(Some(STEP_DOWN_WAIT))
+                .metrics(|m| m.current_leader != Some(id), "step down")
+                .await,
+        );
+    }
+
+    /// How often the leader has changed or been lost, as seen by [`Self::stopped`].
+    pub fn leader_changes(&self) -> u64 {
+        self.leader_changes.load(Ordering::Relaxed)
+    }
+
+    /// Counts leader changes until Raft stops, and then returns why it did. The process must exit
+    /// at that point, because the last metrics may still name this node as the leader.
+    pub async fn stopped(&self) -> String {
+        // Unlike the full metrics, these change only with the leader or the members.
+        let mut metrics = self.raft.server_metrics();
+        let mut leader = None;
+        loop {
+            let current = metrics.borrow_watched().current_leader;
+            if std::mem::replace(&mut leader, current) != current {
+                self.leader_changes.fetch_add(1, Ordering::Relaxed);
+            }
+            if metrics.changed().await.is_err() {
+                let fatal = self.metrics().running_state.err();
+                return fatal
+                    .map_or_else(|| "no reason was given".to_owned(), |fatal| fatal.to_string());
+            }
+        }
+    }
+
+    /// The log index that must be applied to see every change acknowledged before this call.
+    pub async fn read_index(&self) -> Result<u64, PeerError> {
+        if self.is_leader() {
+            return self.read_index_as_leader().await;
+        }
+        let (leader, node) = self.leader().ok_or_else(|| no_leader("no leader is known"))?;
+        let call = self.peers.call(
+            (leader, &node.peer),
+            Purpose::ReadIndex,
+            READ_INDEX_WAIT,
+            |client, ctx| async move { client.read_index(ctx).await },
+        );
+        call.await?.map(|reply| reply.log_index).map_err(PeerError::Fault)
+    }
+
+    /// Returns a read index after confirming this node's leadership with a round of heartbeats.
+    pub async fn read_index_as_leader(&self) -> Result<u64, PeerError> {
+        match timeout(READ_INDEX_WAIT, self.raft.get_read_log_id(ReadPolicy::ReadIndex)).await {
+            Ok(Ok((read, _applied))) => Ok(read.log_id().index),
+            Ok(Err(error)) => Err(no_leader(&error.to_string())),
+            Err(_) => Err(PeerError::Timeout),
+        }
+    }
+
+    /// Proposes an entry, and waits up to `wait` until it is applied here. `permit` is held until
+    /// Raft has finished with the entry, which can be later.
+    pub async fn propose(&self, payload: Payload, wait: Duration, permit: Permit) -> Proposed {
+        match timeout(wait, self.proposals.propose(payload, permit)).await {
+            Ok(proposed) => {
+                proposed.unwrap_or_else(|| Proposed::Unknown("raft has stopped".to_owned()))
+            }
+            Err(_) => Proposed::Unknown(format!(
+                "no quorum within {} s: query the outcome by the request ID",
+                wait.as_secs()
+            )),
+        }
+    }
+
+    /// Proposes a command that the cluster itself issues, under a new request ID.
+    pub async fn propose_internal(
+        &self,
+        command: Command,
+        actor: Actor,
+        reason: Option<&str>,
+        at: Tick,
+        wait: Duration,
+    ) -> Proposed {
+        let envelope = Envelope {
+            request_id: RequestId((u128::from(at.0) << 80) | u128::from(rand::random::<u64>())),
+            actor,
+            proposed_at: at,
+            reads: Vec::new(),
+            reason: reason.map(Arc::from),
+            job: None,
+            command,
+        };
+        self.propose(encode_envelope(&envelope), wait, Permit::default()).await
+    }
+
+    /// Sends an empty request to every other voter, and returns the replies that arrive in time.
+    pub async fn ask_voters(&self, topic: &str, wait: Duration) -> Vec<(u64, Bytes)> {
+        let metrics = self.metrics();
+        let membership = metrics.membership_config.membership();
+        let others = membership
+            .voter_ids()
+            .filter(|id| *id != self.id)
+            .filter_map(|id| Some((id, membership.get_node(&id)?)));
+        let replies = others.map(async |(id, node)| {
+            Some((id, self.ask(id, node, topic, Bytes::new(), wait).await?))
+        });
+        join_all(replies).await.into_iter().flatten().collect()
+    }
+
+    /// Sends a read-only request to every other member. One that does not reply in time has `None`.
+    pub async fn ask_members(
+        &self,
+        topic: &str,
+        request: Bytes,
+        wait: Duration,
+    ) -> Vec<(u64, Option<Bytes>)> {
+        let metrics = self.metrics();
+        let members = metrics.membership_config.membership().nodes();
+        let others: Vec<(u64, PeerNode)> = members
+            .filter(|(id, _)| **id != self.id)
+            .map(|(id, node)| (*id, node.clone()))
+            .collect();
+        let request = &request;
+        let replies = others.into_iter().map(|(id, node)| async move {
+            let attempts = async {
+                // The first request to a restarted node finds the connection to its old process.
+                match self.ask(id, &node, topic, request.clone(), wait).await {
+                    None => self.ask(id, &node, topic, request.clone(), wait).await,
+                    reply => reply,
+                }
+            };
+            (id, timeout(wait, attempts).await.ok().flatten())
+        });
+        join_all(replies).await
+    }
+
+    /// Asks the node at a peer address for its status.
+    pub async fn status_of(
+        &self,
+        peer: (u64, &str),
+        hashes: bool,
+        wait: Duration,
+    ) -> Result<NodeStatus, PeerError> {
+        let call = self.peers.call(peer, Purpose::Ask, wait, |client, ctx| async move {
+            client.node_status(ctx, hashes).await
+        });
+        wire::decode(&call.await?).map_err(|error| PeerError::Fault(error.into()))
+    }
+
+    async fn ask(
+        &self,
+        id: u64,
+        node: &PeerNode,
+        topic: &str,
+        request: Bytes,
+        wait: Duration,
+    ) -> Option<Bytes> {
+        let ask = |client: PeerClient, ctx| async move {
+            client.ask(ctx, topic.to_owned(), request).await
+        };
+        self.peers.call((id, &node.peer), Purpose::Ask, wait, ask).await.ok()?.ok()
+    }
+}
+
+fn raft_config(config: &Config) -> Result<Arc<openraft::Config>, openraft::ConfigError> {
+    let timing = &config.raft;
+    let config = openraft::Config {
+        cluster_name: config.cluster.clone(),
+        heartbeat_interval: timing.heartbeat_ms,
+        election_timeout_min: timing.election_ms_min,
+        election_timeout_max: timing.election_ms_max,
+        enable_pre_vote: Some(true),
+        // Without this, an old leader's heartbeats can keep a connected majority from electing.
+        quorum_loss_probe_interval: Some(2 * timing.election_ms_max),
+        enable_leader_restore: Some(false),
+        // openraft counts entries, not bytes, so the `snapshots` module triggers and purges instead.
+        snapshot_policy: openraft::SnapshotPolicy::Never,
+        max_in_snapshot_log_to_keep: u64::MAX,
+        install_snapshot_timeout: 120_000,
+        ..openraft::Config::default()
+    };
+    config.validate().map(Arc::new)
+}
+
+fn to_proposed(written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> Proposed {
+    match written {
+        Ok(Ok(written)) => match written.response {
+            Reply::Applied { outcome, cost_bytes, .. } => Proposed::Applied { outcome, cost_bytes },
+            Reply::Blank { .. } | Reply::Membership { .. } => {
+                Proposed::Unknown("the entry was applied as something else".to_owned())
+            }
+        },
+        Ok(Err(ClientWriteError::ForwardToLeader(_))) => Proposed::NotLeader,
+        Ok(Err(error)) => Proposed::Unknown(error.to_string()),
+        Err(fatal) => Proposed::Unknown(fatal.to_string()),
+    }
+}
+
+fn no_leader(reason: &str) -> PeerError {
+    PeerError::Fault(PeerFault::new(PeerFaultCode::NOT_LEADER, reason))
+}

@@ -1,0 +1,300 @@
+//! Replication: Raft, the peers, and the duties of a cluster member.
+//!
+//! The layers above use this module through [`ClusterApi`] and `StateSource`, so they can be tested
+//! without Raft. Start at `consensus`, then read `writer` for changes and `replica` for reads.
+
+mod api;
+mod backup;
+mod bootstrap;
+mod certificates;
+mod clock;
+mod commits;
+mod consensus;
+mod disk_space;
+mod divergence;
+mod incoming_snapshots;
+mod membership;
+mod network;
+mod past_views;
+mod peer_api;
+mod peers;
+mod proposals;
+mod replica;
+mod snapshots;
+mod status;
+mod watchdog;
+pub mod wire;
+mod writer;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bailiwick_pdp::consistency::Reader;
+use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_policy::object::Secret;
+use bailiwick_rpc::net::Net;
+use bailiwick_rpc::renewal::NodeTls;
+use bailiwick_storage::engine::RocksEngine;
+use bailiwick_storage::{Folders, Opened, Storage, Views};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use tokio::signal::unix::Signal;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use tracing::{error, warn};
+
+#[cfg(test)]
+pub(crate) use api::Counters;
+pub(crate) use api::{ClusterApi, Leader, PeerRequests, Write, WriteResult};
+pub(crate) use peer_api::PeerApi;
+pub(crate) use watchdog::Watchdog;
+pub(crate) use writer::preview_digest;
+
+use crate::config::Config;
+use crate::error::BoxError;
+use backup::Backups;
+use clock::Clock;
+use consensus::Consensus;
+use disk_space::DiskSpaceMonitor;
+use divergence::Divergence;
+use membership::Membership;
+use past_views::PastViews;
+use peers::Peers;
+use replica::Replica;
+use watchdog::DiskWatch;
+use writer::Writer;
+
+/// How long a stopping node waits for committed entries to be applied.
+const APPLY_WAIT: Duration = Duration::from_secs(10);
+/// How long a stopping node keeps taking part in Raft while entries still arrive.
+const SETTLE_WAIT: Duration = Duration::from_secs(3);
+/// The log counts as settled once nothing was applied for this long.
+const SETTLED_AFTER: Duration = Duration::from_millis(500);
+
+/// A named task that must run for as long as the node does.
+pub(crate) type Task = (&'static str, BoxFuture<'static, ()>);
+
+/// This node as a member of its cluster.
+pub(crate) struct Cluster {
+    config: Arc<Config>,
+    views: Views,
+    storage: Arc<Storage>,
+    consensus: Consensus,
+    clock: Arc<Clock>,
+    membership: Arc<Membership>,
+    divergence: Arc<Divergence>,
+    replica: Arc<Replica>,
+    reader: Reader,
+    writer: Writer,
+    disk_watch: Arc<DiskWatch>,
+    disk_space: Arc<DiskSpaceMonitor>,
+    backups: Backups,
+    started: Instant,
+}
+
+impl Cluster {
+    /// Starts Raft on the current runtime. The caller must run the returned task, which submits
+    /// proposals, and also those of [`Self::tasks`].
+    pub async fn start(
+        config: Arc<Config>,
+        opened: Opened<RocksEngine>,
+        folders: Folders,
+        net: Arc<dyn Net>,
+        tls: Arc<NodeTls>,
+        pool: BackgroundPool,
+    ) -> Result<(Arc<Self>, Task), BoxError> {
+        let Opened { log, machine, views, audit, storage } = opened;
+        let storage = Arc::new(storage);
+        let addresses =
+            config.initial_members.iter().map(|member| (member.id, member.peer.clone()));
+        let peers = Peers::new(net, tls, folders, addresses.collect(), views.clone());
+        let (consensus, proposals) = Consensus::start(&config, peers, log, machine).await?;
+
+        let clock = Arc::new(Clock::new(consensus.clone(), views.clone()));
+        let membership = Arc::new(Membership::new(
+            config.clone(),
+            consensus.clone(),
+            views.clone(),
+            clock.clone(),
+        ));
+        let divergence = Arc::new(Divergence::new(
+            consensus.clone(),
+            views.clone(),
+            audit.clone(),
+            membership.clone(),
+        ));
+        let replica = Arc::new(Replica {
+            consensus: consensus.clone(),
+            views: views.clone(),
+            clock: clock.clone(),
+            membership: membership.clone(),
+            divergence: divergence.clone(),
+            past: PastViews::new(views.clone(), audit, pool.clone()),
+            freshness: Default::default(),
+        });
+        let reader = Reader::new(replica.clone(), config.staleness_bound());
+        let disk_watch = Arc::<DiskWatch>::default();
+        let disk_space = Arc::new(DiskSpaceMonitor::new(consensus.clone(), storage.clone()));
+        let writer = Writer {
+            consensus: consensus.clone(),
+            reader: reader.clone(),
+            clock: clock.clone(),
+            disk_watch: disk_watch.clone(),
+            disk_space: disk_space.clone(),
+            pool,
+        };
+        let backups =
+            Backups::new(consensus.clone(), storage.clone(), views.clone(), reader.clone());
+        let cluster = Self {
+            config,
+            views,
+            storage,
+            consensus,
+            clock,
+            membership,
+            divergence,
+            replica,
+            reader,
+            writer,
+            disk_watch,
+            disk_space,
+            backups,
+            started: Instant::now(),
+        };
+        Ok((Arc::new(cluster), ("proposals", proposals)))
+    }
+
+    /// Reads this node's state within the configured staleness bound.
+    pub fn reader(&self) -> Reader {
+        self.reader.clone()
+    }
+
+    /// The periodic duties of a member. `first_operator` is needed until the cluster has its first
+    /// entry, and `hangup` triggers a reload of the certificates.
+    pub fn tasks(self: &Arc<Self>, first_operator: Option<Secret>, hangup: Signal) -> Vec<Task> {
+        vec![
+            self.task("bootstrap", async |cluster| {
+                if let Some(operator) = first_operator {
+                    bootstrap::run(&cluster, operator).await;
+                }
+                std::future::pending().await
+            }),
+            self.task("freshness", async |cluster| {
+                cluster.replica.keep_fresh(&cluster.config).await
+            }),
+            self.task("snapshots", async |cluster| {
+                snapshots::run(&cluster.consensus, &cluster.storage, &cluster.config.raft).await
+            }),
+            self.task("backups", async |cluster| cluster.backups.expire_idle().await),
+            self.task("membership", async |cluster| {
+                cluster.membership.finish_interrupted_changes().await
+            }),
+            self.task("clock", async |cluster| cluster.clock.run().await),
+            self.task("certificates", async |cluster| {
+                certificates::reload(cluster.consensus.peers.tls().clone(), hangup).await
+            }),
+            self.task("disk space", async |cluster| cluster.disk_space.run().await),
+            self.task("divergence", async |cluster| cluster.divergence.run().await),
+        ]
+    }
+
+    /// Starts watching the log's disk. The first of `stops` signals that the node is stopping, and
+    /// the watchdog cancels both before it aborts the process.
+    pub fn start_watchdog(
+        self: &Arc<Self>,
+        stops: [CancellationToken; 2],
+    ) -> std::io::Result<Watchdog> {
+        Watchdog::start(self.clone(), stops)
+    }
+
+    /// Waits until this node cannot continue as a member, and returns why.
+    pub async fn failed(&self) -> BoxError {
+        let health = self.storage.health();
+        tokio::select! {
+            reason = self.consensus.stopped() => {
+                error!(reason, "raft has stopped: exiting");
+                format!("raft has stopped: {reason}").into()
+            }
+            reason = self.consensus.peers.refused_as_outdated() => {
+                error!(reason, "this node has lost data that it acknowledged: exiting");
+                self.record_refusal(reason).await
+            }
+            fault = health.failed() => {
+                error!(%fault, "the storage has failed: exiting");
+                fault.to_string().into()
+            }
+        }
+    }
+
+    /// Hands over leadership, and waits until the entries in flight have been applied. Otherwise
+    /// they would stay in the log when all nodes stop, and another version could not replay them.
+    pub async fn drain(&self) {
+        // The next leader commits the writes in flight, which this node can then still answer.
+        self.membership.hand_over().await;
+        let mut progress = self.views.subscribe();
+        let settled = async {
+            loop {
+                match timeout(SETTLED_AFTER, progress.changed()).await {
+                    Ok(Err(_closed)) => return,
+                    Err(_quiet) if !self.has_unapplied_entries() => return,
+                    Ok(Ok(())) | Err(_) => {}
+                }
+            }
+        };
+        // If the other nodes keep running, entries never stop arriving.
+        drop(timeout(SETTLE_WAIT, settled).await);
+    }
+
+    /// Stops Raft.
+    pub async fn stop_raft(&self) {
+        if let Err(error) = self.consensus.raft.shutdown().await {
+            error!(%error, "raft did not stop cleanly");
+        }
+    }
+
+    /// Writes all committed entries to the state, so that another version can open the directory.
+    pub async fn apply_committed(&self) {
+        match timeout(APPLY_WAIT, self.storage.applied_all()).await {
+            Ok(Ok(())) if self.has_unapplied_entries() => warn!(
+                "the log ends with uncommitted entries: if another version refuses it, start this \
+                 version again first"
+            ),
+            Ok(Ok(())) => {}
+            Ok(Err(fault)) => error!(%fault, "some committed entries were not applied"),
+            Err(_) => error!(
+                "some committed entries were not applied: start this version again before another"
+            ),
+        }
+    }
+
+    /// Flushes and closes the storage.
+    pub async fn close_storage(&self) -> Result<(), tokio::task::JoinError> {
+        let storage = self.storage.clone();
+        tokio::task::spawn_blocking(move || storage.close()).await
+    }
+
+    fn task<F>(self: &Arc<Self>, name: &'static str, run: impl FnOnce(Arc<Self>) -> F) -> Task
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        (name, run(self.clone()).boxed())
+    }
+
+    fn has_unapplied_entries(&self) -> bool {
+        self.storage.log_ends().1 > self.views.load().applied
+    }
+
+    /// Marks the data directory as an outdated copy, so that the node does not start on it again.
+    async fn record_refusal(&self, reason: String) -> BoxError {
+        // An empty directory is not a copy. After a restore, the refusing node is the outdated one.
+        if self.views.load().state.cluster.is_none() {
+            return format!("{reason}. If a backup was restored, stop the old nodes first, and start this one again").into();
+        }
+        let peers = self.consensus.peers.clone();
+        if let Ok(Err(fault)) = tokio::task::spawn_blocking(move || peers.folders().refused()).await
+        {
+            error!(%fault, "cannot record the refusal: the node will try to join at its next start");
+        }
+        reason.into()
+    }
+}

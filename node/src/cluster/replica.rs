@@ -1,0 +1,96 @@
+//! This node's copy of the state, as the source from which checks and queries are answered.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use bailiwick_pdp::StateSource;
+use bailiwick_pdp::consistency::{ReadError, ReadView};
+use bailiwick_pdp::freshness::{Freshness, Timestamp};
+use bailiwick_pdp::task::ticker;
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_storage::Views;
+use tokio::time::timeout;
+
+use super::clock::Clock;
+use super::consensus::Consensus;
+use super::divergence::Divergence;
+use super::membership::Membership;
+use super::past_views::PastViews;
+use crate::config::Config;
+
+/// How long one periodic read barrier may take before the next one starts.
+const BARRIER_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// How often a stale node asks the other nodes whether it is still a member.
+const REMOVAL_POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The state as Raft replicates it to this node.
+pub struct Replica {
+    pub consensus: Consensus,
+    pub views: Views,
+    pub clock: Arc<Clock>,
+    pub membership: Arc<Membership>,
+    pub divergence: Arc<Divergence>,
+    pub past: PastViews,
+    pub freshness: Freshness,
+}
+
+impl Replica {
+    /// Runs a read barrier at the configured interval, which bounds the staleness. Never returns.
+    pub async fn keep_fresh(&self, config: &Config) {
+        let mut ticks = ticker(Duration::from_millis(config.freshness_interval_ms));
+        let mut polled = Instant::now();
+        loop {
+            ticks.tick().await;
+            if let Ok(Some(_)) = timeout(BARRIER_TIMEOUT, self.read_barrier()).await {
+                continue;
+            }
+            let is_stale =
+                self.freshness.staleness().is_none_or(|by| by > config.staleness_bound());
+            if is_stale && polled.elapsed() > REMOVAL_POLL_INTERVAL {
+                self.membership.ask_whether_removed().await;
+                polled = Instant::now();
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl StateSource for Replica {
+    fn view(&self) -> Arc<PolicyView> {
+        self.views.policy()
+    }
+
+    fn freshness(&self) -> &Freshness {
+        &self.freshness
+    }
+
+    fn corruption(&self) -> Option<Arc<String>> {
+        self.divergence.corruption()
+    }
+
+    fn now(&self) -> Tick {
+        self.clock.now()
+    }
+
+    async fn read_barrier(&self) -> Option<ReadView> {
+        let start = Timestamp::now();
+        let index = self.consensus.read_index().await;
+        self.membership.observe_read_index(&index);
+        let (index, round_trip) = (index.ok()?, start.elapsed());
+        let mut progress = self.views.subscribe();
+        progress.wait_for(|(applied, _)| *applied >= Some(index)).await.ok()?;
+        self.freshness.record(start, round_trip);
+        Some(ReadView { view: self.view(), staleness: start.elapsed_max() })
+    }
+
+    async fn wait_for(&self, revision: Revision) -> bool {
+        self.view().revision >= revision
+            || self.views.subscribe().wait_for(|(_, reached)| *reached >= revision).await.is_ok()
+    }
+
+    async fn view_at(&self, revision: Revision) -> Result<Arc<PolicyView>, ReadError> {
+        self.past.view_at(revision).await
+    }
+}

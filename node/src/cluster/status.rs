@@ -1,0 +1,250 @@
+//! How this node is, and, by asking each, how the others are.
+
+use std::time::Duration;
+
+use bailiwick_pdp::freshness::millis_rounded_up;
+use bailiwick_rpc::api::{ClusterStatus, Member, NodeStatus};
+use bailiwick_storage::{DiskSpace, LogId};
+use bailiwick_storage::{PeerNode, content_hash};
+use futures::future::join_all;
+
+use super::consensus::Consensus;
+use super::membership::{Role, current_address, quorum_alarm, quorum_line};
+use super::{Cluster, certificates};
+use crate::config::Config;
+use crate::process;
+
+/// How long a peer has to say how it is.
+const STATUS_WAIT: Duration = Duration::from_secs(1);
+/// The same when it must hash its content first.
+const HASH_WAIT: Duration = Duration::from_secs(30);
+
+/// This node's status. The service layer adds the counts of checks and writes.
+pub(super) async fn node(cluster: &Cluster, hashes: bool) -> NodeStatus {
+    let Cluster { config, storage, .. } = cluster;
+    let (metrics, view) = (cluster.consensus.metrics(), cluster.views.load());
+    let membership = metrics.membership_config.membership();
+    let voters: Vec<u64> = membership.voter_ids().collect();
+    let members: Vec<Member> = membership
+        .nodes()
+        .map(|(id, node)| {
+            let role = if voters.contains(id) { Role::Voter } else { Role::Learner };
+            Member {
+                id: *id,
+                peer: node.peer.clone(),
+                client: node.client.clone(),
+                role: role.as_str().to_owned(),
+            }
+        })
+        .collect();
+    let staleness_ms = cluster.reader.staleness().map(millis_rounded_up);
+    let (space, role) = (storage.disk_free().ok(), cluster.membership.role());
+    let alarms = alarms(cluster, space, &members);
+    let mut hash = None;
+    if hashes {
+        let view = view.clone();
+        hash = tokio::task::spawn_blocking(move || content_hash(&view.state)).await.ok();
+    }
+    let index = |log_id: Option<LogId>| log_id.map_or(0, |id| id.index);
+    NodeStatus {
+        id: config.node,
+        client: reached_at(config, membership.get_node(&config.node)),
+        cluster: config.cluster.clone(),
+        state: if role == Role::Waiting {
+            "waiting".to_owned()
+        } else {
+            format!("{:?}", metrics.state).to_lowercase()
+        },
+        role: role.as_str().to_owned(),
+        term: metrics.current_term,
+        leader: metrics.current_leader,
+        last_log: metrics.last_log_index.unwrap_or(0),
+        committed: index(metrics.local_committed),
+        applied: index(view.applied),
+        persisted: storage.persisted().unwrap_or(0),
+        snapshot: index(metrics.snapshot),
+        purged: index(metrics.purged),
+        revision: view.revision,
+        staleness_ms,
+        staleness_bound_ms: config.staleness_bound_ms,
+        read_index_us: cluster.replica.freshness.round_trip_us(),
+        uptime_s: cluster.started.elapsed().as_secs(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        disk_free_bytes: space.map_or(0, |space| space.free_bytes),
+        resident_bytes: process::resident_bytes(),
+        history_hash: hex::encode(view.state.history),
+        content_hash: hash.map(hex::encode),
+        members,
+        alarms,
+        ..NodeStatus::default()
+    }
+}
+
+/// The status of every member. One that does not reply in time is reported as unreachable.
+pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool) -> ClusterStatus {
+    let wait = if hashes { HASH_WAIT } else { STATUS_WAIT };
+    let mut requests = Vec::new();
+    for member in own.members.iter().filter(|member| member.id != own.id) {
+        requests.push(async move {
+            let status = consensus.status_of((member.id, &member.peer), hashes, wait).await;
+            status.unwrap_or_else(|error| NodeStatus {
+                id: member.id,
+                client: member.client.clone(),
+                role: member.role.clone(),
+                state: "unreachable".to_owned(),
+                error: Some(error.to_string()),
+                ..NodeStatus::default()
+            })
+        });
+    }
+    let mut nodes = join_all(requests).await;
+    // A removed node knows only who the voters used to be.
+    let is_voter = |member: &&Member| {
+        member.role == Role::Voter.as_str() && own.role != Role::Removed.as_str()
+    };
+    let voters: Vec<u64> = own.members.iter().filter(is_voter).map(|member| member.id).collect();
+    nodes.push(own);
+    nodes.sort_by_key(|node| node.id);
+    let silent =
+        nodes.iter().filter(|node| node.error.is_some() && voters.contains(&node.id)).count();
+    ClusterStatus { answered_by: consensus.id, nodes, quorum: quorum_line(voters.len(), silent) }
+}
+
+fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Vec<String> {
+    let mut alarms = Vec::new();
+    if !cluster.reader.is_fresh() {
+        alarms.push("state staler than the bound: checks answer indeterminate".to_owned());
+    }
+    if space.is_none_or(|space| space.near_full()) {
+        let free = space.map_or_else(|| "0 MiB".to_owned(), |space| space.free());
+        alarms.push(format!("disk nearly full: {free} free"));
+    }
+    if let Some(fault) = cluster.storage.snapshot_trouble() {
+        alarms.push(format!(
+            "no new snapshot: {}: {}: check the disk; the node retries automatically",
+            fault.place, fault.cause
+        ));
+    }
+    alarms.extend(cluster.disk_watch.alarm(cluster.config.node));
+    alarms.extend(process::open_file_alarm());
+    alarms.extend(cluster.storage.health().fault().map(|fault| fault.to_string()));
+    alarms.extend(cluster.divergence.alarms());
+    alarms.extend(cluster.clock.alarms());
+    alarms.extend(certificates::alarms(cluster.consensus.peers.tls()));
+    alarms.extend(cluster.membership.role_alarm());
+    alarms.extend(unlisted_alarm(&cluster.config, members));
+    if let Some((state, _)) = cluster.membership.state() {
+        alarms.extend(quorum_alarm(&state));
+        if cluster.consensus.metrics().membership_config.membership().get_joint_config().len() > 1 {
+            alarms.push(
+                "a change of members is in progress: both the old and the new voters must agree"
+                    .to_owned(),
+            );
+        }
+    }
+    alarms
+}
+
+/// Where callers reach this node. One that is no member, and so isn't in the log, knows only where it listens.
+fn reached_at(config: &Config, logged: Option<&PeerNode>) -> String {
+    logged.map_or_else(
+        || config.client_listen.clone(),
+        |logged| current_address(&config.initial_members, config.node, logged).client,
+    )
+}
+
+/// What to add to `initial_members`. The node with the least id there forms a cluster if it starts without data, and none of the
+/// others there knows of one. So some of them must be among any majority of the present voters.
+fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
+    let listed: Vec<u64> = config.initial_members.iter().map(|member| member.id).collect();
+    let (known, unlisted): (Vec<_>, Vec<_>) = members
+        .iter()
+        .filter(|member| member.role == "voter")
+        .partition(|voter| listed.contains(&voter.id));
+    if listed.iter().min() != Some(&config.node)
+        || unlisted.is_empty()
+        || unlisted.len() < known.len()
+    {
+        return None;
+    }
+    let entries: Vec<String> = unlisted
+        .iter()
+        .map(|voter| {
+            format!(
+                "{{ id = {}, peer = \"{}\", client = \"{}\" }}",
+                voter.id, voter.peer, voter.client
+            )
+        })
+        .collect();
+    let told = "if this node lost its data, it would form a second cluster: in its configuration, add to `initial_members`, and restart it";
+    Some(format!("{told}: {}", entries.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::InitialMember;
+
+    /// The configuration of node 4, which was added.
+    fn added() -> Config {
+        let text = r#"
+            cluster = "dev"
+            node = 4
+            data = "data"
+            peer_listen = "0.0.0.0:7400"
+            client_listen = "0.0.0.0:7410"
+            first_operator = "operator.pem"
+            initial_members = [{ id = 1, peer = "10.0.0.1:7400", client = "10.0.0.1:7410" }]
+            tls = { ca = "ca.pem", certificate = "n4.pem", key = "n4.key" }
+        "#;
+        toml::from_str(text).expect("a configuration")
+    }
+
+    #[test]
+    fn a_member_that_listens_on_all_addresses_says_the_one_where_it_is_reached() {
+        let added = added();
+        let logged =
+            PeerNode { peer: "10.0.0.4:7400".to_owned(), client: "10.0.0.4:7410".to_owned() };
+        assert_eq!(reached_at(&added, Some(&logged)), "10.0.0.4:7410");
+        assert_eq!(reached_at(&added, None), "0.0.0.0:7410", "it is no member yet");
+        assert_eq!(
+            reached_at(&Config { node: 1, ..added }, Some(&logged)),
+            "10.0.0.1:7410",
+            "it has moved since it was added"
+        );
+    }
+
+    #[test]
+    fn a_node_that_would_form_a_second_cluster_says_whom_to_list() {
+        let alarm = |node: u64, listed: &[u64], voters: &[u64]| {
+            let place = |id: u64, port: u64| format!("10.0.0.{id}:{port}");
+            let initial_members = listed
+                .iter()
+                .map(|id| InitialMember {
+                    id: *id,
+                    peer: place(*id, 7400),
+                    client: place(*id, 7410),
+                })
+                .collect();
+            let member = |id: u64, role: &str| Member {
+                id,
+                peer: place(id, 7400),
+                client: place(id, 7410),
+                role: role.to_owned(),
+            };
+            let members: Vec<Member> = voters
+                .iter()
+                .map(|id| member(*id, "voter"))
+                .chain([member(9, "learner")])
+                .collect();
+            unlisted_alarm(&Config { node, initial_members, ..added() }, &members)
+        };
+        assert!(alarm(1, &[1], &[1, 4]).is_some_and(|told| {
+            told.ends_with(r#": { id = 4, peer = "10.0.0.4:7400", client = "10.0.0.4:7410" }"#)
+        }));
+        assert!(alarm(1, &[1, 2, 3], &[1, 4, 5]).is_some(), "nodes 2 and 3 are gone");
+        assert_eq!(alarm(1, &[1], &[1]), None);
+        assert_eq!(alarm(1, &[1, 2, 3], &[1, 2, 3, 4]), None, "no majority without nodes 2 and 3");
+        assert_eq!(alarm(4, &[1], &[1, 4]), None, "only node 1 forms a cluster");
+    }
+}

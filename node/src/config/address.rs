@@ -1,0 +1,93 @@
+//! Addresses of nodes: where a node is now, whether an address can be called, and by whom. Pure.
+
+use std::net::IpAddr;
+
+use bailiwick_rpc::tls::server_name_of;
+
+/// Whom an address stands for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Reach {
+    /// A machine, to all others.
+    Everywhere,
+    /// To each machine itself: `localhost`, `127.0.0.1`.
+    SameMachine,
+    /// Nobody can call it: `0.0.0.0` says where to listen.
+    Nowhere,
+}
+
+/// Whom `host:port` stands for; none if it is no address.
+pub fn reach(address: &str) -> Option<Reach> {
+    let (host, port) = address.rsplit_once(':')?;
+    port.parse::<u16>().ok().filter(|port| *port > 0)?;
+    server_name_of(address).ok()?;
+    let host = host
+        .trim_start_matches('[')
+        .trim_end_matches(']')
+        .trim_end_matches('.')
+        .to_ascii_lowercase();
+    Some(match host.parse::<IpAddr>().map(|ip| ip.to_canonical()) {
+        Ok(ip) if ip.is_unspecified() => Reach::Nowhere,
+        Ok(ip) if ip.is_loopback() => Reach::SameMachine,
+        Err(_) if host == "localhost" || host.ends_with(".localhost") => Reach::SameMachine,
+        Ok(_) | Err(_) => Reach::Everywhere,
+    })
+}
+
+/// What is wrong with an address beside those of the other nodes, if anything is.
+pub fn validate<'a>(address: &str, others: impl IntoIterator<Item = &'a str>) -> Option<String> {
+    let shown = address.escape_debug();
+    match reach(address) {
+        None => Some(format!("`{shown}` is no address: write HOST:PORT")),
+        Some(Reach::Nowhere) => Some(format!(
+            "`{shown}` is where a node listens, and nobody can call it: write the machine's own name or address"
+        )),
+        Some(Reach::SameMachine) => {
+            let elsewhere =
+                others.into_iter().find(|other| reach(other) == Some(Reach::Everywhere))?;
+            Some(format!(
+                "`{shown}` is another machine to each that calls it, and there is a node at `{elsewhere}`: write the machine's own name or address"
+            ))
+        }
+        Some(Reach::Everywhere) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_stand_for_one_machine_for_each_or_for_none() {
+        for everywhere in
+            ["10.0.0.4:7400", "db4.example:7400", "[fd00::4]:7400", "localhost.example:7400"]
+        {
+            assert_eq!(reach(everywhere), Some(Reach::Everywhere), "{everywhere}");
+        }
+        for same in [
+            "localhost:7400",
+            "LocalHost.:7400",
+            "127.0.1.1:7400",
+            "[::1]:7400",
+            "[::ffff:127.0.0.1]:7400",
+        ] {
+            assert_eq!(reach(same), Some(Reach::SameMachine), "{same}");
+        }
+        for nowhere in ["0.0.0.0:7400", "[::]:7400"] {
+            assert_eq!(reach(nowhere), Some(Reach::Nowhere), "{nowhere}");
+        }
+        for wrong in ["10.0.0.4", "10.0.0.4:0", "a b:1", ":7400", "10.0.0.4:70000"] {
+            assert_eq!(reach(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_nodes_own_machine_is_an_address_only_where_all_are_on_it() {
+        assert_eq!(validate("localhost:7404", ["127.0.0.1:7401", "127.0.0.1:7402"]), None);
+        assert!(
+            validate("localhost:7400", ["10.0.0.1:7400"])
+                .is_some_and(|told| told.contains("there is a node at `10.0.0.1:7400`"))
+        );
+        assert_eq!(validate("10.0.0.4:7400", ["10.0.0.1:7400"]), None);
+        assert!(validate("0.0.0.0:7400", []).is_some());
+    }
+}

@@ -1,0 +1,50 @@
+//! Offline operations on a data directory: taking, verifying and restoring backups, verifying the
+//! audit log, and forming a cluster from the one node that is left.
+//!
+//! A backup is a snapshot file, in the format that nodes send to each other. A cluster that starts
+//! from a backup or from one node is a new incarnation (`renew`), which refuses the receipts and
+//! the nodes of the old one.
+
+pub mod files;
+mod ownership;
+mod renew;
+pub mod restore;
+pub mod survivor;
+pub mod verify;
+
+use std::path::Path;
+
+use bailiwick_rpc::identity::fingerprint;
+use bailiwick_rpc::tls::read_certificates;
+use bailiwick_storage::Folders;
+
+pub use ownership::ensure_same_owner;
+pub use renew::replace_log;
+pub use restore::refuse_unfinished;
+
+use crate::error::BoxError;
+
+/// The fingerprint of the operator's certificate in a PEM file.
+pub fn fingerprint_of(pem: &Path) -> Result<[u8; 32], BoxError> {
+    let certificates =
+        read_certificates(pem).map_err(|error| format!("first operator's certificate: {error}"))?;
+    let first =
+        certificates.first().ok_or_else(|| format!("`{}` holds no certificate", pem.display()))?;
+    Ok(fingerprint(first))
+}
+
+/// Refuses a data directory whose state is known to have diverged from the cluster's.
+fn refuse_wrong(data: &Path) -> Result<(), BoxError> {
+    let Some(reason) = Folders::wrong_in(data)? else { return Ok(()) };
+    Err(format!(
+        "the state in `{}` is wrong: use another remaining node, or a backup. The node had found: \
+         {reason}",
+        data.display()
+    )
+    .into())
+}
+
+/// Prefixes an error with the file that it is about.
+fn at(file: &Path, error: impl std::fmt::Display) -> BoxError {
+    format!("`{}`: {error}", file.display()).into()
+}

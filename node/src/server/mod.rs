@@ -1,0 +1,307 @@
+//! Runs one node: builds its layers in dependency order, supervises them, and stops them in reverse.
+
+mod supervisor;
+
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bailiwick_pdp::Pdp;
+use bailiwick_pdp::admission::{Admission, CONNECTIONS_MAX};
+use bailiwick_pdp::authn::jwks::KeySets;
+use bailiwick_pdp::consistency::Reader;
+use bailiwick_pdp::decision_log::DecisionLog;
+use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_policy::object::Secret;
+use bailiwick_rpc::net::{Listener, Net, Tcp};
+use bailiwick_rpc::renewal::NodeTls;
+use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
+use bailiwick_storage::engine::RocksEngine;
+use bailiwick_storage::{
+    Fault, Folders, IdentityExpectation, Opened, Storage, UsageRead, UsageStore, disk_free,
+};
+use tokio::runtime::{Builder, Handle};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
+
+use crate::api;
+use crate::cluster::{Cluster, PeerApi};
+use crate::config::Config;
+use crate::error::BoxError;
+use crate::process;
+use crate::recovery;
+use crate::service::{Dependencies, Service};
+use supervisor::Supervisor;
+
+/// Threads for Raft and the peers. They are separate so that requests cannot delay heartbeats.
+const RAFT_THREADS: usize = 2;
+/// The fewest threads for requests, so that one slow request does not block all others.
+const REQUEST_THREADS_MIN: usize = 2;
+/// Threads that drive queries while they wait for a view or for other nodes.
+const BACKGROUND_ASYNC_THREADS: usize = 2;
+/// Slow jobs that run at once: more than the queries and large messages of one organisation.
+const BACKGROUND_BLOCKING_THREADS: usize = 12;
+
+/// Runs a node until it receives SIGTERM or SIGINT, or fails. `moved` confirms that the data
+/// directory was moved as a whole and is not an older copy.
+pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
+    recovery::ensure_same_owner(&config.data.join("identity"))?;
+    process::raise_open_file_limit();
+    for key in config.shares.obsolete_keys() {
+        warn!(key, "this setting has no effect and can be removed");
+    }
+    let runtime = |name: &str, threads: usize| {
+        let mut builder = Builder::new_multi_thread();
+        builder.worker_threads(threads).thread_name(name).enable_all();
+        builder
+    };
+    let raft = runtime("raft", RAFT_THREADS).build()?;
+    let requests = runtime("requests", request_threads(&config)).build()?;
+    let background = runtime("background", BACKGROUND_ASYNC_THREADS)
+        .max_blocking_threads(BACKGROUND_BLOCKING_THREADS)
+        .on_thread_start(process::lower_thread_priority)
+        .build()?;
+    let pool = BackgroundPool::new(background.handle().clone());
+    let result = raft.block_on(run(Arc::new(config), moved, requests.handle(), pool));
+    background.shutdown_background();
+    requests.shutdown_timeout(Duration::from_secs(1));
+    raft.shutdown_timeout(Duration::from_secs(2));
+    result
+}
+
+async fn run(
+    config: Arc<Config>,
+    moved: bool,
+    requests: &Handle,
+    pool: BackgroundPool,
+) -> Result<(), BoxError> {
+    // First of all, because SIGHUP terminates a process that has no handler.
+    let hangup = signal(SignalKind::hangup())?;
+    let tls = Arc::new(NodeTls::load(config.tls.files(), &config.cluster, config.node)?);
+    recovery::refuse_unfinished(&config.data)?;
+    // Before the storage is opened, so that a port in use does not cost a recovery.
+    let listeners = Listeners::bind(&config).await?;
+    let Data { opened, usage, folders } = Data::open(&config, moved).await?;
+    let (views, audit) = (opened.views.clone(), opened.audit.clone());
+    // Only the first entry needs this certificate, and the file may be long gone.
+    let first_operator = match views.load().state.cluster {
+        Some(_) => None,
+        None => {
+            Some(Secret::CertificateFingerprint(recovery::fingerprint_of(&config.first_operator)?))
+        }
+    };
+    let name = NodeName {
+        node: config.node,
+        cluster: config.cluster.clone(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        folder: folders.own().to_owned(),
+    };
+
+    let (cluster, (proposals_name, proposals)) =
+        Cluster::start(config.clone(), opened, folders, Arc::new(Tcp), tls.clone(), pool.clone())
+            .await?;
+    let pdp = decision_point(&config, cluster.reader(), pool)?;
+    let (peer_stats, client_stats) = (Arc::<Stats>::default(), Arc::<Stats>::default());
+    let service = Service::new(Dependencies {
+        cluster_name: config.cluster.clone(),
+        node: config.node,
+        pdp: pdp.clone(),
+        cluster: cluster.clone(),
+        views,
+        audit,
+        usage,
+        listeners: vec![("peer", peer_stats.clone()), ("client", client_stats.clone())],
+    });
+
+    // Each group of tasks stops at a different stage of the shutdown.
+    let [mut duties, mut client_listeners, mut peer_listener, mut write_path] =
+        <[Supervisor; 4]>::default();
+    let (stop_clients, stop_peers) = (CancellationToken::new(), CancellationToken::new());
+    let watchdog = cluster.start_watchdog([stop_clients.clone(), stop_peers.clone()])?;
+    let raft = &Handle::current();
+    write_path.spawn(proposals_name, raft, proposals);
+    for (name, task) in cluster.tasks(first_operator, hangup) {
+        duties.spawn(name, raft, task);
+    }
+    duties.spawn("watchdog", raft, watchdog.stopped());
+    spawn_service_tasks(&mut duties, requests, &service, &pdp);
+
+    let peer_api = Arc::new(PeerApi::new(cluster.clone(), Arc::new(service.clone())));
+    let serving = serve_connections(
+        listeners.peer,
+        tls.peers().clone(),
+        Limits::default(),
+        name.clone(),
+        peer_api,
+        peer_stats,
+        stop_peers.clone(),
+    );
+    peer_listener.spawn("peer listener", raft, serving);
+
+    let limits = Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() };
+    let (name, rpc_api) =
+        (NodeName { folder: String::new(), ..name }, Arc::new(api::rpc::RpcApi(service.clone())));
+    let serving = serve_connections(
+        listeners.client,
+        tls.callers().clone(),
+        limits,
+        name,
+        rpc_api,
+        client_stats,
+        stop_clients.clone(),
+    );
+    client_listeners.spawn("client listener", requests, serving);
+
+    if let Some(listener) = listeners.http {
+        let router = bailiwick_pdp::http::router(pdp.clone(), api::http::routes(service.clone()));
+        let serving = bailiwick_pdp::http::serve(
+            listener,
+            tls.callers().clone(),
+            pdp,
+            router,
+            stop_clients.clone(),
+        );
+        client_listeners.spawn("HTTP listener", requests, serving);
+    }
+    info!(
+        node = config.node,
+        peers = config.peer_listen,
+        callers = config.client_listen,
+        web = config.web_listen,
+        "serving"
+    );
+
+    let task_stopped = async {
+        tokio::select! {
+            stopped = duties.first_stopped() => stopped,
+            stopped = client_listeners.first_stopped() => stopped,
+            stopped = peer_listener.first_stopped() => stopped,
+            stopped = write_path.first_stopped() => stopped,
+        }
+    };
+    let result = tokio::select! {
+        () = shutdown_signal() => {
+            info!("stopping");
+            Ok(())
+        }
+        error = cluster.failed() => Err(error),
+        stopped = task_stopped => {
+            error!(%stopped, "a background task has stopped: exiting");
+            Err(stopped.into())
+        }
+    };
+
+    stop_clients.cancel();
+    drop(duties);
+    client_listeners.join().await;
+    if result.is_ok() {
+        cluster.drain().await;
+    }
+    stop_peers.cancel();
+    cluster.stop_raft().await;
+    peer_listener.join().await;
+    cluster.apply_committed().await;
+    service.flush_usage().await;
+    cluster.close_storage().await?;
+    drop(watchdog);
+    result
+}
+
+struct Listeners {
+    peer: Box<dyn Listener>,
+    client: Box<dyn Listener>,
+    http: Option<Box<dyn Listener>>,
+}
+
+impl Listeners {
+    async fn bind(config: &Config) -> Result<Self, BoxError> {
+        let bind = async |key: &str, address: &str| {
+            Tcp.bind(address)
+                .await
+                .map_err(|error| format!("cannot listen on `{address}` (`{key}`): {error}"))
+        };
+        Ok(Self {
+            peer: bind("peer_listen", &config.peer_listen).await?,
+            client: bind("client_listen", &config.client_listen).await?,
+            http: match &config.web_listen {
+                Some(address) => Some(bind("web_listen", address).await?),
+                None => None,
+            },
+        })
+    }
+}
+
+/// The opened data directory.
+struct Data {
+    opened: Opened<RocksEngine>,
+    usage: (UsageStore, UsageRead),
+    folders: Folders,
+}
+
+impl Data {
+    async fn open(config: &Config, moved: bool) -> Result<Self, BoxError> {
+        let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
+        let directory = config.data.clone();
+        let opening = tokio::task::spawn_blocking(move || {
+            // The storage verifies whose directory this is, so it must come before any other write.
+            let opened = Storage::open(&directory, &expected)?;
+            let usage = UsageStore::open(&directory, wall_clock());
+            Ok::<_, Fault>(Self { opened, usage, folders: Folders::start(&directory, moved)? })
+        });
+        let mut data = opening.await??;
+        if data.opened.log.has_other_rules()? {
+            info!("the log was written under other rules: replacing it with a snapshot");
+            recovery::replace_log(&mut data.opened).await?;
+        }
+        info!(node = config.node, revision = %data.opened.views.load().revision, "recovered");
+        Ok(data)
+    }
+}
+
+fn decision_point(config: &Config, reader: Reader, pool: BackgroundPool) -> Result<Pdp, BoxError> {
+    let key_sets = KeySets::load(config.issuer_ca.as_deref(), &config.data)?;
+    let decision_log = match &config.decision_log {
+        Some(log) => DecisionLog::start(log.file.clone(), log.one_in, has_free_space)
+            .map_err(|error| format!("`decision_log`: {error}"))?,
+        None => DecisionLog::default(),
+    };
+    Ok(Pdp::new(reader, Admission::new(config.shares.quotas(), pool), key_sets, decision_log))
+}
+
+/// Whether a log file may grow. It may share its disk with the data, and changes are rejected once
+/// that is full. If the free space is unknown, the file may grow.
+fn has_free_space(file: &Path) -> bool {
+    disk_free(file).ok().is_none_or(|space| !space.near_full())
+}
+
+fn spawn_service_tasks(tasks: &mut Supervisor, runtime: &Handle, service: &Service, pdp: &Pdp) {
+    let (service, key_sets, accounts) = (service.clone(), pdp.clone(), pdp.clone());
+    tasks.spawn("usage", runtime, async move { service.collect_usage().await });
+    tasks.spawn("issuer keys", runtime, async move { key_sets.refresh_key_sets().await });
+    tasks.spawn("quota accounts", runtime, async move {
+        accounts.admission().evict_idle_accounts().await
+    });
+}
+
+fn request_threads(config: &Config) -> usize {
+    let cores = || std::thread::available_parallelism().map_or(0, NonZeroUsize::get);
+    config.request_threads.map_or_else(|| cores().max(REQUEST_THREADS_MIN), NonZeroUsize::get)
+}
+
+async fn shutdown_signal() {
+    match (signal(SignalKind::terminate()), signal(SignalKind::interrupt())) {
+        (Ok(mut terminate), Ok(mut interrupt)) => {
+            tokio::select! {
+                _ = terminate.recv() => {}
+                _ = interrupt.recv() => {}
+            }
+        }
+        (Err(error), _) | (_, Err(error)) => {
+            error!(%error, "cannot handle signals: stop this node with SIGKILL");
+            std::future::pending::<()>().await;
+        }
+    }
+}

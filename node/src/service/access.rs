@@ -1,0 +1,215 @@
+//! The gate in front of every operation: authentication, quotas, and authorization by the kind of
+//! credential. Which objects a caller then sees or may change is decided by `bailiwick_policy`.
+
+use std::sync::Arc;
+
+use bailiwick_pdp::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Work};
+use bailiwick_pdp::authn::{Principal, invitation_forbidden};
+use bailiwick_pdp::consistency::ReadView;
+use bailiwick_pdp::{Error, Pdp};
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::At;
+use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::transport::MessageMemory;
+
+use super::{Inner, Service};
+
+/// The kinds of credentials that may call an operation.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Access {
+    /// Every valid credential.
+    Any,
+    /// Users and operators.
+    Browse,
+    /// Users and operators, and applications asking about themselves.
+    Subject,
+    /// Users and operators. Only operators may have the state hashed, which reads all of it.
+    Status { hashes: bool },
+    /// Users, operators and enforcement points.
+    Metrics,
+    /// Operators. The text completes "only a platform operator may …".
+    Operator(&'static str),
+}
+
+impl Access {
+    fn authorize(self, kind: &CredentialKind) -> Result<(), Error> {
+        let forbidden = |message: &str| Err(Error::Forbidden(message.to_owned()));
+        match (self, kind) {
+            (Self::Any, _) | (_, CredentialKind::Operator) => Ok(()),
+            (Self::Operator(action), _) => {
+                forbidden(&format!("only a platform operator may {action}"))
+            }
+            (Self::Status { hashes: true }, _) => {
+                forbidden("only a platform operator may have the state hashed")
+            }
+            (_, CredentialKind::User { .. })
+            | (Self::Subject, CredentialKind::Application { .. })
+            | (Self::Metrics, CredentialKind::EnforcementPoint { .. }) => Ok(()),
+            (_, CredentialKind::EnforcementPoint { .. }) => {
+                forbidden("an enforcement point may only check")
+            }
+            (_, CredentialKind::Application { .. }) => {
+                forbidden("an application may only ask who it is, what it holds and what it may do")
+            }
+            (_, CredentialKind::Invitation { .. }) => Err(invitation_forbidden()),
+        }
+    }
+
+    /// Whether a stale node serves the operation, although it may have missed a revocation.
+    /// Monitoring is needed most when the cluster has no leader.
+    fn tolerates_staleness(self, kind: &CredentialKind) -> bool {
+        match self {
+            Self::Metrics => true,
+            Self::Status { .. } => *kind == CredentialKind::Operator,
+            Self::Any | Self::Browse | Self::Subject | Self::Operator(_) => false,
+        }
+    }
+}
+
+impl Service {
+    /// Admits a request of the given size. Forbidden requests count against the rate too.
+    pub(super) async fn admit(
+        &self,
+        caller: &CallerIdentity,
+        access: Access,
+        bytes: usize,
+    ) -> Result<Context, Error> {
+        let pdp = &self.0.pdp;
+        let principal = pdp.authenticate(caller)?;
+        let memory = pdp.admission().admit_request(Tenant::of(&principal), bytes)?;
+        access.authorize(&principal.kind)?;
+        if !access.tolerates_staleness(&principal.kind) {
+            pdp.read_as(&principal, &At::Local, None).await?;
+        }
+        Ok(Context { service: self.0.clone(), principal, _memory: Arc::new(memory) })
+    }
+}
+
+/// An admitted request. It holds the request's memory until the last clone is dropped.
+#[derive(Clone)]
+pub(super) struct Context {
+    pub service: Arc<Inner>,
+    principal: Principal,
+    _memory: Arc<Permit>,
+}
+
+impl Context {
+    pub fn viewer(&self) -> &Viewer {
+        &self.principal
+    }
+
+    pub fn tenant(&self) -> Tenant<'_> {
+        Tenant::of(&self.principal)
+    }
+
+    /// Runs a slow read on the background pool, within the tenant's limit on concurrent queries.
+    pub async fn query<T, F>(self, handler: impl FnOnce(Self) -> F) -> Result<T, Error>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, Error>> + Send + 'static,
+    {
+        let permit = self.service.pdp.acquire(self.tenant(), Work::Query, QUEUE_WAIT_MAX).await?;
+        permit.run(handler(self)).await
+    }
+
+    /// Runs a handler that calls other nodes, within the tenant's limit on such calls.
+    pub async fn remote<T, F>(self, handler: impl FnOnce(Self) -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let _permit = self.service.pdp.acquire(self.tenant(), Work::Remote, QUEUE_WAIT_MAX).await?;
+        handler(self).await
+    }
+
+    /// Runs CPU-bound work on the background pool.
+    pub async fn run_blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        self.service.pdp.admission().pool().run_blocking(work).await?
+    }
+
+    /// Returns a view that satisfies `at`, provided that the credential is still valid then.
+    pub async fn read(&self, at: &At) -> Result<ReadView, Error> {
+        Ok(self.service.pdp.read_as(&self.principal, at, None).await?)
+    }
+
+    /// Returns a view that satisfies `at`, and the viewer whose rights filter it.
+    pub async fn read_with_viewer(&self, at: &At) -> Result<(ReadView, Viewer), Error> {
+        let read = self.read(at).await?;
+        let viewer = self.service.pdp.viewer_at(self.viewer(), at, &read.view)?.into_owned();
+        Ok((read, viewer))
+    }
+
+    /// The latest view, without waiting.
+    pub fn latest(&self) -> Arc<PolicyView> {
+        self.service.views.policy()
+    }
+
+    /// Fails if the credential has become invalid since the request was admitted.
+    pub fn reauthenticate(&self) -> Result<(), Error> {
+        self.service.pdp.reauthenticate(&self.principal)
+    }
+
+    /// Fails if the request names another organisation than the caller's own.
+    pub fn ensure_own_org(&self, requested: Option<&OrgCode>) -> Result<(), Error> {
+        match (requested, self.viewer().org()) {
+            (Some(requested), Some(own)) if requested != own => {
+                Err(Error::org_not_found(requested))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The organisation that a request is about, if the caller may see it.
+    pub fn resolve_org(&self, requested: Option<OrgCode>) -> Result<OrgCode, Error> {
+        let org =
+            requested.or_else(|| self.viewer().org().cloned()).ok_or_else(Error::org_required)?;
+        if self.viewer().sees_org(org.as_str()) && self.latest().state.orgs.contains_key(&org) {
+            Ok(org)
+        } else {
+            Err(Error::org_not_found(org))
+        }
+    }
+
+    /// The organisation that a request is about, if the caller may see all of it.
+    pub fn resolve_whole_org(&self, requested: Option<OrgCode>) -> Result<OrgCode, Error> {
+        let org = self.resolve_org(requested)?;
+        if self.viewer().sees_all(&self.latest().state, org.as_str()) {
+            return Ok(org);
+        }
+        Err(Error::Forbidden(format!(
+            "this request covers `{org}` as a whole: only its owners and platform operators may make it"
+        )))
+    }
+}
+
+/// An admitted connection. It counts against the connection quota until it is dropped.
+pub struct Session {
+    pdp: Pdp,
+    principal: Principal,
+    _quota: Permit,
+}
+
+impl Session {
+    pub(super) fn open(pdp: &Pdp, caller: &CallerIdentity) -> Result<Self, Error> {
+        let principal = pdp.authenticate(caller)?;
+        let quota = pdp.admission().acquire_connection(Tenant::of(&principal))?;
+        Ok(Self { pdp: pdp.clone(), principal, _quota: quota })
+    }
+
+    /// The memory that the connection's messages may take.
+    pub fn message_memory(&self) -> MessageMemory {
+        self.pdp.admission().message_memory(Tenant::of(&self.principal))
+    }
+
+    /// Waits until the credential is no longer valid or the client certificate has expired.
+    /// `certificate_expiry` is in seconds since the Unix epoch.
+    pub async fn expired(&self, certificate_expiry: Option<u64>) {
+        let credential = || Some(self.principal.credential.clone());
+        self.pdp.connection_expired(credential, certificate_expiry).await;
+    }
+}

@@ -1,0 +1,113 @@
+//! One audit entry: its changes, the entry that undid it, and the command that would undo it.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::audit::{restores, undoes, undone_by};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{ObjectId, Revision};
+use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::plan;
+use bailiwick_policy::view::visible_part;
+use bailiwick_rpc::api::{ApiError, AuditEntry, encode_command};
+use bailiwick_rpc::limits::FRAME_BYTES_MAX;
+use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
+use serde_bytes::ByteBuf;
+
+use super::{BATCH_ROWS, fitting, of_org, wait_for_revision, weight};
+use crate::service::access::Context;
+use crate::service::redact;
+
+/// The largest undo command: a frame, less the rest of the request that submits it.
+const UNDO_BYTES_MAX: usize = FRAME_BYTES_MAX - 64 * 1024;
+
+/// An entry with as many of its changes as fit into one reply.
+pub(in crate::service) async fn entry(
+    cx: Context,
+    revision: Revision,
+) -> Result<AuditEntry, Error> {
+    let (row, _is_complete) = visible_row(&cx, revision).await?;
+    let changes = fitting(row.changes.iter().cloned());
+    let entry = AuditEntry::of(&row, &cx.latest().state);
+    let (undone_by, _weight) = cx.service.audit.read(move |audit| undone(audit, &row)).await?;
+    Ok(AuditEntry { changes, undone_by, ..entry })
+}
+
+/// The command that would undo an entry. Whether it is allowed is decided when it is planned.
+pub(in crate::service) async fn inverse(cx: Context, of: Revision) -> Result<ByteBuf, Error> {
+    let (row, is_complete) = visible_row(&cx, of).await?;
+    if !is_complete {
+        return Err(Error::Forbidden(format!(
+            "entry {of} can only be undone as a whole, and you see a part of it: ask an owner"
+        )));
+    }
+    let command = match plan::inverse(&row) {
+        Command::Revert { of, changes } => {
+            Command::Revert { of, changes: changes.into_iter().map(redact::secrets).collect() }
+        }
+        other => other,
+    };
+    let bytes = encode_command(&command)?;
+    if bytes.len() > UNDO_BYTES_MAX {
+        return Err(Error::BadRequest(format!(
+            "entry {of} is too large to be undone at once ({} bytes): revert its changes in parts",
+            bytes.len()
+        )));
+    }
+    Ok(bytes)
+}
+
+/// The part of an entry that the caller may see, and whether that is all of it.
+async fn visible_row(cx: &Context, revision: Revision) -> Result<(AuditRow, bool), Error> {
+    wait_for_revision(cx, revision).await?;
+    let read = move |audit: &AuditReader| Ok((audit.rows(revision, 1)?.pop(), audit.floor()?));
+    let (row, floor) = cx.service.audit.read(read).await?;
+    let mut row = row.filter(|row| row.revision == revision);
+    if let Some(org) = cx.viewer().org() {
+        row = row.and_then(|row| of_org(row, org));
+    }
+    let total = row.as_ref().map_or(0, |row| row.changes.len());
+    match row.and_then(|row| visible_part(cx.viewer(), &cx.latest().state, row)) {
+        Some(row) => {
+            let is_complete = row.changes.len() == total;
+            Ok((row, is_complete))
+        }
+        None if revision < floor && revision > Revision(0) => Err(Error::Other(ApiError::new(
+            ApiError::COMPACTED,
+            format!("entry {revision} is no longer held: the first that is kept is {floor}"),
+        ))),
+        None => Err(Error::NotFound(format!("there is no entry {revision}"))),
+    }
+}
+
+/// The entry that undid one, and the weight of those that were read to find it. An undo changes every object that it can put back, so
+/// it is among the next entries about any of them. Removed users, for example, stay as they are.
+pub(super) fn undone(
+    audit: &AuditReader,
+    row: &AuditRow,
+) -> Result<(Option<Revision>, usize), Fault> {
+    let Command::Revert { changes, .. } = plan::inverse(row) else { return Ok((None, 0)) };
+    let mut restored = changes.iter().rev().filter_map(Change::id);
+    let Some(object) =
+        restored.find(|id| !matches!(id, ObjectId::Proposal(..) | ObjectId::Override(..)))
+    else {
+        return Ok((None, 0));
+    };
+    let page = AuditPage {
+        from: Revision(row.revision.0.saturating_add(1)),
+        order: Order::Up,
+        max: BATCH_ROWS,
+    };
+    let (mut undoing, mut read) = (Vec::new(), 0);
+    for by in audit.about(&[AuditSubject::Object(object)], page)? {
+        let by = by?;
+        read += weight(&by);
+        let Some(of) = undoes(&by).filter(|of| (row.revision..by.revision).contains(of)) else {
+            continue;
+        };
+        let later = if of == row.revision { None } else { audit.rows(of, 1)?.pop() };
+        read += later.as_ref().map_or(0, weight);
+        if restores(&by, later.as_ref().unwrap_or(row)) {
+            undoing.push((by.revision, of));
+        }
+    }
+    Ok((undone_by(row.revision, &undoing), read))
+}

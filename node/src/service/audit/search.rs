@@ -1,0 +1,406 @@
+//! Searches the audit log, one page at a time.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::audit::credentials_of;
+use bailiwick_policy::command::Actor;
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
+use bailiwick_policy::name::fold;
+use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::{Viewer, visible_part};
+use bailiwick_rpc::api::*;
+use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
+
+use super::entry::undone;
+use super::{ANSWER_BYTES, of_org, size, subjects_of, weight};
+use crate::service::access::Context;
+use crate::service::redact;
+
+/// The most entries, by weight, that one request reads. The cursor continues behind them.
+const LOOKED_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
+/// The changes that a page lists for each entry.
+const PAGE_CHANGES: usize = 3;
+
+pub(in crate::service) async fn search(
+    cx: Context,
+    query: AuditQuery,
+) -> Result<AuditReply, Error> {
+    cx.ensure_own_org(query.org.as_ref())?;
+    let (read, viewer) = cx.read_with_viewer(&query.at).await?;
+    let search = Search::parse(&viewer, &read.view.state, query)?;
+    cx.service.audit.read(move |audit| search.run(audit, &viewer, &read.view)).await
+}
+
+/// Which entries, with everything parsed.
+struct Search {
+    org: Option<OrgCode>,
+    /// Made by any of these credentials.
+    actors: Option<Vec<Actor>>,
+    object: Option<ObjectId>,
+    /// Folded.
+    text: String,
+    since: Option<Tick>,
+    until: Option<Tick>,
+    cursor: Option<Revision>,
+    order: Order,
+    max: usize,
+}
+
+impl Search {
+    fn parse(viewer: &Viewer, state: &State, query: AuditQuery) -> Result<Self, Error> {
+        let org = viewer.org().cloned().or(query.org);
+        let actors =
+            query.actor.map(|text| actors(viewer, state, org.as_ref(), &text)).transpose()?;
+        let max = if query.max == 0 { AUDIT_PAGE_MAX } else { query.max.min(AUDIT_PAGE_MAX) };
+        Ok(Self {
+            org,
+            actors,
+            object: query.object,
+            text: fold(&query.text),
+            since: query.since,
+            until: query.until,
+            cursor: query.cursor,
+            order: if query.oldest_first { Order::Up } else { Order::Down },
+            max,
+        })
+    }
+
+    /// What the rows are read by: the index that leaves the fewest, or all rows.
+    fn subjects(&self) -> Vec<AuditSubject> {
+        match (&self.object, &self.actors, &self.org) {
+            (Some(object), _, _) => vec![AuditSubject::Object(object.clone())],
+            (None, Some(actors), _) => actors.iter().cloned().map(AuditSubject::Actor).collect(),
+            (None, None, org) => subjects_of(org.as_ref()),
+        }
+    }
+
+    /// Whether an entry is asked for. The row must contain only what the viewer sees, since the text is looked for in all of it.
+    fn wants(&self, row: &AuditRow, state: &State) -> bool {
+        self.actors.as_ref().is_none_or(|actors| actors.contains(&row.actor))
+            && self
+                .object
+                .as_ref()
+                .is_none_or(|id| row.changes.iter().any(|c| c.id().as_ref() == Some(id)))
+            && (self.text.is_empty()
+                || AuditEntry::of(row, state).mentions(&row.changes, &self.text))
+    }
+
+    /// The revisions it can lie between, both included, and the one in force at the end of the time asked for. Entries are in the order
+    /// of their times, but for some that a wrong clock has stamped.
+    fn range(
+        &self,
+        audit: &AuditReader,
+        floor: Revision,
+        head: Revision,
+    ) -> Result<(Revision, Revision, Option<Revision>), Fault> {
+        let (mut low, mut high, mut in_force) = (floor, head, None);
+        if let Some(since) = self.since {
+            low = low.max(not_before(audit, floor, head, since)?);
+        }
+        if let Some(until) = self.until {
+            high = high.min(Revision(not_before(audit, floor, head, until)?.0.saturating_sub(1)));
+            in_force = Some(high).filter(|last| *last >= floor);
+        }
+        match (self.cursor, self.order) {
+            (None, _) => {}
+            (Some(cursor), Order::Up) => low = low.max(Revision(cursor.0.saturating_add(1))),
+            (Some(cursor), Order::Down) => high = high.min(Revision(cursor.0.saturating_sub(1))),
+        }
+        Ok((low, high, in_force))
+    }
+
+    fn run(
+        &self,
+        audit: &AuditReader,
+        viewer: &Viewer,
+        view: &PolicyView,
+    ) -> Result<AuditReply, Fault> {
+        let head = view.revision;
+        let floor = audit.floor()?.max(Revision(1));
+        let (low, high, in_force) = self.range(audit, floor, head)?;
+        let subjects = self.subjects();
+        let mut reply = AuditReply { floor, revision: head, in_force, ..AuditReply::default() };
+        if self.actors.as_ref().is_some_and(Vec::is_empty) {
+            return Ok(reply);
+        }
+        let (mut looked, mut bytes) = (0, 0);
+        let from = match self.order {
+            Order::Up => low,
+            Order::Down => high,
+        };
+        for row in audit.about(&subjects, AuditPage { from, order: self.order, max: LOOKED_MAX })? {
+            let row = row?;
+            let revision = row.revision;
+            if !(low..=high).contains(&revision) {
+                break;
+            }
+            looked += weight(&row);
+            let row = if let Some(org) = &self.org { of_org(row, org) } else { Some(row) };
+            let row = row.and_then(|row| visible_part(viewer, &view.state, row));
+            if let Some(row) = row.filter(|row| self.wants(row, &view.state)) {
+                let (undone_by, read) = undone(audit, &row)?;
+                looked += read;
+                let entry = AuditEntry { undone_by, ..self.entry_of(&row, &view.state) };
+                bytes += entry.changes.iter().map(size).sum::<usize>();
+                reply.entries.push(entry);
+            }
+            if reply.entries.len() >= self.max || looked >= LOOKED_MAX || bytes >= ANSWER_BYTES {
+                let end = match self.order {
+                    Order::Up => high,
+                    Order::Down => low,
+                };
+                reply.next = (revision != end).then_some(revision);
+                break;
+            }
+        }
+        Ok(reply)
+    }
+
+    /// An entry of a page: of its changes those about the object asked for, else the first.
+    fn entry_of(&self, row: &AuditRow, state: &State) -> AuditEntry {
+        let about = |change: &&Change| self.object.is_none() || change.id() == self.object;
+        let changes = row
+            .changes
+            .iter()
+            .filter(about)
+            .take(PAGE_CHANGES)
+            .cloned()
+            .map(redact::secrets)
+            .collect();
+        AuditEntry { changes, ..AuditEntry::of(row, state) }
+    }
+}
+
+/// Whose entries are asked for: a credential's, or with `user:` those of all that a person has or had. Whoever sees all of an org
+/// is told that nobody there is called so.
+fn actors(
+    viewer: &Viewer,
+    state: &State,
+    org: Option<&OrgCode>,
+    text: &str,
+) -> Result<Vec<Actor>, Error> {
+    let Some(person) = text.strip_prefix("user:") else {
+        let id = text
+            .parse::<CredentialId>()
+            .map_err(|why| Error::BadRequest(format!("the actor is a credential's id: {why}")))?;
+        return Ok(vec![Actor::Credential(id)]);
+    };
+    let theirs = credentials_of(state, org, person);
+    if theirs.is_empty() && org.is_none_or(|org| viewer.sees_all(state, org.as_str())) {
+        let message = format!(
+            "no user `{person}` had a way in: `user list` shows who there is, the id finds whoever was removed, and `actor` takes a credential of anybody"
+        );
+        return Err(Error::NotFound(message));
+    }
+    Ok(theirs.into_iter().map(Actor::Credential).collect())
+}
+
+/// The first revision whose entry is not before a moment; the one after the head if there is none.
+fn not_before(
+    audit: &AuditReader,
+    floor: Revision,
+    head: Revision,
+    moment: Tick,
+) -> Result<Revision, Fault> {
+    let (mut low, mut high) = (floor.0, head.0.saturating_add(1));
+    while low < high {
+        let middle = low + (high - low) / 2;
+        let rows = audit.rows(Revision(middle), 1)?;
+        if rows.first().is_some_and(|row| row.at < moment) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    Ok(Revision(low))
+}
+
+#[cfg(test)]
+mod tests {
+    use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
+    use bailiwick_policy::ids::UserId;
+    use bailiwick_policy::object::{CredentialKind, UserType};
+    use bailiwick_policy::permission::ModuleGrant;
+    use bailiwick_policy::place::Place;
+    use bailiwick_policy::plan;
+
+    use super::*;
+    use crate::service::testing::MemoryStore;
+
+    /// Whether an entry was undone is looked for among the entries after it: those count too, and no answer is left out for them.
+    #[tokio::test]
+    async fn a_page_ends_early_where_undos_are_long_looked_for() {
+        let mut memory = MemoryStore::new().await;
+        memory.stores("acme", PutMode::Create, 0..3, "Store").await;
+        for n in 0..20 {
+            memory.stores("acme", PutMode::Edit, 0..3, &format!("Name {n}")).await;
+        }
+        let last = memory.view().revision;
+        let undo = plan::inverse(&memory.store.audit.rows(last, 1).unwrap()[0]);
+        let undone_by = memory.commit(undo).await;
+
+        let (view, operator) = (memory.view(), memory.operator());
+        let (mut cursor, mut pages, mut entries) = (None, 0, Vec::new());
+        loop {
+            let query =
+                AuditQuery { org: Some("acme".parse().unwrap()), cursor, ..AuditQuery::default() };
+            let reply = Search::parse(&operator, &view.state, query)
+                .unwrap()
+                .run(&memory.store.audit, &operator, &view)
+                .unwrap();
+            entries
+                .extend(reply.entries.into_iter().map(|entry| (entry.revision, entry.undone_by)));
+            pages += 1;
+            cursor = reply.next;
+            if cursor.is_none() {
+                break;
+            }
+        }
+        assert!(pages > 1);
+        let of_acme =
+            |revision: &Revision| ![Revision(1), Revision(4), Revision(5)].contains(revision);
+        let all = (1..=undone_by.0).rev().map(Revision).filter(of_acme);
+        assert_eq!(
+            entries,
+            all.map(|revision| (revision, (revision == last).then_some(undone_by)))
+                .collect::<Vec<_>>()
+        );
+    }
+
+    #[tokio::test]
+    async fn an_entry_is_undone_though_a_user_whom_it_removed_stays_away() {
+        let mut memory = MemoryStore::new().await;
+        let org: OrgCode = "acme".parse().unwrap();
+        memory.stores("acme", PutMode::Create, 0..1, "Store").await;
+        let bob = UserRow {
+            name: Some("Bob".parse().unwrap()),
+            places: Field::To(vec![Place::Org]),
+            ..UserRow::new("bob".parse().unwrap())
+        };
+        memory
+            .commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![bob] })
+            .await;
+        let state = memory.view().state.clone();
+        let gone = [
+            ObjectId::User(org.clone(), "bob".parse().unwrap()),
+            ObjectId::Store(org.clone(), "s0".parse().unwrap()),
+        ];
+        let changes = gone.iter().map(|id| Change { before: state.get(id), after: None }).collect();
+        let pruned = memory.commit(Command::Apply { org, changes }).await;
+        let row = memory.store.audit.rows(pruned, 1).unwrap().remove(0);
+        let undone_by = memory.commit(plan::inverse(&row)).await;
+        assert_eq!(undone(&memory.store.audit, &row).unwrap().0, Some(undone_by));
+    }
+
+    #[tokio::test]
+    async fn a_text_is_looked_for_in_all_changes_that_the_viewer_sees() {
+        let mut memory = MemoryStore::new().await;
+        let made = memory.stores("acme", PutMode::Create, 0..40, "Store").await;
+        memory.stores("rival", PutMode::Create, 0..50, "Store").await;
+        let (view, operator) = (memory.view(), memory.operator());
+        let found = |text: &str| {
+            let query = AuditQuery {
+                org: Some("acme".parse().unwrap()),
+                text: text.to_owned(),
+                ..AuditQuery::default()
+            };
+            let reply = Search::parse(&operator, &view.state, query)
+                .unwrap()
+                .run(&memory.store.audit, &operator, &view)
+                .unwrap();
+            reply.entries.iter().map(|entry| entry.revision).collect::<Vec<_>>()
+        };
+        assert_eq!((found("STORE:s39"), found("store:s49")), (vec![made], Vec::new()));
+    }
+
+    #[tokio::test]
+    async fn an_auditor_of_a_store_learns_nothing_of_others_that_an_entry_changed() {
+        let mut memory = MemoryStore::new().await;
+        let (org, bob): (OrgCode, UserId) = ("acme".parse().unwrap(), "bob".parse().unwrap());
+        let made = memory.stores("acme", PutMode::Create, 0..2, "Store").await;
+        let there = || vec!["store:s0".parse::<Place>().unwrap()];
+        let row = UserRow {
+            name: Some("Bob".parse().unwrap()),
+            user_type: Some(UserType::Admin),
+            places: Field::To(there()),
+            ..UserRow::new(bob.clone())
+        };
+        memory
+            .commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![row] })
+            .await;
+        let grants = vec![ModuleGrant {
+            module: "Administration/Audit".parse().unwrap(),
+            actions: "V".parse().unwrap(),
+        }];
+        memory
+            .commit(Command::CreateSet {
+                org: org.clone(),
+                name: "Auditor".parse().unwrap(),
+                description: "".into(),
+                grants,
+                clone_of: None,
+            })
+            .await;
+        let sets = vec![Assign::new("Auditor").at(there())];
+        memory
+            .commit(Command::AssignSets {
+                org: org.clone(),
+                user: bob.clone(),
+                verb: Verb::Add,
+                sets,
+                permissions: Vec::new(),
+            })
+            .await;
+        let viewer = Viewer {
+            credential: "bob".parse().unwrap(),
+            label: "Bob".into(),
+            kind: CredentialKind::User { org, user: bob },
+        };
+        let view = memory.view();
+        let found = |text: &str| {
+            let query = AuditQuery { text: text.to_owned(), ..AuditQuery::default() };
+            let reply = Search::parse(&viewer, &view.state, query)
+                .unwrap()
+                .run(&memory.store.audit, &viewer, &view)
+                .unwrap();
+            reply
+                .entries
+                .iter()
+                .map(|entry| (entry.revision, entry.changes_total))
+                .collect::<Vec<_>>()
+        };
+        assert_eq!((found("store:s0"), found("store:s1")), (vec![(made, 1)], Vec::new()));
+    }
+
+    /// The last entry that an org sees may be older: time limits end by entries of the cluster.
+    #[tokio::test]
+    async fn the_revision_in_force_at_a_moment_is_told_whoever_made_it() {
+        let mut memory = MemoryStore::new().await;
+        let ours = memory.stores("acme", PutMode::Create, 0..1, "Store").await;
+        let theirs = memory.stores("rival", PutMode::Create, 0..1, "Store").await;
+        memory.stores("acme", PutMode::Edit, 0..1, "Shop").await;
+        let (view, operator) = (memory.view(), memory.operator());
+        let asked = |until: Option<Tick>| {
+            let query = AuditQuery {
+                org: Some("acme".parse().unwrap()),
+                until,
+                max: 1,
+                ..AuditQuery::default()
+            };
+            let reply = Search::parse(&operator, &view.state, query)
+                .unwrap()
+                .run(&memory.store.audit, &operator, &view)
+                .unwrap();
+            (reply.entries.first().map(|entry| entry.revision), reply.in_force)
+        };
+        let after = Tick(memory.store.audit.rows(theirs, 1).unwrap()[0].at.0 + 1);
+        assert_eq!(asked(Some(after)), (Some(ours), Some(theirs)));
+        assert_eq!(
+            asked(Some(Tick(1))),
+            (None, None),
+            "nothing is kept from before the cluster began"
+        );
+        assert_eq!(asked(None).1, None);
+    }
+}

@@ -1,0 +1,54 @@
+//! Reads objects and lists, filtered by what the caller may see.
+
+use bailiwick_pdp::Error;
+use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::query::{self, ListQuery};
+use bailiwick_rpc::api::{At, GetReply, ListReply, WhoAmI};
+
+use super::access::Context;
+
+pub(super) async fn whoami(cx: Context) -> WhoAmI {
+    let now = cx.service.cluster.timestamp().await.unwrap_or_else(wall_clock);
+    let (viewer, view) = (cx.viewer(), cx.latest());
+    let (kind, user, application) = match &viewer.kind {
+        CredentialKind::Operator => ("operator", None, None),
+        CredentialKind::User { user, .. } => ("user", Some(user), None),
+        CredentialKind::EnforcementPoint { .. } => ("enforcement_point", None, None),
+        CredentialKind::Application { application, .. } => ("application", None, Some(application)),
+        CredentialKind::Invitation { user, .. } => ("invitation", Some(user), None),
+    };
+    let credential = view.state.credentials.get(&viewer.credential);
+    WhoAmI {
+        credential: viewer.credential.to_string(),
+        label: viewer.label.to_string(),
+        kind: kind.to_owned(),
+        org: viewer.org().cloned(),
+        user: user.map(ToString::to_string),
+        application: application.map(ToString::to_string),
+        until: credential.and_then(|credential| credential.bounds.not_after),
+        administers: Some(viewer.administers(&view.state)),
+        sees_all: Some(viewer.sees_all(&view.state, viewer.org().map_or("", |org| org.as_str()))),
+        cluster: cx.service.cluster_name.clone(),
+        node: cx.service.node,
+        now: Some(now),
+    }
+}
+
+pub(super) async fn list(cx: Context, query: ListQuery, at: At) -> Result<ListReply, Error> {
+    let (read, viewer) = cx.read_with_viewer(&at).await?;
+    cx.run_blocking(move || {
+        let window = query::list(&read.view.state, &viewer, &query);
+        Ok(ListReply { window, revision: read.view.revision, staleness_ms: read.staleness_ms() })
+    })
+    .await
+}
+
+pub(super) async fn get(cx: Context, id: ObjectId, at: At) -> Result<GetReply, Error> {
+    let (read, viewer) = cx.read_with_viewer(&at).await?;
+    // Released clients recognise this error by the words "there is no".
+    let item = query::item(&read.view.state, &viewer, &id)
+        .ok_or_else(|| Error::NotFound(format!("there is no `{id}`")))?;
+    Ok(GetReply { item, revision: read.view.revision, staleness_ms: read.staleness_ms() })
+}

@@ -1,0 +1,181 @@
+//! The node's Prometheus metrics. They cover the whole node and name no organisation.
+
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use bailiwick_pdp::Error;
+use bailiwick_rpc::accept::Stats;
+use bailiwick_rpc::api::NodeStatus;
+use parking_lot::Mutex;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
+use prometheus_client::registry::Registry;
+
+use super::access::Context;
+use super::{Inner, status};
+
+/// The number of recent writes from which latency percentiles are computed.
+const WRITES_SAMPLED: usize = 1_024;
+
+/// Counts the writes that this node has answered.
+#[derive(Default)]
+pub(super) struct WriteStats {
+    count: Counter,
+    total_us: Counter,
+    recent_us: Mutex<VecDeque<u64>>,
+}
+
+impl WriteStats {
+    pub fn record(&self, latency: Duration) {
+        let us = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
+        self.count.inc();
+        self.total_us.inc_by(us);
+        let mut recent = self.recent_us.lock();
+        if recent.len() == WRITES_SAMPLED {
+            recent.pop_front();
+        }
+        recent.push_back(us);
+    }
+
+    pub fn count(&self) -> u64 {
+        self.count.get()
+    }
+
+    pub fn percentiles_us(&self, percents: [usize; 2]) -> [u64; 2] {
+        let mut recent = Vec::from(self.recent_us.lock().clone());
+        recent.sort_unstable();
+        let last = recent.len().saturating_sub(1);
+        percents.map(|percent| recent.get(last * percent / 100).copied().unwrap_or(0))
+    }
+}
+
+pub(super) async fn render(cx: Context) -> Result<String, Error> {
+    let service = &cx.service;
+    let mut registry = Registry::with_prefix("bailiwick");
+    service.pdp.register_metrics(&mut registry);
+    register_node(&mut registry, service, &status::local(service, false).await);
+    register_listeners(&mut registry, service);
+    let mut text = String::new();
+    prometheus_client::encoding::text::encode(&mut text, &registry)
+        .map_err(|error| Error::Unavailable(format!("cannot encode the metrics: {error}")))?;
+    Ok(text)
+}
+
+fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) {
+    let counts = service.cluster.counters();
+    let seconds = |us: u64| us as f64 / 1e6;
+    let gauges = [
+        (
+            "staleness_seconds",
+            "Upper bound for the staleness of answers",
+            status.staleness_ms.map_or(f64::INFINITY, |ms| ms as f64 / 1e3),
+        ),
+        (
+            "staleness_bound_seconds",
+            "Staleness above which checks are indeterminate",
+            status.staleness_bound_ms as f64 / 1e3,
+        ),
+        ("revision", "Revision of the policy on this node", status.revision.0 as f64),
+        ("raft_term", "Current Raft term", status.term as f64),
+        (
+            "raft_leader",
+            "1 if this node is the leader",
+            f64::from(status.leader == Some(status.id)),
+        ),
+        ("raft_last_log_index", "Index of the last log entry", status.last_log as f64),
+        ("raft_applied_index", "Index of the last applied log entry", status.applied as f64),
+        (
+            "raft_snapshot_index",
+            "Index of the last entry in the latest snapshot",
+            status.snapshot as f64,
+        ),
+        (
+            "raft_read_index_seconds",
+            "Duration of the last read index request",
+            seconds(status.read_index_us),
+        ),
+        (
+            "disk_free_bytes",
+            "Free space on the disk of the data directory",
+            status.disk_free_bytes as f64,
+        ),
+        ("resident_memory_bytes", "Resident memory of the process", status.resident_bytes as f64),
+        ("uptime_seconds", "Time since the process started", status.uptime_s as f64),
+        (
+            "certificate_seconds_left",
+            "Time until the node's certificate or its CA expires",
+            counts.certificate_seconds_left as f64,
+        ),
+        (
+            "alarms",
+            "Active alarms, as `bailiwick cluster status` lists them",
+            status.alarms.len() as f64,
+        ),
+    ];
+    for (name, help, value) in gauges {
+        registry.register(name, help, ConstGauge::new(value));
+    }
+    let counters = [
+        (
+            "leader_changes",
+            "Changes of the leader, including its loss",
+            counts.leader_changes as f64,
+        ),
+        ("log_syncs", "Completed syncs of the Raft log", counts.log_syncs as f64),
+        ("log_sync_seconds", "Total time spent syncing the Raft log", seconds(counts.log_sync_us)),
+        ("writes", "Changes answered by this node", status.writes as f64),
+        (
+            "write_seconds",
+            "Total time spent on those changes",
+            seconds(service.writes.total_us.get()),
+        ),
+    ];
+    for (name, help, value) in counters {
+        registry.register(name, help, ConstCounter::new(value));
+    }
+}
+
+fn register_listeners(registry: &mut Registry, service: &Inner) {
+    let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+    let open = Family::<_, Gauge<u64, AtomicU64>>::default();
+    let attempts = Family::<_, Counter>::default();
+    for (listener, stats) in &service.listeners {
+        let Stats {
+            connections, accepted_total, refused_total, failed_total, evicted_total, ..
+        } = &**stats;
+        open.get_or_create(&[("listener", *listener)]).set(read(connections));
+        let results = [
+            ("accepted", accepted_total),
+            ("refused", refused_total),
+            ("failed", failed_total),
+            ("evicted", evicted_total),
+        ];
+        for (result, count) in results {
+            attempts
+                .get_or_create(&[("listener", *listener), ("result", result)])
+                .inc_by(read(count));
+        }
+    }
+    registry.register("rpc_connections", "Open RPC connections, by listener", open);
+    registry.register(
+        "rpc_connection_attempts",
+        "Incoming RPC connections, by listener and result",
+        attempts,
+    );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn percentiles_cover_only_recent_writes() {
+        let stats = WriteStats::default();
+        (1..=100).for_each(|ms| stats.record(Duration::from_millis(ms)));
+        assert_eq!((stats.count(), stats.percentiles_us([50, 99])), (100, [50_000, 99_000]));
+        (0..WRITES_SAMPLED).for_each(|_| stats.record(Duration::from_micros(7)));
+        assert_eq!(stats.percentiles_us([50, 100]), [7, 7]);
+    }
+}

@@ -1,0 +1,125 @@
+//! Requests between the service layers of different nodes. The sending node has already
+//! authenticated and authorized its client.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bailiwick_pdp::Error;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{CredentialId, RequestId};
+use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::{ApiError, NodeStatus, SubmitReply, SubmitRequest, encode_command};
+use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
+use bytes::Bytes;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::write::{Origin, replicate};
+use super::{Inner, Service, denies, status, usage};
+use crate::cluster::{PeerRequests, wire};
+
+/// The topic of [`OperatorRequest`]. A node accepts it only from the holder of its own key.
+pub const OPERATOR_TOPIC: &str = "operator";
+
+/// Asks for a new operator credential when no operator can sign in.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct OperatorRequest {
+    /// The ID of the new credential.
+    pub id: String,
+    /// The hash of its token.
+    pub token_hash: [u8; 32],
+    pub request_id: RequestId,
+}
+
+#[async_trait]
+impl PeerRequests for Service {
+    async fn submit_forwarded(
+        &self,
+        credential: CredentialId,
+        request: SubmitRequest,
+    ) -> Result<SubmitReply, ApiError> {
+        Ok(replicate(&self.0, &credential, request, Origin::Peer).await?)
+    }
+
+    async fn local_status(&self, hashes: bool) -> NodeStatus {
+        status::local(&self.0, hashes).await
+    }
+
+    async fn answer(&self, from: u64, topic: &str, request: &[u8]) -> Result<Bytes, PeerFault> {
+        let reply =
+            match topic {
+                denies::TOPIC => wire::encode(&denies::local(&self.0, &wire::decode(request)?)),
+                usage::TOPIC => {
+                    let marks = self.0.usage.local_marks(wire::decode(request)?).await;
+                    wire::encode(&marks.map_err(|error| {
+                        PeerFault::new(PeerFaultCode::STOPPED, error.to_string())
+                    })?)
+                }
+                OPERATOR_TOPIC if from == self.0.node => {
+                    let reply = create_operator(&self.0, wire::decode(request)?).await;
+                    wire::encode(&reply.map_err(ApiError::from))
+                }
+                _ => {
+                    return Err(PeerFault::new(
+                        PeerFaultCode::MALFORMED,
+                        format!("this node knows no topic `{topic}`"),
+                    ));
+                }
+            };
+        Ok(reply?)
+    }
+}
+
+/// Sends a request to all other members. Returns their replies, and the IDs of those that did not
+/// reply in time.
+pub(super) async fn ask_members<R: DeserializeOwned>(
+    service: &Inner,
+    topic: &str,
+    request: &impl Serialize,
+    within: Duration,
+) -> Result<(Vec<R>, Vec<u64>), Error> {
+    let request = wire::encode(request).map_err(|error| Error::BadRequest(error.to_string()))?;
+    let (mut replies, mut silent) = (Vec::new(), Vec::new());
+    for (node, reply) in service.cluster.ask_members(topic, request, within).await {
+        match reply.and_then(|bytes| wire::decode(&bytes).ok()) {
+            Some(reply) => replies.push(reply),
+            None => silent.push(node),
+        }
+    }
+    Ok((replies, silent))
+}
+
+/// Creates an operator credential in the name of any valid one. The audit log says how it was made.
+async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<SubmitReply, Error> {
+    let invalid = |error: &dyn std::fmt::Display| {
+        Error::BadRequest(format!("`{}`: {error}", request.id.escape_debug()))
+    };
+    let id: CredentialId = request.id.parse().map_err(|error| invalid(&error))?;
+    let label = request.id.parse().map_err(|error| invalid(&error))?;
+    let view = service.views.policy();
+    let mut operators = view
+        .state
+        .credentials
+        .values()
+        .filter(|credential| credential.kind == CredentialKind::Operator);
+    let actor = operators
+        .find_map(|credential| Viewer::of_credential(&view.state, &credential.id))
+        .ok_or_else(|| {
+            Error::BadRequest("this node knows no valid operator credential".to_owned())
+        })?;
+    let secret = Secret::TokenHash(request.token_hash);
+    let command = Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };
+    let request = SubmitRequest {
+        request_id: request.request_id,
+        command: encode_command(&command)?,
+        reads: Vec::new(),
+        expect: None,
+        reason: Some(format!(
+            "made by `bailiwick-node operator` on node {}, not by the credential named",
+            service.node
+        )),
+        job: None,
+    };
+    replicate(service, &actor.credential, request, Origin::Client).await
+}

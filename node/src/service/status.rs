@@ -1,0 +1,60 @@
+//! The status of this node and of the cluster, as a caller may see it.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use arc_swap::ArcSwapOption;
+use bailiwick_pdp::Error;
+use bailiwick_policy::object::CredentialKind;
+use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
+
+use super::Inner;
+use super::access::Context;
+
+/// How long users are served the same cluster status, so that they cannot keep the peers busy.
+const CACHE_TTL: Duration = Duration::from_millis(100);
+
+/// The cluster status that users were last served, and when it was collected.
+#[derive(Default)]
+pub(super) struct StatusCache(ArcSwapOption<(Instant, ClusterStatus)>);
+
+pub(super) async fn node(cx: Context, hashes: bool) -> Result<NodeStatus, Error> {
+    let status = local(&cx.service, hashes).await;
+    Ok(if is_operator(&cx) { status } else { without_totals(status) })
+}
+
+pub(super) async fn cluster(cx: Context, hashes: bool) -> Result<ClusterStatus, Error> {
+    let service = &cx.service;
+    let collect =
+        async || service.cluster.cluster_status(local(service, hashes).await, hashes).await;
+    if is_operator(&cx) {
+        return Ok(collect().await);
+    }
+    let cache = &service.status_cache.0;
+    if let Some(cached) = cache.load_full().filter(|cached| cached.0.elapsed() < CACHE_TTL) {
+        return Ok(cached.1.clone());
+    }
+    let mut status = collect().await;
+    status.nodes = status.nodes.into_iter().map(without_totals).collect();
+    cache.store(Some((Instant::now(), status.clone()).into()));
+    Ok(status)
+}
+
+/// The full status of this node.
+pub(super) async fn local(service: &Inner, hashes: bool) -> NodeStatus {
+    let mut status = service.cluster.node_status(hashes).await;
+    status.decisions = service.pdp.metrics().decisions();
+    status.writes = service.writes.count();
+    [status.write_p50_us, status.write_p99_us] = service.writes.percentiles_us([50, 99]);
+    status.alarms.extend(service.pdp.admission().alarm());
+    status
+}
+
+fn is_operator(cx: &Context) -> bool {
+    cx.viewer().kind == CredentialKind::Operator
+}
+
+/// Removes the counts that add up the activity of all organisations.
+fn without_totals(status: NodeStatus) -> NodeStatus {
+    NodeStatus { decisions: BTreeMap::new(), writes: 0, ..status }
+}

@@ -1,0 +1,371 @@
+//! A service over in-memory storage, for tests that need no Raft, disk or network.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bailiwick_pdp::admission::{Admission, Quotas};
+use bailiwick_pdp::authn::jwks::KeySets;
+use bailiwick_pdp::consistency::{ReadError, ReadView, Reader};
+use bailiwick_pdp::decision_log::DecisionLog;
+use bailiwick_pdp::freshness::{Freshness, Timestamp};
+use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_pdp::{Pdp, StateSource};
+use bailiwick_policy::command::{Actor, Command, Envelope, PutMode, StoreRow};
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::decision::Reason;
+use bailiwick_policy::execute::{Known, outcome_of};
+use bailiwick_policy::ids::{CredentialId, RequestId, Revision, Tick};
+use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::*;
+use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::token::Token;
+use bailiwick_storage::engine::MemoryEngine;
+use bailiwick_storage::{
+    Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Storage, TypeConfig,
+    UsageStore, Views, encode_envelope,
+};
+use bytes::Bytes;
+use openraft::storage::{RaftLogStorageExt, RaftStateMachine};
+use parking_lot::Mutex;
+
+use super::{Dependencies, Service};
+use crate::cluster::{ClusterApi, Counters, Leader, Write, WriteResult};
+
+pub const QUOTAS: Quotas = Quotas {
+    memory_mib: 64,
+    queries: 4,
+    writes_per_s: 200,
+    requests_per_s: 100_000,
+    checks_per_s: None,
+};
+
+/// The time of the first entry. Each later entry is a millisecond later.
+const EPOCH_MS: u64 = 1_780_000_000_000;
+const OPERATOR_FINGERPRINT: [u8; 32] = [7; 32];
+
+/// A node's storage in memory, with the organisations `acme` and `rival`, each owned by `ann`.
+pub struct MemoryStore {
+    pub disk: MemoryDisk,
+    pub store: Opened<MemoryEngine>,
+}
+
+impl MemoryStore {
+    pub async fn new() -> Self {
+        let disk = MemoryDisk::new().unwrap();
+        let mut store = Self { store: Storage::open_disk(&disk, Driver::Inline).unwrap(), disk };
+        let operator = Secret::CertificateFingerprint(OPERATOR_FINGERPRINT);
+        store.commit(Command::InitCluster { cluster: "c1".into(), operator }).await;
+        for code in ["acme", "rival"] {
+            let org = || code.parse().unwrap();
+            let (name, owner, owner_name) =
+                (code.parse().unwrap(), "ann".parse().unwrap(), "Ann".parse().unwrap());
+            store.commit(Command::CreateOrg { org: org(), name, owner, owner_name }).await;
+            store
+                .commit(Command::SetDefault {
+                    org: org(),
+                    group: Some("Admin".into()),
+                    observe: false,
+                })
+                .await;
+        }
+        store
+    }
+
+    /// Applies a command as the operator, and returns its revision.
+    pub async fn commit(&mut self, command: Command) -> Revision {
+        let actor = match self.view().revision {
+            Revision(0) => Actor::System,
+            _ => Actor::Credential("operator-1".parse().unwrap()),
+        };
+        let before = self.view().revision;
+        let outcome = self.apply(actor, command).await;
+        assert_eq!(self.view().revision, Revision(before.0 + 1), "{outcome:?}");
+        self.view().revision
+    }
+
+    /// Creates or renames the stores with the given numbers.
+    pub async fn stores(
+        &mut self,
+        org: &str,
+        mode: PutMode,
+        numbers: std::ops::Range<usize>,
+        name: &str,
+    ) -> Revision {
+        let row = |n| StoreRow {
+            name: Some(format!("{name} {n}").parse().unwrap()),
+            ..StoreRow::new(format!("s{n}").parse().unwrap())
+        };
+        self.commit(Command::PutStores {
+            org: org.parse().unwrap(),
+            mode,
+            rows: numbers.map(row).collect(),
+        })
+        .await
+    }
+
+    pub fn view(&self) -> Arc<PolicyView> {
+        self.store.views.policy()
+    }
+
+    pub fn operator(&self) -> Viewer {
+        Viewer::of_credential(&self.view().state, &"operator-1".parse().unwrap()).unwrap()
+    }
+
+    async fn apply(&mut self, actor: Actor, command: Command) -> Option<Outcome> {
+        let index = self.store.views.load().applied_index().map_or(0, |last| last + 1);
+        let at = EPOCH_MS + index;
+        let request_id = RequestId(u128::from(at) << 80 | u128::from(index));
+        let envelope = Envelope {
+            request_id,
+            actor,
+            proposed_at: Tick(at),
+            reads: Vec::new(),
+            reason: None,
+            job: None,
+            command,
+        };
+        let log_id = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index };
+        let entry = Entry { log_id, payload: EntryPayload::Normal(encode_envelope(&envelope)) };
+        RaftLogStorageExt::<TypeConfig>::blocking_append(&mut self.store.log, [entry.clone()])
+            .await
+            .unwrap();
+        let entries = futures::stream::iter([Ok((entry, None))]);
+        RaftStateMachine::<TypeConfig>::apply(&mut self.store.machine, entries).await.unwrap();
+        match outcome_of(&self.view().state, &envelope.actor, request_id) {
+            Known::Applied(outcome) => Some(outcome),
+            Known::NotApplied | Known::Expired => None,
+        }
+    }
+}
+
+/// A cluster of one node that applies each write at once.
+pub struct MemoryCluster {
+    store: tokio::sync::Mutex<MemoryStore>,
+    views: Views,
+    /// Commands that other nodes have committed, and that the next read barrier applies here.
+    unapplied: Mutex<Vec<Command>>,
+    is_partitioned: AtomicBool,
+    fresh: Freshness,
+    never_fresh: Freshness,
+}
+
+impl MemoryCluster {
+    /// Makes the node lag by one command until its next read barrier.
+    pub fn commit_elsewhere(&self, command: Command) {
+        self.unapplied.lock().push(command);
+    }
+
+    /// Cuts the node off: its state is stale, and it knows no leader.
+    pub fn partition(&self) {
+        self.is_partitioned.store(true, Ordering::Relaxed);
+    }
+
+    fn is_connected(&self) -> bool {
+        !self.is_partitioned.load(Ordering::Relaxed)
+    }
+}
+
+#[async_trait]
+impl StateSource for MemoryCluster {
+    fn view(&self) -> Arc<PolicyView> {
+        self.views.policy()
+    }
+
+    fn freshness(&self) -> &Freshness {
+        self.fresh.record(Timestamp::now(), Duration::ZERO);
+        if self.is_connected() { &self.fresh } else { &self.never_fresh }
+    }
+
+    fn corruption(&self) -> Option<Arc<String>> {
+        None
+    }
+
+    fn now(&self) -> Tick {
+        self.view().state.tick
+    }
+
+    async fn read_barrier(&self) -> Option<ReadView> {
+        let commands = std::mem::take(&mut *self.unapplied.lock());
+        for command in commands {
+            self.store.lock().await.commit(command).await;
+        }
+        self.is_connected().then(|| ReadView { view: self.view(), staleness: Duration::ZERO })
+    }
+
+    async fn wait_for(&self, revision: Revision) -> bool {
+        self.read_barrier().await.is_some_and(|read| read.view.revision >= revision)
+    }
+
+    async fn view_at(&self, revision: Revision) -> Result<Arc<PolicyView>, ReadError> {
+        self.views
+            .at(revision)
+            .map(|view| view.policy.clone())
+            .ok_or(ReadError::Indeterminate(Reason::Compacted))
+    }
+}
+
+#[async_trait]
+impl ClusterApi for MemoryCluster {
+    fn ensure_member(&self) -> Result<(), ApiError> {
+        Ok(())
+    }
+
+    async fn leader(&self, _: Duration) -> Option<Leader> {
+        self.is_connected().then_some(Leader::Local)
+    }
+
+    async fn propose(&self, write: Write<'_>) -> Result<(WriteResult, usize), ApiError> {
+        let command = decode_command(&write.request.command)?;
+        let name = command.name();
+        let outcome = self
+            .store
+            .lock()
+            .await
+            .apply(Actor::Credential(write.credential.clone()), command)
+            .await;
+        Ok((WriteResult::Done { command: name, outcome: outcome.unwrap() }, write.size))
+    }
+
+    async fn forward(
+        &self,
+        _: u64,
+        _: &CredentialId,
+        _: &SubmitRequest,
+        _: Duration,
+    ) -> Result<SubmitReply, ApiError> {
+        unreachable!("the only node is the leader")
+    }
+
+    async fn timestamp(&self) -> Option<Tick> {
+        Some(self.now())
+    }
+
+    async fn state_at(
+        &self,
+        revision: Revision,
+    ) -> Result<bailiwick_policy::state::State, ReadError> {
+        Ok(self.view_at(revision).await?.state.clone())
+    }
+
+    async fn ask_members(&self, _: &str, _: Bytes, _: Duration) -> Vec<(u64, Option<Bytes>)> {
+        Vec::new()
+    }
+
+    async fn node_status(&self, _: bool) -> NodeStatus {
+        NodeStatus { id: 1, revision: self.view().revision, ..NodeStatus::default() }
+    }
+
+    async fn cluster_status(&self, own: NodeStatus, _: bool) -> ClusterStatus {
+        ClusterStatus { answered_by: 1, nodes: vec![own], ..ClusterStatus::default() }
+    }
+
+    fn counters(&self) -> Counters {
+        Counters::default()
+    }
+
+    async fn change_members(
+        &self,
+        _: &CredentialId,
+        _: MemberChangeRequest,
+    ) -> Result<MemberChangeReply, ApiError> {
+        Err(ApiError::new(ApiError::LAST_VOTER, "the only node"))
+    }
+
+    async fn backup(&self, _: BackupRequest) -> Result<BackupReply, ApiError> {
+        Ok(BackupReply::default())
+    }
+}
+
+/// A credential with a token.
+pub struct Key {
+    pub id: CredentialId,
+    pub token: Token,
+    pub identity: CallerIdentity,
+}
+
+impl Key {
+    /// Generates a key that is not registered yet.
+    pub fn generate(id: &str) -> Self {
+        let token = Token::generate();
+        let identity =
+            CallerIdentity { token_hash: Some(token.hash()), certificate_fingerprint: None };
+        Self { id: id.parse().unwrap(), token, identity }
+    }
+}
+
+/// A service with its decision point and cluster.
+pub struct Fixture {
+    pub service: Service,
+    pub pdp: Pdp,
+    pub cluster: Arc<MemoryCluster>,
+    pub operator: CallerIdentity,
+    _data_dir: tempfile::TempDir,
+}
+
+impl Fixture {
+    pub async fn new(quotas: Quotas) -> Self {
+        let store = MemoryStore::new().await;
+        let (views, audit) = (store.store.views.clone(), store.store.audit.clone());
+        let cluster = Arc::new(MemoryCluster {
+            store: store.into(),
+            views: views.clone(),
+            unapplied: Mutex::default(),
+            is_partitioned: AtomicBool::new(false),
+            fresh: Freshness::default(),
+            never_fresh: Freshness::default(),
+        });
+        let data_dir = tempfile::tempdir().unwrap();
+        let pdp = Pdp::new(
+            Reader::new(cluster.clone(), Duration::from_secs(5)),
+            Admission::new(quotas, BackgroundPool::new(tokio::runtime::Handle::current())),
+            KeySets::load(None, data_dir.path()).unwrap(),
+            DecisionLog::default(),
+        );
+        let service = Service::new(Dependencies {
+            cluster_name: "c1".to_owned(),
+            node: 1,
+            pdp: pdp.clone(),
+            cluster: cluster.clone(),
+            views,
+            audit,
+            usage: UsageStore::memory(Tick(EPOCH_MS)),
+            listeners: vec![("client", Arc::default())],
+        });
+        let operator = CallerIdentity {
+            certificate_fingerprint: Some(OPERATOR_FINGERPRINT),
+            token_hash: None,
+        };
+        Self { service, pdp, cluster, operator, _data_dir: data_dir }
+    }
+
+    /// Applies a command as the operator, bypassing the service.
+    pub async fn commit(&self, command: Command) -> Revision {
+        self.cluster.store.lock().await.commit(command).await
+    }
+
+    /// Creates a credential for the owner of `acme`.
+    pub async fn owner(&self, id: &str) -> Key {
+        let (org, user) = ("acme".parse().unwrap(), "ann".parse().unwrap());
+        self.credential(id, CredentialKind::User { org, user }).await
+    }
+
+    /// Creates an enforcement point of `acme`.
+    pub async fn gateway(&self) -> Key {
+        self.credential(
+            "gateway",
+            CredentialKind::EnforcementPoint { org: "acme".parse().unwrap() },
+        )
+        .await
+    }
+
+    async fn credential(&self, id: &str, kind: CredentialKind) -> Key {
+        let key = Key::generate(id);
+        let (label, secret) = (id.parse().unwrap(), Secret::TokenHash(key.token.hash()));
+        self.commit(Command::CreateCredential { id: key.id.clone(), label, kind, secret }).await;
+        key
+    }
+}

@@ -1,0 +1,334 @@
+//! Authentication, authorization and quotas of the service layer, without a cluster.
+
+use std::time::Duration;
+
+use bailiwick_pdp::admission::{Limit, Quotas};
+use bailiwick_policy::command::{Command, NewKey};
+use bailiwick_policy::object::{ApplicationType, Secret};
+use bailiwick_policy::plan::RULES;
+use bailiwick_policy::query::List;
+use tokio::sync::Semaphore;
+
+use super::testing::{Fixture, Key, QUOTAS};
+use super::*;
+
+const BROWSE: [&str; 13] = [
+    "preview",
+    "validate_rows",
+    "inverse",
+    "list",
+    "get",
+    "watch",
+    "audit",
+    "audit_entry",
+    "diff",
+    "denies",
+    "suggest",
+    "lint",
+    "who_can",
+];
+
+fn deadline() -> Instant {
+    Instant::now() + Duration::from_secs(30)
+}
+
+fn acme() -> OrgCode {
+    "acme".parse().unwrap()
+}
+
+fn check(at: At) -> CheckRequest {
+    let [subject, action, resource] = ["user:ann", "GET", "/orders"].map(str::to_owned);
+    CheckRequest {
+        org: Some("acme".to_owned()),
+        subject,
+        action,
+        resource,
+        at,
+        ..CheckRequest::default()
+    }
+}
+
+fn batch(at: At, size: usize) -> CheckManyRequest {
+    let CheckRequest { org, subject, action, resource, at, .. } = check(at);
+    CheckManyRequest {
+        org,
+        checks: vec![(subject, action, resource); size],
+        at,
+        ..CheckManyRequest::default()
+    }
+}
+
+fn users() -> ListQuery {
+    ListQuery {
+        org: Some(acme()),
+        list: List::Users,
+        text: String::new(),
+        anchor: Default::default(),
+        limit: 10,
+    }
+}
+
+fn submission(command: &Command) -> SubmitRequest {
+    let command = encode_command(command).unwrap();
+    SubmitRequest {
+        request_id: RequestId(1),
+        command,
+        reads: Vec::new(),
+        expect: None,
+        reason: None,
+        job: None,
+    }
+}
+
+fn rename(name: &str) -> Command {
+    Command::EditOrg { org: acme(), name: name.parse().unwrap() }
+}
+
+fn options() -> WriteOptions {
+    WriteOptions { deadline: deadline(), client_rules: RULES }
+}
+
+/// Calls every operation, and returns each one's name and error.
+async fn call_all(
+    service: &Service,
+    caller: &CallerIdentity,
+) -> Vec<(&'static str, Option<Error>)> {
+    let (org, command) = (Some(acme()), encode_command(&rename("Acme")).unwrap());
+    let preview =
+        PreviewRequest { commands: vec![command.clone()], without_impact: false, at_least: None };
+    let transfer = MemberChangeRequest {
+        change: MemberChange::Transfer { to: None },
+        dry_run: true,
+        reason: None,
+    };
+    let connection = ConnectionSlot::new(Arc::new(Semaphore::new(1)), None);
+    vec![
+        ("check", service.check(caller, check(At::Local), deadline()).await.err()),
+        ("check_many", service.check_many(caller, batch(At::Local, 2), deadline()).await.err()),
+        ("explain", service.explain(caller, check(At::Local), deadline()).await.err()),
+        ("submit", service.submit(caller, submission(&rename("Acme")), options()).await.err()),
+        ("outcome", service.outcome(caller, RequestId(1)).await.err()),
+        ("whoami", service.whoami(caller).await.err()),
+        ("preview", service.preview(caller, preview).await.err()),
+        ("validate_rows", service.validate_rows(caller, command).await.err()),
+        ("inverse", service.inverse(caller, Revision(3)).await.err()),
+        ("list", service.list(caller, users(), At::Local).await.err()),
+        ("get", service.get(caller, ObjectId::Org(acme()), At::Local, deadline()).await.err()),
+        ("watch", service.watch(caller, WatchRequest::default()).await.err()),
+        ("audit", service.audit(caller, AuditQuery::default()).await.err()),
+        ("audit_entry", service.audit_entry(caller, Revision(3)).await.err()),
+        ("diff", service.diff(caller, org.clone(), Revision(2), Revision(3)).await.err()),
+        ("denies", service.denies(caller, DeniesRequest::default()).await.err()),
+        ("suggest", service.suggest(caller, SuggestRequest::default()).await.err()),
+        ("lint", service.lint(caller, org).await.err()),
+        ("who_can", service.who_can(caller, WhoCanRequest::default()).await.err()),
+        ("usage", service.usage(caller, UsageRequest::default()).await.err()),
+        ("what_can", service.what_can(caller, WhatCanRequest::default()).await.err()),
+        (
+            "effective_scopes",
+            service.effective_scopes(caller, ScopesRequest::default()).await.err(),
+        ),
+        ("holdings", service.holdings(caller, HoldingsRequest::default()).await.err()),
+        ("cluster_status", service.cluster_status(caller, false).await.err()),
+        ("node_status", service.node_status(caller, false).await.err()),
+        ("hashes", service.node_status(caller, true).await.err()),
+        ("metrics", service.metrics(caller, &connection).await.err()),
+        ("change_members", service.change_members(caller, transfer).await.err()),
+        ("backup", service.backup(caller, BackupRequest::default()).await.err()),
+    ]
+}
+
+/// The operations whose error does not match `is_refused`.
+async fn served(
+    fixture: &Fixture,
+    caller: &CallerIdentity,
+    is_refused: fn(&Error) -> bool,
+) -> Vec<&'static str> {
+    let results = call_all(&fixture.service, caller).await.into_iter();
+    results
+        .filter(|(_, error)| !error.as_ref().is_some_and(is_refused))
+        .map(|(name, _)| name)
+        .collect()
+}
+
+#[tokio::test]
+async fn no_operation_is_served_without_a_valid_credential() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let revoked = fixture.owner("revoked").await;
+    fixture.commit(Command::RevokeCredential { id: revoked.id }).await;
+    for caller in [CallerIdentity::default(), Key::generate("unknown").identity, revoked.identity] {
+        let served =
+            served(&fixture, &caller, |error| matches!(error, Error::Unauthenticated(_))).await;
+        assert_eq!(served, [""; 0]);
+        assert!(fixture.service.open_session(&caller).is_err());
+    }
+}
+
+#[tokio::test]
+async fn each_kind_of_credential_may_call_only_its_operations() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let application = Key::generate("erp-1");
+    let key = NewKey {
+        id: application.id,
+        secret: Secret::TokenHash(application.token.hash()),
+        lasts_ms: None,
+    };
+    let register = Command::RegisterApplication {
+        org: acme(),
+        id: "erp".parse().unwrap(),
+        name: "ERP".parse().unwrap(),
+        kind: ApplicationType::Application,
+        roles: None,
+        scopes: Vec::new(),
+        group: None,
+        source: None,
+        external: false,
+        key: Some(key),
+    };
+    fixture.commit(register).await;
+    let allowed = async |caller: &CallerIdentity| {
+        served(&fixture, caller, |error| matches!(error, Error::Forbidden(_))).await
+    };
+
+    let everyone = ["check", "check_many", "explain", "submit", "outcome", "whoami"];
+    let subject = ["what_can", "effective_scopes", "holdings"];
+    assert_eq!(
+        allowed(&fixture.gateway().await.identity).await,
+        [&everyone[..], &["metrics"]].concat()
+    );
+    assert_eq!(allowed(&application.identity).await, [&everyone[..], &subject].concat());
+    let user = [
+        &everyone[..],
+        &BROWSE,
+        &["usage"],
+        &subject,
+        &["cluster_status", "node_status", "metrics"],
+    ]
+    .concat();
+    assert_eq!(allowed(&fixture.owner("ann").await.identity).await, user);
+    assert_eq!(allowed(&fixture.operator).await.len(), user.len() + 3);
+}
+
+#[tokio::test]
+async fn a_stale_node_serves_only_monitoring_and_indeterminate_checks() {
+    let fixture = Fixture::new(QUOTAS).await;
+    fixture.cluster.partition();
+    let served =
+        served(&fixture, &fixture.operator, |error| matches!(error, Error::Unavailable(_))).await;
+    assert_eq!(
+        served,
+        ["check", "check_many", "explain", "cluster_status", "node_status", "hashes", "metrics"]
+    );
+    let reply = fixture.service.check(&fixture.operator, check(At::Local), deadline()).await;
+    assert_eq!(reply.unwrap().decision, "indeterminate");
+}
+
+#[tokio::test]
+async fn a_credential_that_is_revoked_while_its_request_waits_gets_no_answer() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let service = &fixture.service;
+    let mut number = 0;
+    let mut revoked_elsewhere = async || {
+        number += 1;
+        let key = fixture.owner(&format!("ann-{number}")).await;
+        fixture.cluster.commit_elsewhere(Command::RevokeCredential { id: key.id });
+        key.identity
+    };
+    let next = || Revision(fixture.pdp.reader().latest().revision.0 + 1);
+    let errors = [
+        service.check(&revoked_elsewhere().await, check(At::Linearizable), deadline()).await.err(),
+        service
+            .check(
+                &revoked_elsewhere().await,
+                check(At::AtLeast(write::receipt(&service.0, next()))),
+                deadline(),
+            )
+            .await
+            .err(),
+        service
+            .check(&revoked_elsewhere().await, check(At::AtExactly(next())), deadline())
+            .await
+            .err(),
+        service
+            .check_many(&revoked_elsewhere().await, batch(At::Linearizable, 1), deadline())
+            .await
+            .err(),
+        service
+            .explain(&revoked_elsewhere().await, check(At::Linearizable), deadline())
+            .await
+            .err(),
+        service.list(&revoked_elsewhere().await, users(), At::Linearizable).await.err(),
+        service.audit_entry(&revoked_elsewhere().await, next()).await.err(),
+    ];
+    assert!(
+        errors.iter().all(|error| matches!(error, Some(Error::Unauthenticated(_)))),
+        "{errors:?}"
+    );
+}
+
+#[tokio::test]
+async fn the_request_rate_applies_to_every_operation_except_checks() {
+    let fixture = Fixture::new(Quotas { requests_per_s: 2, ..QUOTAS }).await;
+    let (owner, other) = (fixture.owner("ann-1").await, fixture.owner("ann-2").await);
+    // The bucket refills with real time, so any one call may find a token.
+    let mut never_limited = served(&fixture, &fixture.operator, |_| false).await;
+    for _ in 0..5 {
+        let is_limited =
+            |error: &Error| matches!(error, Error::Overloaded(by) if by.limit == Limit::Rate);
+        let served = served(&fixture, &owner.identity, is_limited).await;
+        never_limited.retain(|name| served.contains(name));
+    }
+    assert_eq!(never_limited, ["check", "check_many"]);
+    assert!(fixture.service.whoami(&other.identity).await.is_ok(), "another credential");
+    let status = fixture.service.node_status(&fixture.operator, false).await.unwrap();
+    assert!(status.alarms.iter().any(|alarm| alarm.contains("quota")), "{:?}", status.alarms);
+}
+
+#[tokio::test]
+async fn a_change_is_applied_unless_its_deadline_has_passed() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let owner = fixture.owner("ann").await.identity;
+    let before = fixture.pdp.reader().latest().revision;
+    let late = WriteOptions { deadline: Instant::now(), ..options() };
+    let result = fixture.service.submit(&owner, submission(&rename("Late")), late).await;
+    assert!(matches!(result, Err(Error::Unavailable(_))), "{result:?}");
+
+    let reply = fixture.service.submit(&owner, submission(&rename("In time")), options()).await;
+    assert!(
+        matches!(reply, Ok(SubmitReply::Committed { revision, .. }) if revision.0 == before.0 + 1),
+        "{reply:?}"
+    );
+    let writes = async |caller| fixture.service.node_status(caller, false).await.unwrap().writes;
+    assert_eq!(
+        (writes(&fixture.operator).await, writes(&owner).await),
+        (1, 0),
+        "totals are for operators"
+    );
+}
+
+#[tokio::test]
+async fn an_older_client_may_not_replace_the_catalogue() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let platform = Box::new(bailiwick_policy::catalogue::authored());
+    let request = submission(&Command::SetPlatform { platform });
+    let older = WriteOptions { client_rules: RULES - 1, ..options() };
+    let result = fixture.service.submit(&fixture.operator, request.clone(), older).await;
+    assert!(matches!(result, Err(Error::BadRequest(_))), "{result:?}");
+    assert!(fixture.service.submit(&fixture.operator, request, options()).await.is_ok());
+}
+
+#[tokio::test]
+async fn messages_keep_the_fragments_that_released_clients_match() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let (service, operator) = (&fixture.service, &fixture.operator);
+    for receipt in ["nonsense", "other.1.1", "c1.999.1"] {
+        let error = service
+            .list(operator, users(), At::AtLeast(Receipt(receipt.to_owned())))
+            .await
+            .unwrap_err();
+        assert!(ApiError::from(error).message.starts_with("receipt "), "{receipt}");
+    }
+    let missing = ObjectId::Org("missing".parse().unwrap());
+    let error = service.get(operator, missing, At::Local, deadline()).await.unwrap_err();
+    assert!(ApiError::from(error).message.starts_with("there is no"));
+}

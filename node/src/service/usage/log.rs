@@ -1,0 +1,256 @@
+//! This node's own marks: collects the recorded uses, and saves when each grant was last used.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bailiwick_pdp::task::ticker;
+use bailiwick_pdp::usage::{MINUTE_MS, UsageRecorder, Use};
+use bailiwick_pdp::{Error, Pdp};
+use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::state::State;
+use bailiwick_policy::usage::{self, Used};
+use bailiwick_rpc::api::UsageWindow;
+use bailiwick_storage::{UsageRead, UsageStore, Views};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tracing::warn;
+
+use super::counts::Counts;
+
+/// How long one collection may hold the lock on the marks.
+const COLLECT_TIME_MAX: Duration = Duration::from_millis(300);
+/// How long a stopping node spends on the remaining uses.
+const FLUSH_TIME_MAX: Duration = Duration::from_secs(5);
+/// The number of uses between two readings of the clock.
+const CLOCK_EVERY: usize = 64;
+
+/// Asks a node for its marks of some grants.
+#[derive(Clone, Serialize, Deserialize, Default)]
+#[serde(default)]
+pub struct MarksRequest {
+    pub org: String,
+    pub grants: Vec<String>,
+}
+
+/// A node's marks.
+#[derive(Serialize, Deserialize, Default)]
+#[serde(default)]
+pub struct MarksReply {
+    pub window: UsageWindow,
+    /// The index of a grant in the request, its first use, and its last use.
+    pub marks: Vec<(u64, Tick, Tick)>,
+}
+
+/// The marks of this node.
+pub struct UsageLog {
+    node: u64,
+    pdp: Pdp,
+    views: Views,
+    counts: Mutex<Counts>,
+}
+
+impl UsageLog {
+    pub fn new(node: u64, pdp: Pdp, views: Views, (store, read): (UsageStore, UsageRead)) -> Self {
+        Self { node, pdp, views, counts: Mutex::new(Counts::new(store, read)) }
+    }
+
+    /// Collects the recorded uses once a minute. Never returns.
+    pub async fn run(self: &Arc<Self>) {
+        let mut ticks = ticker(Duration::from_millis(MINUTE_MS));
+        loop {
+            ticks.tick().await;
+            // Resetting first makes a grant in continuous use appear once in every minute.
+            self.pdp.usage().reset_filter(&self.views.policy());
+            while self.collect().await > 0 {}
+            if let Err(error) = self.with_counts(Self::prune).await {
+                warn!(%error, "cannot prune the marks of removed grants");
+            }
+        }
+    }
+
+    /// Collects the remaining uses, for a limited time.
+    pub async fn flush(self: &Arc<Self>) {
+        let deadline = Instant::now() + FLUSH_TIME_MAX;
+        while self.collect().await > 0 && Instant::now() < deadline {}
+    }
+
+    /// This node's marks, including its most recent uses. The caller has already been authorized.
+    pub async fn local_marks(self: &Arc<Self>, request: MarksRequest) -> Result<MarksReply, Error> {
+        let pending = self.collect().await as u64;
+        self.with_counts(move |log, counts| {
+            let tick = |minute: u32| Tick(u64::from(minute) * MINUTE_MS);
+            let marks = request.grants.iter().zip(0u64..).filter_map(|(grant, index)| {
+                let mark = counts.of(&request.org, grant)?;
+                Some((index, tick(mark.first), tick(mark.last)))
+            });
+            let stored = counts.window();
+            let missed = stored.missed.saturating_add(log.pdp.usage().dropped());
+            let window = UsageWindow { node: log.node, since: stored.since, missed, pending };
+            MarksReply { marks: marks.collect(), window }
+        })
+        .await
+    }
+
+    /// Collects uses for a limited time, and returns how many are left.
+    async fn collect(self: &Arc<Self>) -> usize {
+        let collecting = self.with_counts(|log, counts| {
+            // The current state may no longer permit the use, so it is only the fallback.
+            let state_at =
+                |revision| log.views.at(revision).unwrap_or_else(|| log.views.load()).state.clone();
+            collect(log.pdp.usage(), counts, state_at, COLLECT_TIME_MAX)
+        });
+        collecting.await.unwrap_or(0)
+    }
+
+    /// Drops the marks of grants that no longer exist, if there are many marks.
+    fn prune(&self, counts: &mut Counts) {
+        if !counts.prune_due() {
+            return;
+        }
+        // The view is loaded under the lock, so no mark comes from a later state.
+        let view = self.views.policy();
+        counts.prune(|org| match view.state.orgs.get(org) {
+            Some(org) => usage::listed(&view.state, org, None, None, usize::MAX)
+                .grants
+                .iter()
+                .map(Used::key)
+                .collect(),
+            None => Vec::new(),
+        });
+        counts.write();
+    }
+
+    /// Locks the marks on the background pool, since others can hold the lock for a long time.
+    async fn with_counts<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self, &mut Counts) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let log = self.clone();
+        self.pdp.admission().pool().run_blocking(move || work(&log, &mut log.counts.lock())).await
+    }
+}
+
+/// Marks the grants behind the recorded uses, each as of the revision that permitted it. Returns
+/// how many uses are left after `time_max`.
+fn collect(
+    recorder: &UsageRecorder,
+    counts: &mut Counts,
+    state_at: impl Fn(Revision) -> State,
+    time_max: Duration,
+) -> usize {
+    let deadline = Instant::now() + time_max;
+    let mut uses = recorder.take().into_iter();
+    for (index, (minute, used)) in uses.by_ref().enumerate() {
+        let (org, grants) = match &used {
+            Use::Request(revision, request) => match request.request() {
+                Some(request) => (request.org, usage::of(&state_at(*revision), &request)),
+                None => continue,
+            },
+            Use::Credential(revision, org, id) => {
+                (org.as_str(), usage::of_credential(&state_at(*revision), id))
+            }
+        };
+        for grant in &grants {
+            counts.mark(org, &grant.key(), minute);
+        }
+        if (index + 1).is_multiple_of(CLOCK_EVERY) && Instant::now() >= deadline {
+            break;
+        }
+    }
+    let left = recorder.requeue(uses);
+    counts.miss(recorder.take_dropped());
+    counts.write();
+    left
+}
+
+#[cfg(test)]
+mod tests {
+    use bailiwick_pdp::usage::OwnedRequest;
+    use bailiwick_policy::decision::{Ask, Context, Request, Subject};
+    use bailiwick_policy::object::{CredentialKind, Meta, Object, Org, Scope, User, UserType};
+    use bailiwick_policy::view::Viewer;
+
+    use super::*;
+
+    fn empty() -> (UsageRecorder, Counts) {
+        let (store, read) = UsageStore::memory(Tick(MINUTE_MS));
+        (UsageRecorder::default(), Counts::new(store, read))
+    }
+
+    #[test]
+    fn a_use_counts_although_its_user_was_suspended_before_it_is_collected() {
+        let state_at = |revision: Revision| {
+            let mut state = State::default();
+            let (org, name) = (|| "acme".parse().unwrap(), || "Ann".parse().unwrap());
+            let acme = Org {
+                org: org(),
+                name: name(),
+                active: true,
+                default_group: None,
+                meta: Meta::default(),
+                default_observe: false,
+            };
+            let (user_type, active) = (UserType::Owner, revision == Revision(1));
+            let ann = User {
+                org: org(),
+                id: "ann".parse().unwrap(),
+                name: name(),
+                user_type,
+                active,
+                meta: Meta::default(),
+                more: None,
+            };
+            let stock = Scope {
+                org: org(),
+                id: "acme.stock".parse().unwrap(),
+                description: "".into(),
+                own: false,
+                meta: Meta::default(),
+            };
+            [Object::Org(acme.into()), Object::User(ann.into()), Object::Scope(stock.into())]
+                .iter()
+                .for_each(|object| state.put(object));
+            state
+        };
+        let (ask, context) = (Ask::Scope { scope: "acme.stock" }, Context::default());
+        let request = Request { org: "acme", subject: Subject::User("ann"), ask, context };
+        let is_marked = [2, 1].map(|revision| {
+            let (recorder, mut counts) = empty();
+            recorder
+                .record(Use::Request(Revision(revision), Box::new(OwnedRequest::new(&request))));
+            collect(&recorder, &mut counts, state_at, COLLECT_TIME_MAX);
+            counts.of("acme", &Used::User("ann".parse().unwrap()).key()).is_some()
+        });
+        assert_eq!(is_marked, [false, true]);
+    }
+
+    #[test]
+    fn a_collection_that_runs_out_of_time_leaves_the_rest_for_the_next() {
+        let (recorder, mut counts) = empty();
+        let request = Request::call("acme", Subject::User("ann"), "GET", "/x");
+        for _ in 0..3 * CLOCK_EVERY {
+            recorder.record(Use::Request(Revision(1), Box::new(OwnedRequest::new(&request))));
+        }
+        let left =
+            [(); 4].map(|()| collect(&recorder, &mut counts, |_| State::default(), Duration::ZERO));
+        assert_eq!(left, [2 * CLOCK_EVERY, CLOCK_EVERY, 0, 0]);
+        assert_eq!(counts.window().missed, 0);
+    }
+
+    #[test]
+    fn a_credential_is_recorded_once_a_minute_unless_it_is_an_operators() {
+        let (recorder, mut counts) = empty();
+        let gateway = CredentialKind::EnforcementPoint { org: "acme".parse().unwrap() };
+        for (id, kind) in
+            [("pos", gateway.clone()), ("pos", gateway), ("op", CredentialKind::Operator)]
+        {
+            let viewer = Viewer { credential: id.parse().unwrap(), label: "".into(), kind };
+            recorder.record_credential(Revision(1), &viewer);
+        }
+        assert_eq!(recorder.requeue(recorder.take().into_iter()), 1);
+        collect(&recorder, &mut counts, |_| State::default(), COLLECT_TIME_MAX);
+        let is_marked =
+            |id: &str| counts.of("acme", &Used::Credential(id.parse().unwrap()).key()).is_some();
+        assert_eq!([is_marked("pos"), is_marked("op")], [true, false]);
+    }
+}

@@ -1,0 +1,208 @@
+//! Long polling for the changes after a revision.
+
+use std::time::Duration;
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::audit::who;
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::{Viewer, visible_part};
+use bailiwick_rpc::api::*;
+use bailiwick_storage::{AuditPage, AuditReader, Fault, Order};
+use tokio::time::{Instant, timeout_at};
+
+use super::access::Context;
+use super::audit::{of_org, subjects_of, weight};
+use super::write::receipt;
+
+/// The most events in one reply, and the most audit entries, by weight, that are read for it.
+const EVENTS_MAX: usize = 1_000;
+/// The objects that an event names. Further ones are only counted.
+const EVENT_OBJECTS: usize = 20;
+
+pub(super) async fn watch(cx: Context, request: WatchRequest) -> Result<WatchReply, Error> {
+    cx.ensure_own_org(request.org.as_ref())?;
+    let from = request.from.unwrap_or_else(|| cx.latest().revision);
+    let reply = match lost_position(&cx, &request, from).await? {
+        Some(head) => WatchReply { next: head, compacted: Some(head), ..WatchReply::default() },
+        None => wait_for_events(&cx, &request, from).await?,
+    };
+    // The credential may have been revoked during the wait.
+    cx.reauthenticate()?;
+    Ok(WatchReply { receipt: Some(receipt(&cx.service, reply.next)), ..reply })
+}
+
+/// Returns the current revision if the watcher's position is not in this cluster's history, as
+/// after a restore from a backup.
+async fn lost_position(
+    cx: &Context,
+    request: &WatchRequest,
+    from: Revision,
+) -> Result<Option<Revision>, Error> {
+    let reader = cx.service.pdp.reader();
+    let is_unknown = || {
+        from > cx.latest().revision
+            || request.receipt.as_ref().is_some_and(|receipt| reader.revision_of(receipt).is_err())
+    };
+    if !is_unknown() {
+        return Ok(None);
+    }
+    // This node may only be lagging.
+    let read = cx.clone().remote(|cx| async move { cx.read(&At::Linearizable).await }).await?;
+    Ok(is_unknown().then_some(read.view.revision))
+}
+
+async fn wait_for_events(
+    cx: &Context,
+    request: &WatchRequest,
+    from: Revision,
+) -> Result<WatchReply, Error> {
+    let max = request.max.clamp(1, EVENTS_MAX);
+    let deadline = Instant::now() + Duration::from_millis(request.wait_ms.min(WATCH_WAIT_MS_MAX));
+    let org = request.org.clone().or_else(|| cx.viewer().org().cloned());
+    let mut progress = cx.service.views.subscribe();
+    let mut next = from;
+    loop {
+        let head = cx.latest().revision;
+        if head > next {
+            let reply = cx.clone().query(|cx| read_events(cx, org.clone(), next, max)).await?;
+            if !reply.events.is_empty() || reply.compacted.is_some() {
+                return Ok(reply);
+            }
+            // None of these entries is visible to the caller, so continue behind them.
+            next = reply.next;
+            if next < head && Instant::now() >= deadline {
+                break;
+            }
+        }
+        let changed = timeout_at(deadline, progress.wait_for(|(_, revision)| *revision > next));
+        if !matches!(changed.await, Ok(Ok(_))) {
+            break;
+        }
+    }
+    Ok(WatchReply { next, ..WatchReply::default() })
+}
+
+async fn read_events(
+    cx: Context,
+    org: Option<OrgCode>,
+    after: Revision,
+    max: usize,
+) -> Result<WatchReply, Error> {
+    let (view, viewer) = (cx.latest(), cx.viewer().clone());
+    cx.service
+        .audit
+        .read(move |audit| events(audit, &view, &viewer, org.as_ref(), after, max))
+        .await
+}
+
+/// What a viewer sees of the entries after a revision. Where the next question goes on, others' entries lie behind it too.
+fn events(
+    audit: &AuditReader,
+    view: &PolicyView,
+    viewer: &Viewer,
+    org: Option<&OrgCode>,
+    after: Revision,
+    max: usize,
+) -> Result<WatchReply, Fault> {
+    let from = Revision(after.0.saturating_add(1));
+    let (mut events, mut next, mut looked) = (Vec::new(), view.revision, 0);
+    for row in
+        audit.about(&subjects_of(org), AuditPage { from, order: Order::Up, max: EVENTS_MAX })?
+    {
+        let row = row?;
+        let revision = row.revision;
+        if revision > view.revision {
+            break;
+        }
+        looked += weight(&row);
+        let row = if let Some(org) = org { of_org(row, org) } else { Some(row) };
+        events.extend(
+            row.and_then(|row| visible_part(viewer, &view.state, row))
+                .map(|row| event(&row, &view.state)),
+        );
+        if events.len() >= max || looked >= EVENTS_MAX {
+            next = revision;
+            break;
+        }
+    }
+    // Last, for a snapshot may have been installed in the meantime.
+    let floor = audit.floor()?;
+    if floor > from {
+        return Ok(WatchReply {
+            next: view.revision,
+            compacted: Some(floor),
+            ..WatchReply::default()
+        });
+    }
+    Ok(WatchReply { events, next, ..WatchReply::default() })
+}
+
+fn event(row: &AuditRow, state: &State) -> Event {
+    Event {
+        revision: row.revision,
+        at: row.at,
+        org: row.org.clone(),
+        actor: who(state, &row.actor, &row.actor_label).name.to_string(),
+        command: row.command.to_string(),
+        reason: row.reason.as_deref().map(str::to_owned),
+        objects: row
+            .changes
+            .iter()
+            .filter_map(|c| c.id())
+            .take(EVENT_OBJECTS)
+            .map(|id| id.to_string())
+            .collect(),
+        objects_total: row.changes.len() as u64,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bailiwick_policy::command::PutMode;
+    use bailiwick_storage::engine::Space;
+
+    use super::super::testing::MemoryStore;
+    use super::*;
+
+    #[tokio::test]
+    async fn a_watch_of_an_org_reads_no_entries_of_others_and_goes_on_behind_them() {
+        let mut memory = MemoryStore::new().await;
+        let start = memory.view().revision;
+        let first = memory.stores("acme", PutMode::Create, 0..1, "Store").await;
+        let rivals = memory.stores("rival", PutMode::Create, 0..1, "Store").await;
+        let second = memory.stores("acme", PutMode::Edit, 0..1, "Name").await;
+        let head = memory.stores("rival", PutMode::Edit, 0..1, "Name").await;
+        let watch = |org: Option<&str>, after, max| {
+            let org = org.map(|org| org.parse().unwrap());
+            events(
+                &memory.store.audit,
+                &memory.view(),
+                &memory.operator(),
+                org.as_ref(),
+                after,
+                max,
+            )
+            .map(|reply| {
+                assert_eq!(reply.compacted, None);
+                (reply.events.iter().map(|event| event.revision).collect::<Vec<_>>(), reply.next)
+            })
+        };
+        assert_eq!(watch(None, start, 10).unwrap(), (vec![first, rivals, second, head], head));
+
+        // An entry that can't be read is noticed by whoever reads it.
+        let nth = usize::try_from(rivals.0 - 1).unwrap();
+        memory.disk.state().unwrap().unwrap().rot(Space::Audit, nth, 20);
+        assert!(watch(None, start, 10).is_err());
+        assert_eq!(watch(Some("acme"), start, 10).unwrap(), (vec![first, second], head));
+        assert_eq!(
+            watch(Some("acme"), start, 1).unwrap(),
+            (vec![first], first),
+            "the rest comes with the next question"
+        );
+        assert_eq!(watch(Some("acme"), first, 10).unwrap(), (vec![second], head));
+        assert_eq!(watch(Some("acme"), second, 10).unwrap(), (vec![], head), "nothing of this org");
+    }
+}

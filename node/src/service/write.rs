@@ -1,0 +1,275 @@
+//! Submits a change to the leader, at most once, and reports its outcome. An outcome that cannot
+//! be known is reported as unknown, and can be queried later by the request ID.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use bailiwick_pdp::Error;
+use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
+use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::execute::{Known, outcome_of};
+use bailiwick_policy::ids::{CredentialId, OrgCode, RequestId, Revision};
+use bailiwick_policy::limits::TEXT_CHARS_MAX;
+use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
+use bailiwick_policy::plan::RULES;
+use bailiwick_rpc::api::*;
+use parking_lot::Mutex;
+use tracing::warn;
+
+use super::access::Context;
+use super::{Inner, redact};
+use crate::cluster::{Leader, Write, WriteResult};
+
+/// How long a write waits for a quorum before its outcome is reported as unknown.
+const WRITE_WAIT: Duration = Duration::from_secs(5);
+/// How long a write waits for a leader to be elected.
+const LEADER_WAIT: Duration = Duration::from_secs(2);
+
+/// What an API knows about the sender of a change.
+#[derive(Clone, Copy, Debug)]
+pub struct WriteOptions {
+    /// When the sender stops waiting for the reply.
+    pub deadline: Instant,
+    /// The rules version that the sender was built with, or 0 if it is unknown.
+    pub client_rules: u32,
+}
+
+/// Where a write comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// A client of this node. The write may be forwarded to the leader.
+    Client,
+    /// Another node, which has authenticated the client. The write is not forwarded again.
+    Peer,
+}
+
+pub(super) async fn submit(
+    cx: Context,
+    request: SubmitRequest,
+    options: WriteOptions,
+) -> Result<SubmitReply, Error> {
+    // The sender may already have asked for the outcome, and heard that nothing was applied.
+    if options.deadline <= Instant::now() {
+        return Err(retry_later("the change arrived after its deadline, and nothing was done"));
+    }
+    // An older client sends the whole catalogue without the parts that it does not know.
+    if cx.viewer().org().is_none()
+        && options.client_rules < RULES
+        && matches!(decode_command(&request.command), Ok(Command::SetPlatform { .. }))
+    {
+        return Err(Error::BadRequest(
+            "this client is older than the node, and would remove the parts of the platform's \
+             catalogue that it does not know: update it"
+                .to_owned(),
+        ));
+    }
+    let start = Instant::now();
+    // A handler is dropped when its caller disconnects, so the write runs on its own task.
+    let task = tokio::spawn({
+        let cx = cx.clone();
+        async move { replicate(&cx.service, &cx.viewer().credential, request, Origin::Client).await }
+    });
+    let reply = match task.await {
+        Ok(reply) => reply?,
+        Err(error) => {
+            SubmitReply::Unknown { message: format!("the task of the change was aborted: {error}") }
+        }
+    };
+    if !matches!(reply, SubmitReply::Unknown { .. }) {
+        cx.service.writes.record(start.elapsed());
+    }
+    Ok(redact::reply(cx.viewer(), &cx.latest().state, reply))
+}
+
+/// The outcome of a request, as of a read index that is taken after this call.
+pub(super) async fn outcome(cx: Context, id: RequestId) -> Result<OutcomeReply, Error> {
+    let view = cx.read(&At::Linearizable).await?.view;
+    let actor = Actor::Credential(cx.viewer().credential.clone());
+    Ok(match outcome_of(&view.state, &actor, id) {
+        Known::Applied(outcome) => OutcomeReply::Known(redact::reply(
+            cx.viewer(),
+            &view.state,
+            to_reply(&cx.service, &outcome),
+        )),
+        Known::NotApplied => OutcomeReply::NotApplied,
+        Known::Expired => OutcomeReply::Expired,
+    })
+}
+
+/// Replicates a change for an authenticated credential. The limit on concurrent writes applies on
+/// every node that the write passes, and the write rate on the leader.
+pub(super) async fn replicate(
+    service: &Inner,
+    credential: &CredentialId,
+    request: SubmitRequest,
+    origin: Origin,
+) -> Result<SubmitReply, Error> {
+    validate(&request)?;
+    let (cluster, admission) = (&service.cluster, service.pdp.admission());
+    cluster.ensure_member()?;
+    let (size, deadline) = (request_size(&request), Instant::now() + WRITE_WAIT);
+    let time_left = || deadline.saturating_duration_since(Instant::now());
+    let mut is_paced = false;
+    loop {
+        let org = service
+            .views
+            .policy()
+            .state
+            .credentials
+            .get(credential)
+            .and_then(|known| known.kind.org().cloned());
+        let tenant = Tenant { org: org.as_ref(), credential };
+        let permit = service.pdp.acquire(tenant, Work::Write(size), QUEUE_WAIT_MAX).await?;
+        let leader_wait =
+            if origin == Origin::Client { time_left().min(LEADER_WAIT) } else { Duration::ZERO };
+        match (cluster.leader(leader_wait).await, origin) {
+            (Some(Leader::Local), _) => {}
+            (Some(Leader::Remote(leader)), Origin::Client) => {
+                return Ok(cluster.forward(leader, credential, &request, time_left()).await?);
+            }
+            (None, Origin::Client) => return Err(retry_later("no leader is known")),
+            (_, Origin::Peer) => {
+                return Err(retry_later("leadership moved while the change was being forwarded"));
+            }
+        }
+        if !is_paced {
+            admission.pace_write(tenant, size).await?;
+            is_paced = true;
+        }
+        let write = Write {
+            credential,
+            request: &request,
+            is_from_org: org.is_some(),
+            size,
+            deadline,
+            permit,
+        };
+        let (result, cost_bytes) = cluster.propose(write).await?;
+        admission.charge_write(tenant, cost_bytes.saturating_sub(size));
+        match result {
+            WriteResult::Done { command, outcome } => {
+                if let Outcome::Rejected(rejection) = &outcome {
+                    service.denied_writes.log(tenant, command, rejection);
+                }
+                return Ok(to_reply(service, &outcome));
+            }
+            WriteResult::PreviewOutdated => return Ok(preview_outdated()),
+            WriteResult::Unknown(message) => return Ok(SubmitReply::Unknown { message }),
+            // Nothing was appended to the log, so the next leader can take the change.
+            WriteResult::NotLeader if origin == Origin::Client && time_left() > LEADER_WAIT => {}
+            WriteResult::NotLeader => return Err(retry_later("leadership moved")),
+        }
+    }
+}
+
+/// The size for which a request is charged.
+pub(super) fn request_size(request: &SubmitRequest) -> usize {
+    let SubmitRequest { request_id: _, command, reads, expect, reason, job: _ } = request;
+    let reads: usize =
+        reads.iter().map(|(id, _)| id.to_string().len() + size_of::<Revision>()).sum();
+    command.len() + reads + [reason, expect].into_iter().flatten().map(String::len).sum::<usize>()
+}
+
+/// The receipt for a revision of this cluster.
+pub(super) fn receipt(service: &Inner, revision: Revision) -> Receipt {
+    let incarnation =
+        service.views.policy().state.cluster.as_ref().map_or(0, |cluster| cluster.incarnation);
+    Receipt::new(&service.cluster_name, incarnation, revision)
+}
+
+/// Converts a rejection to its form on the wire.
+pub(super) fn rejection_body(rejection: &Rejection) -> RejectionBody {
+    RejectionBody {
+        code: rejection.code.as_str().to_owned(),
+        message: rejection.message.to_string(),
+        examples: rejection.examples.iter().map(ToString::to_string).collect(),
+        count: rejection.count,
+    }
+}
+
+fn validate(request: &SubmitRequest) -> Result<(), Error> {
+    if request.reason.as_ref().is_some_and(|reason| reason.chars().nth(TEXT_CHARS_MAX).is_some()) {
+        return Err(Error::BadRequest(format!(
+            "the reason has more than {TEXT_CHARS_MAX} characters: shorten it"
+        )));
+    }
+    if request.reads.len() > READS_MAX {
+        return Err(Error::BadRequest(format!(
+            "the change depends on {} objects, and the limit is {READS_MAX}: make it in parts",
+            request.reads.len()
+        )));
+    }
+    Ok(())
+}
+
+fn to_reply(service: &Inner, outcome: &Outcome) -> SubmitReply {
+    match outcome {
+        Outcome::Committed { revision, changed, warnings } => SubmitReply::Committed {
+            receipt: receipt(service, *revision),
+            revision: *revision,
+            changed: *changed,
+            warnings: warnings.iter().map(ToString::to_string).collect(),
+        },
+        Outcome::Rejected(rejection) => SubmitReply::Rejected(rejection_body(rejection)),
+    }
+}
+
+fn preview_outdated() -> SubmitReply {
+    SubmitReply::Rejected(RejectionBody {
+        code: RejectionCode::Conflict.as_str().to_owned(),
+        message: "the change or its impact is no longer what was previewed: preview it again"
+            .to_owned(),
+        ..RejectionBody::default()
+    })
+}
+
+fn retry_later(reason: &str) -> Error {
+    Error::Unavailable(format!("{reason}: retry with the same request ID"))
+}
+
+/// Logs changes that were rejected for lack of rights. Only the leader does, so each attempt is
+/// logged once. The rate is limited per organisation, so that nobody can fill the disk.
+#[derive(Default)]
+pub(super) struct DeniedWriteLog {
+    /// When the current interval started, and the attempts in it.
+    windows: Mutex<HashMap<Option<OrgCode>, (Instant, u32)>>,
+}
+
+impl DeniedWriteLog {
+    const INTERVAL: Duration = Duration::from_secs(60);
+    const LINES_PER_INTERVAL: u32 = 60;
+
+    fn log(&self, tenant: Tenant<'_>, command: &str, rejection: &Rejection) {
+        use RejectionCode::{DelegationExceedsOwn, Forbidden, OwnerOnly, SelfApproval};
+        let code = rejection.code;
+        if matches!(code, Forbidden | OwnerOnly | DelegationExceedsOwn | SelfApproval)
+            && self.should_log(tenant.org)
+        {
+            warn!(credential = %tenant.credential, command, %code, "a change was refused for lack of rights");
+        }
+    }
+
+    fn should_log(&self, org: Option<&OrgCode>) -> bool {
+        let mut windows = self.windows.lock();
+        let (start, count) = windows.entry(org.cloned()).or_insert_with(|| (Instant::now(), 0));
+        if start.elapsed() > Self::INTERVAL {
+            (*start, *count) = (Instant::now(), 0);
+        }
+        *count = count.saturating_add(1);
+        *count <= Self::LINES_PER_INTERVAL
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn denied_changes_are_logged_up_to_a_limit_per_org() {
+        let log = DeniedWriteLog::default();
+        let (acme, beta): (OrgCode, OrgCode) = ("acme".parse().unwrap(), "beta".parse().unwrap());
+        let logged = (0..1_000).filter(|_| log.should_log(Some(&acme))).count();
+        assert_eq!(logged, DeniedWriteLog::LINES_PER_INTERVAL as usize);
+        assert!(log.should_log(Some(&beta)));
+    }
+}
