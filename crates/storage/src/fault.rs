@@ -55,9 +55,11 @@ impl FaultKind {
             }
             Self::Newer => "start a version of the node at least as new as the one that wrote this",
             Self::Rules => {
-                "delete nothing: this node may be the only one that has the latest changes. If the cluster has a leader on this version \
-                 (`bailiwick cluster status`), remove this node and let it rejoin under a new node id with an empty folder; otherwise start all \
-                 with the version before, stop all of them cleanly, then start all with this one"
+                "upgrade in two steps: 1. start all nodes with the previous version and stop them \
+                 cleanly; 2. start all nodes with this version. Delete nothing: this node may be \
+                 the only one with the latest changes. If the cluster already has a leader on this \
+                 version (`bailiwick cluster status`), remove this node instead and add it under a \
+                 new id with an empty data directory"
             }
             Self::Full => {
                 "make room on the device, then restart the node; the database is closed until then"
@@ -109,7 +111,12 @@ impl Fault {
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}; {}", self.place, self.cause, self.kind.remedy())
+        let Self { kind, place, cause } = self;
+        // The steps come first, because a service manager shows only the beginning of the line.
+        if *kind == FaultKind::Rules {
+            return write!(f, "{} ({place}: {cause})", kind.remedy());
+        }
+        write!(f, "{place}: {cause}; {}", kind.remedy())
     }
 }
 

@@ -177,7 +177,8 @@ async fn a_command_that_waits_to_be_applied_by_other_rules_is_refused_with_what_
     let told = fault.to_string();
     assert!(
         told.contains("1 of its commands wait")
-            && told.contains("stop all of them cleanly, then start all with this one"),
+            && told
+                .starts_with("upgrade in two steps: 1. start all nodes with the previous version"),
         "{told}"
     );
     assert_eq!(rules_of(&disk), None, "nothing was changed");
