@@ -1,14 +1,12 @@
 //! The connection to a real cluster. The client fails over, and finds out the outcome of a write before it answers.
 
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use bailiwick_client::health::ClusterHealth;
-use bailiwick_client::{Client, ClientError, Committed, WriteOutcome, new_request_id};
+use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
     ApiError, At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply,
@@ -27,16 +25,13 @@ pub struct Remote {
     client: Client,
     /// How long the client tries to make a write and to find out its outcome.
     write_timeout: Duration,
-    /// How many milliseconds the cluster's clock is ahead of this machine's. A request id contains the time at which it was
-    /// made, and the cluster refuses ids whose time is wrong.
-    ahead_ms: Arc<AtomicI64>,
 }
 
 impl Remote {
     /// Creates the connection from a client.
     pub fn new(client: Client) -> Self {
         let write_timeout = client.config().write_timeout;
-        Self { client, write_timeout, ahead_ms: Arc::default() }
+        Self { client, write_timeout }
     }
 }
 
@@ -100,14 +95,7 @@ impl Api for Remote {
     }
 
     async fn whoami(&self) -> Result<WhoAmI, CallError> {
-        let who = self.client.whoami().await.map_err(call_error)?;
-        if let Some(now) = who.now {
-            self.ahead_ms.store(
-                now.0.wrapping_sub(new_request_id().made_at().0).cast_signed(),
-                Ordering::Relaxed,
-            );
-        }
-        Ok(who)
+        self.client.whoami().await.map_err(call_error)
     }
 
     async fn list(&self, query: ListQuery, at: At) -> Result<ListReply, CallError> {
@@ -214,10 +202,7 @@ impl Api for Remote {
     }
 
     fn new_request_id(&self) -> RequestId {
-        let fresh = new_request_id();
-        fresh.remade_at(Tick(
-            fresh.made_at().0.saturating_add_signed(self.ahead_ms.load(Ordering::Relaxed)),
-        ))
+        self.client.new_request_id()
     }
 
     fn ca(&self) -> PathBuf {

@@ -177,9 +177,13 @@ impl Client {
         self.read::<Browsing, _, _, _>(self.slow(), call!(lint, org)).await
     }
 
-    /// Who the caller is.
+    /// Returns who the caller is. The client also learns the cluster's time for its request ids.
     pub async fn whoami(&self) -> Result<WhoAmI, ClientError> {
-        self.read::<Browsing, _, _, _>(self.limits(), call!(whoami)).await
+        let who: WhoAmI = self.read::<Browsing, _, _, _>(self.limits(), call!(whoami)).await?;
+        if let Some(now) = who.now {
+            self.clock().set(now);
+        }
+        Ok(who)
     }
 
     /// A window of a list.

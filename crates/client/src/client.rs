@@ -23,11 +23,12 @@ use tarpc::client::RpcError;
 use tarpc::context::Context;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
 use crate::arrivals::Counted;
+use crate::clock::{ClusterClock, is_rejected_for_its_time};
 use crate::config::{ClientConfig, Credential};
 use crate::error::ClientError;
 use crate::failover::{Event, Failover, Place, Purpose};
@@ -37,6 +38,8 @@ use crate::write::{Heard, Next, NotMade, Write, WriteOutcome, is_passing};
 
 mod round;
 
+#[expect(deprecated, reason = "this is the alias itself")]
+pub use crate::deprecated::Patience;
 use round::Round;
 
 /// How long the client waits for an answer beyond the deadline that the node was given.
@@ -74,6 +77,7 @@ struct Inner {
     health: watch::Sender<ClusterHealth>,
     failing_over: AtomicUsize,
     started: Instant,
+    clock: ClusterClock,
     tasks: TaskTracker,
     /// Ends the probes.
     stop: CancellationToken,
@@ -124,7 +128,8 @@ impl Change {
     }
 }
 
-/// A new request id: a ULID of this moment.
+/// Returns a new request id with the time of the local clock. The cluster rejects it if that clock
+/// is wrong; [`Client::new_request_id`] uses the cluster's time.
 pub fn new_request_id() -> RequestId {
     RequestId(ulid::Ulid::new().0)
 }
@@ -215,6 +220,7 @@ impl Client {
             health,
             failing_over: AtomicUsize::new(0),
             started: Instant::now(),
+            clock: ClusterClock::default(),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
         });
@@ -374,24 +380,58 @@ impl Client {
     }
 
     /// Makes a change. An error means that certainly nothing was changed; if that isn't certain, the outcome is `Unknown`.
+    ///
+    /// A change without an id succeeds however wrong the local clock is: if the cluster rejects the
+    /// time in the generated id, the client asks for the cluster's time and sends a new id.
     pub async fn submit(&self, change: Change) -> Result<WriteOutcome, ClientError> {
-        let request_id = change.request_id.unwrap_or_else(new_request_id);
-        let time = change.timeout.unwrap_or(self.inner.config.write_timeout);
-        let request = SubmitRequest {
-            request_id,
+        let time = change.timeout.unwrap_or(self.inner.config.write_timeout).min(TIME_MAX);
+        let until = Instant::now() + time;
+        let left = || until.saturating_duration_since(Instant::now());
+        let mut request = SubmitRequest {
+            request_id: change.request_id.unwrap_or_else(|| self.new_request_id()),
             command: encode_command(&change.command)?,
             reads: change.reads,
             expect: change.expect,
             reason: change.reason,
             job: change.job,
         };
-        self.submit_request(request, time).await
+        let outcome = self.write(&request, time).await?;
+        if change.request_id.is_some() || !is_rejected_for_its_time(&outcome) {
+            return Ok(outcome);
+        }
+        match timeout(left(), self.whoami()).await {
+            Ok(Ok(who)) if who.now.is_some() => {
+                request.request_id = self.new_request_id();
+                self.write(&request, left()).await
+            }
+            Ok(_) | Err(_) => Ok(outcome),
+        }
+    }
+
+    /// Returns a new request id with the cluster's time, for a caller that must know the id before
+    /// it submits. The client learns that time from [`Client::whoami`], so call that first: until
+    /// then the id has the local time.
+    pub fn new_request_id(&self) -> RequestId {
+        self.inner.clock.new_request_id()
+    }
+
+    pub(crate) fn clock(&self) -> &ClusterClock {
+        &self.inner.clock
     }
 
     /// Makes a change from a request in its final form, for retries that must be identical to the byte.
     pub async fn submit_request(
         &self,
         request: SubmitRequest,
+        time: Duration,
+    ) -> Result<WriteOutcome, ClientError> {
+        self.write(&request, time).await
+    }
+
+    /// Sends a request, and asks for its outcome if the reply is lost.
+    async fn write(
+        &self,
+        request: &SubmitRequest,
         time: Duration,
     ) -> Result<WriteOutcome, ClientError> {
         let until = Instant::now() + time.min(TIME_MAX);
@@ -416,7 +456,7 @@ impl Client {
             let heard = if asking {
                 self.ask_outcome(place, request.request_id, left).await
             } else {
-                self.send(place, &request, left).await
+                self.send(place, request, left).await
             };
             match &heard {
                 Heard::NotSent(_) | Heard::Lost(_) => round.failing_over(),

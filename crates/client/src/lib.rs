@@ -36,7 +36,9 @@ pub mod write;
 mod arrivals;
 pub mod calls;
 pub mod client;
+mod clock;
 pub mod config;
+mod deprecated;
 pub mod error;
 pub mod health;
 pub mod pool;
@@ -48,6 +50,8 @@ pub mod profile;
 
 pub use client::{Change, Client, TimeLimits, new_request_id};
 pub use config::{ClientConfig, Credential};
+#[expect(deprecated, reason = "this is the alias itself")]
+pub use deprecated::Patience;
 pub use error::ClientError;
 pub use session::Session;
 pub use write::{Committed, WriteOutcome};

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bailiwick_rpc::api::{AdminClient, BrowseClient, CheckClient, ClusterClient};
 use bailiwick_rpc::connect::Connected;
-use bailiwick_rpc::pool::{Link, Slot};
+use bailiwick_rpc::pool::{self, Link};
 use bailiwick_rpc::preface::Accepted;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -31,8 +31,12 @@ pub trait Service: Sized + Send + Sync + 'static {
 
     /// Where a node's connection for this service is kept.
     #[doc(hidden)]
-    fn slot(node: &NodeSlots) -> &Slot<Live<Self>>;
+    fn slot(node: &NodeSlots) -> &pool::Slot<Live<Self>>;
 }
+
+/// Where a node's connection for a service is kept.
+#[deprecated(note = "moved to `bailiwick_rpc::pool::Slot`")]
+pub type Slot<S> = pool::Slot<Live<S>>;
 
 macro_rules! services {
     ($($(#[$doc:meta])* $service:ident, $name:literal, $long:literal, $stub:ident, $field:ident;)*) => {
@@ -53,7 +57,7 @@ macro_rules! services {
                     (made.client, dispatch.boxed())
                 }
 
-                fn slot(node: &NodeSlots) -> &Slot<Live<Self>> {
+                fn slot(node: &NodeSlots) -> &pool::Slot<Live<Self>> {
                     &node.$field
                 }
             }
@@ -62,7 +66,7 @@ macro_rules! services {
         /// The connections to one node.
         #[derive(Default)]
         pub struct NodeSlots {
-            $($field: Slot<Live<$service>>,)*
+            $($field: pool::Slot<Live<$service>>,)*
             pub(crate) arrivals: Arc<Arrivals>,
             /// Whether a check has been answered since the last probe.
             pub(crate) answered_check: AtomicBool,

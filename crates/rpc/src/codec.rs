@@ -20,7 +20,9 @@ use serde::{Deserialize, Serialize};
 use tarpc::{ClientMessage, Request, Response, ServerError, context, trace};
 use tokio_util::codec::LengthDelimitedCodec;
 
+use crate::legacy;
 use crate::limits::{DEADLINE_MAX, DEPTH_MAX, FRAME_BYTES_MAX};
+use crate::preface::ClientHello;
 
 /// What a compressed message starts with: a byte that MessagePack never uses. The rest is a DEFLATE stream.
 const COMPRESSED: u8 = 0xc1;
@@ -158,13 +160,33 @@ fn decompress(bytes: &[u8]) -> Result<Vec<u8>, CodecError> {
     Ok(message)
 }
 
-/// Writes an answer, compressed if it is long and the client `reads_compressed`; one too large becomes an error in its place.
+/// How replies are encoded for one client.
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct ReplyFormat {
+    /// Whether long replies are compressed.
+    pub compressed: bool,
+    /// Whether replies are converted for a client of the first release.
+    pub legacy: bool,
+}
+
+impl From<&ClientHello> for ReplyFormat {
+    fn from(hello: &ClientHello) -> Self {
+        // Every later client states its rules.
+        Self { compressed: hello.reads_compressed, legacy: hello.rules == 0 }
+    }
+}
+
+/// Encodes a reply for a client. A reply that is too large is replaced by an error.
 pub(crate) fn encode_response<Resp: Serialize>(
     response: &Response<Resp>,
-    reads_compressed: bool,
+    format: ReplyFormat,
 ) -> Result<Bytes, CodecError> {
-    match encode(response) {
-        Ok(bytes) if reads_compressed && COMPRESSED_BYTES.contains(&bytes.len()) => {
+    let mut encoded = encode(response);
+    if format.legacy {
+        encoded = encoded.and_then(legacy::convert_reply);
+    }
+    match encoded {
+        Ok(bytes) if format.compressed && COMPRESSED_BYTES.contains(&bytes.len()) => {
             compress(&bytes).map_err(|e| CodecError::Write(e.to_string()))
         }
         Ok(bytes) => Ok(bytes),
@@ -254,6 +276,9 @@ impl<Resp: DeserializeOwned> tokio_serde::Deserializer<Response<Resp>> for Clien
         let decompressed = bytes.strip_prefix(&[COMPRESSED]).map(decompress).transpose()?;
         let bytes: &[u8] = decompressed.as_deref().unwrap_or(bytes);
         decode(bytes).or_else(|error| {
+            if let Ok(response) = legacy::decode_reply(bytes) {
+                return Ok(response);
+            }
             let head: AnswerHead = decode(bytes).map_err(|_| error.clone())?;
             let told = ServerError::new(
                 io::ErrorKind::InvalidData,
@@ -273,6 +298,8 @@ struct AnswerHead {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+
+    const COMPRESSING: ReplyFormat = ReplyFormat { compressed: true, legacy: false };
 
     /// A request as tarpc itself would write it, but with any deadline.
     #[derive(Serialize)]
@@ -364,7 +391,7 @@ mod tests {
             request_id: 5,
             message: Ok(serde_bytes::ByteBuf::from(vec![0; FRAME_BYTES_MAX + 1])),
         };
-        let read: Response<()> = decode(&encode_response(&large, true).unwrap()).unwrap();
+        let read: Response<()> = decode(&encode_response(&large, COMPRESSING).unwrap()).unwrap();
         assert_eq!(read.request_id, 5);
         assert!(read.message.unwrap_err().detail.contains("at most 8388608"));
     }
@@ -377,8 +404,8 @@ mod tests {
     fn a_long_answer_is_compressed_for_those_who_read_such() {
         let rows: Vec<String> = (0..500).map(|n| format!("Store s{n} of Riverside")).collect();
         let response = Response { request_id: 5, message: Ok(rows.clone()) };
-        let plain = encode_response(&response, false).unwrap();
-        let short = encode_response(&response, true).unwrap();
+        let plain = encode_response(&response, ReplyFormat::default()).unwrap();
+        let short = encode_response(&response, COMPRESSING).unwrap();
         assert!(4 * short.len() < plain.len(), "{} of {} bytes", short.len(), plain.len());
         for bytes in [plain, short] {
             assert_eq!(answer::<Vec<String>>(&bytes).unwrap().message.unwrap(), rows);

@@ -8,6 +8,7 @@
 pub mod limits;
 
 pub mod codec;
+mod legacy;
 pub mod transport;
 
 pub mod certs;
@@ -27,3 +28,9 @@ pub mod api;
 pub mod peer;
 pub mod reports;
 pub mod services;
+
+/// The former name of [`reports`].
+#[deprecated(note = "renamed to `reports`")]
+pub mod insight {
+    pub use crate::reports::*;
+}

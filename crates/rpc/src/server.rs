@@ -146,7 +146,7 @@ impl<I> Connection<I> {
         S::Resp: Serialize,
     {
         let Self { hello, from, io, limits, stop, memory, .. } = self;
-        let writer = AnswerWriter { memory: memory.clone(), compressed: hello.reads_compressed };
+        let writer = AnswerWriter { memory: memory.clone(), format: (&hello).into() };
         let transport = ServerTransport::<S::Req>::new(io, stop.clone(), limits.idle_max, memory);
         let borne = limits.in_flight_max.saturating_mul(2).max(1);
         // Room for the answer of every request that is let in: no handler waits for another's to be written.

@@ -29,7 +29,7 @@ use tokio_util::codec::{Decoder, Encoder, Framed, LengthDelimitedCodec};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 use crate::codec::{
-    CodecError, Incoming, decode_request, encode, encode_response, frames, refusal,
+    CodecError, Incoming, ReplyFormat, decode_request, encode, encode_response, frames, refusal,
 };
 use crate::limits::{FRAME_BYTES_MAX, REFUSALS_PENDING_MAX};
 use crate::net::BoxIo;
@@ -75,14 +75,13 @@ pub struct Answer {
 pub(crate) struct AnswerWriter {
     /// Without it, answers take what they like.
     pub memory: Option<MessageMemory>,
-    /// Whether long answers are compressed.
-    pub compressed: bool,
+    pub format: ReplyFormat,
 }
 
 impl AnswerWriter {
     /// An answer in bytes. Fails if those before it, which wait to be sent, leave it no memory.
     pub fn write<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
-        let written = encode_response(response, self.compressed).and_then(|bytes| {
+        let written = encode_response(response, self.format).and_then(|bytes| {
             let memory = self
                 .memory
                 .as_ref()

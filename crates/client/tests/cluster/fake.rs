@@ -6,8 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use bailiwick_client::new_request_id;
 use bailiwick_client::{Client, ClientConfig, Credential};
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::limits::REQUEST_KEPT_MS;
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::certs::Authority;
@@ -63,14 +65,29 @@ pub struct Truth {
     /// How often each request reached a node.
     pub sent: BTreeMap<RequestId, u32>,
     pub revision: u64,
+    /// How many milliseconds the cluster's clock is ahead of the local one.
+    pub clock_offset_ms: i64,
     /// For each node id, the time until the deadline of each check that it received.
     pub check_timeouts: BTreeMap<u64, Vec<Duration>>,
 }
 
 impl Truth {
+    fn now(&self) -> Tick {
+        Tick(new_request_id().made_at().0.saturating_add_signed(self.clock_offset_ms))
+    }
+
     fn apply(&mut self, id: RequestId) -> SubmitReply {
         if let Some(reply) = self.applied.get(&id) {
             return reply.clone();
+        }
+        let rejected = |code: &str| {
+            SubmitReply::Rejected(RejectionBody { code: code.into(), ..RejectionBody::default() })
+        };
+        if id.made_at().0 > self.now().0 + 60_000 {
+            return rejected("request_ahead");
+        }
+        if id.made_at().0 + REQUEST_KEPT_MS < self.now().0 {
+            return rejected("request_expired");
         }
         self.revision += 1;
         let revision = Revision(self.revision);
@@ -116,6 +133,11 @@ pub struct Fakes {
 }
 
 impl Fakes {
+    /// Sets the cluster's clock this many milliseconds ahead of the local one.
+    pub fn set_clock(&self, offset_ms: i64) {
+        self.truth.send_modify(|truth| truth.clock_offset_ms = offset_ms);
+    }
+
     pub async fn start(count: u64) -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
@@ -348,7 +370,7 @@ impl Admin for Mind {
 impl Browse for Mind {
     async fn whoami(self, _: Context) -> Result<WhoAmI, ApiError> {
         self.mood().await?;
-        Ok(WhoAmI { node: self.id, ..WhoAmI::default() })
+        Ok(WhoAmI { node: self.id, now: Some(self.truth.borrow().now()), ..WhoAmI::default() })
     }
 
     async fn list(self, _: Context, _: ListQuery, _: At) -> Result<ListReply, ApiError> {

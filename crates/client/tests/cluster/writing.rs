@@ -187,3 +187,38 @@ async fn a_node_that_dies_with_a_write_in_its_hands_loses_nothing() {
     assert_committed(within("another knows", submitted).await.unwrap().unwrap(), id, &fakes);
     assert_eq!(fakes.truth().sent[&id], 1);
 }
+
+const HOUR_MS: i64 = 3_600_000;
+
+fn change_without_id() -> Change {
+    Change { request_id: None, ..change(new_request_id()) }
+}
+
+#[tokio::test]
+async fn a_write_is_committed_once_whatever_the_local_clock_says() {
+    let fakes = Fakes::start(3).await;
+    let client = fakes.client();
+    for (round, offset_ms) in (1..).zip([-HOUR_MS, 48 * HOUR_MS, 0]) {
+        fakes.set_clock(offset_ms);
+        for _write in 0..2 {
+            let outcome = client.submit(change_without_id()).await.unwrap();
+            assert!(matches!(outcome, WriteOutcome::Committed(_)), "{offset_ms}: {outcome:?}");
+        }
+        assert_eq!(fakes.truth().revision, 2 * round);
+        assert_eq!(fakes.truth().sent.len() as u64, 3 * round, "only the first id is rejected");
+    }
+}
+
+#[tokio::test]
+async fn an_id_that_the_caller_chose_is_never_replaced() {
+    let fakes = Fakes::start(1).await;
+    fakes.set_clock(-HOUR_MS);
+    let client = fakes.client();
+    let outcome = client.submit(change(new_request_id())).await.unwrap();
+    assert!(matches!(&outcome, WriteOutcome::Rejected(no) if no.code == "request_ahead"));
+    assert_eq!(fakes.truth().sent.len(), 1);
+
+    client.whoami().await.unwrap();
+    let id = client.new_request_id();
+    assert_committed(client.submit(change(id)).await.unwrap(), id, &fakes);
+}
