@@ -4,6 +4,9 @@
 mod signatures;
 
 #[rustfmt::skip]
+#[path = "../../compat/a176cde/api.rs"]
+mod api_a176cde;
+#[rustfmt::skip]
 #[path = "../../compat/4a0de200/api.rs"]
 mod api_4a0de200;
 #[path = "../../compat/4a0de200/codes.rs"]
@@ -14,7 +17,7 @@ mod program_4a0de200;
 use std::collections::BTreeSet;
 
 use bailiwick_tests::compat::{
-    Programs, Release, Sandbox, commands, data, http, options, requests,
+    FIRST_RELEASE, Programs, Release, Sandbox, commands, data, http, options, requests,
 };
 use bailiwick_tests::harness::Cluster;
 use clap::CommandFactory;
@@ -96,6 +99,12 @@ async fn a_directory_killed_under_load_opens_with_every_acknowledged_change() {
     for release in later_releases() {
         data::check_killed(&release, &programs()).await;
     }
+}
+
+#[tokio::test]
+async fn a_killed_directory_of_the_first_release_is_refused_with_the_migration_steps() {
+    let _turn = Cluster::turn().await;
+    data::check_killed_is_refused(&Release::new(FIRST_RELEASE), &programs()).await;
 }
 
 #[tokio::test]

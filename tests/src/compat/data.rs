@@ -114,8 +114,8 @@ pub async fn check_killed(release: &Release, programs: &Programs) {
     check_recovered(&sandbox, node).await;
 }
 
-/// Asserts that a node refuses the killed directory of the first release, and that the first line
-/// of its error has the migration steps. Returns the sandbox with the directory.
+/// Asserts that a node refuses the killed directory of the first release, and that its error starts
+/// with the migration steps. Returns the sandbox with the directory.
 pub async fn check_killed_is_refused(release: &Release, programs: &Programs) -> Sandbox {
     let sandbox = Sandbox::new(release, programs, 1).await;
     sandbox.unpack(KILLED).await;
@@ -123,9 +123,9 @@ pub async fn check_killed_is_refused(release: &Release, programs: &Programs) -> 
     let (status, log) = (node.exited().await, node.log());
     assert!(!status.success(), "{log}");
     let error = log.lines().find(|line| line.starts_with("bailiwick-node: ")).unwrap_or_default();
-    for step in ["1. start", "previous version", "stop", "2. start", "this version"] {
-        assert!(error.contains(step), "the error doesn't say `{step}`:\n{log}");
-    }
+    let steps = "upgrade in two steps: 1. start all nodes with the previous version and stop them \
+                 cleanly; 2. start all nodes with this version";
+    assert!(error.starts_with(&format!("bailiwick-node: {steps}")), "{log}");
     sandbox
 }
 
