@@ -1,4 +1,4 @@
-//! The audit: lists entries, shows one, exports all, and follows new ones. Also shows the differences between two revisions.
+//! The `audit`, `diff` and `undo` commands.
 
 use std::path::Path;
 use std::time::Duration;
@@ -207,7 +207,7 @@ fn cells(entry: &AuditRecord) -> Vec<String> {
     ]
 }
 
-/// The command of an entry. For a proposal it adds what was proposed and by whom, and for an undone entry what undid it.
+/// The command of an entry, with the proposal that it settles and the entry that undid it, if any.
 fn command_of(entry: &AuditRecord) -> String {
     let command = match &entry.proposed {
         Some(proposed) => format!("{} {} by {}", entry.command, proposed.command, proposed.by),
@@ -216,7 +216,7 @@ fn command_of(entry: &AuditRecord) -> String {
     entry.undone_by.map_or(command.clone(), |by| format!("{command} (undone by {by})"))
 }
 
-/// Prints entries as they come. A watch says when there are new ones.
+/// Prints entries as they are committed, using a watch to wait for new ones.
 pub(crate) async fn follow<A: Api>(
     context: &Context<'_, A>,
     filter: &AuditFilter,
@@ -226,7 +226,7 @@ pub(crate) async fn follow<A: Api>(
     let mut query = query(context, filter, true).await?;
     let mut left = limit.unwrap_or(usize::MAX);
     let mut patience = watch::Patience::new(context.common.deadline.unwrap_or(SILENCE_MAX));
-    // The first watch returns at once: with its receipt, the later ones notice if a backup is restored.
+    // The first watch returns at once. Its receipt lets later ones detect a restored backup.
     let (mut receipt, mut wait_ms) = (None, 0);
     if query.since.is_none() {
         query.cursor = Some(current_revision(context).await?);
@@ -275,7 +275,8 @@ pub(crate) async fn follow<A: Api>(
                 patience.hear(watch::while_read(context.api.watch(request)).await?).await?
             {
                 if let Some(floor) = watched.compacted {
-                    out.note(&format!("changes before revision {floor} are no longer kept, or a backup was restored: going on from there"))?;
+                    out.note(&format!("changes before revision {floor} are no longer kept, or a backup was restored: \
+                         going on from there"))?;
                     // A cluster that was restored from a backup may be behind what was seen.
                     query.cursor = Some(from.min(watched.next));
                 }
@@ -318,14 +319,16 @@ pub(crate) fn entry_lines(entry: &AuditRecord) -> Vec<String> {
     fields.into_iter().filter_map(|(name, value)| Some(format!("{name:8}  {}", value?))).collect()
 }
 
-/// The proposal that an entry approves or declines: `default by ada at 2026-01-01T10:00:00Z “new tills”`.
+/// Describes the proposal that an entry approves or declines, as in
+/// `default by ada at 2026-01-01T10:00:00Z “new tills”`.
 fn proposed(proposed: &Proposed) -> String {
     let reason =
         proposed.reason.as_deref().map(|reason| format!(" “{reason}”")).unwrap_or_default();
     format!("{} by {} at {}{reason}", proposed.command, proposed.by, moment(proposed.at))
 }
 
-/// An entry of a page with all its changes, as an org sees it. A page leaves out long lists of changes: these are asked for separately.
+/// Completes an entry, because a page omits long lists of changes, and limits it to the changes
+/// that concern `org`.
 async fn with_all_changes<A: Api>(
     context: &Context<'_, A>,
     org: Option<&OrgCode>,
@@ -334,7 +337,7 @@ async fn with_all_changes<A: Api>(
     let is_whole = entry.changes.len() as u64 == entry.changes_total;
     let mut entry = if is_whole { entry } else { context.api.audit_entry(entry.revision).await? };
     if let (None, Some(org)) = (&entry.org, org) {
-        // The end of time limits, for instance, changes something in several organisations at once.
+        // An expiry, for example, can change several organisations at once.
         let all = entry.changes.len();
         entry
             .changes
@@ -345,17 +348,21 @@ async fn with_all_changes<A: Api>(
     Ok(entry)
 }
 
-/// Says so if an entry still lacks changes. Returns whether it does.
+/// Prints a note if an entry is still incomplete, and returns whether it is.
 fn note_missing(entry: &AuditEntry, out: &mut Out<'_>) -> Result<bool, CliError> {
     let (revision, total) = (entry.revision, entry.changes_total);
     let missing = total.saturating_sub(entry.changes.len() as u64);
     if missing > 0 {
-        out.note(&format!("entry {revision} is too large for one answer: {missing} of its {total} changes are missing"))?;
+        out.note(&format!(
+            "entry {revision} is too large for one answer: {missing} of its {total} changes are \
+             missing"
+        ))?;
     }
     Ok(missing > 0)
 }
 
-/// Writes all entries with all their changes. No file is replaced: a node that is new may have fewer entries than an earlier export.
+/// Writes all entries with all their changes. An existing file is never replaced, because a new
+/// node may have fewer entries than an earlier export.
 pub(crate) async fn export<A: Api>(
     context: &Context<'_, A>,
     filter: &AuditFilter,
@@ -419,7 +426,7 @@ pub(crate) async fn export<A: Api>(
     Ok(exit)
 }
 
-/// The newest revision, or without a leader the one that the asked node has.
+/// The newest revision or, without a leader, that of the answering node.
 async fn current_revision<A: Api>(context: &Context<'_, A>) -> Result<Revision, CliError> {
     match context.newest().await {
         Revision(0) => {

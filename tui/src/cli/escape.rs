@@ -6,22 +6,22 @@ use std::fmt::Write as _;
 use bailiwick_policy::name::is_bidirectional_control;
 use serde_json::Value;
 
-pub(super) fn unsafe_char(c: char) -> bool {
+pub(super) fn is_unsafe(c: char) -> bool {
     c.is_control() || is_bidirectional_control(c) || matches!(c, '\u{2028}' | '\u{2029}')
 }
 
 /// The text in its printed form, for a terminal or for other outputs.
 pub fn for_output(text: &str, terminal: bool) -> String {
-    if terminal { isolated(&safe(text)) } else { safe(text) }
+    if terminal { isolate_right_to_left(&safe(text)) } else { safe(text) }
 }
 
 /// The text with every control and bidirectional character as an escape.
 pub fn safe(text: &str) -> String {
-    if !text.contains(unsafe_char) {
+    if !text.contains(is_unsafe) {
         return text.to_owned();
     }
     text.chars().fold(String::with_capacity(text.len() + 16), |mut shown, c| {
-        if unsafe_char(c) {
+        if is_unsafe(c) {
             let _ = write!(shown, "\\u{{{:x}}}", c as u32);
         } else {
             shown.push(c);
@@ -30,23 +30,23 @@ pub fn safe(text: &str) -> String {
     })
 }
 
-/// JSON on one line. Characters that a terminal would act on are written as `\uXXXX`, which means the same.
+/// JSON on one line. Unsafe characters are written as `\uXXXX`, which has the same meaning.
 pub fn safe_json(value: &Value) -> String {
-    escaped(value.to_string())
+    escape_json(value.to_string())
 }
 
 /// Like [`safe_json`], but indented on many lines, for people and editors.
 pub fn safe_json_lines(value: &Value) -> Vec<String> {
     let text = serde_json::to_string_pretty(value).unwrap_or_else(|_| value.to_string());
-    text.lines().map(|line| escaped(line.to_owned())).collect()
+    text.lines().map(|line| escape_json(line.to_owned())).collect()
 }
 
-fn escaped(text: String) -> String {
-    if !text.contains(unsafe_char) {
+fn escape_json(text: String) -> String {
+    if !text.contains(is_unsafe) {
         return text;
     }
     text.chars().fold(String::with_capacity(text.len() + 16), |mut shown, c| {
-        if unsafe_char(c) {
+        if is_unsafe(c) {
             let _ = write!(shown, "\\u{:04x}", c as u32);
         } else {
             shown.push(c);
@@ -57,12 +57,14 @@ fn escaped(text: String) -> String {
 
 /// Characters that are written from right to left, by their Unicode blocks.
 fn is_right_to_left(c: char) -> bool {
-    matches!(c, '\u{590}'..='\u{8ff}' | '\u{fb1d}'..='\u{fdff}' | '\u{fe70}'..='\u{fefe}' | '\u{10800}'..='\u{10fff}' | '\u{1e800}'..='\u{1efff}')
+    matches!(c,
+        '\u{590}'..='\u{8ff}' | '\u{fb1d}'..='\u{fdff}' | '\u{fe70}'..='\u{fefe}'
+        | '\u{10800}'..='\u{10fff}' | '\u{1e800}'..='\u{1efff}')
 }
 
-/// Isolates each stretch of right-to-left words, so that a terminal which reorders them leaves the numbers and columns beside
-/// them in place. Two blanks separate columns and so end a stretch.
-pub(super) fn isolated(text: &str) -> String {
+/// Isolates each run of right-to-left words, so that a terminal that reorders them leaves adjacent
+/// numbers and columns in place. Two spaces separate columns, and so end a run.
+pub(super) fn isolate_right_to_left(text: &str) -> String {
     const ISOLATE: &str = "\u{2068}";
     const END: &str = "\u{2069}";
     let mut shown = String::with_capacity(text.len());

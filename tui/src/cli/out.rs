@@ -214,7 +214,7 @@ pub(crate) fn wrap(text: &str, columns: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::escape::{isolated, unsafe_char};
+    use crate::cli::escape::{is_unsafe, isolate_right_to_left};
     use serde_json::json;
 
     #[test]
@@ -222,7 +222,7 @@ mod tests {
         assert_eq!(safe("a\u{1b}[2Jb\u{202e}c\u{9b}d"), "a\\u{1b}[2Jb\\u{202e}c\\u{9b}d");
         let value = json!({"name": "a\u{1b}b\u{202e}c\u{7f}"});
         let text = safe_json(&value);
-        assert!(!text.contains(unsafe_char), "{text:?}");
+        assert!(!text.contains(is_unsafe), "{text:?}");
         assert_eq!(serde_json::from_str::<Value>(&text).ok(), Some(value));
     }
 
@@ -289,9 +289,15 @@ mod tests {
 
     #[test]
     fn names_from_right_to_left_dont_reorder_what_stands_beside_them() {
-        assert_eq!(isolated("קפה תל אביב 7  north  7"), "\u{2068}קפה תל אביב\u{2069} 7  north  7");
-        assert_eq!(isolated("שלום  עולם"), "\u{2068}שלום\u{2069}  \u{2068}עולם\u{2069}");
-        assert_eq!(isolated("plain"), "plain");
+        assert_eq!(
+            isolate_right_to_left("קפה תל אביב 7  north  7"),
+            "\u{2068}קפה תל אביב\u{2069} 7  north  7"
+        );
+        assert_eq!(
+            isolate_right_to_left("שלום  עולם"),
+            "\u{2068}שלום\u{2069}  \u{2068}עולם\u{2069}"
+        );
+        assert_eq!(isolate_right_to_left("plain"), "plain");
     }
 
     #[test]
