@@ -1,5 +1,6 @@
-//! New certificates while a node runs: read on SIGHUP and when the files change. Connections that stand go on; a wrong
-//! file changes nothing, and is told in the log and as an alarm, as is a certificate that ends soon.
+//! Reloads the certificates on SIGHUP and when their files change. Open connections are unaffected.
+//! An invalid file is ignored, and is reported in the log and as an alarm, as is a certificate that
+//! expires soon.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
@@ -10,62 +11,67 @@ use tokio::signal::unix::Signal;
 use tracing::{error, info, warn};
 
 /// How often the files are read.
-const LOOK: Duration = Duration::from_secs(5);
-/// How often the log says that a certificate ends soon.
-const REMIND: Duration = Duration::from_secs(24 * 3600);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// How often the warning about an expiring certificate is logged.
+const REMINDER_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// Loads new certificates when the files change, and at once on `hangup`. Never returns.
 pub async fn reload(tls: Arc<NodeTls>, mut hangup: Signal) {
-    let mut looks = ticker(LOOK);
+    let mut ticks = ticker(POLL_INTERVAL);
     let mut reminded: Option<Instant> = None;
     loop {
-        let asked = tokio::select! {
-
-            _ = looks.tick() => false,
+        let is_signalled = tokio::select! {
+            _ = ticks.tick() => false,
             _ = hangup.recv() => true,
         };
-        let (known, reading) = (tls.fault(), tls.clone());
+        let (previous_error, reading) = (tls.fault(), tls.clone());
         match tokio::task::spawn_blocking(move || reading.renew()).await {
             Ok(Ok(true)) => {
                 info!(until = tls.expiry().day(), "new connections use the new certificate");
                 reminded = None;
             }
-            Ok(Ok(false)) if asked => {
+            Ok(Ok(false)) if is_signalled => {
                 info!(until = tls.expiry().day(), "the certificate has not changed")
             }
             Ok(Ok(false)) => {}
-            Ok(Err(_)) if !asked && known == tls.fault() => {}
-            Ok(Err(why)) => {
-                error!(%why, "the new certificate can't be used: the old one stays in use")
+            Ok(Err(_)) if !is_signalled && previous_error == tls.fault() => {}
+            Ok(Err(reason)) => {
+                error!(why = %reason, "the new certificate can't be used: the old one stays in use")
             }
-            Err(ended) => error!(%ended, "certificates could not be read"),
+            Err(error) => error!(ended = %error, "certificates could not be read"),
         }
-        if reminded.is_none_or(|at| at.elapsed() >= REMIND) {
-            for ending in endings(&tls, SystemTime::now()) {
-                warn!("{ending}");
+        if reminded.is_none_or(|at| at.elapsed() >= REMINDER_INTERVAL) {
+            for warning in expiry_warnings(&tls, SystemTime::now()) {
+                warn!("{warning}");
                 reminded = Some(Instant::now());
             }
         }
     }
 }
 
-/// What an operator should know about the node's certificate and its authority.
+/// The alarms for the node's certificate and its CA.
 pub fn alarms(tls: &NodeTls) -> impl Iterator<Item = String> {
-    let fault = tls.fault().map(|why| {
-        format!("the new certificate can't be used, and the old one stays in use: {why}")
+    let fault = tls.fault().map(|reason| {
+        format!("the new certificate can't be used, and the old one stays in use: {reason}")
     });
-    fault.into_iter().chain(endings(tls, SystemTime::now()))
+    fault.into_iter().chain(expiry_warnings(tls, SystemTime::now()))
 }
 
-/// What ends soon, each with what to do.
-fn endings(tls: &NodeTls, now: SystemTime) -> impl Iterator<Item = String> {
+/// A warning with a suggested fix for each certificate that expires soon.
+fn expiry_warnings(tls: &NodeTls, now: SystemTime) -> impl Iterator<Item = String> {
     let (node, soon) =
         (tls.peers().node(), |expiry: Expiry| expiry.notice(now).filter(|_| expiry.is_late(now)));
-    let own = soon(tls.expiry()).map(|told| {
-        format!("the certificate {told}: `bailiwick-node certs --dir DIR --renew --node {node}` makes another; put in its place, it is taken without a restart")
+    let own = soon(tls.expiry()).map(|notice| {
+        format!(
+            "the certificate {notice}: `bailiwick-node certs --dir DIR --renew --node {node}` \
+             makes another; put in its place, it is taken without a restart"
+        )
     });
-    let authority = tls.authority_expiry().and_then(soon).map(|told| {
-        format!("the authority {told}: `bailiwick-node certs --dir DIR --renew-authority` makes it last longer; copy ca.pem to every node and caller, and restart the gateways")
+    let authority = tls.authority_expiry().and_then(soon).map(|notice| {
+        format!(
+            "the authority {notice}: `bailiwick-node certs --dir DIR --renew-authority` makes it \
+             last longer; copy ca.pem to every node and caller, and restart the gateways"
+        )
     });
     own.into_iter().chain(authority)
 }
@@ -77,23 +83,25 @@ mod tests {
     use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 
     #[test]
-    fn an_authority_that_ends_before_the_nodes_certificate_is_an_alarm() {
+    fn a_ca_that_expires_before_the_node_certificate_raises_an_alarm() {
         const DAY: Duration = Duration::from_secs(24 * 3600);
-        let folder = tempfile::tempdir().expect("a folder");
-        let authority = Authority::create("shop").expect("an authority");
-        let ca = authority.write(folder.path()).expect("written");
-        let end = SystemTime::now() + AUTHORITY_VALID_FOR;
+        let directory = tempfile::tempdir().expect("a directory");
+        let authority = Authority::create("shop").expect("a CA");
+        let ca = authority.write(directory.path()).expect("written");
+        let ca_expiry = SystemTime::now() + AUTHORITY_VALID_FOR;
         let issued = authority
-            .issue_node_for(1, &["127.0.0.1"], (SystemTime::now() - DAY, end + 690 * DAY))
+            .issue_node_for(1, &["127.0.0.1"], (SystemTime::now() - DAY, ca_expiry + 690 * DAY))
             .expect("issued");
-        let (certificate, key) = issued.write(folder.path(), "n1").expect("written");
+        let (certificate, key) = issued.write(directory.path(), "n1").expect("written");
         let tls = NodeTls::load(NodeFiles { ca, own: KeyFiles { certificate, key } }, "shop", 1)
             .expect("loaded");
-        assert_eq!(endings(&tls, end - 40 * DAY).count(), 0);
-        let told: Vec<String> = endings(&tls, end - 10 * DAY - DAY / 2).collect();
+        assert_eq!(expiry_warnings(&tls, ca_expiry - 40 * DAY).count(), 0);
+        let warnings: Vec<String> = expiry_warnings(&tls, ca_expiry - 10 * DAY - DAY / 2).collect();
         assert!(
-            matches!(&told[..], [one] if one.starts_with("the authority") && one.contains("ca.pem` ends in 10 days") && one.contains("--renew-authority")),
-            "{told:?}"
+            matches!(&warnings[..], [one] if one.starts_with("the authority")
+                && one.contains("ca.pem` ends in 10 days")
+                && one.contains("--renew-authority")),
+            "{warnings:?}"
         );
     }
 }

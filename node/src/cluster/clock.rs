@@ -1,8 +1,8 @@
-//! The cluster's time. Clocks are no authority by themselves: whatever is stamped lies at most 2 s from what a majority's
-//! clocks say, so that one machine with a wrong clock neither ends anything early nor has requests refused.
+//! The cluster's time. No single clock is trusted: every timestamp is within 2 s of the majority's
+//! time, so one wrong clock can neither expire anything early nor cause requests to be rejected.
 //!
-//! The leader asks the voters for their clocks once a second. It also proposes a tick when something is bounded by a moment that
-//! has come; when nothing is due nothing is proposed.
+//! The leader reads the voters' clocks once a second. It also proposes a tick when a time limit has
+//! been reached, and proposes nothing while none is due.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -18,52 +18,54 @@ use tracing::{debug, info, warn};
 use super::consensus::{Consensus, Proposed};
 use super::wire;
 
-/// The name of the question between nodes: what their clock says.
+/// The topic of the request between nodes. The reply is the node's wall clock time.
 pub const TOPIC: &str = "clock";
 
-/// How often the leader looks whether anything is due.
-const LOOK: Duration = Duration::from_millis(250);
-/// How old the leader's reading of the voters' clocks may be before it asks again.
+/// How often the leader checks whether a tick is due.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The age at which the leader refreshes its reading of the voters' clocks.
 const READING_AGE: Duration = Duration::from_secs(1);
-/// How old a reading may be on any node.
+/// The age at which any node refreshes its reading before using it for a timestamp.
 const READING_AGE_MAX: Duration = Duration::from_secs(60);
-/// How long a voter has to say what its clock says: an answer that took longer would be off by as much.
+/// How long a voter has to report its clock. A reading is off by as much as its reply is late.
 const CLOCK_WAIT: Duration = Duration::from_millis(500);
 /// How long a tick waits for its quorum.
 const TICK_WAIT: Duration = Duration::from_secs(5);
-/// Milliseconds that a stamp may lie from what a majority's clocks say.
-const APART_MS: u64 = 2_000;
-/// Milliseconds by which the clock that judges time limits may be ahead of a majority's before there is an alarm.
-const AHEAD_MS: u64 = 60_000;
+/// How far a timestamp may differ from the majority's time.
+const SKEW_MAX_MS: u64 = 2_000;
+/// How far the replicated clock, which evaluates time limits, may be ahead of the majority's time
+/// before an alarm is raised.
+const AHEAD_ALARM_MS: u64 = 60_000;
 
-/// The moment that the clocks of a majority of each set of voters have reached. None if too few said theirs.
+/// The time that a majority of every voter set has reached, or `None` if too few voters replied.
 ///
-/// Without the clocks of all it may be one of several: two of three that disagree don't say which of them is wrong. Then it is the
-/// first that isn't before `last`, the last stamp, which may itself have been a little ahead: time doesn't go back.
-fn reached(voters: &[BTreeSet<u64>], clocks: &[(u64, Tick)], last: Tick) -> Option<Tick> {
+/// Missing replies can leave several candidates: if two of three clocks disagree, either may be
+/// wrong. Time does not go backwards, so the result is then the earliest candidate that is not
+/// before `last`, the last timestamp, allowing for `last` having been slightly ahead.
+fn majority_time(voters: &[BTreeSet<u64>], clocks: &[(u64, Tick)], last: Tick) -> Option<Tick> {
     let by_majority = |set: &BTreeSet<u64>| {
-        let mut heard: Vec<Tick> =
+        let mut reported: Vec<Tick> =
             clocks.iter().filter(|(id, _)| set.contains(id)).map(|(_, clock)| *clock).collect();
-        heard.sort_unstable_by(|a, b| b.cmp(a));
-        let least = set.len() / 2;
-        // As if all that weren't heard were ahead of the others.
-        let most = least.saturating_sub(set.len() - heard.len());
-        let may_be = heard.get(most..=least)?;
-        may_be
+        reported.sort_unstable_by(|a, b| b.cmp(a));
+        let earliest = set.len() / 2;
+        // The position of the majority's time if all missing clocks were ahead of the others.
+        let latest = earliest.saturating_sub(set.len() - reported.len());
+        let candidates = reported.get(latest..=earliest)?;
+        candidates
             .iter()
             .rev()
-            .find(|clock| clock.0.saturating_add(2 * APART_MS) >= last.0)
-            .or(may_be.last())
+            .find(|clock| clock.0.saturating_add(2 * SKEW_MAX_MS) >= last.0)
+            .or(candidates.last())
             .copied()
     };
     voters.iter().filter(|set| !set.is_empty()).map(by_majority).min().flatten()
 }
 
-/// What the voters' clocks said, and when. It goes on by this machine's clock since it was started.
+/// One reading of the voters' clocks. It is extrapolated with this machine's time since boot.
 #[derive(Clone, Debug)]
 struct Reading {
     at: Timestamp,
-    /// What a majority has reached.
+    /// The time that a majority had reached.
     reached: Tick,
     clocks: Vec<(u64, Tick)>,
 }
@@ -73,39 +75,42 @@ struct Reading {
 struct MajorityClock(ArcSwapOption<Reading>);
 
 impl MajorityClock {
-    fn note(&self, reading: Reading) {
+    fn record(&self, reading: Reading) {
         self.0.store(Some(reading.into()));
     }
 
-    /// What to do about clocks that a majority doesn't bear out.
+    /// An alarm for each clock that is too far from the majority's time.
     fn alarms(&self) -> impl Iterator<Item = String> {
         let reading = self.0.load_full();
-        let of = |reading: &Reading| -> Vec<String> {
-            let off = |(node, clock): &(u64, Tick)| {
-                let (by, word) = if *clock > reading.reached {
+        let alarms_of = |reading: &Reading| -> Vec<String> {
+            let skew_alarm = |(node, clock): &(u64, Tick)| {
+                let (skew_ms, direction) = if *clock > reading.reached {
                     (clock.0 - reading.reached.0, "ahead of")
                 } else {
                     (reading.reached.0 - clock.0, "behind")
                 };
-                (by > APART_MS).then(|| {
+                (skew_ms > SKEW_MAX_MS).then(|| {
                     format!(
-                        "the clock of node {node} is {} s {word} a majority's: set it",
-                        by / 1_000
+                        "the clock of node {node} is {} s {direction} a majority's: set it",
+                        skew_ms / 1_000
                     )
                 })
             };
-            reading.clocks.iter().filter_map(off).collect()
+            reading.clocks.iter().filter_map(skew_alarm).collect()
         };
-        reading.as_deref().map(of).unwrap_or_default().into_iter()
+        reading.as_deref().map(alarms_of).unwrap_or_default().into_iter()
     }
 
-    /// What to do while the clock that judges time limits is ahead of a majority's, which were wrong and have been set right: it doesn't
-    /// go back.
+    /// An alarm while the replicated clock is ahead of the majority's time. That happens after most
+    /// clocks were fast and have been corrected, because the replicated clock never goes backwards.
     fn limits_alarm(&self, clock: Tick) -> Option<String> {
         let ahead = clock.0.saturating_sub(self.now()?.0);
         let minutes = ahead.div_ceil(60_000);
-        (ahead > AHEAD_MS).then(|| {
-            format!("time limits are judged by a clock that is {minutes} min ahead, since most nodes' clocks were: what ends by then has ended, so give it a later end")
+        (ahead > AHEAD_ALARM_MS).then(|| {
+            format!(
+                "time limits are judged by a clock that is {minutes} min ahead, since most nodes' \
+                 clocks were: what ends by then has ended, so give it a later end"
+            )
         })
     }
 
@@ -113,7 +118,7 @@ impl MajorityClock {
         self.0.load().as_ref().is_none_or(|reading| reading.at.elapsed_max() > age)
     }
 
-    /// What a majority's clocks say by now; none if they were never heard.
+    /// The majority's current time, or `None` if there has been no reading.
     fn now(&self) -> Option<Tick> {
         let reading = self.0.load_full()?;
         Some(Tick(
@@ -123,11 +128,11 @@ impl MajorityClock {
         ))
     }
 
-    /// A machine's clock, as far as a majority bears it out.
-    fn bound(&self, own: Tick) -> Option<Tick> {
+    /// Clamps a local time to the allowed skew from the majority's time.
+    fn clamp(&self, own: Tick) -> Option<Tick> {
         let majority = self.now()?.0;
         Some(Tick(
-            own.0.clamp(majority.saturating_sub(APART_MS), majority.saturating_add(APART_MS)),
+            own.0.clamp(majority.saturating_sub(SKEW_MAX_MS), majority.saturating_add(SKEW_MAX_MS)),
         ))
     }
 }
@@ -150,12 +155,12 @@ impl Clock {
         if self.majority.is_older_than(READING_AGE_MAX) {
             self.read_voters().await;
         }
-        self.majority.bound(wall_clock())
+        self.majority.clamp(wall_clock())
     }
 
     /// This machine's clock, corrected by the last reading if there is one. Contacts no other node.
     pub fn now(&self) -> Tick {
-        self.majority.bound(wall_clock()).unwrap_or_else(wall_clock)
+        self.majority.clamp(wall_clock()).unwrap_or_else(wall_clock)
     }
 
     /// The alarms for wrong clocks. Only the leader's readings are recent enough for them.
@@ -170,7 +175,7 @@ impl Clock {
     /// Reads the voters' clocks, and as the leader proposes a tick when something is due. Followers
     /// read less often, only to know the time once they lead. Never returns.
     pub async fn run(&self) {
-        let mut ticks = ticker(LOOK);
+        let mut ticks = ticker(POLL_INTERVAL);
         let mut last_attempt: Option<Instant> = None;
         loop {
             ticks.tick().await;
@@ -203,8 +208,12 @@ impl Clock {
         // An earlier reading keeps advancing, while the state's tick is as old as the last change.
         let last = self.views.load().state.tick.max(self.majority.now().unwrap_or_default());
         let metrics = self.consensus.metrics();
-        match reached(metrics.membership_config.membership().get_joint_config(), &clocks, last) {
-            Some(reached) => self.majority.note(Reading { at, reached, clocks }),
+        match majority_time(
+            metrics.membership_config.membership().get_joint_config(),
+            &clocks,
+            last,
+        ) {
+            Some(reached) => self.majority.record(Reading { at, reached, clocks }),
             None => debug!(?clocks, "too few voters reported their clocks"),
         }
     }
@@ -236,9 +245,9 @@ mod tests {
     }
 
     #[test]
-    fn one_clock_of_three_moves_nothing() {
+    fn one_wrong_clock_of_three_has_no_effect() {
         let three = sets(&[&[1, 2, 3]]);
-        let at = |all: &[(u64, u64)]| reached(&three, &clocks(all), Tick(48_000));
+        let at = |all: &[(u64, u64)]| majority_time(&three, &clocks(all), Tick(48_000));
         assert_eq!(at(&[(1, 50_000), (2, 49_500), (3, 49_000)]), Some(Tick(49_500)), "all agree");
         assert_eq!(
             at(&[(1, 90_000), (2, 50_000), (3, 50_100)]),
@@ -255,48 +264,50 @@ mod tests {
             Some(Tick(49_000)),
             "two of three are a majority"
         );
-        assert_eq!(at(&[(1, 50_000)]), None, "alone it is none");
+        assert_eq!(at(&[(1, 50_000)]), None, "one of three is not a majority");
     }
 
     #[test]
-    fn of_two_clocks_that_disagree_the_one_is_believed_that_goes_on_from_the_last_stamp() {
+    fn the_last_timestamp_breaks_a_tie_between_two_clocks() {
         let (last, hour) = (Tick(10_000_000), 3_600_000);
-        let at = |all: &[(u64, u64)]| reached(&sets(&[&[1, 2, 3]]), &clocks(all), last);
+        let at = |all: &[(u64, u64)]| majority_time(&sets(&[&[1, 2, 3]]), &clocks(all), last);
         assert_eq!(
             at(&[(1, 10_005_000), (3, 10_005_000 - hour)]),
             Some(Tick(10_005_000)),
-            "one is behind, one isn't heard"
+            "one is behind, one did not reply"
         );
         assert_eq!(
             at(&[(1, 10_005_000), (3, 10_005_000 + hour)]),
             Some(Tick(10_005_000)),
-            "one is ahead, one isn't heard"
+            "one is ahead, one did not reply"
         );
         assert_eq!(
             at(&[(1, 5_000), (3, 4_000)]),
             Some(Tick(4_000)),
-            "the last stamp itself was wrong"
+            "the last timestamp was wrong"
         );
         assert_eq!(
             at(&[(1, 5_000), (2, 4_000), (3, 10_005_000)]),
             Some(Tick(5_000)),
-            "all are heard: a majority says so"
+            "all replied, so the majority decides"
         );
         let five = [(1, 10_005_000), (2, 10_004_000), (3, 10_005_000 - hour)];
         assert_eq!(
-            reached(&sets(&[&[1, 2, 3, 4, 5]]), &clocks(&five), last),
+            majority_time(&sets(&[&[1, 2, 3, 4, 5]]), &clocks(&five), last),
             Some(Tick(10_004_000)),
             "three of five"
         );
     }
 
     #[test]
-    fn both_sets_of_a_changing_membership_must_have_come_so_far() {
+    fn joint_consensus_needs_a_majority_of_both_voter_sets() {
         let joint = sets(&[&[1, 2, 3], &[3, 4, 5]]);
-        let heard = clocks(&[(1, 50_000), (2, 50_000), (3, 50_000), (4, 10_000), (5, 10_000)]);
-        let at = |voters: &[BTreeSet<u64>], heard: &[(u64, Tick)]| reached(voters, heard, Tick(0));
-        assert_eq!(at(&joint, &heard), Some(Tick(10_000)));
-        assert_eq!(at(&joint, &heard[..3]), None);
+        let reported = clocks(&[(1, 50_000), (2, 50_000), (3, 50_000), (4, 10_000), (5, 10_000)]);
+        let at = |voters: &[BTreeSet<u64>], reported: &[(u64, Tick)]| {
+            majority_time(voters, reported, Tick(0))
+        };
+        assert_eq!(at(&joint, &reported), Some(Tick(10_000)));
+        assert_eq!(at(&joint, &reported[..3]), None);
         assert_eq!(
             at(&sets(&[&[1]]), &clocks(&[(1, 50_000)])),
             Some(Tick(50_000)),
@@ -305,20 +316,22 @@ mod tests {
     }
 
     #[test]
-    fn a_stamp_lies_at_most_two_seconds_from_a_majoritys_clocks() {
+    fn a_timestamp_is_within_two_seconds_of_the_majority() {
         let clock = MajorityClock::default();
-        assert_eq!(clock.bound(Tick(90_000)), None, "never heard");
-        clock.note(Reading {
+        assert_eq!(clock.clamp(Tick(90_000)), None, "no reading yet");
+        clock.record(Reading {
             at: Timestamp::now(),
             reached: Tick(50_000),
             clocks: clocks(&[(1, 50_000), (2, 49_000), (3, 172_850_000)]),
         });
-        let within = |own: u64, least: u64| {
-            clock.bound(Tick(own)).is_some_and(|stamp| (least..least + 1_000).contains(&stamp.0))
+        let within = |own: u64, min: u64| {
+            clock
+                .clamp(Tick(own))
+                .is_some_and(|timestamp| (min..min + 1_000).contains(&timestamp.0))
         };
-        assert!(within(200_000_000, 52_000), "its own is days ahead");
-        assert!(within(1_000, 48_000), "its own is far behind");
-        assert_eq!(clock.bound(Tick(51_000)), Some(Tick(51_000)));
+        assert!(within(200_000_000, 52_000), "the local clock is days ahead");
+        assert!(within(1_000, 48_000), "the local clock is far behind");
+        assert_eq!(clock.clamp(Tick(51_000)), Some(Tick(51_000)));
         assert_eq!(
             clock.alarms().collect::<Vec<_>>(),
             ["the clock of node 3 is 172800 s ahead of a majority's: set it"]
@@ -326,10 +339,10 @@ mod tests {
     }
 
     #[test]
-    fn time_limits_that_are_judged_ahead_of_a_majoritys_clocks_are_an_alarm() {
+    fn a_replicated_clock_ahead_of_the_majority_raises_an_alarm() {
         let clock = MajorityClock::default();
-        assert_eq!(clock.limits_alarm(Tick(90_000)), None, "never heard");
-        clock.note(Reading { at: Timestamp::now(), reached: Tick(50_000), clocks: Vec::new() });
+        assert_eq!(clock.limits_alarm(Tick(90_000)), None, "no reading yet");
+        clock.record(Reading { at: Timestamp::now(), reached: Tick(50_000), clocks: Vec::new() });
         assert_eq!([0, 52_000, 110_000].map(|at| clock.limits_alarm(Tick(at))), [None, None, None]);
         let alarm = clock.limits_alarm(Tick(50_000 + 7_200_000)).expect("an alarm");
         assert!(alarm.contains("120 min ahead") && alarm.contains("a later end"), "{alarm}");

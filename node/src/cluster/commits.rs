@@ -1,7 +1,8 @@
-//! While changes follow each other closely, a follower learns of a commit from the next message with entries.
+//! Piggybacks commit notifications on the next append while changes arrive in quick succession.
 //!
-//! Raft tells each commit at once, in a message without entries if it has none to send. That takes both nodes' time, and the next entries
-//! wait for its answer. A change that comes alone is still told at once.
+//! Raft announces each commit immediately, in an empty append if it has no entries to send. That
+//! costs both nodes time, and the next entries must wait for the reply. The commit of an isolated
+//! change is still sent immediately.
 
 use std::time::Duration;
 
@@ -11,8 +12,8 @@ use tokio::time::{Instant, timeout};
 /// How long a commit waits for a message with entries. Timers add up to a millisecond.
 const WAIT_MAX: Duration = Duration::from_millis(1);
 
-/// A follower's `messages`, without those that tell nothing but a commit and are soon followed by one with entries. Each message must
-/// tell all that an earlier one without entries does.
+/// Filters the messages to a follower, dropping each commit-only message that is soon followed by
+/// one with entries. Every message must carry all the information of any earlier empty one.
 pub fn piggyback<M: Send>(
     messages: impl Stream<Item = M> + Send + Unpin,
     has_entries: fn(&M) -> bool,
@@ -23,24 +24,24 @@ pub fn piggyback<M: Send>(
             message = timeout(WAIT_MAX, messages.next()).await.ok().flatten().unwrap_or(message);
         }
         let pace = match pace {
-            _any if !has_entries(&message) => Pace::CommitTold(Instant::now()),
-            Pace::CommitTold(at) if at.elapsed() <= WAIT_MAX => Pace::Fast,
-            Pace::CommitTold(_) => Pace::Slow,
+            _any if !has_entries(&message) => Pace::CommitSent(Instant::now()),
+            Pace::CommitSent(at) if at.elapsed() <= WAIT_MAX => Pace::Fast,
+            Pace::CommitSent(_) => Pace::Slow,
             unchanged => unchanged,
         };
         Some((message, (messages, pace)))
     })
 }
 
-/// How soon entries have followed the latest commit.
+/// How soon entries followed the latest commit.
 #[derive(Clone, Copy)]
 enum Pace {
-    /// Soon enough to carry it.
+    /// Soon enough to have carried the commit.
     Fast,
-    /// Too late for that.
+    /// Too late to have carried the commit.
     Slow,
-    /// None have yet. It was told at this time.
-    CommitTold(Instant),
+    /// No entries have followed the commit, which was sent at this time.
+    CommitSent(Instant),
 }
 
 #[cfg(test)]
@@ -49,30 +50,31 @@ mod tests {
 
     use super::*;
 
-    /// Passes on messages, each named by a letter and made at a millisecond. Capitals have entries. Returns them with the time they were sent.
-    async fn sent(made: &[(char, u64)]) -> Vec<(char, u128)> {
-        let began = Instant::now();
-        let messages = futures::stream::iter(made).then(|&(name, at)| async move {
-            sleep_until(began + Duration::from_millis(at)).await;
+    /// Filters messages, each given as a letter and the millisecond of its creation. Upper-case
+    /// letters have entries. Returns the remaining messages with the times they were sent.
+    async fn send_all(created: &[(char, u64)]) -> Vec<(char, u128)> {
+        let started = Instant::now();
+        let messages = futures::stream::iter(created).then(|&(name, at)| async move {
+            sleep_until(started + Duration::from_millis(at)).await;
             name
         });
         piggyback(messages.boxed(), |name| name.is_uppercase())
-            .map(|name| (name, began.elapsed().as_millis()))
+            .map(|name| (name, started.elapsed().as_millis()))
             .collect()
             .await
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_commit_of_a_change_that_comes_alone_is_told_at_once() {
+    async fn the_commit_of_an_isolated_change_is_sent_immediately() {
         assert_eq!(
-            sent(&[('A', 0), ('a', 1), ('B', 9), ('b', 10), ('C', 20)]).await,
+            send_all(&[('A', 0), ('a', 1), ('B', 9), ('b', 10), ('C', 20)]).await,
             [('A', 0), ('a', 1), ('B', 9), ('b', 10), ('C', 20)]
         );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn close_changes_carry_each_others_commits_and_the_last_is_told_soon() {
-        let made = [
+    async fn rapid_changes_piggyback_commits_and_the_last_is_sent_soon() {
+        let created = [
             ('A', 0),
             ('a', 1),
             ('B', 2),
@@ -84,13 +86,13 @@ mod tests {
             ('E', 30),
         ];
         assert_eq!(
-            sent(&made).await,
+            send_all(&created).await,
             [('A', 0), ('a', 1), ('B', 2), ('C', 3), ('c', 5), ('D', 20), ('d', 21), ('E', 30)]
         );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_commit_that_waits_is_told_when_the_messages_end() {
-        assert_eq!(sent(&[('a', 0), ('B', 0), ('b', 1)]).await, [('a', 0), ('B', 0), ('b', 1)]);
+    async fn a_delayed_commit_is_sent_when_the_stream_ends() {
+        assert_eq!(send_all(&[('a', 0), ('B', 0), ('b', 1)]).await, [('a', 0), ('B', 0), ('b', 1)]);
     }
 }

@@ -289,7 +289,8 @@ fn raft_config(config: &Config) -> Result<Arc<openraft::Config>, openraft::Confi
         // Without this, an old leader's heartbeats can keep a connected majority from electing.
         quorum_loss_probe_interval: Some(2 * timing.election_ms_max),
         enable_leader_restore: Some(false),
-        // openraft counts entries, not bytes, so the `snapshots` module triggers and purges instead.
+        // openraft counts entries, not bytes, so the `snapshots` module triggers and purges
+        // instead.
         snapshot_policy: openraft::SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         install_snapshot_timeout: 120_000,

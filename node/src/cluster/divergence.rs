@@ -1,7 +1,9 @@
-//! Each minute a node compares its history with the other nodes'. All that apply the same log have the same history; one that differs
-//! from a majority has a wrong state (a fault of its memory, its disk or its program), answers nothing from then on, and says so.
+//! Detects state divergence by comparing histories with the other nodes once a minute. Nodes that
+//! apply the same log have the same history. A node that differs from a majority has a corrupt
+//! state (from a memory, disk or software fault), so it stops serving requests and reports that.
 //!
-//! The history is a hash over all changes so far, kept for each revision, so a comparison costs a message to each node.
+//! The history is a hash over all changes so far and is stored for each revision, so a comparison
+//! costs one message per node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,21 +23,21 @@ use super::membership::Membership;
 use super::peers::Purpose;
 use super::wire;
 
-/// The name of the question between nodes.
+/// The topic of the request between nodes.
 pub const TOPIC: &str = "history";
 
 /// How often histories are compared.
-const EVERY: Duration = Duration::from_secs(60);
-/// How soon they are compared again if too few nodes answered to outvote one.
-const AGAIN: Duration = Duration::from_secs(5);
-/// How often a node looks whether it is time, and whether it leads although it shouldn't.
-const LOOK: Duration = Duration::from_secs(1);
-/// How long a node that lags may take to reach what it is asked about.
-const REACH_WAIT: Duration = Duration::from_secs(2);
-/// How long an answer may take.
-const ANSWER_WAIT: Duration = Duration::from_secs(3);
+const COMPARE_INTERVAL: Duration = Duration::from_secs(60);
+/// How soon a comparison is repeated if too few nodes replied to outvote one.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// How often a node checks whether a comparison is due, and whether it must step down.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a lagging node waits to apply the requested entry.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(2);
+/// How long a peer has to reply.
+const REPLY_WAIT: Duration = Duration::from_secs(3);
 
-/// A node's history when it had applied an entry of the log.
+/// A node's history at an applied log entry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Checkpoint {
     /// The last entry applied.
@@ -44,47 +46,48 @@ pub struct Checkpoint {
     head: [u8; 32],
 }
 
-/// What another node says of the same entry.
+/// A peer's history at the entry of a [`Checkpoint`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct HistoryDigest {
-    /// The revision that was asked about; another, if the node didn't have that one then.
+    /// The requested revision, or the peer's own if it had a different one at that entry.
     revision: Revision,
-    /// The history there.
+    /// The history hash at that revision.
     head: [u8; 32],
 }
 
-/// What comparing has found.
+/// The result of a comparison.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Verdict {
-    /// A majority of the voters agrees with this node, and nobody differs.
+    /// A majority of the voters agrees with this node, and no node differs.
     Same,
-    /// Nobody differs, but too few were heard.
-    Unheard,
+    /// No node differs, but too few replied.
+    Inconclusive,
     /// These nodes differ, and this one is not outvoted.
     Differ(Vec<u64>),
     /// A majority of the voters agrees on another history.
     Outvoted,
 }
 
-fn judge(
-    (us, own): (u64, HistoryDigest),
+fn evaluate(
+    (own_id, own): (u64, HistoryDigest),
     voters: &BTreeSet<u64>,
-    told: &BTreeMap<u64, HistoryDigest>,
+    replies: &BTreeMap<u64, HistoryDigest>,
 ) -> Verdict {
     let mut others: BTreeMap<HistoryDigest, usize> = BTreeMap::new();
-    for (_, theirs) in told.iter().filter(|(id, theirs)| voters.contains(id) && **theirs != own) {
+    for (_, theirs) in replies.iter().filter(|(id, theirs)| voters.contains(id) && **theirs != own)
+    {
         *others.entry(*theirs).or_default() += 1;
     }
     if others.values().any(|agree| *agree > voters.len() / 2) {
         return Verdict::Outvoted;
     }
     let differ: Vec<u64> =
-        told.iter().filter(|(_, theirs)| **theirs != own).map(|(id, _)| *id).collect();
-    let agree = voters.iter().filter(|id| **id == us || told.contains_key(id)).count();
+        replies.iter().filter(|(_, theirs)| **theirs != own).map(|(id, _)| *id).collect();
+    let agree = voters.iter().filter(|id| **id == own_id || replies.contains_key(id)).count();
     match differ.is_empty() {
         false => Verdict::Differ(differ),
         true if agree > voters.len() / 2 => Verdict::Same,
-        true => Verdict::Unheard,
+        true => Verdict::Inconclusive,
     }
 }
 
@@ -133,7 +136,7 @@ impl Divergence {
 
     /// Compares histories periodically. Never returns.
     pub async fn run(&self) {
-        let mut ticks = ticker(LOOK);
+        let mut ticks = ticker(POLL_INTERVAL);
         let mut next = Instant::now();
         loop {
             ticks.tick().await;
@@ -143,12 +146,13 @@ impl Divergence {
             }
             if Instant::now() >= next && self.views.load().state.cluster.is_some() {
                 let is_conclusive = self.compare_histories().await;
-                next = Instant::now() + if is_conclusive { EVERY } else { AGAIN };
+                next =
+                    Instant::now() + if is_conclusive { COMPARE_INTERVAL } else { RETRY_INTERVAL };
             }
         }
     }
 
-    fn seen(&self) -> Checkpoint {
+    fn current_checkpoint(&self) -> Checkpoint {
         let view = self.views.load();
         Checkpoint {
             index: view.applied_index().unwrap_or(0),
@@ -157,76 +161,79 @@ impl Divergence {
         }
     }
 
-    /// This node's history at the entry that another asks about; none if it has not come so far, or no longer has it.
-    pub async fn own_history(&self, asked: &Checkpoint) -> Option<HistoryDigest> {
+    /// This node's history at a peer's checkpoint. Returns `None` if this node has not reached that
+    /// entry or no longer has its history.
+    pub async fn digest_at(&self, checkpoint: &Checkpoint) -> Option<HistoryDigest> {
         let mut progress = self.views.subscribe();
-        let reached =
-            progress.wait_for(|(applied, _)| applied.is_some_and(|applied| applied >= asked.index));
-        timeout(REACH_WAIT, reached).await.ok()?.ok()?;
-        let own = self.seen();
-        // At the same entry all must be the same. Later ones may have come here: then the revision asked about is looked up.
-        if own.index == asked.index || own.revision <= asked.revision {
+        let reached = progress
+            .wait_for(|(applied, _)| applied.is_some_and(|applied| applied >= checkpoint.index));
+        timeout(CATCH_UP_WAIT, reached).await.ok()?.ok()?;
+        let own = self.current_checkpoint();
+        // At the same entry, everything must match. If this node has applied later entries, the
+        // requested revision is looked up in the audit log.
+        if own.index == checkpoint.index || own.revision <= checkpoint.revision {
             return Some(HistoryDigest { revision: own.revision, head: own.head });
         }
-        let (audit, revision) = (self.audit.clone(), asked.revision);
+        let (audit, revision) = (self.audit.clone(), checkpoint.revision);
         let head =
             tokio::task::spawn_blocking(move || audit.head_at(revision)).await.ok()?.ok()??;
         Some(HistoryDigest { revision, head })
     }
 
-    /// Compares once. Whether so many answered that they could have outvoted this node.
+    /// Runs one comparison. Returns whether enough nodes replied to be able to outvote this one.
     async fn compare_histories(&self) -> bool {
-        let asked = self.seen();
-        let own = HistoryDigest { revision: asked.revision, head: asked.head };
-        let m = self.consensus.metrics();
-        let membership = m.membership_config.membership();
+        let checkpoint = self.current_checkpoint();
+        let own = HistoryDigest { revision: checkpoint.revision, head: checkpoint.head };
+        let metrics = self.consensus.metrics();
+        let membership = metrics.membership_config.membership();
         let others = membership.nodes().filter(|(id, _)| **id != self.consensus.id).map(
             |(id, node)| async move {
-                let question = wire::encode(&asked).ok()?;
+                let request = wire::encode(&checkpoint).ok()?;
                 let call = self.consensus.peers.call(
                     (*id, &node.peer),
                     Purpose::History,
-                    ANSWER_WAIT,
-                    |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), question).await },
+                    REPLY_WAIT,
+                    |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), request).await },
                 );
-                let told: Option<HistoryDigest> = wire::decode(&call.await.ok()?.ok()?).ok()?;
-                Some((*id, told?))
+                let digest: Option<HistoryDigest> = wire::decode(&call.await.ok()?.ok()?).ok()?;
+                Some((*id, digest?))
             },
         );
-        let told: BTreeMap<u64, HistoryDigest> =
+        let replies: BTreeMap<u64, HistoryDigest> =
             join_all(others).await.into_iter().flatten().collect();
         let voters: BTreeSet<u64> = membership.voter_ids().collect();
-        match judge((self.consensus.id, own), &voters, &told) {
+        match evaluate((self.consensus.id, own), &voters, &replies) {
             Verdict::Same => {
                 self.set_corruption(None).await;
                 self.disagreement.store(None);
             }
-            // One that was outvoted stays so while it is cut off.
-            Verdict::Unheard => {}
+            // An outvoted node stays outvoted while it is partitioned from the others.
+            Verdict::Inconclusive => {}
             Verdict::Differ(nodes) => {
-                let why = format!(
-                    "at revision {} node {} and nodes {nodes:?} have different histories, and too few answer to tell whose state is wrong: \
-                     start the others",
+                let message = format!(
+                    "at revision {} node {} and nodes {nodes:?} have different histories, and too \
+                     few answer to tell whose state is wrong: start the others",
                     own.revision, self.consensus.id
                 );
-                warn!(head = hex::encode(own.head), "{why}");
-                self.disagreement.store(Some(Arc::new(why)));
+                warn!(head = hex::encode(own.head), "{message}");
+                self.disagreement.store(Some(Arc::new(message)));
             }
             Verdict::Outvoted => {
                 let id = self.consensus.id;
-                let why = format!(
-                    "at revision {} the history of node {id} is not that of the other nodes: its state is wrong, and it answers nothing. Remove \
-                     it (`bailiwick cluster remove {id}`), and add a new node under an id that was never used",
+                let message = format!(
+                    "at revision {} the history of node {id} is not that of the other nodes: its \
+                     state is wrong, and it answers nothing. Remove it (`bailiwick cluster remove \
+                     {id}`), and add a new node under an id that was never used",
                     own.revision
                 );
-                error!(head = hex::encode(own.head), "{why}");
-                self.set_corruption(Some(why)).await;
+                error!(head = hex::encode(own.head), "{message}");
+                self.set_corruption(Some(message)).await;
             }
         }
-        told.len() > voters.len() / 2
+        replies.len() > voters.len() / 2
     }
 
-    /// Records why this node's state is wrong, or that it is not, for now and for the next start.
+    /// Records why this node's state is corrupt, or that it is not, in memory and on disk.
     async fn set_corruption(&self, reason: Option<String>) {
         self.corruption.store(reason.clone().map(Arc::new));
         let peers = self.consensus.peers.clone();
@@ -246,42 +253,42 @@ mod tests {
         HistoryDigest { revision: Revision(revision), head: [head; 32] }
     }
 
-    fn judged(voters: u64, told: &[(u64, HistoryDigest)]) -> Verdict {
-        judge((1, at(7, 1)), &(1..=voters).collect(), &told.iter().copied().collect())
+    fn evaluate_replies(voters: u64, replies: &[(u64, HistoryDigest)]) -> Verdict {
+        evaluate((1, at(7, 1)), &(1..=voters).collect(), &replies.iter().copied().collect())
     }
 
     #[test]
-    fn one_that_differs_from_a_majority_is_outvoted() {
-        assert_eq!(judged(3, &[(2, at(7, 1)), (3, at(7, 1))]), Verdict::Same);
+    fn a_node_that_differs_from_a_majority_is_outvoted() {
+        assert_eq!(evaluate_replies(3, &[(2, at(7, 1)), (3, at(7, 1))]), Verdict::Same);
         assert_eq!(
-            judged(3, &[(2, at(7, 2)), (3, at(7, 2))]),
+            evaluate_replies(3, &[(2, at(7, 2)), (3, at(7, 2))]),
             Verdict::Outvoted,
             "another history"
         );
         assert_eq!(
-            judged(3, &[(2, at(6, 1)), (3, at(6, 1))]),
+            evaluate_replies(3, &[(2, at(6, 1)), (3, at(6, 1))]),
             Verdict::Outvoted,
             "this node has a change that the others haven't"
         );
         assert_eq!(
-            judged(5, &[(2, at(7, 2)), (3, at(7, 2)), (4, at(7, 1))]),
+            evaluate_replies(5, &[(2, at(7, 2)), (3, at(7, 2)), (4, at(7, 1))]),
             Verdict::Differ(vec![2, 3]),
-            "two of five are no majority"
+            "two of five are not a majority"
         );
     }
 
     #[test]
-    fn without_a_majority_nobody_is_said_to_be_wrong() {
-        assert_eq!(judged(3, &[]), Verdict::Unheard);
-        assert_eq!(judged(3, &[(2, at(7, 1))]), Verdict::Same, "two of three");
-        assert_eq!(judged(3, &[(2, at(7, 2))]), Verdict::Differ(vec![2]), "one of three");
+    fn no_node_is_outvoted_without_a_majority() {
+        assert_eq!(evaluate_replies(3, &[]), Verdict::Inconclusive);
+        assert_eq!(evaluate_replies(3, &[(2, at(7, 1))]), Verdict::Same, "two of three");
+        assert_eq!(evaluate_replies(3, &[(2, at(7, 2))]), Verdict::Differ(vec![2]), "one of three");
         assert_eq!(
-            judged(3, &[(2, at(7, 2)), (3, at(7, 3))]),
+            evaluate_replies(3, &[(2, at(7, 2)), (3, at(7, 3))]),
             Verdict::Differ(vec![2, 3]),
-            "each has another"
+            "all three differ"
         );
         assert_eq!(
-            judged(2, &[(2, at(7, 2)), (3, at(7, 2))]),
+            evaluate_replies(2, &[(2, at(7, 2)), (3, at(7, 2))]),
             Verdict::Differ(vec![2, 3]),
             "learners don't count"
         );

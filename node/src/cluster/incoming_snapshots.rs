@@ -1,6 +1,9 @@
-//! Snapshots on their way in, at most one from each node. Pieces go into a file, which is then judged and given to Raft.
-//! That takes as long as it takes to load, so the last piece is answered like the others, and whoever sends asks on until it
-//! is done. Any piece may come twice: each answer says where to go on.
+//! Receives snapshots, at most one per sending node. Chunks are written to a file, which is then
+//! validated and passed to Raft.
+//!
+//! Installing takes as long as loading the state, so the last chunk is acknowledged like the others
+//! and the sender polls until the installation finishes. Any chunk may arrive twice: each reply
+//! carries the offset to resume from.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,181 +17,183 @@ use tokio::sync::{Mutex, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
-/// How long a question waits for the end of an installation: well below what a sender waits for an answer.
-const NEWS_WAIT: Duration = Duration::from_secs(3);
-/// After how long of silence what a node has sent is removed: it has been broken off, or is no longer needed.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// How long a poll waits for the installation to finish. Well below the sender's timeout.
+const INSTALL_WAIT: Duration = Duration::from_secs(3);
+/// How long a transfer may be idle before it is deleted as aborted or no longer needed.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Raft's answer as it travels, once there is one.
-type News = watch::Receiver<Option<Result<Bytes, Fault>>>;
+/// Raft's encoded response, once the installation has finished.
+type InstallResult = watch::Receiver<Option<Result<Bytes, Fault>>>;
 
-/// What the nodes are sending.
+/// The snapshot transfers in progress, by sending node.
 #[derive(Clone)]
-pub struct Arriving {
+pub struct IncomingSnapshots {
     slots: Arc<parking_lot::Mutex<BTreeMap<u64, Slot>>>,
-    news_wait: Duration,
-    silence_max: Duration,
+    install_wait: Duration,
+    idle_timeout: Duration,
 }
 
-/// Locked by threads that may wait for the disk.
-type Slot = Arc<Mutex<Option<Arrival>>>;
+/// The lock can be held during disk I/O.
+type Slot = Arc<Mutex<Option<Transfer>>>;
 
 /// One snapshot from one leader.
-struct Arrival {
+struct Transfer {
     id: String,
     meta: Bytes,
-    heard: Instant,
+    last_activity: Instant,
     stage: Stage,
 }
 
 enum Stage {
-    Pieces(Receiving),
-    Whole { len: u64, news: News },
+    Partial(Receiving),
+    Complete { len: u64, result: InstallResult },
 }
 
-/// What a piece is answered.
-enum Taken {
-    GoOn(u64),
-    Installing(u64, News),
+/// The result of handling a chunk.
+enum Progress {
+    ResumeAt(u64),
+    Installing(u64, InstallResult),
 }
 
-impl Default for Arriving {
+impl Default for IncomingSnapshots {
     fn default() -> Self {
-        Self { slots: Arc::default(), news_wait: NEWS_WAIT, silence_max: SILENCE_MAX }
+        Self { slots: Arc::default(), install_wait: INSTALL_WAIT, idle_timeout: IDLE_TIMEOUT }
     }
 }
 
-impl Arriving {
-    /// Takes a piece into a file of this folder. With the last one, `install` gets the file, on a task of its own.
-    pub async fn take<F>(
+impl IncomingSnapshots {
+    /// Writes a chunk to a file in `directory`. After the last chunk, `install` is called with the
+    /// file on a separate task.
+    pub async fn receive<F>(
         &self,
         from: u64,
-        folder: &Path,
+        directory: &Path,
         chunk: SnapshotChunk,
         install: impl FnOnce(SnapshotFile) -> F + Send + 'static,
     ) -> Result<ChunkAnswer, Fault>
     where
         F: Future<Output = Result<Bytes, Fault>> + Send + 'static,
     {
-        let (slot, folder) = (self.slot(from), folder.to_owned());
-        let held = slot.clone();
-        // What was taken stays taken, though the caller may go away.
-        let taken = spawn_blocking(move || {
-            let mut held = held.blocking_lock();
-            let taken = step(&mut held, &chunk, &folder, install);
-            if taken.is_err() {
-                *held = None;
+        let (slot, directory) = (self.slot(from), directory.to_owned());
+        let current = slot.clone();
+        // The chunk is recorded even if the caller is cancelled.
+        let progress = spawn_blocking(move || {
+            let mut current = current.blocking_lock();
+            let progress = handle_chunk(&mut current, &chunk, &directory, install);
+            if progress.is_err() {
+                *current = None;
             }
-            taken
+            progress
         });
-        let (next_offset, mut news) = match taken.await.map_err(ended)?? {
-            Taken::GoOn(next_offset) => {
+        let (next_offset, mut result) = match progress.await.map_err(stopped)?? {
+            Progress::ResumeAt(next_offset) => {
                 return Ok(ChunkAnswer { next_offset, response: Bytes::new() });
             }
-            Taken::Installing(len, news) => (len, news),
+            Progress::Installing(len, result) => (len, result),
         };
-        let told = match timeout(self.news_wait, news.wait_for(Option::is_some)).await {
-            Ok(told) => told.map_err(ended)?.clone(),
+        let outcome = match timeout(self.install_wait, result.wait_for(Option::is_some)).await {
+            Ok(outcome) => outcome.map_err(stopped)?.clone(),
             Err(_not_yet) => None,
         };
-        if let Some(Err(fault)) = told {
+        if let Some(Err(fault)) = outcome {
             *slot.lock().await = None;
             return Err(fault);
         }
-        Ok(ChunkAnswer { next_offset, response: told.and_then(Result::ok).unwrap_or_default() })
+        Ok(ChunkAnswer { next_offset, response: outcome.and_then(Result::ok).unwrap_or_default() })
     }
 
     fn slot(&self, from: u64) -> Slot {
         let mut slots = self.slots.lock();
         let new = || {
             let slot = Slot::default();
-            tokio::spawn(forget_the_silent(Arc::downgrade(&slot), self.silence_max));
+            tokio::spawn(expire_idle(Arc::downgrade(&slot), self.idle_timeout));
             slot
         };
         slots.entry(from).or_insert_with(new).clone()
     }
 }
 
-fn ended(why: impl std::fmt::Display) -> Fault {
-    Fault::new(FaultKind::Stopped, "snapshot", why)
+fn stopped(reason: impl std::fmt::Display) -> Fault {
+    Fault::new(FaultKind::Stopped, "snapshot", reason)
 }
 
-fn step<F>(
-    held: &mut Option<Arrival>,
+fn handle_chunk<F>(
+    current: &mut Option<Transfer>,
     chunk: &SnapshotChunk,
-    folder: &Path,
+    directory: &Path,
     install: impl FnOnce(SnapshotFile) -> F + Send + 'static,
-) -> Result<Taken, Fault>
+) -> Result<Progress, Fault>
 where
     F: Future<Output = Result<Bytes, Fault>> + Send + 'static,
 {
-    // Another one takes the place of what was there, whose room it may need.
-    let known = held.take().filter(|known| known.id == chunk.id && known.meta == chunk.meta);
+    // A different snapshot replaces the previous one, whose disk space it may need.
+    let known = current.take().filter(|known| known.id == chunk.id && known.meta == chunk.meta);
     let stage = match known {
         Some(known) => known.stage,
         None => {
-            let receiving = Receiving::create(folder)?;
+            let receiving = Receiving::create(directory)?;
             receiving.expect(chunk.len)?;
-            Stage::Pieces(receiving)
+            Stage::Partial(receiving)
         }
     };
-    let (stage, taken) = match stage {
-        Stage::Pieces(receiving) if receiving.len() != chunk.offset => {
+    let (stage, progress) = match stage {
+        Stage::Partial(receiving) if receiving.len() != chunk.offset => {
             let next = receiving.len();
-            (Stage::Pieces(receiving), Taken::GoOn(next))
+            (Stage::Partial(receiving), Progress::ResumeAt(next))
         }
-        Stage::Pieces(mut receiving) => {
+        Stage::Partial(mut receiving) => {
             receiving.write_chunk(chunk.offset, &chunk.data)?;
             let len = receiving.len();
             if chunk.last {
-                let news = installing(receiving, install);
-                (Stage::Whole { len, news: news.clone() }, Taken::Installing(len, news))
+                let result = spawn_install(receiving, install);
+                (Stage::Complete { len, result: result.clone() }, Progress::Installing(len, result))
             } else {
-                (Stage::Pieces(receiving), Taken::GoOn(len))
+                (Stage::Partial(receiving), Progress::ResumeAt(len))
             }
         }
-        Stage::Whole { len, news } => {
-            (Stage::Whole { len, news: news.clone() }, Taken::Installing(len, news))
+        Stage::Complete { len, result } => {
+            (Stage::Complete { len, result: result.clone() }, Progress::Installing(len, result))
         }
     };
-    *held = Some(Arrival {
+    *current = Some(Transfer {
         id: chunk.id.clone(),
         meta: chunk.meta.clone(),
-        heard: Instant::now(),
+        last_activity: Instant::now(),
         stage,
     });
-    Ok(taken)
+    Ok(progress)
 }
 
-fn installing<F>(
+fn spawn_install<F>(
     receiving: Receiving,
     install: impl FnOnce(SnapshotFile) -> F + Send + 'static,
-) -> News
+) -> InstallResult
 where
     F: Future<Output = Result<Bytes, Fault>> + Send + 'static,
 {
-    let (tell, news) = watch::channel(None);
+    let (sender, result) = watch::channel(None);
     tokio::spawn(async move {
-        let judged = spawn_blocking(move || receiving.finish()).await.map_err(ended).flatten();
-        let installed = match judged {
+        let validated = spawn_blocking(move || receiving.finish()).await.map_err(stopped).flatten();
+        let installed = match validated {
             Ok(file) => install(file).await,
             Err(fault) => Err(fault),
         };
-        tell.send_replace(Some(installed));
+        sender.send_replace(Some(installed));
     });
-    news
+    result
 }
 
-/// Removes what a node sends no more of.
-async fn forget_the_silent(slot: Weak<Mutex<Option<Arrival>>>, silence_max: Duration) {
+/// Deletes the slot's transfer whenever its sender has gone idle.
+async fn expire_idle(slot: Weak<Mutex<Option<Transfer>>>, idle_timeout: Duration) {
     loop {
-        sleep(silence_max).await;
+        sleep(idle_timeout).await;
         let Some(slot) = slot.upgrade() else { return };
-        // Whoever holds the lock is taking a piece.
-        if let Ok(mut held) = slot.try_lock()
-            && let Some(silent) = held.take_if(|arrival| arrival.heard.elapsed() >= silence_max)
+        // If the lock is held, a chunk is being written, so the transfer is not idle.
+        if let Ok(mut current) = slot.try_lock()
+            && let Some(idle) =
+                current.take_if(|transfer| transfer.last_activity.elapsed() >= idle_timeout)
         {
-            spawn_blocking(move || drop(silent));
+            spawn_blocking(move || drop(idle));
         }
     }
 }
@@ -201,11 +206,11 @@ mod tests {
 
     use super::*;
 
-    /// How long anything here may take on a busy machine.
-    const BOUND: Duration = Duration::from_secs(20);
+    /// Generous enough for a busy machine.
+    const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-    /// A snapshot of an empty state, in two pieces and a half.
-    async fn pieces() -> Vec<SnapshotChunk> {
+    /// A snapshot of an empty state, as two full chunks and a half chunk.
+    async fn chunks() -> Vec<SnapshotChunk> {
         let mut store = Storage::open_memory().expect("a store");
         let mut builder =
             RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
@@ -215,9 +220,10 @@ mod tests {
             .snapshot;
         let (len, size) = (file.len(), file.len() * 2 / 5);
         let offsets = [0, size, 2 * size];
-        let piece = |offset| {
-            let data =
-                file.read_at(offset, usize::try_from(size).expect("few bytes")).expect("a piece");
+        let chunk = |offset| {
+            let data = file
+                .read_at(offset, usize::try_from(size).expect("a small size"))
+                .expect("a chunk");
             SnapshotChunk {
                 id: "one".to_owned(),
                 offset,
@@ -227,107 +233,125 @@ mod tests {
                 ..SnapshotChunk::default()
             }
         };
-        offsets.map(piece).to_vec()
+        offsets.map(chunk).to_vec()
     }
 
-    fn left(folder: &Path) -> usize {
-        std::fs::read_dir(folder).expect("a folder").count()
+    fn count_files(directory: &Path) -> usize {
+        std::fs::read_dir(directory).expect("a directory").count()
     }
 
-    async fn never(_file: SnapshotFile) -> Result<Bytes, Fault> {
+    async fn never_install(_file: SnapshotFile) -> Result<Bytes, Fault> {
         std::future::pending().await
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn an_installation_may_take_longer_than_an_answer() {
-        let (folder, pieces) = (tempfile::tempdir().expect("a folder"), pieces().await);
-        let arriving = Arriving { news_wait: Duration::from_millis(10), ..Arriving::default() };
-        let (end, ended) = oneshot::channel::<()>();
+    async fn an_installation_can_outlast_a_request() {
+        let (directory, chunks) = (tempfile::tempdir().expect("a directory"), chunks().await);
+        let incoming = IncomingSnapshots {
+            install_wait: Duration::from_millis(10),
+            ..IncomingSnapshots::default()
+        };
+        let (finish, finished) = oneshot::channel::<()>();
         let install = |_file| async move {
-            ended.await.expect("an end");
+            finished.await.expect("the signal to finish");
             Ok(Bytes::from_static(b"installed"))
         };
-        for piece in &pieces[..2] {
-            let answer =
-                arriving.take(1, folder.path(), piece.clone(), never).await.expect("an answer");
+        for chunk in &chunks[..2] {
+            let reply = incoming
+                .receive(1, directory.path(), chunk.clone(), never_install)
+                .await
+                .expect("a reply");
             assert_eq!(
-                (answer.next_offset, answer.response.len()),
-                (piece.offset + piece.data.len() as u64, 0)
+                (reply.next_offset, reply.response.len()),
+                (chunk.offset + chunk.data.len() as u64, 0)
             );
         }
-        let last =
-            arriving.take(1, folder.path(), pieces[2].clone(), install).await.expect("an answer");
+        let last = incoming
+            .receive(1, directory.path(), chunks[2].clone(), install)
+            .await
+            .expect("a reply");
         assert_eq!(
             (last.next_offset, last.response.len()),
-            (pieces[2].len, 0),
-            "all is there, and not installed yet"
+            (chunks[2].len, 0),
+            "fully received but not yet installed"
         );
 
-        let question =
-            SnapshotChunk { offset: last.next_offset, data: Bytes::new(), ..pieces[2].clone() };
-        let ask = async || {
-            arriving
-                .take(1, folder.path(), question.clone(), never)
+        let request =
+            SnapshotChunk { offset: last.next_offset, data: Bytes::new(), ..chunks[2].clone() };
+        let poll = async || {
+            incoming
+                .receive(1, directory.path(), request.clone(), never_install)
                 .await
-                .expect("an answer")
+                .expect("a reply")
                 .response
         };
-        assert_eq!(ask().await, "");
-        end.send(()).expect("it is waited for");
-        let told = async { while ask().await != "installed" {} };
-        timeout(BOUND, told).await.expect("it is told");
-        assert_eq!(ask().await, "installed", "an answer may be lost");
-        assert_eq!(left(folder.path()), 0);
+        assert_eq!(poll().await, "");
+        finish.send(()).expect("the installation is waiting");
+        let installed = async { while poll().await != "installed" {} };
+        timeout(TEST_TIMEOUT, installed).await.expect("the installation is reported");
+        assert_eq!(poll().await, "installed", "a lost reply can be repeated");
+        assert_eq!(count_files(directory.path()), 0);
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn what_was_broken_off_goes_on_where_it_was() {
-        let (folder, pieces) = (tempfile::tempdir().expect("a folder"), pieces().await);
-        let arriving = Arriving::default();
-        let take = async |from, piece: &SnapshotChunk| {
-            arriving
-                .take(from, folder.path(), piece.clone(), never)
+    async fn an_interrupted_transfer_resumes_at_its_offset() {
+        let (directory, chunks) = (tempfile::tempdir().expect("a directory"), chunks().await);
+        let incoming = IncomingSnapshots::default();
+        let send = async |from, chunk: &SnapshotChunk| {
+            incoming
+                .receive(from, directory.path(), chunk.clone(), never_install)
                 .await
-                .expect("an answer")
+                .expect("a reply")
                 .next_offset
         };
-        assert_eq!(take(1, &pieces[1]).await, 0, "it has the beginning no more");
-        assert_eq!(take(1, &pieces[0]).await, pieces[1].offset);
-        assert_eq!(take(1, &pieces[0]).await, pieces[1].offset);
-        assert_eq!(take(2, &pieces[1]).await, 0, "another node's");
-        let other = SnapshotChunk { id: "two".to_owned(), ..pieces[1].clone() };
-        assert_eq!(take(1, &other).await, 0, "another snapshot");
-        assert_eq!(left(folder.path()), 2, "one from each node");
+        assert_eq!(send(1, &chunks[1]).await, 0, "the first chunk is missing");
+        assert_eq!(send(1, &chunks[0]).await, chunks[1].offset);
+        assert_eq!(send(1, &chunks[0]).await, chunks[1].offset);
+        assert_eq!(send(2, &chunks[1]).await, 0, "another sender");
+        let other = SnapshotChunk { id: "two".to_owned(), ..chunks[1].clone() };
+        assert_eq!(send(1, &other).await, 0, "another snapshot");
+        assert_eq!(count_files(directory.path()), 2, "one from each node");
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn what_cannot_be_installed_is_told_once_and_may_be_sent_again() {
-        let (folder, mut pieces) = (tempfile::tempdir().expect("a folder"), pieces().await);
-        let arriving = Arriving { news_wait: BOUND, ..Arriving::default() };
-        let whole: Vec<u8> = pieces.iter().flat_map(|piece| piece.data.to_vec()).collect();
-        let piece = SnapshotChunk { data: whole.into(), last: true, ..pieces.remove(0) };
-        let rotten = SnapshotChunk { data: piece.data.slice(1..), ..piece.clone() };
+    async fn a_failed_installation_is_reported_once_and_can_be_retried() {
+        let (directory, mut chunks) = (tempfile::tempdir().expect("a directory"), chunks().await);
+        let incoming =
+            IncomingSnapshots { install_wait: TEST_TIMEOUT, ..IncomingSnapshots::default() };
+        let whole: Vec<u8> = chunks.iter().flat_map(|chunk| chunk.data.to_vec()).collect();
+        let chunk = SnapshotChunk { data: whole.into(), last: true, ..chunks.remove(0) };
+        let corrupt = SnapshotChunk { data: chunk.data.slice(1..), ..chunk.clone() };
         let install = |_file| async { Ok(Bytes::from_static(b"installed")) };
         assert_eq!(
-            arriving.take(1, folder.path(), rotten, never).await.expect_err("a fault").kind,
+            incoming
+                .receive(1, directory.path(), corrupt, never_install)
+                .await
+                .expect_err("an error")
+                .kind,
             FaultKind::Corrupt
         );
         assert_eq!(
-            arriving.take(1, folder.path(), piece, install).await.expect("an answer").response,
+            incoming.receive(1, directory.path(), chunk, install).await.expect("a reply").response,
             "installed"
         );
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn what_nobody_sends_any_more_is_removed() {
-        let (folder, pieces) = (tempfile::tempdir().expect("a folder"), pieces().await);
-        let arriving = Arriving { silence_max: Duration::from_millis(20), ..Arriving::default() };
-        arriving.take(1, folder.path(), pieces[0].clone(), never).await.expect("an answer");
+    async fn an_idle_transfer_is_deleted() {
+        let (directory, chunks) = (tempfile::tempdir().expect("a directory"), chunks().await);
+        let incoming = IncomingSnapshots {
+            idle_timeout: Duration::from_millis(20),
+            ..IncomingSnapshots::default()
+        };
+        incoming
+            .receive(1, directory.path(), chunks[0].clone(), never_install)
+            .await
+            .expect("a reply");
         let removed = async {
-            while left(folder.path()) > 0 {
+            while count_files(directory.path()) > 0 {
                 tokio::task::yield_now().await;
             }
         };
-        timeout(BOUND, removed).await.expect("it is removed");
+        timeout(TEST_TIMEOUT, removed).await.expect("the file is deleted");
     }
 }

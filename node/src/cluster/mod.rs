@@ -288,12 +288,19 @@ impl Cluster {
     async fn record_refusal(&self, reason: String) -> BoxError {
         // An empty directory is not a copy. After a restore, the refusing node is the outdated one.
         if self.views.load().state.cluster.is_none() {
-            return format!("{reason}. If a backup was restored, stop the old nodes first, and start this one again").into();
+            return format!(
+                "{reason}. If a backup was restored, stop the old nodes first, and start this one \
+                 again"
+            )
+            .into();
         }
         let peers = self.consensus.peers.clone();
         if let Ok(Err(fault)) = tokio::task::spawn_blocking(move || peers.folders().refused()).await
         {
-            error!(%fault, "cannot record the refusal: the node will try to join at its next start");
+            error!(
+                %fault,
+                "cannot record the refusal: the node will try to join at its next start"
+            );
         }
         reason.into()
     }

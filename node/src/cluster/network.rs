@@ -1,5 +1,5 @@
-//! Raft's messages over the peer service. A timeout is a network error, tried again at once; a lost connection is
-//! unreachable, and backs off.
+//! Sends Raft's messages over the peer service. A timeout maps to a network error, which Raft
+//! retries immediately. A lost connection maps to `Unreachable`, which makes Raft back off.
 
 use std::time::{Duration, Instant};
 
@@ -19,27 +19,27 @@ use super::commits::piggyback;
 use super::peers::{PeerError, Peers, Purpose};
 use super::wire;
 
-/// How long an append with entries may take: ours, not the heartbeat's interval. Each of its bytes adds to that, as to a piece of
-/// a snapshot: were a large entry given up while it travels, it would be sent again and again, and none after it.
+/// The base timeout of an append with entries, used instead of the heartbeat interval.
 const APPEND_WAIT: Duration = Duration::from_secs(2);
+/// Added to that timeout per byte, which gives a large append about as long as a snapshot chunk. An
+/// entry that timed out in transit would be resent forever and block all later entries.
 const BYTE_WAIT: Duration = Duration::from_micros(10);
-/// How long one piece of a snapshot may take.
+/// The timeout of one snapshot chunk.
 const CHUNK_WAIT: Duration = Duration::from_secs(10);
-/// For how long a snapshot is sent on though no piece of it arrives. After that the receiver has forgotten those that it has.
-const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
-/// How long its sender waits before it tries again.
-const SNAPSHOT_PAUSE: Duration = Duration::from_millis(500);
-/// Bytes of one piece of a snapshot.
+/// How long a transfer is retried without progress. By then the receiver has deleted its chunks.
+const SNAPSHOT_RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+/// The pause before a chunk is retried.
+const SNAPSHOT_RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// The size of a snapshot chunk.
 const CHUNK_BYTES: usize = 1024 * 1024;
 
-/// Makes links to members.
+/// Creates Raft's clients for the other members.
 #[derive(Clone)]
 pub struct Network {
     peers: Peers,
 }
 
 impl Network {
-    /// Makes links that use these connections.
     pub fn new(peers: Peers) -> Self {
         Self { peers }
     }
@@ -65,7 +65,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// One member, for one kind of message.
+/// Raft's client for one member and one kind of message.
 pub struct Link {
     peers: Peers,
     target: u64,
@@ -84,7 +84,7 @@ fn rpc_error(error: &PeerError) -> RPCError<TypeConfig> {
     }
 }
 
-fn garbled(error: &wire::WireError) -> RPCError<TypeConfig> {
+fn wire_error(error: &wire::WireError) -> RPCError<TypeConfig> {
     RPCError::Network(NetworkError::new(error))
 }
 
@@ -92,7 +92,7 @@ impl Link {
     async fn exchange<F>(
         &self,
         purpose: Purpose,
-        within: Duration,
+        timeout: Duration,
         call: impl FnOnce(bailiwick_rpc::peer::PeerClient, tarpc::context::Context) -> F,
     ) -> Rpc<Bytes>
     where
@@ -100,15 +100,15 @@ impl Link {
             Output = Result<Result<Bytes, bailiwick_rpc::peer::PeerFault>, tarpc::client::RpcError>,
         >,
     {
-        match self.peers.call((self.target, &self.addr), purpose, within, call).await {
+        match self.peers.call((self.target, &self.addr), purpose, timeout, call).await {
             Ok(Ok(bytes)) => Ok(bytes),
             Ok(Err(fault)) => Err(rpc_error(&PeerError::Fault(fault))),
             Err(error) => Err(rpc_error(&error)),
         }
     }
 
-    /// Sends all of a snapshot's file, piece by piece, as far as the receiver says it has come. While a connection is broken it waits: Raft
-    /// would begin anew, with the snapshot that is the latest then.
+    /// Sends a snapshot file in chunks, each from the offset that the receiver reports. A broken
+    /// connection is retried here, because Raft would start over with the latest snapshot.
     async fn send_snapshot(
         &self,
         vote: Vote,
@@ -124,21 +124,22 @@ impl Link {
                 }
             }
         };
-        let unreadable = |error: std::io::Error| StreamingError::Network(NetworkError::new(&error));
+        let read_error = |error: std::io::Error| StreamingError::Network(NetworkError::new(&error));
         let meta = wire::encode_snapshot_meta(&vote, &snapshot.meta)
             .map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
         let file: SnapshotFile = snapshot.snapshot;
         let len = file.len();
         let id = hex::encode(file.digest());
-        let _log_is_kept = self.peers.sends(snapshot.meta.last_log_id.map_or(0, |last| last.index));
-        let (mut offset, mut arrived) = (0u64, Instant::now());
+        let _log_retention =
+            self.peers.track_snapshot(snapshot.meta.last_log_id.map_or(0, |last| last.index));
+        let (mut offset, mut last_progress) = (0u64, Instant::now());
         loop {
             let reading = file.clone();
             let read =
                 tokio::task::spawn_blocking(move || reading.read_at(offset, CHUNK_BYTES)).await;
             let data = read
-                .map_err(|e| unreadable(std::io::Error::other(e)))?
-                .map_err(|e| unreadable(std::io::Error::other(e)))?;
+                .map_err(|e| read_error(std::io::Error::other(e)))?
+                .map_err(|e| read_error(std::io::Error::other(e)))?;
             let last = offset + data.len() as u64 >= len;
             let chunk =
                 SnapshotChunk { id: id.clone(), offset, data, last, meta: meta.clone(), len };
@@ -148,21 +149,24 @@ impl Link {
                 CHUNK_WAIT,
                 |client, ctx| async move { client.snapshot_chunk(ctx, chunk).await },
             );
-            let answer = match sent.await {
-                Ok(answer) => answer.map_err(|fault| fail(PeerError::Fault(fault)))?,
-                Err(error) if arrived.elapsed() > SNAPSHOT_PATIENCE => return Err(fail(error)),
+            let reply = match sent.await {
+                Ok(reply) => reply.map_err(|fault| fail(PeerError::Fault(fault)))?,
+                Err(error) if last_progress.elapsed() > SNAPSHOT_RETRY_TIMEOUT => {
+                    return Err(fail(error));
+                }
                 Err(_broken) => {
-                    tokio::time::sleep(SNAPSHOT_PAUSE).await;
+                    tokio::time::sleep(SNAPSHOT_RETRY_PAUSE).await;
                     continue;
                 }
             };
-            arrived = Instant::now();
-            if !answer.response.is_empty() {
-                return wire::decode(&answer.response)
+            last_progress = Instant::now();
+            if !reply.response.is_empty() {
+                return wire::decode(&reply.response)
                     .map_err(|e| StreamingError::Network(NetworkError::new(&e)));
             }
-            // At the end, the next turn sends nothing and asks whether the whole is installed.
-            offset = answer.next_offset.min(len);
+            // At the end of the file, the next iteration sends an empty chunk to poll for the
+            // result of the installation.
+            offset = reply.next_offset.min(len);
         }
     }
 }
@@ -175,21 +179,22 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
-        // A message is bounded by bytes, not by entries: what didn't fit is sent with the next.
-        let (bytes, cut_at) = wire::encode_append(&request).map_err(|e| garbled(&e))?;
-        let within = if request.entries.is_empty() {
+        // Messages are limited by size, not by entry count. Entries that do not fit are sent in the
+        // next message.
+        let (bytes, truncated_at) = wire::encode_append(&request).map_err(|e| wire_error(&e))?;
+        let timeout = if request.entries.is_empty() {
             option.soft_ttl().max(Duration::from_millis(50))
         } else {
             APPEND_WAIT + BYTE_WAIT * u32::try_from(bytes.len()).unwrap_or(u32::MAX)
         };
-        let answer =
-            self.exchange(self.appends, within, |client, ctx| async move {
+        let reply = self
+            .exchange(self.appends, timeout, |client, ctx| async move {
                 client.append(ctx, bytes).await
             })
             .await?;
         let response: AppendEntriesResponse<TypeConfig> =
-            wire::decode(&answer).map_err(|e| garbled(&e))?;
-        Ok(match (response, cut_at) {
+            wire::decode(&reply).map_err(|e| wire_error(&e))?;
+        Ok(match (response, truncated_at) {
             (AppendEntriesResponse::Success, Some(last_sent)) => {
                 AppendEntriesResponse::PartialSuccess(Some(last_sent))
             }
@@ -205,7 +210,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
-        // An answer stands for all requests before it, so Raft misses none that was left out.
+        // A response acknowledges all earlier requests, so Raft needs none for a skipped one.
         stream_append_sequential(
             self,
             piggyback(requests, |request| !request.entries.is_empty()).boxed(),
@@ -218,13 +223,13 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = wire::encode(&request).map_err(|e| garbled(&e))?;
-        let answer = self
+        let bytes = wire::encode(&request).map_err(|e| wire_error(&e))?;
+        let reply = self
             .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
                 client.vote(ctx, bytes).await
             })
             .await?;
-        wire::decode(&answer).map_err(|e| garbled(&e))
+        wire::decode(&reply).map_err(|e| wire_error(&e))
     }
 
     async fn pre_vote(
@@ -232,13 +237,13 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = wire::encode(&request).map_err(|e| garbled(&e))?;
-        let answer = self
+        let bytes = wire::encode(&request).map_err(|e| wire_error(&e))?;
+        let reply = self
             .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
                 client.pre_vote(ctx, bytes).await
             })
             .await?;
-        wire::decode(&answer).map_err(|e| garbled(&e))
+        wire::decode(&reply).map_err(|e| wire_error(&e))
     }
 
     async fn full_snapshot(
@@ -259,12 +264,12 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
-        let bytes = wire::encode(&request).map_err(|e| garbled(&e))?;
-        let answer = self
+        let bytes = wire::encode(&request).map_err(|e| wire_error(&e))?;
+        let reply = self
             .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
                 client.transfer_leader(ctx, bytes).await
             })
             .await?;
-        wire::decode(&answer).map_err(|e| garbled(&e))
+        wire::decode(&reply).map_err(|e| wire_error(&e))
     }
 }

@@ -1,5 +1,5 @@
-//! Older revisions that are no longer held as they were published: rebuilt from the audit, few at once, and the last
-//! few kept, so that the same question again is cheap.
+//! Serves revisions whose published views are no longer in memory. They are rebuilt from the audit
+//! log, a few at a time, and the most recently used are cached so that repeated queries are cheap.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,15 +16,15 @@ use bailiwick_storage::{AuditReader, Fault, Views};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-/// Rebuilds that run at once: each walks the disk, and what waits is cheaper than what thrashes.
+/// The most concurrent rebuilds. Each scans the disk, and queueing is cheaper than thrashing.
 const REBUILDS_MAX: usize = 2;
-/// Rebuilt revisions that are kept: each has an index of its own, which shares nothing with the present one.
-const KEPT_MAX: usize = 4;
-/// For how long they are kept: nobody may ask for them again, and large ones take much memory.
-const KEPT_FOR: Duration = Duration::from_secs(60);
+/// The most cached revisions. Each has its own index, which shares no memory with the current one.
+const CACHE_CAPACITY: usize = 4;
+/// How long a revision stays cached. It may never be requested again, and can use a lot of memory.
+const CACHE_TTL: Duration = Duration::from_secs(60);
 
-/// What was rebuilt last, the latest first.
-type Kept<T> = Arc<Mutex<VecDeque<(Revision, T)>>>;
+/// Rebuilt revisions, the most recently used first.
+type Cache<T> = Arc<Mutex<VecDeque<(Revision, T)>>>;
 
 /// Serves past revisions. Clones share the caches.
 #[derive(Clone)]
@@ -33,32 +33,34 @@ pub struct PastViews {
     audit: AuditReader,
     pool: BackgroundPool,
     rebuilds: Arc<Semaphore>,
-    states: Kept<State>,
-    views: Kept<Arc<PolicyView>>,
+    states: Cache<State>,
+    views: Cache<Arc<PolicyView>>,
 }
 
-fn recall<T: Clone>(kept: &Kept<T>, revision: Revision) -> Option<T> {
-    let mut kept = kept.lock();
-    let place = kept.iter().position(|(at, _)| *at == revision)?;
-    let found = kept.remove(place)?;
+fn lookup<T: Clone>(cache: &Cache<T>, revision: Revision) -> Option<T> {
+    let mut cache = cache.lock();
+    let position = cache.iter().position(|(at, _)| *at == revision)?;
+    let found = cache.remove(position)?;
     let value = found.1.clone();
-    kept.push_front(found);
+    cache.push_front(found);
     Some(value)
 }
 
-fn keep<T: Send + 'static>(kept: &Kept<T>, revision: Revision, value: T) {
-    let later = Arc::downgrade(kept);
-    let mut kept = kept.lock();
-    kept.retain(|(at, _)| *at != revision);
-    kept.push_front((revision, value));
-    kept.truncate(KEPT_MAX);
+fn insert<T: Send + 'static>(cache: &Cache<T>, revision: Revision, value: T) {
+    let weak = Arc::downgrade(cache);
+    let mut cache = cache.lock();
+    cache.retain(|(at, _)| *at != revision);
+    cache.push_front((revision, value));
+    cache.truncate(CACHE_CAPACITY);
     tokio::spawn(async move {
-        tokio::time::sleep(KEPT_FOR).await;
-        let Some(kept) = later.upgrade() else { return };
-        let mut kept = kept.lock();
-        let old =
-            kept.iter().position(|(at, _)| *at == revision).and_then(|place| kept.remove(place));
-        // To free a large state takes long, and others wait for this thread.
+        tokio::time::sleep(CACHE_TTL).await;
+        let Some(cache) = weak.upgrade() else { return };
+        let mut cache = cache.lock();
+        let old = cache
+            .iter()
+            .position(|(at, _)| *at == revision)
+            .and_then(|position| cache.remove(position));
+        // Freeing a large state is slow, and would block the other tasks on this thread.
         tokio::task::spawn_blocking(move || drop(old));
     });
 }
@@ -66,23 +68,23 @@ fn keep<T: Send + 'static>(kept: &Kept<T>, revision: Revision, value: T) {
 impl PastViews {
     pub fn new(published: Views, audit: AuditReader, pool: BackgroundPool) -> Self {
         let rebuilds = Arc::new(Semaphore::new(REBUILDS_MAX));
-        Self { published, audit, pool, rebuilds, states: Kept::default(), views: Kept::default() }
+        Self { published, audit, pool, rebuilds, states: Cache::default(), views: Cache::default() }
     }
 
-    /// The view at a revision: as it was published, or rebuilt with its own index.
+    /// The view at a revision: the published one, or one rebuilt with its own index.
     pub async fn view_at(&self, revision: Revision) -> Result<Arc<PolicyView>, ReadError> {
         let published = self.published.at(revision).map(|view| view.policy.clone());
-        if let Some(view) = published.or_else(|| recall(&self.views, revision)) {
+        if let Some(view) = published.or_else(|| lookup(&self.views, revision)) {
             return Ok(view);
         }
         self.rebuild(move |past| {
             // Another request may have rebuilt it while this one waited.
-            if let Some(view) = recall(&past.views, revision) {
+            if let Some(view) = lookup(&past.views, revision) {
                 return Ok(Some(view));
             }
             let Some(state) = past.rebuild_state(revision)? else { return Ok(None) };
             let view = Arc::new(PolicyView { revision, ..PolicyView::new(state) });
-            keep(&past.views, revision, view.clone());
+            insert(&past.views, revision, view.clone());
             Ok(Some(view))
         })
         .await
@@ -91,18 +93,18 @@ impl PastViews {
     /// The state at a revision, without the cost of building an index.
     pub async fn state_at(&self, revision: Revision) -> Result<State, ReadError> {
         let published = self.published.at(revision).map(|view| view.state.clone());
-        match published.or_else(|| recall(&self.states, revision)) {
+        match published.or_else(|| lookup(&self.states, revision)) {
             Some(state) => Ok(state),
             None => self.rebuild(move |past| past.rebuild_state(revision)).await,
         }
     }
 
     fn rebuild_state(&self, revision: Revision) -> Result<Option<State>, Fault> {
-        if let Some(state) = recall(&self.states, revision) {
+        if let Some(state) = lookup(&self.states, revision) {
             return Ok(Some(state));
         }
         let state = self.audit.state_at(revision)?;
-        Ok(state.inspect(|state| keep(&self.states, revision, state.clone())))
+        Ok(state.inspect(|state| insert(&self.states, revision, state.clone())))
     }
 
     /// Runs a rebuild on the pool. `None` means that the audit log no longer reaches that far back.
@@ -124,17 +126,17 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_last_few_are_kept_by_use_and_for_a_while() {
-        let kept = Kept::default();
+    async fn the_cache_evicts_the_least_recently_used_and_expires_entries() {
+        let cache = Cache::default();
         for n in 1..=4 {
-            keep(&kept, Revision(n), n);
+            insert(&cache, Revision(n), n);
         }
-        assert_eq!(recall(&kept, Revision(1)), Some(1), "used: it is no longer the oldest");
-        keep(&kept, Revision(5), 5);
-        assert_eq!(recall(&kept, Revision(2)), None);
-        assert_eq!(recall(&kept, Revision(1)), Some(1));
-        assert_eq!(kept.lock().len(), KEPT_MAX);
-        tokio::time::sleep(KEPT_FOR + Duration::from_secs(1)).await;
-        assert_eq!(kept.lock().len(), 0);
+        assert_eq!(lookup(&cache, Revision(1)), Some(1), "a hit makes it the most recent");
+        insert(&cache, Revision(5), 5);
+        assert_eq!(lookup(&cache, Revision(2)), None);
+        assert_eq!(lookup(&cache, Revision(1)), Some(1));
+        assert_eq!(cache.lock().len(), CACHE_CAPACITY);
+        tokio::time::sleep(CACHE_TTL + Duration::from_secs(1)).await;
+        assert_eq!(cache.lock().len(), 0);
     }
 }

@@ -1,10 +1,10 @@
-//! Links to the other nodes: one connection per node and purpose, opened when first needed, dropped when broken.
+//! Connections to the other nodes: one per node and purpose, opened on first use and dropped when
+//! broken.
 //!
-//! Heartbeats, entries, snapshots and the rest don't share a connection: a snapshot of a gigabyte must not hold up a
-//! heartbeat.
+//! Heartbeats, entries, snapshots and other requests use separate connections, so that a gigabyte
+//! snapshot cannot delay a heartbeat.
 
 use std::collections::BTreeMap;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -35,27 +35,28 @@ pub enum Purpose {
     Vote,
     /// Raft's snapshots.
     Snapshot,
-    /// Read indexes of freshness rounds.
+    /// Read index requests for read barriers.
     ReadIndex,
-    /// Forwarded writes and questions about state.
+    /// Forwarded writes and status requests.
     Ask,
-    /// Comparisons of histories. Apart from `Ask`: one that is dialled while the network is cut would hold up the next write.
+    /// History comparisons. They are separate from `Ask`, because a connection attempt during a
+    /// network partition would delay the next write.
     History,
 }
 
-/// Why a peer didn't answer as asked.
+/// Why a call to a peer failed.
 #[derive(Debug, thiserror::Error)]
 pub enum PeerError {
-    /// There was no connection: nothing was sent.
+    /// No connection could be opened, so nothing was sent.
     #[error("{0}")]
     Connect(Arc<ConnectError>),
-    /// It was sent, and no answer came in time.
+    /// The request was sent, but no reply arrived in time.
     #[error("no answer in time")]
     Timeout,
-    /// It may have been sent, and the connection broke.
+    /// The connection broke. The request may have been sent.
     #[error("connection broken: {0}")]
     Broken(String),
-    /// The peer said why.
+    /// The peer returned an error.
     #[error("{0}")]
     Fault(PeerFault),
 }
@@ -71,24 +72,24 @@ impl PeerError {
     }
 }
 
-/// Timeouts in a row after which a connection counts as broken, though TCP may not know it yet.
+/// Consecutive timeouts after which a connection counts as broken, even if TCP has not noticed.
 const TIMEOUTS_MAX: u32 = 3;
-/// How long a call must have waited for its timeout alone to say so.
+/// A single timeout of at least this length also marks the connection as broken.
 const LONG_WAIT: Duration = Duration::from_secs(1);
 /// How long a new connection waits for the record of the peer's data directory to be synced.
 const FLUSH_WAIT: Duration = Duration::from_secs(1);
 
 /// An open connection to a node.
 #[derive(Clone)]
-struct Live {
+struct PeerLink {
     client: PeerClient,
-    /// Calls in a row that got no answer in time.
+    /// The number of consecutive calls that timed out.
     timeouts: Arc<AtomicU32>,
-    /// The data folder that the node runs on, as it said.
-    folder: Arc<str>,
+    /// The data directory identity that the peer reported.
+    directory: Arc<str>,
 }
 
-impl Link for Live {
+impl Link for PeerLink {
     fn is_alive(&self) -> bool {
         self.timeouts.load(Ordering::Relaxed) < TIMEOUTS_MAX
     }
@@ -98,15 +99,15 @@ impl Link for Live {
     }
 }
 
-impl Live {
-    fn answered(&self) {
-        // One that was given up stays so.
+impl PeerLink {
+    fn record_reply(&self) {
+        // A discarded connection stays discarded.
         if self.is_alive() {
             self.timeouts.store(0, Ordering::Relaxed);
         }
     }
 
-    fn was_late(&self, within: Duration) {
+    fn record_timeout(&self, within: Duration) {
         if within >= LONG_WAIT {
             self.discard();
         } else if self.is_alive() {
@@ -116,9 +117,9 @@ impl Live {
 }
 
 /// The connections, by node, address and purpose.
-type Slots = BTreeMap<(u64, String, Purpose), Arc<Slot<Live>>>;
+type Slots = BTreeMap<(u64, String, Purpose), Arc<Slot<PeerLink>>>;
 
-/// Links to all peers.
+/// The connections to all peers. Clones share them.
 #[derive(Clone)]
 pub struct Peers(Arc<Inner>);
 
@@ -126,36 +127,36 @@ struct Inner {
     net: Arc<dyn Net>,
     tls: Arc<NodeTls>,
     folders: Folders,
-    /// Where the configuration says that members are: the cluster's record may be of before they moved.
+    /// The members' configured addresses. Those in the log are outdated if a member has moved.
     configured: BTreeMap<u64, String>,
-    /// The state, which says in which incarnation the cluster is.
+    /// Provides the cluster's incarnation.
     views: Views,
-    /// What another node said that refused this one for having forgotten something.
+    /// The message of a peer that rejected this node for having lost data.
     outdated: watch::Sender<Option<String>>,
-    /// Where connections live: a flood of callers must not starve them.
+    /// Runs the connections, so that a flood of client requests cannot starve them.
     runtime: Handle,
     slots: parking_lot::Mutex<Slots>,
-    /// The last entries of snapshots that are being sent.
+    /// The last log index of each snapshot in transfer.
     sending: parking_lot::Mutex<Vec<u64>>,
 }
 
-/// A snapshot on its way to a node, which goes on by the log behind it.
-pub struct Sending {
+/// A guard for a snapshot in transfer, whose receiver will need the log entries that follow it.
+pub struct SnapshotTransfer {
     peers: Peers,
     last: u64,
 }
 
-impl Drop for Sending {
+impl Drop for SnapshotTransfer {
     fn drop(&mut self) {
         let mut sending = self.peers.sending();
-        if let Some(place) = sending.iter().position(|last| *last == self.last) {
-            sending.swap_remove(place);
+        if let Some(position) = sending.iter().position(|last| *last == self.last) {
+            sending.swap_remove(position);
         }
     }
 }
 
 impl Peers {
-    /// No connection is opened yet. They will live on the runtime that this is called on.
+    /// Connections are opened lazily, and run on the runtime that this is called on.
     pub fn new(
         net: Arc<dyn Net>,
         tls: Arc<NodeTls>,
@@ -180,14 +181,14 @@ impl Peers {
         self.0.sending.lock()
     }
 
-    /// Notes that a snapshot up to this entry is being sent, until what is returned is dropped.
-    pub fn sends(&self, last: u64) -> Sending {
+    /// Registers a transfer of the snapshot that ends at index `last`, until the guard is dropped.
+    pub fn track_snapshot(&self, last: u64) -> SnapshotTransfer {
         self.sending().push(last);
-        Sending { peers: self.clone(), last }
+        SnapshotTransfer { peers: self.clone(), last }
     }
 
-    /// The last entry of the oldest snapshot that is being sent.
-    pub fn oldest_sent(&self) -> Option<u64> {
+    /// The last log index of the oldest snapshot in transfer.
+    pub fn oldest_snapshot_in_transfer(&self) -> Option<u64> {
         self.sending().iter().min().copied()
     }
 
@@ -196,14 +197,14 @@ impl Peers {
         &self.0.tls
     }
 
-    /// The data folders of the nodes.
+    /// The record of each node's data directory.
     pub fn folders(&self) -> &Folders {
         &self.0.folders
     }
 
-    /// Writes what was learned about the peers' data directories, on a thread that may block. A slow
-    /// or failed disk does not keep the peers apart: the record stays in memory.
-    pub async fn flush_folders(&self) {
+    /// Persists the record of the peers' data directories on a blocking thread. A slow or failed
+    /// disk does not prevent connections: the record stays in memory.
+    pub async fn flush_directories(&self) {
         if !self.folders().needs_flush() {
             return;
         }
@@ -214,20 +215,23 @@ impl Peers {
         }
     }
 
-    /// Returns once another node has refused this one for having forgotten what it acknowledged, with what it said.
+    /// Waits until a peer rejects this node for having lost acknowledged data, and returns the
+    /// peer's message.
     pub async fn refused_as_outdated(&self) -> String {
-        let mut told = self.0.outdated.subscribe();
-        let said = told.wait_for(Option::is_some).await.ok().and_then(|said| said.clone());
-        // The sender lives as long as this does.
-        said.unwrap_or_default()
+        let mut refusals = self.0.outdated.subscribe();
+        let message =
+            refusals.wait_for(Option::is_some).await.ok().and_then(|message| message.clone());
+        // `self` owns the sender, so the channel cannot close.
+        message.unwrap_or_default()
     }
 
-    fn slot(&self, node: u64, addr: &str, purpose: Purpose) -> Arc<Slot<Live>> {
+    fn slot(&self, node: u64, addr: &str, purpose: Purpose) -> Arc<Slot<PeerLink>> {
         let mut slots = self.0.slots.lock();
         slots.entry((node, addr.to_owned(), purpose)).or_default().clone()
     }
 
-    /// Calls a peer within a time that includes connecting. A connection that takes longer goes on being made, for the next call.
+    /// Calls a peer, with a timeout that includes connecting. A connection attempt that takes
+    /// longer continues in the background for the next call.
     pub async fn call<T, F>(
         &self,
         (node, addr): (u64, &str),
@@ -247,8 +251,8 @@ impl Peers {
                 .runtime
                 .spawn(async move { peers.dial(node, &addr).await.map_err(Arc::new) });
             async move {
-                dialling.await.unwrap_or_else(|ended| {
-                    Err(Arc::new(unreachable(String::new(), std::io::Error::other(ended))))
+                dialling.await.unwrap_or_else(|error| {
+                    Err(Arc::new(unreachable(String::new(), std::io::Error::other(error))))
                 })
             }
             .boxed()
@@ -261,14 +265,16 @@ impl Peers {
                 return Err(PeerError::Connect(Arc::new(unreachable(addr.to_owned(), source))));
             }
         };
-        let left = deadline.saturating_duration_since(tokio::time::Instant::now());
-        match tokio::time::timeout(left, call(link.client.clone(), context_within(left))).await {
-            Ok(Ok(answer)) => {
-                link.answered();
-                Ok(answer)
+        let remaining = deadline.saturating_duration_since(tokio::time::Instant::now());
+        match tokio::time::timeout(remaining, call(link.client.clone(), context_within(remaining)))
+            .await
+        {
+            Ok(Ok(reply)) => {
+                link.record_reply();
+                Ok(reply)
             }
             Ok(Err(RpcError::DeadlineExceeded)) | Err(_) => {
-                link.was_late(left);
+                link.record_timeout(remaining);
                 Err(PeerError::Timeout)
             }
             Ok(Err(error)) => {
@@ -280,14 +286,20 @@ impl Peers {
         }
     }
 
-    /// The data folder of the node that answers at a node's address now; none if nobody does in time. A connection is made only for this.
-    pub async fn folder_at(&self, (node, addr): (u64, &str), within: Duration) -> Option<Arc<str>> {
+    /// The data directory identity of the process that now responds at a node's address, or `None`
+    /// if none responds in time. Opens a dedicated connection.
+    pub async fn probe_directory(
+        &self,
+        (node, addr): (u64, &str),
+        within: Duration,
+    ) -> Option<Arc<str>> {
         let dialled = tokio::time::timeout(within, self.dial(node, addr)).await.ok()?;
-        dialled.ok().map(|live| live.folder)
+        dialled.ok().map(|link| link.directory)
     }
 
-    /// At the address given, and at once at the configured one if that is another: its certificate says who answers.
-    async fn dial(&self, node: u64, addr: &str) -> Result<Live, ConnectError> {
+    /// Connects to `addr` and, if it differs, to the configured address concurrently. The
+    /// certificate proves which node responded.
+    async fn dial(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
         match self.0.configured.get(&node).filter(|other| *other != addr) {
             None => self.dial_at(node, addr).await,
             Some(other) => {
@@ -298,7 +310,7 @@ impl Peers {
         }
     }
 
-    async fn dial_at(&self, node: u64, addr: &str) -> Result<Live, ConnectError> {
+    async fn dial_at(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
         let Inner { net, tls, folders, views, outdated, .. } = &*self.0;
         let tls = tls.peers();
         let name = tls
@@ -317,31 +329,32 @@ impl Peers {
                     outdated.send_replace(Some(refusal.message.clone()));
                 }
             })?;
-        let refused = |why| ConnectError::Refused {
+        let refused = |reason| ConnectError::Refused {
             addr: addr.to_owned(),
-            refusal: Refusal::new(RefusalCode::FORGOT, why),
+            refusal: Refusal::new(RefusalCode::FORGOT, reason),
         };
-        // The other has compared the incarnations, unless this node has no state yet: then it may be another cluster's by the time
-        // that it has one.
+        // The peer has compared the incarnations, unless this node has no state yet. In that case
+        // nothing is recorded, since the state that it later gets may be another cluster's.
         let own = incarnation(&views.load());
         if own > 0 {
             folders.meet(node, &connected.hello.folder, (own, own)).map_err(refused)?;
-            self.flush_folders().await;
+            self.flush_directories().await;
         }
-        let folder: Arc<str> = Arc::from(connected.hello.folder.as_str());
-        let made = PeerClient::new(connected.client_config(), connected.transport());
-        let live = Live { client: made.client, timeouts: Arc::default(), folder };
-        // Not the client itself: the connection ends when nobody holds that any more.
-        let (addr, timeouts) = (addr.to_owned(), live.timeouts.clone());
+        let directory: Arc<str> = Arc::from(connected.hello.folder.as_str());
+        let rpc = PeerClient::new(connected.client_config(), connected.transport());
+        let link = PeerLink { client: rpc.client, timeouts: Arc::default(), directory };
+        // The task must not hold the client: the connection closes when the last one is dropped.
+        let (addr, timeouts) = (addr.to_owned(), link.timeouts.clone());
         tokio::spawn(async move {
-            let result = made.dispatch.await;
-            // The next call connects anew: what is sent on this one is certainly lost, but its sender can't know that.
+            let result = rpc.dispatch.await;
+            // Makes the next call reconnect. A request on this connection would certainly be lost,
+            // but its sender could not know that.
             timeouts.store(TIMEOUTS_MAX, Ordering::Relaxed);
             if let Err(error) = result {
                 debug!(node, addr, %error, "connection broken");
             }
         });
-        Ok(live)
+        Ok(link)
     }
 }
 

@@ -1,7 +1,9 @@
-//! Proposals go to Raft in batches: those that come while earlier batches are under way wait, and form the next.
+//! Submits proposals to Raft in batches. Proposals that arrive while earlier batches are in flight
+//! wait and form the next batch.
 //!
-//! Each batch costs every node a sync, some messages and a new view, however few entries it has. Left to itself Raft begins one as soon as
-//! a disk or a follower is free, and a busy node spends its time on many small ones. A proposal that comes alone waits for nothing.
+//! Each batch costs every node a sync, several messages and a new view, however few entries it has.
+//! Raft would otherwise start a batch as soon as a disk or follower is free, and a busy node would
+//! spend its time on many small ones. A lone proposal is not delayed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,17 +13,17 @@ use futures::FutureExt;
 use futures::stream::{BoxStream, StreamExt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-/// Batches under way at once: one can be replicated while the other is applied.
+/// The most batches in flight: one can be replicated while the other is applied.
 const BATCHES_MAX: usize = 2;
-/// Proposals of one batch at most.
+/// The most proposals in one batch.
 const BATCH_MAX: usize = 1_024;
-/// The time after which a batch no longer keeps the next one waiting. It may be large, or have no quorum.
+/// How long a batch may delay the next one. A batch can be large or lack a quorum.
 const WAIT_MAX: Duration = Duration::from_millis(50);
 
 /// The queue of proposals `P`, each of which has a result `R`. Clones share it.
 pub struct Proposals<P, R>(mpsc::UnboundedSender<(P, Waiter<R>)>);
 
-/// Who is told a result, and what is held until then.
+/// The channel for a proposal's result, and the permit that is held until the result is sent.
 type Waiter<R> = (oneshot::Sender<R>, Permit);
 
 impl<P, R> Clone for Proposals<P, R> {
@@ -36,27 +38,27 @@ impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
     pub fn new(
         write: impl Fn(Vec<P>) -> BoxStream<'static, R> + Send + 'static,
     ) -> (Self, impl Future<Output = ()> + Send) {
-        // Admission bounds what orgs put into it. Operators have no share.
+        // Admission control bounds what organisations can enqueue. Operators have no quota.
         let (queue, mut queued) = mpsc::unbounded_channel::<(P, Waiter<R>)>();
         let batching = async move {
-            let turns = Arc::new(Semaphore::new(BATCHES_MAX));
-            while let Ok(turn) = turns.clone().acquire_owned().await {
+            let permits = Arc::new(Semaphore::new(BATCHES_MAX));
+            while let Ok(batch_permit) = permits.clone().acquire_owned().await {
                 let mut batch = Vec::new();
                 if queued.recv_many(&mut batch, BATCH_MAX).await == 0 {
                     return;
                 }
-                // Whoever has given up may have done something else since.
-                batch.retain(|(_, (answer, _))| !answer.is_closed());
+                // Skip cancelled proposals: their callers may have made other changes since.
+                batch.retain(|(_, (sender, _))| !sender.is_closed());
                 if batch.is_empty() {
                     continue;
                 }
                 let (proposals, waiters): (_, Vec<_>) = batch.into_iter().unzip();
-                let mut answering = answer(write(proposals), waiters).boxed();
+                let mut sending = send_results(write(proposals), waiters).boxed();
                 tokio::spawn(async move {
-                    let is_late = tokio::time::timeout(WAIT_MAX, &mut answering).await.is_err();
-                    drop(turn);
+                    let is_late = tokio::time::timeout(WAIT_MAX, &mut sending).await.is_err();
+                    drop(batch_permit);
                     if is_late {
-                        answering.await;
+                        sending.await;
                     }
                 });
             }
@@ -64,20 +66,21 @@ impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
         (Self(queue), batching)
     }
 
-    /// Proposes something, and returns its result; none if its batch has ended without. Its `permit` is held until the result is
-    /// there, also if the caller has gone. What is given up before its batch begins is left out.
+    /// Submits a proposal and returns its result, or `None` if its batch ended without one.
+    /// `permit` is held until the result arrives, even if the caller is cancelled. A proposal that
+    /// is cancelled before its batch starts is skipped.
     pub async fn propose(&self, proposal: P, permit: Permit) -> Option<R> {
-        let (answer, result) = oneshot::channel();
-        self.0.send((proposal, (answer, permit))).ok()?;
+        let (sender, result) = oneshot::channel();
+        self.0.send((proposal, (sender, permit))).ok()?;
         result.await.ok()
     }
 }
 
-async fn answer<R>(mut results: BoxStream<'static, R>, waiters: Vec<Waiter<R>>) {
-    for (answer, permit) in waiters {
+async fn send_results<R>(mut results: BoxStream<'static, R>, waiters: Vec<Waiter<R>>) {
+    for (sender, permit) in waiters {
         let Some(result) = results.next().await else { return };
         drop(permit);
-        drop(answer.send(result));
+        drop(sender.send(result));
     }
 }
 
@@ -98,51 +101,52 @@ mod tests {
         proposals
     }
 
-    /// Proposes a number each millisecond to batches that take so long. Returns of each the size of its batch, and when that began.
-    async fn batches(count: u32, takes: Duration) -> Vec<(usize, Duration)> {
-        let began = Instant::now();
+    /// Proposes one number per millisecond, with each batch taking `latency`. Returns the size and
+    /// start time of each proposal's batch.
+    async fn run_batches(count: u32, latency: Duration) -> Vec<(usize, Duration)> {
+        let started = Instant::now();
         let proposals = start(move |numbers: Vec<u32>| {
-            let batch = (numbers.len(), began.elapsed());
-            sleep(takes)
+            let batch = (numbers.len(), started.elapsed());
+            sleep(latency)
                 .map(move |()| futures::stream::iter(numbers).map(move |number| (number, batch)))
                 .flatten_stream()
                 .boxed()
         });
         let proposed = (0..count).map(async |number| {
             sleep(number * MS).await;
-            let (answered, batch) =
+            let (result, batch) =
                 proposals.propose(number, Permit::default()).await.expect("a result");
-            assert_eq!(answered, number);
+            assert_eq!(result, number);
             batch
         });
         join_all(proposed).await
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_first_wait_for_nothing_and_those_that_come_meanwhile_go_together() {
+    async fn the_first_proposals_are_immediate_and_later_ones_are_batched() {
         assert_eq!(
-            batches(5, 10 * MS).await,
+            run_batches(5, 10 * MS).await,
             [(1, Duration::ZERO), (1, MS), (3, 10 * MS), (3, 10 * MS), (3, 10 * MS)]
         );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn slow_batches_keep_the_next_one_waiting_for_a_moment_only() {
+    async fn slow_batches_delay_the_next_only_briefly() {
         assert_eq!(
-            batches(3, Duration::from_secs(60)).await,
+            run_batches(3, Duration::from_secs(60)).await,
             [(1, Duration::ZERO), (1, MS), (1, WAIT_MAX)]
         );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_given_up_while_it_waits_is_not_proposed() {
+    async fn a_proposal_cancelled_in_the_queue_is_skipped() {
         let (write, mut written) = mpsc::unbounded_channel();
         let proposals = start(move |numbers: Vec<u32>| {
             write.send(numbers).expect("a receiver");
             futures::stream::pending::<()>().boxed()
         });
-        for (number, patience) in [(1, MS), (2, MS), (3, MS), (4, 2 * WAIT_MAX)] {
-            tokio::time::timeout(patience, proposals.propose(number, Permit::default()))
+        for (number, wait) in [(1, MS), (2, MS), (3, MS), (4, 2 * WAIT_MAX)] {
+            tokio::time::timeout(wait, proposals.propose(number, Permit::default()))
                 .await
                 .expect_err("no result");
         }
@@ -153,7 +157,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_gets_no_result_does_not_wait_for_ever() {
+    async fn a_batch_without_results_releases_its_callers() {
         let proposals = start(|_: Vec<()>| futures::stream::empty::<()>().boxed());
         for _ in 0..=BATCHES_MAX {
             assert_eq!(proposals.propose((), Permit::default()).await, None);

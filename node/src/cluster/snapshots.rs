@@ -25,7 +25,8 @@ pub(super) async fn run(consensus: &Consensus, storage: &Storage, timing: &RaftT
         let applied = metrics.last_applied.map(|id| id.index);
         let covered = metrics.snapshot.map(|id| id.index);
 
-        let needed = retention.oldest_needed(covered, consensus.peers.oldest_sent());
+        let needed =
+            retention.oldest_needed(covered, consensus.peers.oldest_snapshot_in_transfer());
         let has_space = storage.disk_free().is_ok_and(|space| !space.near_full());
         let purgeable = if has_space { needed.or(covered) } else { covered };
         let surplus = purgeable.and_then(|index| {

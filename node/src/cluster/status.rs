@@ -1,4 +1,4 @@
-//! How this node is, and, by asking each, how the others are.
+//! Builds the status of this node, and collects that of the other members.
 
 use std::time::Duration;
 
@@ -14,9 +14,9 @@ use super::{Cluster, certificates};
 use crate::config::Config;
 use crate::process;
 
-/// How long a peer has to say how it is.
+/// How long a peer has to report its status.
 const STATUS_WAIT: Duration = Duration::from_secs(1);
-/// The same when it must hash its content first.
+/// How long a peer has to report its status if it must hash its state first.
 const HASH_WAIT: Duration = Duration::from_secs(30);
 
 /// This node's status. The service layer adds the counts of checks and writes.
@@ -48,7 +48,7 @@ pub(super) async fn node(cluster: &Cluster, hashes: bool) -> NodeStatus {
     let index = |log_id: Option<LogId>| log_id.map_or(0, |id| id.index);
     NodeStatus {
         id: config.node,
-        client: reached_at(config, membership.get_node(&config.node)),
+        client: client_address(config, membership.get_node(&config.node)),
         cluster: config.cluster.clone(),
         state: if role == Role::Waiting {
             "waiting".to_owned()
@@ -105,9 +105,13 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
     let voters: Vec<u64> = own.members.iter().filter(is_voter).map(|member| member.id).collect();
     nodes.push(own);
     nodes.sort_by_key(|node| node.id);
-    let silent =
+    let unreachable =
         nodes.iter().filter(|node| node.error.is_some() && voters.contains(&node.id)).count();
-    ClusterStatus { answered_by: consensus.id, nodes, quorum: quorum_line(voters.len(), silent) }
+    ClusterStatus {
+        answered_by: consensus.id,
+        nodes,
+        quorum: quorum_line(voters.len(), unreachable),
+    }
 }
 
 fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Vec<String> {
@@ -145,16 +149,18 @@ fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Ve
     alarms
 }
 
-/// Where callers reach this node. One that is no member, and so isn't in the log, knows only where it listens.
-fn reached_at(config: &Config, logged: Option<&PeerNode>) -> String {
+/// The address at which clients reach this node. A non-member has no address in the log, so it
+/// reports its listen address.
+fn client_address(config: &Config, logged: Option<&PeerNode>) -> String {
     logged.map_or_else(
         || config.client_listen.clone(),
         |logged| current_address(&config.initial_members, config.node, logged).client,
     )
 }
 
-/// What to add to `initial_members`. The node with the least id there forms a cluster if it starts without data, and none of the
-/// others there knows of one. So some of them must be among any majority of the present voters.
+/// An alarm that names the voters to add to `initial_members`. The listed node with the lowest ID
+/// forms a new cluster if it starts without data and no other listed node knows of one. Every
+/// majority of the current voters must therefore include a listed node.
 fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
     let listed: Vec<u64> = config.initial_members.iter().map(|member| member.id).collect();
     let (known, unlisted): (Vec<_>, Vec<_>) = members
@@ -176,8 +182,9 @@ fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
             )
         })
         .collect();
-    let told = "if this node lost its data, it would form a second cluster: in its configuration, add to `initial_members`, and restart it";
-    Some(format!("{told}: {}", entries.join(", ")))
+    let message = "if this node lost its data, it would form a second cluster: in its \
+                   configuration, add to `initial_members`, and restart it";
+    Some(format!("{message}: {}", entries.join(", ")))
 }
 
 #[cfg(test)]
@@ -201,35 +208,35 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_listens_on_all_addresses_says_the_one_where_it_is_reached() {
+    fn a_member_with_a_wildcard_listener_reports_its_reachable_address() {
         let added = added();
         let logged =
             PeerNode { peer: "10.0.0.4:7400".to_owned(), client: "10.0.0.4:7410".to_owned() };
-        assert_eq!(reached_at(&added, Some(&logged)), "10.0.0.4:7410");
-        assert_eq!(reached_at(&added, None), "0.0.0.0:7410", "it is no member yet");
+        assert_eq!(client_address(&added, Some(&logged)), "10.0.0.4:7410");
+        assert_eq!(client_address(&added, None), "0.0.0.0:7410", "not a member yet");
         assert_eq!(
-            reached_at(&Config { node: 1, ..added }, Some(&logged)),
+            client_address(&Config { node: 1, ..added }, Some(&logged)),
             "10.0.0.1:7410",
             "it has moved since it was added"
         );
     }
 
     #[test]
-    fn a_node_that_would_form_a_second_cluster_says_whom_to_list() {
+    fn a_node_that_could_form_a_second_cluster_names_the_voters_to_list() {
         let alarm = |node: u64, listed: &[u64], voters: &[u64]| {
-            let place = |id: u64, port: u64| format!("10.0.0.{id}:{port}");
+            let address = |id: u64, port: u64| format!("10.0.0.{id}:{port}");
             let initial_members = listed
                 .iter()
                 .map(|id| InitialMember {
                     id: *id,
-                    peer: place(*id, 7400),
-                    client: place(*id, 7410),
+                    peer: address(*id, 7400),
+                    client: address(*id, 7410),
                 })
                 .collect();
             let member = |id: u64, role: &str| Member {
                 id,
-                peer: place(id, 7400),
-                client: place(id, 7410),
+                peer: address(id, 7400),
+                client: address(id, 7410),
                 role: role.to_owned(),
             };
             let members: Vec<Member> = voters
@@ -239,8 +246,8 @@ mod tests {
                 .collect();
             unlisted_alarm(&Config { node, initial_members, ..added() }, &members)
         };
-        assert!(alarm(1, &[1], &[1, 4]).is_some_and(|told| {
-            told.ends_with(r#": { id = 4, peer = "10.0.0.4:7400", client = "10.0.0.4:7410" }"#)
+        assert!(alarm(1, &[1], &[1, 4]).is_some_and(|message| {
+            message.ends_with(r#": { id = 4, peer = "10.0.0.4:7400", client = "10.0.0.4:7410" }"#)
         }));
         assert!(alarm(1, &[1, 2, 3], &[1, 4, 5]).is_some(), "nodes 2 and 3 are gone");
         assert_eq!(alarm(1, &[1], &[1]), None);

@@ -1,9 +1,12 @@
-//! The watchdog of the log's disk. A leader's heartbeats need no disk, so one whose disk hangs would lead on while no change
-//! is answered. Here leadership is given away after a second. After half a minute the process ends, since nobody knows what a
-//! disk has kept that comes back after so long. A node that is told to stop ends even if its disk never answers.
-//! A disk that is only slow is an alarm, and changes nothing else.
+//! The watchdog for the log's disk. Heartbeats need no disk, so a leader with a stalled disk would
+//! stay the leader while no change completes.
 //!
-//! Looks are counted, not time: a process or a machine that was paused has not waited for its disk.
+//! After a stall of one second, the watchdog transfers leadership. After 30 seconds it aborts the
+//! process, because a disk that recovers so late may have lost writes. A node that is shutting down
+//! exits even if its disk never responds. A disk that is merely slow only raises an alarm.
+//!
+//! The watchdog counts polls rather than elapsed time, so a paused process or machine is not
+//! mistaken for a stalled disk.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,92 +21,96 @@ use tracing::error;
 
 use super::Cluster;
 
-/// Between looks at the disk.
-const LOOK: Duration = Duration::from_millis(250);
-/// Looks at the same write after which the disk hangs: a second. Leadership is then given away, and again each second.
-const HANGS: u32 = 4;
-/// Looks at the same write after which the process ends: 30 seconds.
-const ENDS: u32 = 120;
-/// The same for a process that was told to stop: 5 seconds.
-const ENDS_STOPPING: u32 = 20;
-/// Looks after which a process that was told to stop ends as it is, whatever it waits for: a minute.
-const STOPS: u32 = 240;
-/// Looks after which the syncs since then are judged: a minute.
-const MINUTE: u32 = 240;
+/// How often the disk is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Polls of the same write after which the disk counts as stalled: one second. A leadership
+/// transfer is then attempted every second.
+const STALL_POLLS: u32 = 4;
+/// Polls of the same write after which the process aborts: 30 seconds.
+const ABORT_POLLS: u32 = 120;
+/// Polls of the same write after which the process aborts during shutdown: 5 seconds.
+const SHUTDOWN_ABORT_POLLS: u32 = 20;
+/// Polls after which a shutdown is aborted, whatever it is waiting for: one minute.
+const SHUTDOWN_POLLS_MAX: u32 = 240;
+/// Polls over which the sync latency is averaged: one minute.
+const SYNC_WINDOW_POLLS: u32 = 240;
 /// A disk is slow if its syncs took longer than this on average.
-const SLOW_MS: u64 = 100;
-/// Fewer syncs in a minute count as so many, so that a single slow one is no alarm.
+const SLOW_SYNC_MS: u64 = 100;
+/// The average is taken over at least this many syncs, so one slow sync raises no alarm.
 const SYNCS_MIN: u64 = 10;
-/// How long connections have to be closed before the process ends. The system can't end a thread that waits for a disk, and
-/// until that answers whatever is open stays open.
+/// How long connections get to close before the abort. The kernel cannot kill a thread that is
+/// blocked on a disk, and the process's sockets stay open until the disk responds.
 const CLOSE_WAIT: Duration = Duration::from_secs(1);
 
-/// What looks at the disk have shown.
+/// The watchdog's observations of the disk.
 #[derive(Debug, Default)]
 pub struct DiskWatch {
-    /// How often the last look has seen the same write.
-    same: watch::Sender<u32>,
-    /// Milliseconds that a sync took on average in the last full minute.
+    /// How many consecutive polls have found the same write still in progress.
+    stalled_polls: watch::Sender<u32>,
+    /// The average sync latency in the last full minute.
     sync_ms: AtomicU64,
 }
 
 impl DiskWatch {
-    fn note(&self, same: u32) {
-        self.same.send_if_modified(|seen| std::mem::replace(seen, same) != same);
+    fn record_stall(&self, stalled_polls: u32) {
+        self.stalled_polls
+            .send_if_modified(|seen| std::mem::replace(seen, stalled_polls) != stalled_polls);
     }
 
-    /// Takes in how many syncs a minute had, and how many microseconds they took, all together.
-    fn note_minute(&self, syncs: u64, us: u64) {
+    /// Records one minute's number of syncs and their total duration in microseconds.
+    fn record_syncs(&self, syncs: u64, us: u64) {
         self.sync_ms.store(us / syncs.max(SYNCS_MIN) / 1_000, Ordering::Relaxed);
     }
 
-    /// For how long a write has been under way, if that is too long.
-    pub fn hangs(&self) -> Option<Duration> {
-        let looks = *self.same.borrow();
-        (looks >= HANGS).then(|| LOOK * looks)
+    /// How long the current write has been in progress, if the disk counts as stalled.
+    pub fn stall_duration(&self) -> Option<Duration> {
+        let polls = *self.stalled_polls.borrow();
+        (polls >= STALL_POLLS).then(|| POLL_INTERVAL * polls)
     }
 
-    /// Waits until a write has been under way for too long.
-    pub async fn until_it_hangs(&self) {
-        // The sender is `self`, so there is an end only when it hangs.
-        drop(self.same.subscribe().wait_for(|looks| *looks >= HANGS).await);
+    /// Waits until the disk counts as stalled.
+    pub async fn wait_for_stall(&self) {
+        // `self` owns the sender, so the channel cannot close and only a stall ends the wait.
+        drop(self.stalled_polls.subscribe().wait_for(|polls| *polls >= STALL_POLLS).await);
     }
 
-    /// What the node's status says of it.
+    /// The alarm for a stalled or slow disk.
     pub fn alarm(&self, node: u64) -> Option<String> {
-        if let Some(time) = self.hangs() {
-            let (time, end) = (time.as_secs(), (LOOK * ENDS).as_secs());
+        if let Some(time) = self.stall_duration() {
+            let (time, limit) = (time.as_secs(), (POLL_INTERVAL * ABORT_POLLS).as_secs());
             return Some(format!(
-                "the disk of node {node} has not answered for {time} s: see to the disk; the node ends after {end} s"
+                "the disk of node {node} has not answered for {time} s: see to the disk; the node \
+                 ends after {limit} s"
             ));
         }
         let sync_ms = self.sync_ms.load(Ordering::Relaxed);
-        let told = || {
+        let message = || {
             format!(
-                "the disk of node {node} is slow, a sync takes {sync_ms} ms: see to the disk; if the node leads, `bailiwick cluster transfer` has another lead"
+                "the disk of node {node} is slow, a sync takes {sync_ms} ms: see to the disk; if \
+                 the node leads, `bailiwick cluster transfer` has another lead"
             )
         };
-        (sync_ms > SLOW_MS).then(told)
+        (sync_ms > SLOW_SYNC_MS).then(message)
     }
 }
 
-/// Counts how often the same write was seen.
+/// Counts the consecutive polls that find the same write in progress.
 #[derive(Debug, Default)]
-struct Looks {
+struct StallCounter {
     write: Option<u64>,
-    same: u32,
+    stalled_polls: u32,
 }
 
-impl Looks {
-    fn look(&mut self, write: Option<u64>) -> u32 {
+impl StallCounter {
+    fn observe(&mut self, write: Option<u64>) -> u32 {
         let is_same = write.is_some() && write == self.write;
-        self.same = if is_same { self.same.saturating_add(1) } else { 0 };
+        self.stalled_polls = if is_same { self.stalled_polls.saturating_add(1) } else { 0 };
         self.write = write;
-        self.same
+        self.stalled_polls
     }
 }
 
-/// Runs until it is dropped.
+/// The watchdog's thread, which runs until this is dropped.
 pub struct Watchdog {
     alive: Option<Sender<()>>,
     thread: Option<JoinHandle<()>>,
@@ -112,19 +119,19 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// Starts it, on a thread that no runtime can hold up. The first of `stops` says that the node is stopping; all of them
-    /// close its connections.
+    /// Starts the watchdog on its own thread, which no runtime can block. The first of `stops`
+    /// signals that the node is shutting down. Cancelling all of them closes its connections.
     pub(super) fn start(
         cluster: Arc<Cluster>,
         stops: [CancellationToken; 2],
     ) -> std::io::Result<Self> {
-        let (alive, ended) = channel();
+        let (alive, dropped) = channel();
         let runtime = Handle::current();
         let exited = CancellationToken::new();
         let guard = exited.clone().drop_guard();
         let thread = std::thread::Builder::new().name("watchdog".to_owned()).spawn(move || {
             let _guard = guard;
-            look_on(&cluster, &stops, &runtime, &ended);
+            monitor_disk(&cluster, &stops, &runtime, &dropped);
         })?;
         Ok(Self { alive: Some(alive), thread: Some(thread), exited })
     }
@@ -138,42 +145,45 @@ impl Watchdog {
 impl Drop for Watchdog {
     fn drop(&mut self) {
         drop(self.alive.take());
-        // A thread that panicked has said so.
+        // A panic in the thread has already been reported.
         drop(self.thread.take().map(JoinHandle::join));
     }
 }
 
-fn look_on(
+fn monitor_disk(
     cluster: &Arc<Cluster>,
     stops: &[CancellationToken; 2],
     runtime: &Handle,
-    ended: &Receiver<()>,
+    dropped: &Receiver<()>,
 ) {
-    let (mut looks, mut stopping) = (Looks::default(), 0);
-    let (mut turn, mut before) = (0, (0, 0));
-    while ended.recv_timeout(LOOK) == Err(RecvTimeoutError::Timeout) {
-        let same = looks.look(cluster.storage.log_write());
-        cluster.disk_watch.note(same);
-        turn = (turn + 1) % MINUTE;
-        if turn == 0 {
+    let (mut polls, mut stopping) = (StallCounter::default(), 0);
+    let (mut window_polls, mut previous) = (0, (0, 0));
+    while dropped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        let stalled_polls = polls.observe(cluster.storage.log_write());
+        cluster.disk_watch.record_stall(stalled_polls);
+        window_polls = (window_polls + 1) % SYNC_WINDOW_POLLS;
+        if window_polls == 0 {
             let (syncs, us) = cluster.storage.log_syncs();
-            cluster.disk_watch.note_minute(syncs - before.0, us - before.1);
-            before = (syncs, us);
+            cluster.disk_watch.record_syncs(syncs - previous.0, us - previous.1);
+            previous = (syncs, us);
         }
         stopping += u32::from(stops[0].is_cancelled());
-        if same >= HANGS && same % HANGS == 0 && cluster.consensus.is_leader() {
+        if stalled_polls >= STALL_POLLS
+            && stalled_polls % STALL_POLLS == 0
+            && cluster.consensus.is_leader()
+        {
             let cluster = cluster.clone();
             runtime.spawn(async move {
                 cluster.membership.step_down("the disk does not respond").await
             });
         }
-        let why = match (same >= if stopping > 0 { ENDS_STOPPING } else { ENDS }, stopping >= STOPS)
-        {
+        let abort_polls = if stopping > 0 { SHUTDOWN_ABORT_POLLS } else { ABORT_POLLS };
+        let reason = match (stalled_polls >= abort_polls, stopping >= SHUTDOWN_POLLS_MAX) {
             (true, _) => "its disk doesn't answer",
             (false, true) => "it did not stop in time",
             (false, false) => continue,
         };
-        error!(node = cluster.config.node, why, "this node ends as it is");
+        error!(node = cluster.config.node, why = reason, "this node ends as it is");
         stops.iter().for_each(CancellationToken::cancel);
         std::thread::sleep(CLOSE_WAIT);
         std::process::abort();
@@ -185,36 +195,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_same_write_again_and_again_is_a_disk_that_hangs() {
-        let mut looks = Looks::default();
+    fn only_consecutive_polls_of_the_same_write_count_as_a_stall() {
+        let mut polls = StallCounter::default();
         let seen: Vec<u32> =
             [None, None, Some(1), Some(3), Some(3), Some(3), None, Some(3), Some(5)]
-                .map(|write| looks.look(write))
+                .map(|write| polls.observe(write))
                 .into();
         assert_eq!(seen, [0, 0, 0, 0, 1, 2, 0, 0, 0]);
     }
 
     #[test]
-    fn the_alarm_names_the_node_and_the_remedy() {
+    fn the_alarm_names_the_node_and_the_fix() {
         let watch = DiskWatch::default();
         assert_eq!(watch.alarm(2), None);
-        watch.note(HANGS);
-        let told = watch.alarm(2).expect("an alarm");
+        watch.record_stall(STALL_POLLS);
+        let alarm = watch.alarm(2).expect("an alarm");
         assert!(
-            told.contains("the disk of node 2 has not answered for 1 s: see to the disk"),
-            "{told}"
+            alarm.contains("the disk of node 2 has not answered for 1 s: see to the disk"),
+            "{alarm}"
         );
     }
 
     #[test]
-    fn a_disk_is_slow_if_its_syncs_are_on_average() {
+    fn a_high_average_sync_latency_raises_an_alarm() {
         let watch = DiskWatch::default();
         for (syncs, us) in [(0, 0), (1, 900_000), (600, 600 * 9_000)] {
-            watch.note_minute(syncs, us);
+            watch.record_syncs(syncs, us);
             assert_eq!(watch.alarm(2), None, "{syncs} syncs in {us} µs");
         }
-        watch.note_minute(60, 60 * 900_000);
-        let told = watch.alarm(2).expect("an alarm");
-        assert!(told.contains("the disk of node 2 is slow, a sync takes 900 ms"), "{told}");
+        watch.record_syncs(60, 60 * 900_000);
+        let alarm = watch.alarm(2).expect("an alarm");
+        assert!(alarm.contains("the disk of node 2 is slow, a sync takes 900 ms"), "{alarm}");
     }
 }

@@ -1,5 +1,5 @@
-//! How Raft's messages become bytes between nodes of one version. Entries keep the form that the log gives them;
-//! the rest is MessagePack and never stored.
+//! The encoding of Raft's messages between nodes of the same version. Entries keep their log
+//! encoding. Everything else is MessagePack and is never stored.
 
 use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
 
@@ -10,7 +10,7 @@ use openraft::raft::AppendEntriesRequest;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// Bytes of entries in one append; frames bear twice that.
+/// The limit on the entries in one append. A frame holds twice as much.
 const APPEND_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// A message between nodes cannot be encoded or decoded.
@@ -38,26 +38,27 @@ struct Meta {
     meta: SnapshotMeta,
 }
 
-/// Any message but appends and snapshots.
+/// Encodes any message other than an append or snapshot metadata.
 pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, WireError> {
     rmp_serde::to_vec_named(message).map(Bytes::from).map_err(|e| WireError(e.to_string()))
 }
 
-/// Reads what the function above has written.
+/// Decodes the output of [`encode`].
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> {
     rmp_serde::from_slice(bytes).map_err(|e| WireError(e.to_string()))
 }
 
-/// An append, with as many entries as fit, at least one; and the last that was taken if some were left out.
+/// Encodes an append with as many entries as fit, and at least one. If entries were left out, also
+/// returns the ID of the last one included.
 pub fn encode_append(
     request: &AppendEntriesRequest<TypeConfig>,
 ) -> Result<(Bytes, Option<LogId>), WireError> {
-    let (mut entries, mut size, mut last, mut cut) =
+    let (mut entries, mut size, mut last, mut truncated_at) =
         (Vec::with_capacity(request.entries.len()), 0usize, None, None);
     for entry in &request.entries {
         let bytes = encode_entry(entry);
         if !entries.is_empty() && size + bytes.len() > APPEND_BYTES_MAX {
-            cut = last;
+            truncated_at = last;
             break;
         }
         size += bytes.len();
@@ -70,10 +71,10 @@ pub fn encode_append(
         commit: request.leader_commit,
         entries,
     };
-    Ok((encode(&append)?, cut))
+    Ok((encode(&append)?, truncated_at))
 }
 
-/// Reads what the function above has written.
+/// Decodes the output of [`encode_append`].
 pub fn decode_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, WireError> {
     let append: Append = decode(bytes)?;
     let entries = append
@@ -90,12 +91,12 @@ pub fn decode_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, W
     })
 }
 
-/// What goes with each piece of a snapshot.
+/// Encodes the metadata that accompanies each snapshot chunk.
 pub fn encode_snapshot_meta(vote: &Vote, meta: &SnapshotMeta) -> Result<Bytes, WireError> {
     encode(&Meta { vote: *vote, meta: meta.clone() })
 }
 
-/// Reads what the function above has written.
+/// Decodes the output of [`encode_snapshot_meta`].
 pub fn decode_snapshot_meta(bytes: &[u8]) -> Result<(Vote, SnapshotMeta), WireError> {
     let meta: Meta = decode(bytes)?;
     Ok((meta.vote, meta.meta))

@@ -48,7 +48,7 @@ pub struct Writer {
 impl Writer {
     /// Proposes a change as the leader. Also returns the bytes that it cost.
     pub async fn propose(&self, write: Write<'_>) -> Result<(WriteResult, usize), ApiError> {
-        if let Some(time) = self.disk_watch.hangs() {
+        if let Some(time) = self.disk_watch.stall_duration() {
             return Err(retry_later(&format!(
                 "the disk of node {} has not responded for {} s, and leadership is moving",
                 self.consensus.id,
@@ -77,8 +77,9 @@ impl Writer {
         let proposed = tokio::select! {
             proposed = self.consensus.propose(payload, wait, write.permit) => proposed,
             // The other nodes may still apply the entry.
-            () = self.disk_watch.until_it_hangs() => Proposed::Unknown(
-                "the leader's disk does not respond: query the outcome by the request ID".to_owned(),
+            () = self.disk_watch.wait_for_stall() => Proposed::Unknown(
+                "the leader's disk does not respond: query the outcome by the request ID"
+                    .to_owned(),
             ),
         };
         Ok(match proposed {
@@ -189,7 +190,8 @@ impl Writer {
             .await
     }
 
-    /// As a voter's disk fills up, only small changes are accepted, then only urgent ones, then none.
+    /// As a voter's disk fills up, only small changes are accepted, then only urgent ones, then
+    /// none.
     fn ensure_disk_space(&self, command: &Command, size: usize) -> Result<(), ApiError> {
         let needed = if command.is_urgent() {
             Room::Urgent
@@ -202,7 +204,8 @@ impl Writer {
             Some((node, (room, free))) if room < needed => Err(ApiError::new(
                 ApiError::DISK_FULL,
                 format!(
-                    "only {free} are free on node {node}: give it a larger disk, or remove something from it"
+                    "only {free} are free on node {node}: give it a larger disk, or remove \
+                     something from it"
                 ),
             )),
             Some(_) | None => Ok(()),
@@ -224,7 +227,8 @@ impl Writer {
 pub fn preview_digest(state: &State, commands: &[Command], preview: &Preview) -> String {
     let commands: Vec<_> =
         commands.iter().map(|command| effective_command(state, command)).collect();
-    // Encoding plain data cannot fail. If it did, the empty digest would conflict rather than match.
+    // Encoding plain data cannot fail. If it did, the empty digest would conflict rather than
+    // match.
     let Ok(bytes) = rmp_serde::to_vec_named(&(commands, &preview.impact)) else {
         return String::new();
     };
@@ -237,7 +241,8 @@ fn validate_entry(payload: Payload, bytes_max: usize) -> Result<Payload, ApiErro
     let bytes = payload.bytes().len();
     let message = if bytes > bytes_max {
         format!(
-            "the change takes {bytes} bytes in the log, and the limit is {bytes_max}: make it in parts"
+            "the change takes {bytes} bytes in the log, and the limit is {bytes_max}: make it in \
+             parts"
         )
     } else if let Err(fault) = decode_envelope(&payload) {
         format!("the change cannot be stored: {fault}")

@@ -1,21 +1,21 @@
-//! Addresses of nodes: where a node is now, whether an address can be called, and by whom. Pure.
+//! Validates node addresses: whether an address can be connected to, and from where. No I/O.
 
 use std::net::IpAddr;
 
 use bailiwick_rpc::tls::server_name_of;
 
-/// Whom an address stands for.
+/// From where an address is reachable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reach {
-    /// A machine, to all others.
+    /// The address identifies the same machine from everywhere.
     Everywhere,
-    /// To each machine itself: `localhost`, `127.0.0.1`.
+    /// A loopback address, such as `localhost` or `127.0.0.1`.
     SameMachine,
-    /// Nobody can call it: `0.0.0.0` says where to listen.
+    /// A wildcard address such as `0.0.0.0`, which can only be listened on.
     Nowhere,
 }
 
-/// Whom `host:port` stands for; none if it is no address.
+/// Classifies a `host:port` address. Returns `None` if it is malformed.
 pub fn reach(address: &str) -> Option<Reach> {
     let (host, port) = address.rsplit_once(':')?;
     port.parse::<u16>().ok().filter(|port| *port > 0)?;
@@ -33,19 +33,21 @@ pub fn reach(address: &str) -> Option<Reach> {
     })
 }
 
-/// What is wrong with an address beside those of the other nodes, if anything is.
+/// Returns an error message if the address is unusable, given the other nodes' addresses.
 pub fn validate<'a>(address: &str, others: impl IntoIterator<Item = &'a str>) -> Option<String> {
-    let shown = address.escape_debug();
+    let escaped = address.escape_debug();
     match reach(address) {
-        None => Some(format!("`{shown}` is no address: write HOST:PORT")),
+        None => Some(format!("`{escaped}` is no address: write HOST:PORT")),
         Some(Reach::Nowhere) => Some(format!(
-            "`{shown}` is where a node listens, and nobody can call it: write the machine's own name or address"
+            "`{escaped}` is where a node listens, and nobody can call it: write the machine's own \
+             name or address"
         )),
         Some(Reach::SameMachine) => {
             let elsewhere =
                 others.into_iter().find(|other| reach(other) == Some(Reach::Everywhere))?;
             Some(format!(
-                "`{shown}` is another machine to each that calls it, and there is a node at `{elsewhere}`: write the machine's own name or address"
+                "`{escaped}` is another machine to each that calls it, and there is a node at \
+                 `{elsewhere}`: write the machine's own name or address"
             ))
         }
         Some(Reach::Everywhere) => None,
@@ -57,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_stand_for_one_machine_for_each_or_for_none() {
+    fn addresses_are_classified_by_reachability() {
         for everywhere in
             ["10.0.0.4:7400", "db4.example:7400", "[fd00::4]:7400", "localhost.example:7400"]
         {
@@ -75,17 +77,17 @@ mod tests {
         for nowhere in ["0.0.0.0:7400", "[::]:7400"] {
             assert_eq!(reach(nowhere), Some(Reach::Nowhere), "{nowhere}");
         }
-        for wrong in ["10.0.0.4", "10.0.0.4:0", "a b:1", ":7400", "10.0.0.4:70000"] {
-            assert_eq!(reach(wrong), None, "{wrong}");
+        for malformed in ["10.0.0.4", "10.0.0.4:0", "a b:1", ":7400", "10.0.0.4:70000"] {
+            assert_eq!(reach(malformed), None, "{malformed}");
         }
     }
 
     #[test]
-    fn a_nodes_own_machine_is_an_address_only_where_all_are_on_it() {
+    fn loopback_is_valid_only_if_all_nodes_use_it() {
         assert_eq!(validate("localhost:7404", ["127.0.0.1:7401", "127.0.0.1:7402"]), None);
         assert!(
             validate("localhost:7400", ["10.0.0.1:7400"])
-                .is_some_and(|told| told.contains("there is a node at `10.0.0.1:7400`"))
+                .is_some_and(|message| message.contains("there is a node at `10.0.0.1:7400`"))
         );
         assert_eq!(validate("10.0.0.4:7400", ["10.0.0.1:7400"]), None);
         assert!(validate("0.0.0.0:7400", []).is_some());

@@ -1,6 +1,6 @@
-//! A change of members, carried out: on the leader, on a task of its own, one at a time. Whichever node is asked
-//! passes it on to the leader, and asks again when leadership moves: every change can be asked for twice, since one
-//! that is done already answers so.
+//! Executes membership changes on the leader, one at a time and each on its own task. Any other
+//! node forwards the change to the leader, and retries when leadership moves. Retries are safe
+//! because a change that is already in effect succeeds without doing anything.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,54 +17,55 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tracing::info;
 
 use super::plan::{MembershipState, Plan, Step, plan, retired};
-use super::steps::{again, refused};
+use super::steps::{reject, retry};
 use super::{Membership, current_address};
 use crate::cluster::peers::{PeerError, Purpose};
 use crate::cluster::wire;
 
-/// The topic under which nodes pass a change on to the leader.
+/// The topic on which nodes forward a change to the leader.
 pub const TOPIC: &str = "members";
 
-/// How long a change may take in all; the client waits longer.
+/// The total time allowed for a change. The client's timeout is longer.
 const CHANGE_WAIT: Duration = Duration::from_secs(15);
-/// How long the answer of the leader may travel.
-const TRAVEL: Duration = Duration::from_millis(500);
+/// The time reserved for the leader's reply to arrive.
+const REPLY_MARGIN: Duration = Duration::from_millis(500);
 /// How long to wait for a leader to be known.
 const LEADER_WAIT: Duration = Duration::from_secs(2);
-/// How long a new leader has to hear of the others before its picture counts: some heartbeats and a lost one.
-const PICTURE_WAIT: Duration = Duration::from_millis(1_200);
-/// Between looks at what no figure of Raft announces.
-const LOOK: Duration = Duration::from_millis(40);
+/// How long a new leader gets to contact the other nodes before a rejection is final: several
+/// heartbeats, including a lost one.
+const FIRST_CONTACT_WAIT: Duration = Duration::from_millis(1_200);
+/// How often conditions are polled that Raft's metrics do not signal.
+const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
-/// A change as it is passed on.
+/// A change that is forwarded to the leader.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Asked {
-    /// The id of the credential that the caller has proved to the sending node.
+pub struct ForwardedChange {
+    /// The ID of the credential that the forwarding node has authenticated.
     pub credential: String,
-    /// The change.
+    /// The client's request.
     pub request: MemberChangeRequest,
-    /// Milliseconds that the leader may take.
+    /// The leader's time limit.
     pub within_ms: u64,
 }
 
-/// What the leader answers.
+/// The result of one attempt at a change.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
-    /// What was done, or would be.
+pub enum ChangeResult {
+    /// The change was made, or the dry run succeeded.
     Done(Box<MemberChangeReply>),
-    /// Refused, and why.
+    /// The change was rejected.
     Refused(ApiError),
-    /// Whoever leads now is to be asked again.
+    /// The change must be retried on the current leader.
     Again {
-        /// Whether something may have been begun.
+        /// Whether the change may have been partly applied.
         begun: bool,
-        /// Why.
+        /// Why the attempt did not complete.
         why: String,
     },
 }
 
-fn operator(kind: &CredentialKind) -> Result<(), ApiError> {
+fn ensure_operator(kind: &CredentialKind) -> Result<(), ApiError> {
     match kind {
         CredentialKind::Operator => Ok(()),
         CredentialKind::User { .. }
@@ -84,10 +85,10 @@ impl Membership {
         credential: CredentialId,
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, ApiError> {
-        // tarpc drops a handler whose caller went away; a task of its own is not dropped.
+        // tarpc drops a handler when its caller disconnects, but a spawned task keeps running.
         let task = tokio::spawn(async move { self.change_members_as(&credential, &request).await });
         task.await.unwrap_or_else(|error| {
-            Err(unknown(&format!("the task that made the change ended: {error}")))
+            Err(outcome_unknown(&format!("the task that made the change ended: {error}")))
         })
     }
 
@@ -100,105 +101,104 @@ impl Membership {
         let mut may_have_begun = false;
         loop {
             let leader = self.consensus.leader_within(LEADER_WAIT).await;
-            let answer = match leader {
-                None => again(false, "no leader is known"),
+            let result = match leader {
+                None => retry(false, "no leader is known"),
                 Some((id, _)) if id == self.config.node => {
                     self.lead_change(credential, request, deadline).await
                 }
-                Some(leader) => self.pass_on(leader, credential, request, deadline).await,
+                Some(leader) => self.forward(leader, credential, request, deadline).await,
             };
-            let (begun, why) = match answer {
-                Answer::Done(reply) => return Ok(*reply),
-                Answer::Refused(error) => return Err(error),
-                Answer::Again { begun, why } => (begun, why),
+            let (begun, reason) = match result {
+                ChangeResult::Done(reply) => return Ok(*reply),
+                ChangeResult::Refused(error) => return Err(error),
+                ChangeResult::Again { begun, why: reason } => (begun, reason),
             };
             may_have_begun |= begun;
             if Instant::now() + LEADER_WAIT >= deadline {
                 return Err(if may_have_begun {
-                    unknown(&why)
+                    outcome_unknown(&reason)
                 } else {
-                    ApiError::new(ApiError::UNAVAILABLE, format!("{why}: nothing was changed"))
+                    ApiError::new(ApiError::UNAVAILABLE, format!("{reason}: nothing was changed"))
                 });
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Asks the leader, once.
-    async fn pass_on(
+    /// Forwards a change to the leader, once.
+    async fn forward(
         &self,
         (leader, node): (u64, PeerNode),
         credential: &CredentialId,
         request: &MemberChangeRequest,
         deadline: Instant,
-    ) -> Answer {
+    ) -> ChangeResult {
         let within = deadline.saturating_duration_since(Instant::now());
-        let within_ms = millis(within.saturating_sub(TRAVEL));
-        let question = match wire::encode(&Asked {
+        let within_ms = millis(within.saturating_sub(REPLY_MARGIN));
+        let encoded = match wire::encode(&ForwardedChange {
             credential: credential.to_string(),
             request: request.clone(),
             within_ms,
         }) {
-            Ok(question) => question,
-            Err(garbled) => return refused(ApiError::BAD_REQUEST, garbled.to_string()),
+            Ok(encoded) => encoded,
+            Err(error) => return reject(ApiError::BAD_REQUEST, error.to_string()),
         };
         let call = self.consensus.peers.call(
             (leader, &node.peer),
             Purpose::Ask,
             within,
-            |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), question).await },
+            |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), encoded).await },
         );
         let fault = match call.await {
             Ok(Ok(bytes)) => {
-                return wire::decode(&bytes)
-                    .unwrap_or_else(|garbled| again(true, garbled.to_string()));
+                return wire::decode(&bytes).unwrap_or_else(|error| retry(true, error.to_string()));
             }
             Ok(Err(fault)) => PeerError::Fault(fault),
             Err(error) => error,
         };
-        again(
+        retry(
             !fault.nothing_proposed(),
             format!("node {leader}, which leads, didn't answer: {fault}"),
         )
     }
 
-    /// Plans and does, as the leader; on behalf of a caller of this node or of another that has passed it on.
+    /// Authorizes, plans and executes a local or forwarded change as the leader.
     pub async fn lead_change(
         &self,
         credential: &CredentialId,
         request: &MemberChangeRequest,
         deadline: Instant,
-    ) -> Answer {
+    ) -> ChangeResult {
         let viewer = Viewer::of_credential(&self.views.load().state, credential);
-        let may = viewer
+        let authorized = viewer
             .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not in force"))
-            .and_then(|v| operator(&v.kind));
-        if let Err(no) = may {
-            return Answer::Refused(no);
+            .and_then(|v| ensure_operator(&v.kind));
+        if let Err(error) = authorized {
+            return ChangeResult::Refused(error);
         }
-        let Ok(_turn) = timeout_at(deadline, self.changing.lock()).await else {
-            return again(false, "another change of members is under way");
+        let Ok(_changing) = timeout_at(deadline, self.changing.lock()).await else {
+            return retry(false, "another change of members is under way");
         };
-        match self.lead(credential, request, deadline).await {
-            Ok(reply) => Answer::Done(Box::new(reply)),
-            Err(answer) => answer,
+        match self.plan_and_execute(credential, request, deadline).await {
+            Ok(reply) => ChangeResult::Done(Box::new(reply)),
+            Err(result) => result,
         }
     }
 
-    async fn lead(
+    async fn plan_and_execute(
         &self,
         credential: &CredentialId,
         request: &MemberChangeRequest,
         deadline: Instant,
-    ) -> Result<MemberChangeReply, Answer> {
+    ) -> Result<MemberChangeReply, ChangeResult> {
         self.finish_joint(deadline).await?;
-        let (mut planned, at) = self.planned(request).await?;
+        let (mut planned, at) = self.plan_change(request).await?;
         if let Step::Add(node) | Step::Correct(node) = &planned.step {
             planned.lines.extend(self.probe(planned.node, node).await?);
         }
         let changed = planned.step != Step::Nothing;
         if !request.dry_run {
-            self.carry_out(&planned, at, credential, request, deadline).await?;
+            self.execute_plan(&planned, at, credential, request, deadline).await?;
             if changed {
                 info!(change = ?request.change, by = %credential, "members changed");
             }
@@ -207,14 +207,14 @@ impl Membership {
         Ok(MemberChangeReply { done: !request.dry_run, changed, node, before, after, lines })
     }
 
-    async fn carry_out(
+    async fn execute_plan(
         &self,
         planned: &Plan,
         at: Option<LogId>,
         credential: &CredentialId,
         request: &MemberChangeRequest,
         deadline: Instant,
-    ) -> Result<(), Answer> {
+    ) -> Result<(), ChangeResult> {
         let (id, reason) = (planned.node, request.reason.as_deref());
         let only = BTreeSet::from([id]);
         match &planned.step {
@@ -230,7 +230,7 @@ impl Membership {
             }
             Step::Correct(node) => {
                 self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await?;
-                Err(again(true, format!("node {id} is to be added at {node}")))
+                Err(retry(true, format!("node {id} is to be added at {node}")))
             }
             Step::Promote => {
                 self.change(ChangeMembers::AddVoterIds(only), false, at, deadline).await
@@ -241,68 +241,71 @@ impl Membership {
             }
             Step::RemoveVoter => {
                 self.retire(id, credential, reason, deadline).await?;
-                // Without `retain`, a voter that is removed leaves the membership, instead of staying as a learner.
+                // Without `retain`, a removed voter leaves the cluster instead of becoming a
+                // learner.
                 self.change(ChangeMembers::RemoveVoters(only), false, at, deadline).await
             }
             Step::RemoveLeader { to } => {
-                let leads = self.move_leadership(*to).await?;
-                Err(again(false, format!("node {leads} leads now, and is to remove node {id}")))
+                let leader = self.transfer_leadership(*to).await?;
+                Err(retry(false, format!("node {leader} leads now, and is to remove node {id}")))
             }
             Step::Transfer => {
-                let leads = self.move_leadership(id).await?;
-                let as_asked = leads == id || request.change == MemberChange::Transfer { to: None };
-                if as_asked {
+                let leader = self.transfer_leadership(id).await?;
+                let is_as_requested =
+                    leader == id || request.change == MemberChange::Transfer { to: None };
+                if is_as_requested {
                     Ok(())
                 } else {
-                    Err(again(false, format!("node {leads} was elected instead of node {id}")))
+                    Err(retry(false, format!("node {leader} was elected instead of node {id}")))
                 }
             }
         }
     }
 
-    /// The plan, and the membership it is made of. One who has just become leader hasn't heard of all others yet: what
-    /// only that would forbid is looked at again.
-    async fn planned(
+    /// Returns the plan and the log ID of the membership that it is based on. A new leader has not
+    /// yet heard from all nodes, so rejections that this could cause are retried briefly.
+    async fn plan_change(
         &self,
         request: &MemberChangeRequest,
-    ) -> Result<(Plan, Option<LogId>), Answer> {
-        let patience = Instant::now() + PICTURE_WAIT;
+    ) -> Result<(Plan, Option<LogId>), ChangeResult> {
+        let retry_until = Instant::now() + FIRST_CONTACT_WAIT;
         loop {
-            let (picture, at) = self.state().ok_or_else(|| again(false, "leadership moved"))?;
-            match plan(&picture, &request.change) {
+            let (state, at) = self.state().ok_or_else(|| retry(false, "leadership moved"))?;
+            match plan(&state, &request.change) {
                 Ok(planned) => return Ok((planned, at)),
-                Err(no) => {
-                    let may_pass = [
+                Err(error) => {
+                    let is_transient = [
                         ApiError::LEARNER_BEHIND,
                         ApiError::VOTER_BEHIND,
                         ApiError::QUORUM_AT_RISK,
                     ]
-                    .contains(&no.code.as_str());
-                    if !may_pass || Instant::now() >= patience {
-                        return Err(Answer::Refused(no));
+                    .contains(&error.code.as_str());
+                    if !is_transient || Instant::now() >= retry_until {
+                        return Err(ChangeResult::Refused(error));
                     }
                 }
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// The cluster as this node sees it, and the log's entry that made its membership so; none unless it leads.
+    /// This node's view of the cluster, and the log ID of its membership entry. Returns `None`
+    /// unless this node is the leader.
     pub fn state(&self) -> Option<(MembershipState, Option<LogId>)> {
-        let m = self.consensus.metrics();
-        let (heard, replication) = (m.heartbeat?, m.replication?);
-        let membership = m.membership_config.membership();
-        let last = m.last_log_index.map_or(0, |index| index + 1);
-        let picture = MembershipState {
+        let metrics = self.consensus.metrics();
+        let (heartbeats, replication) = (metrics.heartbeat?, metrics.replication?);
+        let membership = metrics.membership_config.membership();
+        let last = metrics.last_log_index.map_or(0, |index| index + 1);
+        let state = MembershipState {
             leader: self.config.node,
-            // Between two sets of voters, the last is the one to come.
+            // During joint consensus, the last set holds the new voters.
             voters: membership.get_joint_config().last().cloned().unwrap_or_default(),
             nodes: membership
                 .nodes()
                 .map(|(id, node)| (*id, current_address(&self.config.initial_members, *id, node)))
                 .collect(),
             retired: retired(&self.views.load().state),
-            heard_ms: heard
+            last_contact_ms: heartbeats
                 .iter()
                 .filter_map(|(id, at)| Some((*id, millis((*at)?.elapsed()))))
                 .collect(),
@@ -311,7 +314,7 @@ impl Membership {
                 .filter_map(|(id, matched)| Some((*id, last.saturating_sub((*matched)?.index + 1))))
                 .collect(),
         };
-        Some((picture, *m.membership_config.log_id()))
+        Some((state, *metrics.membership_config.log_id()))
     }
 }
 
@@ -319,9 +322,9 @@ fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn unknown(why: &str) -> ApiError {
-    let told = format!(
-        "{why}: `bailiwick cluster status` shows the members; asking for the same again is safe"
+fn outcome_unknown(reason: &str) -> ApiError {
+    let message = format!(
+        "{reason}: `bailiwick cluster status` shows the members; asking for the same again is safe"
     );
-    ApiError::new(ApiError::OUTCOME_UNKNOWN, told)
+    ApiError::new(ApiError::OUTCOME_UNKNOWN, message)
 }

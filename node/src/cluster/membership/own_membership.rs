@@ -1,6 +1,6 @@
-//! What a node is to the cluster. One that was removed may never see the entry that removed it, since nothing is sent
-//! to it any more; so it goes by what the others say when it asks them for a read index: they give none to strangers,
-//! and what it knows goes stale.
+//! Tracks this node's role in the cluster. A removed node may never receive the entry that removed
+//! it, because replication to it stops. It therefore relies on the replies to its read index
+//! requests: members refuse them to non-members, whose state then goes stale.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,24 +11,24 @@ use super::Membership;
 use super::plan::retired;
 use crate::cluster::peers::{PeerError, Purpose};
 
-/// How long another node has to say whether this one is a member.
+/// How long a peer has to report whether this node is a member.
 const ASK_WAIT: Duration = Duration::from_secs(1);
 
-/// What a node is to the cluster.
+/// A node's role in the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
-    /// It has a vote.
+    /// A member that votes.
     Voter,
-    /// It gets the log.
+    /// A member that receives the log but does not vote.
     Learner,
-    /// It waits to be added.
+    /// A node that has not been added yet.
     Waiting,
-    /// It was a member, and is none any more.
+    /// A former member.
     Removed,
 }
 
 impl Role {
-    /// As a status says it.
+    /// The role's name in a node status.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Voter => "voter",
@@ -40,20 +40,20 @@ impl Role {
 }
 
 impl Membership {
-    /// What this node is to the cluster, as far as it knows.
+    /// This node's role, as far as it knows.
     pub fn role(&self) -> Role {
         let id = self.config.node;
-        let m = self.consensus.metrics();
-        let membership = m.membership_config.membership();
+        let metrics = self.consensus.metrics();
+        let membership = metrics.membership_config.membership();
         let was_member = membership.nodes().next().is_some();
-        let is_outside = self.exclusion.load().is_some();
+        let is_excluded = self.exclusion.load().is_some();
         let is_retired = || retired(&self.views.load().state).contains(&id);
         let has_vote = membership.voter_ids().any(|voter| voter == id);
-        // That its id is retired says that its removal has begun, and it may have a vote still. A learner that is unknown to the
-        // others may have been added by a change that was lost.
-        if was_member && is_outside && (has_vote || is_retired()) {
+        // A retired ID only means that the removal has begun, so the node may still be a voter. A
+        // learner that the others do not know may have been added by a change that was lost.
+        if was_member && is_excluded && (has_vote || is_retired()) {
             Role::Removed
-        } else if is_outside {
+        } else if is_excluded {
             Role::Waiting
         } else if has_vote {
             Role::Voter
@@ -62,42 +62,55 @@ impl Membership {
         } else if was_member && is_retired() {
             Role::Removed
         } else {
-            // Also one that was added, and hasn't been sent the entry that says so.
+            // This includes a node that was added but has not yet received that entry.
             Role::Waiting
         }
     }
 
-    /// What an operator should know about that, if anything is to be done about it.
+    /// An alarm if this node's role needs an operator's attention.
     pub fn role_alarm(&self) -> Option<String> {
         match self.role() {
             Role::Voter | Role::Learner => None,
-            // It was added, since a leader sends it the state.
-            Role::Waiting if self.exclusion.load().is_none() && self.consensus.metrics().current_leader.is_some() => None,
-            Role::Waiting => Some(format!("this node is no member of the cluster yet: {} adds it", self.config.add_command())),
-            Role::Removed => {
-                Some("this node was removed from the cluster: end it and delete its data folder; its id is never used again".to_owned())
+            // A leader is replicating to this node, so it has been added.
+            Role::Waiting
+                if self.exclusion.load().is_none()
+                    && self.consensus.metrics().current_leader.is_some() =>
+            {
+                None
             }
+            Role::Waiting => Some(format!(
+                "this node is no member of the cluster yet: {} adds it",
+                self.config.add_command()
+            )),
+            Role::Removed => Some(
+                "this node was removed from the cluster: end it and delete its data folder; its id \
+                 is never used again"
+                    .to_owned(),
+            ),
         }
     }
 
-    /// Why a node that asks is not served as a member; none if it is one, or if this node can't tell.
+    /// The error for a request from a non-member. Returns `None` if the node is a member, or if
+    /// this node cannot tell.
     pub fn check_membership(&self, node: u64) -> Option<PeerFault> {
-        // For one that doesn't lead, it may have been added by an entry that hasn't come here yet.
-        let unknown = || self.consensus.is_leader() && !self.knows(node);
-        let told = || {
+        // A follower cannot tell: it may not have received the entry that added the node.
+        let unknown = || self.consensus.is_leader() && !self.is_known_member(node);
+        let error = || {
             PeerFault::new(
                 PeerFaultCode::NOT_MEMBER,
                 format!("node {node} is no member of the cluster"),
             )
         };
-        self.check_removal(node).or_else(|| unknown().then(told))
+        self.check_removal(node).or_else(|| unknown().then(error))
     }
 
-    /// That a node was removed, if this one knows. It is all that Raft's messages may be refused for: one that leads no
-    /// more, and doesn't know it, learns it from members that it never heard of.
+    /// The error for a request from a node that is known to have been removed. Raft messages may be
+    /// rejected only on this ground, because a deposed leader may have to learn of its successor
+    /// from members that it does not know yet.
     pub fn check_removal(&self, node: u64) -> Option<PeerFault> {
-        let gone = !self.knows(node) && retired(&self.views.load().state).contains(&node);
-        gone.then(|| {
+        let is_removed =
+            !self.is_known_member(node) && retired(&self.views.load().state).contains(&node);
+        is_removed.then(|| {
             PeerFault::new(
                 PeerFaultCode::NOT_MEMBER,
                 format!("node {node} was removed from the cluster"),
@@ -105,7 +118,7 @@ impl Membership {
         })
     }
 
-    fn knows(&self, node: u64) -> bool {
+    fn is_known_member(&self, node: u64) -> bool {
         self.consensus.metrics().membership_config.membership().get_node(&node).is_some()
     }
 
@@ -114,9 +127,9 @@ impl Membership {
         self.exclusion.load_full()
     }
 
-    /// Takes in what came of asking for a read index.
-    pub fn observe_read_index(&self, asked: &Result<u64, PeerError>) {
-        match asked {
+    /// Updates this node's exclusion from the result of a read index request.
+    pub fn observe_read_index(&self, result: &Result<u64, PeerError>) {
+        match result {
             Ok(_) if self.exclusion.load().is_some() => self.exclusion.store(None),
             Err(PeerError::Fault(fault)) if fault.code == PeerFaultCode::NOT_MEMBER => {
                 self.exclusion.store(Some(Arc::new(fault.message.clone())))
@@ -125,11 +138,11 @@ impl Membership {
         }
     }
 
-    /// Asks every node that this one knows whether it is still a member: when whom it took for the leader is gone,
-    /// nobody else would tell.
+    /// Asks every known node whether this one is still a member. If the last known leader is gone,
+    /// nothing else would reveal a removal.
     pub async fn ask_whether_removed(&self) {
-        let m = self.consensus.metrics();
-        let others: Vec<(u64, String)> = m
+        let metrics = self.consensus.metrics();
+        let others: Vec<(u64, String)> = metrics
             .membership_config
             .membership()
             .nodes()

@@ -1,4 +1,4 @@
-//! Voters and quorums in words. Pure.
+//! Formats voter counts and quorums for operators. No I/O.
 
 use super::plan::{MembershipState, majority};
 
@@ -30,53 +30,55 @@ pub(super) fn quorum(count: usize) -> String {
     format!("{}, {} must agree", voters(count), majority(count))
 }
 
-/// What another number of voters does to the quorum.
+/// Describes how a change in the number of voters affects the quorum.
 pub(super) fn effect(before: usize, after: usize) -> Vec<String> {
-    let (was, is) = (tolerated(before), tolerated(after));
-    let tolerates = match was == is {
-        true => format!("tolerates {} as before", failures(is)),
-        false => format!("tolerates {}, {} before", failures(is), failures(was)),
+    let (old, new) = (tolerated(before), tolerated(after));
+    let tolerates = match old == new {
+        true => format!("tolerates {} as before", failures(new)),
+        false => format!("tolerates {}, {} before", failures(new), failures(old)),
     };
     let mut lines = vec![format!("{} → {}; {tolerates}", quorum(before), quorum(after))];
     if after.is_multiple_of(2) {
         lines.push(format!(
             "an even number bears no more than one fewer: {after} voters tolerate {}, as {} would",
-            failures(is),
+            failures(new),
             after - 1
         ));
     }
     lines
 }
 
-/// A sentence on the quorum of so many voters, some of which are silent; empty before there are any.
-pub fn quorum_line(count: usize, silent: usize) -> String {
+/// Describes the quorum of `count` voters, of which some are unreachable. Empty if there are no
+/// voters yet.
+pub fn quorum_line(count: usize, unreachable: usize) -> String {
     let quorum = quorum(count);
-    match (count, silent, tolerated(count).checked_sub(silent)) {
+    match (count, unreachable, tolerated(count).checked_sub(unreachable)) {
         (0, ..) => String::new(),
         (_, 0, _) => format!("{quorum}; tolerates {}", failures(tolerated(count))),
-        (_, _, Some(left)) => {
-            format!("{quorum}, {silent} not answering; tolerates {} now", failures(left))
+        (_, _, Some(remaining)) => {
+            format!("{quorum}, {unreachable} not answering; tolerates {} now", failures(remaining))
         }
         (_, _, None) => {
-            format!("{quorum}, {silent} not answering: no changes until enough are back")
+            format!("{quorum}, {unreachable} not answering: no changes until enough are back")
         }
     }
 }
 
-/// What a leader has to say of voters that it doesn't hear.
-pub fn quorum_alarm(picture: &MembershipState) -> Option<String> {
-    let count = picture.voters.len();
-    let silent: Vec<u64> =
-        picture.voters.iter().copied().filter(|id| !picture.is_heard(*id)).collect();
-    if silent.is_empty() {
+/// The leader's alarm for unreachable voters.
+pub fn quorum_alarm(state: &MembershipState) -> Option<String> {
+    let count = state.voters.len();
+    let unreachable: Vec<u64> =
+        state.voters.iter().copied().filter(|id| !state.is_reachable(*id)).collect();
+    if unreachable.is_empty() {
         return None;
     }
-    let heard = count - silent.len();
-    let names: Vec<String> = silent.iter().map(|id| node(*id)).collect();
-    let told = format!("{} of {} not heard ({})", silent.len(), voters(count), names.join(", "));
-    Some(match heard.checked_sub(majority(count)) {
-        None => format!("quorum lost: {told}: writes wait until one is back"),
-        Some(0) => format!("quorum at risk: {told}: one more and writes stop"),
-        Some(_) => told,
+    let reachable = count - unreachable.len();
+    let names: Vec<String> = unreachable.iter().map(|id| node(*id)).collect();
+    let summary =
+        format!("{} of {} not heard ({})", unreachable.len(), voters(count), names.join(", "));
+    Some(match reachable.checked_sub(majority(count)) {
+        None => format!("quorum lost: {summary}: writes wait until one is back"),
+        Some(0) => format!("quorum at risk: {summary}: one more and writes stop"),
+        Some(_) => summary,
     })
 }
