@@ -1,8 +1,9 @@
-//! The decision log: one in so many decisions as a line of JSON, for those who keep them elsewhere. People are masked, and of
-//! a path only the template that it matched is told: ids of customers and queries stay out.
+//! The decision log: writes one in N decisions as a line of JSON, for export to other systems.
+//! Users are masked, and a path is logged only as the template that it matched, which keeps
+//! customer IDs and query strings out of the log.
 //!
-//! A check never waits for it. A thread of its own writes; what finds it busy or its disk nearly full, or can't be written, is dropped,
-//! and counted.
+//! A check never waits for the log, which a dedicated thread writes. A decision is dropped and
+//! counted if the queue is full, the disk is nearly full, or the write fails.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -21,75 +22,80 @@ use tracing::warn;
 
 use crate::freshness::wall_clock;
 
-/// Lines that wait to be written.
-const WAITING_MAX: usize = 1_024;
-/// Lines that are written together at most.
-const TOGETHER_MAX: usize = 64;
-/// How long a line waits for others to be written with.
-const WRITE_EVERY: Duration = Duration::from_secs(1);
+/// The most samples that can be queued for the writer.
+const QUEUE_MAX: usize = 1_024;
+/// The most lines in one write.
+const BATCH_MAX: usize = 64;
+/// How long a line waits for its batch to fill.
+const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A decision that was sample, with all that its line is made of.
+/// A sampled decision, with everything needed to format its line.
 struct Sample {
     view: Arc<PolicyView>,
     at: Tick,
     org: String,
     subject: String,
     action: String,
-    /// As it was asked.
+    /// The resource as requested, before masking.
     resource: String,
     decision: Decision,
-    /// Why the call was refused although it is permitted.
+    /// Why the call was refused despite a permit.
     refused: Option<&'static str>,
 }
 
-/// Draws decisions and hands them on.
+/// Samples decisions and passes them to the writer thread.
 #[derive(Default)]
 pub struct DecisionLog {
-    sample: Option<SyncSender<Sample>>,
+    sender: Option<SyncSender<Sample>>,
     one_in: u64,
     seen: AtomicU64,
     dropped: Arc<AtomicU64>,
 }
 
 impl DecisionLog {
-    /// Starts appending one in `one_in` decisions to `file`. DecisionLog are dropped while
-    /// `has_room` reports that the file's disk is nearly full. The default value logs nothing.
-    pub fn start(file: PathBuf, one_in: u64, has_room: fn(&Path) -> bool) -> std::io::Result<Self> {
-        let (sample, waiting) = sync_channel(WAITING_MAX);
-        // A node doesn't start with a log that it can't write.
+    /// Starts appending one in `one_in` decisions to `file`. Decisions are dropped while
+    /// `has_space` reports that the file's disk is nearly full. The default value logs nothing.
+    pub fn start(
+        file: PathBuf,
+        one_in: u64,
+        has_space: fn(&Path) -> bool,
+    ) -> std::io::Result<Self> {
+        let (sender, receiver) = sync_channel(QUEUE_MAX);
+        // A node must not start with a log that it cannot write.
         open(&file)?;
         let dropped = Arc::<AtomicU64>::default();
-        let counted = dropped.clone();
+        let counter = dropped.clone();
         std::thread::Builder::new()
             .name("decisions".to_owned())
-            .spawn(move || write(&file, &waiting, &counted, has_room))?;
-        Ok(Self { sample: Some(sample), one_in: one_in.max(1), dropped, ..Self::default() })
+            .spawn(move || write(&file, &receiver, &counter, has_space))?;
+        Ok(Self { sender: Some(sender), one_in: one_in.max(1), dropped, ..Self::default() })
     }
 
     /// Whether the next decision is to be logged.
     pub(crate) fn should_sample(&self) -> bool {
-        self.sample.is_some()
+        self.sender.is_some()
             && self.seen.fetch_add(1, Ordering::Relaxed).is_multiple_of(self.one_in)
     }
 
-    /// Hands on a decision that was sample. With a permit may stand why the call was refused all the same.
+    /// Queues a sampled decision. `refused` is the reason why the call was refused despite a
+    /// permit.
     pub(crate) fn record(
         &self,
         view: &Arc<PolicyView>,
-        asked: &Request<'_>,
+        request: &Request<'_>,
         (action, resource): (&str, &str),
         (decision, refused): (Decision, Option<&'static str>),
     ) {
-        let Some(sample) = &self.sample else { return };
-        let subject = match asked.subject {
+        let Some(sender) = &self.sender else { return };
+        let subject = match request.subject {
             Subject::User(_) => "user:*".to_owned(),
             Subject::Till(_) | Subject::Store(_) | Subject::Application(_) => {
-                asked.subject.to_string()
+                request.subject.to_string()
             }
         };
         let (org, action, resource) =
-            (asked.org.to_owned(), action.to_owned(), resource.to_owned());
-        if sample
+            (request.org.to_owned(), action.to_owned(), resource.to_owned());
+        if sender
             .try_send(Sample {
                 view: view.clone(),
                 at: wall_clock(),
@@ -106,7 +112,8 @@ impl DecisionLog {
         }
     }
 
-    /// Decisions that were sample and are not in the log: it was busy, its disk nearly full, or it couldn't be written.
+    /// The number of sampled decisions that were not logged because the queue was full, the disk
+    /// was nearly full, or the write failed.
     pub fn dropped(&self) -> u64 {
         self.dropped.load(Ordering::Relaxed)
     }
@@ -133,9 +140,16 @@ impl Sample {
             |refused| (Verdict::Deny, refused),
         );
         json!({
-            "at_ms": at.0, "org": org, "subject": subject, "action": action, "resource": resource,
-            "decision": verdict.as_str(), "reason": reason, "obligations": obligations,
-            "would_deny": decision.would_deny.map(|reason| reason.as_str()), "revision": view.revision,
+            "at_ms": at.0,
+            "org": org,
+            "subject": subject,
+            "action": action,
+            "resource": resource,
+            "decision": verdict.as_str(),
+            "reason": reason,
+            "obligations": obligations,
+            "would_deny": decision.would_deny.map(|reason| reason.as_str()),
+            "revision": view.revision,
         })
     }
 }
@@ -144,45 +158,50 @@ fn open(file: &Path) -> std::io::Result<File> {
     OpenOptions::new().create(true).append(true).open(file)
 }
 
-/// Writes lines until nobody sends any more.
+/// Writes lines until the sender is dropped.
 fn write(
     file: &Path,
-    waiting: &Receiver<Sample>,
+    receiver: &Receiver<Sample>,
     dropped: &AtomicU64,
-    has_room: impl Fn(&Path) -> bool,
+    has_space: impl Fn(&Path) -> bool,
 ) {
-    let (mut grows, mut works) = (has_room(file), true);
+    let (mut is_accepting, mut last_write_ok) = (has_space(file), true);
     let (mut lines, mut written) = (Vec::new(), Instant::now());
     loop {
-        let next = waiting.recv_timeout(WRITE_EVERY);
-        let ends = matches!(next, Err(RecvTimeoutError::Disconnected));
+        let next = receiver.recv_timeout(WRITE_INTERVAL);
+        let is_closed = matches!(next, Err(RecvTimeoutError::Disconnected));
         match next {
-            Ok(sample) if grows => lines.push(format!("{}\n", sample.line())),
+            Ok(sample) if is_accepting => lines.push(format!("{}\n", sample.line())),
             Ok(_) => {
                 dropped.fetch_add(1, Ordering::Relaxed);
             }
             Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {}
         }
-        if lines.len() < TOGETHER_MAX && written.elapsed() < WRITE_EVERY && !ends {
+        if lines.len() < BATCH_MAX && written.elapsed() < WRITE_INTERVAL && !is_closed {
             continue;
         }
         written = Instant::now();
-        // The file may have been moved away since: then there is to be a new one, also if no line waits.
+        // The file may have been rotated, so it is reopened, and recreated even if there is nothing
+        // to write.
         let result = open(file).and_then(|mut open| open.write_all(lines.concat().as_bytes()));
-        if let Err(why) = &result {
+        if let Err(error) = &result {
             dropped.fetch_add(lines.len() as u64, Ordering::Relaxed);
-            if works {
-                warn!(file = %file.display(), %why, "decisions can't be logged");
+            if last_write_ok {
+                warn!(file = %file.display(), why = %error, "decisions can't be logged");
             }
         }
-        works = result.is_ok();
+        last_write_ok = result.is_ok();
         lines.clear();
-        if ends {
+        if is_closed {
             return;
         }
-        let grew = std::mem::replace(&mut grows, has_room(file));
-        if grew && !grows {
-            warn!(file = %file.display(), "no decisions are logged while the disk is nearly full: remove old files of this log");
+        let was_accepting = std::mem::replace(&mut is_accepting, has_space(file));
+        if was_accepting && !is_accepting {
+            warn!(
+                file = %file.display(),
+                "no decisions are logged while the disk is nearly full: remove old files of this \
+                 log"
+            );
         }
     }
 }
@@ -199,14 +218,14 @@ mod tests {
     }
 
     #[test]
-    fn decisions_that_find_no_room_or_no_folder_are_counted() {
-        let folder = tempfile::tempdir().expect("a folder");
+    fn decisions_dropped_for_a_full_disk_or_missing_directory_are_counted() {
+        let dir = tempfile::tempdir().expect("a directory");
         let (file, lost) =
-            (folder.path().join("decisions.json"), folder.path().join("removed/decisions.json"));
-        for (file, has_room, (written, dropped)) in
+            (dir.path().join("decisions.json"), dir.path().join("removed/decisions.json"));
+        for (file, has_space, (written, dropped)) in
             [(&file, false, (0, 1)), (&lost, true, (0, 1)), (&file, true, (1, 0))]
         {
-            let (sender, waiting) = sync_channel(1);
+            let (sender, receiver) = sync_channel(1);
             let [org, subject, action, resource] =
                 ["acme", "till:s1/t1", "GET", "/v2/tasks"].map(str::to_owned);
             let sample = Sample {
@@ -221,29 +240,30 @@ mod tests {
             };
             assert!(sender.send(sample).is_ok());
             drop(sender);
-            let counted = AtomicU64::new(0);
-            write(file, &waiting, &counted, |_| has_room);
+            let counter = AtomicU64::new(0);
+            write(file, &receiver, &counter, |_| has_space);
             let lines = std::fs::read_to_string(file).map_or(0, |text| text.lines().count());
-            assert_eq!((lines, counted.into_inner()), (written, dropped));
+            assert_eq!((lines, counter.into_inner()), (written, dropped));
         }
         let line = std::fs::read_to_string(&file).expect("written");
         assert!(
             line.contains(r#""decision":"deny""#) && line.contains("places_too_many"),
-            "a permit that was refused all the same: {line}"
+            "a call that was refused despite a permit: {line}"
         );
     }
 
     #[test]
-    fn one_in_so_many_is_written_without_who_and_which() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("decisions.json");
+    fn one_in_n_decisions_is_logged_with_user_and_path_masked() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("decisions.json");
         let decisions = DecisionLog::start(file.clone(), 3, |_| true).expect("started");
         let view = view();
-        let asked = Request::call("acme", Subject::User("ann"), "GET", "/v2/customers/42?name=ann");
+        let request =
+            Request::call("acme", Subject::User("ann"), "GET", "/v2/customers/42?name=ann");
         for _ in (0..7).filter(|_| decisions.should_sample()) {
             decisions.record(
                 &view,
-                &asked,
+                &request,
                 ("GET", "/v2/customers/42?name=ann"),
                 (Reason::OrgUnknown.into(), None),
             );
@@ -256,8 +276,8 @@ mod tests {
                 .filter_map(|line| serde_json::from_str(line).ok())
                 .collect()
         };
-        let until = std::time::Instant::now() + Duration::from_secs(30);
-        while lines().len() < 3 && std::time::Instant::now() < until {
+        let deadline = std::time::Instant::now() + Duration::from_secs(30);
+        while lines().len() < 3 && std::time::Instant::now() < deadline {
             std::thread::yield_now();
         }
         let written = lines();

@@ -1,5 +1,6 @@
-//! The deny feed: what this node has refused lately, or would have refused were the group not observing. In memory
-//! and bounded; a check never waits for it, and a plain permit never comes here.
+//! The deny feed: requests that this node recently denied, or would have denied if the access group
+//! were not in observe mode. The feed is in memory and bounded. A check never waits for it, and a
+//! plain permit is never recorded.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -13,17 +14,18 @@ use parking_lot::Mutex;
 
 use crate::freshness::wall_clock;
 
-/// Parts of the feed, each under a lock of its own: more than a node has threads that check.
+/// The number of shards, each with its own lock. It exceeds a node's number of check threads.
 const SHARDS: usize = 16;
-/// Rows of a part.
+/// The most rows in one shard.
 const ROWS_MAX: usize = 256;
-/// Rows that an org keeps in a full part at the cost of others': one that floods displaces itself.
-const ORG_SHARE: usize = ROWS_MAX / 4;
-/// Bytes of a path, a subject and a method that are kept: callers choose them.
+/// The rows that an org may hold in a full shard by evicting other orgs' rows. Beyond this quota an
+/// org evicts its own rows, so flooding the feed does not hurt others.
+const ORG_QUOTA: usize = ROWS_MAX / 4;
+/// Paths, subjects and methods are truncated to these lengths, because callers choose them.
 const PATH_BYTES: usize = 256;
 const SUBJECT_BYTES: usize = 128;
 const METHOD_BYTES: usize = 16;
-/// What was refused, as the check had it.
+/// Identifies a denial by the fields of its check.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Key<'a> {
     org: &'a str,
@@ -63,15 +65,15 @@ impl Row {
 #[derive(Default)]
 struct Shard {
     rows: Vec<Row>,
-    /// By org, how much was in rows that were dropped for want of room.
+    /// The number of denials in evicted rows, by org.
     dropped: BTreeMap<Box<str>, u64>,
 }
 
-/// The feed of one node since it started.
+/// The denials of one node since it started.
 pub struct DenyFeed {
     hasher: RandomState,
     shards: Vec<Mutex<Shard>>,
-    /// Refusals that found their part taken by another thread.
+    /// Denials that were not recorded because another thread held their shard's lock.
     missed: AtomicU64,
     since: Tick,
 }
@@ -83,14 +85,14 @@ impl Default for DenyFeed {
     }
 }
 
-/// The beginning of a text, cut between two characters.
-fn cut(text: &str, bytes: usize) -> &str {
+/// Truncates `text` to at most `bytes`, at a character boundary.
+fn truncate(text: &str, bytes: usize) -> &str {
     text.get(..text.floor_char_boundary(bytes)).unwrap_or(text)
 }
 
 impl DenyFeed {
-    /// Notes a decision unless it is a plain permit. With a permit may stand why the call was refused all the same. Of an org that
-    /// isn't there nobody has a feed.
+    /// Records a denial. `refused` is the reason why a call was refused despite a permit. Plain
+    /// permits are ignored, and so are denials for an unknown org, whose feed nobody could read.
     pub(crate) fn record(
         &self,
         org: &str,
@@ -106,15 +108,18 @@ impl DenyFeed {
             (Verdict::Permit, None, Some(denied)) => (denied.as_str(), true),
             (Verdict::Permit, None, None) | (Verdict::Indeterminate, ..) => return,
         };
-        let (subject, method, path) =
-            (cut(subject, SUBJECT_BYTES), cut(method, METHOD_BYTES), cut(path, PATH_BYTES));
+        let (subject, method, path) = (
+            truncate(subject, SUBJECT_BYTES),
+            truncate(method, METHOD_BYTES),
+            truncate(path, PATH_BYTES),
+        );
         self.add(Key { org, subject, method, path, reason, observed }, wall_clock());
     }
 
     fn add(&self, key: Key<'_>, at: Tick) {
         let hash = self.hasher.hash_one(key);
-        let place = usize::try_from(hash % SHARDS as u64).unwrap_or(0);
-        match self.shards.get(place).and_then(Mutex::try_lock) {
+        let index = usize::try_from(hash % SHARDS as u64).unwrap_or(0);
+        match self.shards.get(index).and_then(Mutex::try_lock) {
             Some(mut shard) => shard.add(key, hash, at),
             None => {
                 self.missed.fetch_add(1, Ordering::Relaxed);
@@ -122,7 +127,7 @@ impl DenyFeed {
         }
     }
 
-    /// What this node alone knows of an org: the latest first.
+    /// Returns this node's matching rows for an org, most recent first.
     pub fn query(&self, org: &str, text: &str, observed: Option<bool>, max: usize) -> DeniesReply {
         let text = fold(text);
         let mut reply = DeniesReply {
@@ -134,11 +139,14 @@ impl DenyFeed {
             let shard = shard.lock();
             reply.dropped =
                 reply.dropped.saturating_add(shard.dropped.get(org).copied().unwrap_or(0));
-            reply.rows.extend(shard.rows.iter().filter(|row| *row.org == *org).map(row).filter(
-                |row| has(row, &text) && observed.is_none_or(|observed| row.observed == observed),
-            ));
+            reply.rows.extend(
+                shard.rows.iter().filter(|row| *row.org == *org).map(to_deny_row).filter(|row| {
+                    matches_text(row, &text)
+                        && observed.is_none_or(|observed| row.observed == observed)
+                }),
+            );
         }
-        latest(&mut reply.rows, max);
+        keep_latest(&mut reply.rows, max);
         reply
     }
 }
@@ -151,7 +159,7 @@ impl Shard {
             return;
         }
         if self.rows.len() >= ROWS_MAX {
-            self.make_room(key.org);
+            self.evict(key.org);
         }
         let Key { org, subject, method, path, reason, observed } = key;
         self.rows.push(Row {
@@ -168,39 +176,41 @@ impl Shard {
         });
     }
 
-    /// Lets the least recent row go: of the newcomer's own org if that has its share.
-    fn make_room(&mut self, org: &str) {
-        let own = self.rows.iter().filter(|row| *row.org == *org).count() >= ORG_SHARE;
-        let among = self.rows.iter().enumerate().filter(|(_, row)| !own || *row.org == *org);
-        if let Some((place, _)) = among.min_by_key(|(_, row)| row.last) {
-            let gone = self.rows.swap_remove(place);
-            let dropped = self.dropped.entry(gone.org).or_default();
-            *dropped = dropped.saturating_add(gone.count);
+    /// Evicts the least recent row. If `org` has reached its quota, only its own rows are
+    /// candidates.
+    fn evict(&mut self, org: &str) {
+        let is_at_quota = self.rows.iter().filter(|row| *row.org == *org).count() >= ORG_QUOTA;
+        let candidates =
+            self.rows.iter().enumerate().filter(|(_, row)| !is_at_quota || *row.org == *org);
+        if let Some((index, _)) = candidates.min_by_key(|(_, row)| row.last) {
+            let evicted = self.rows.swap_remove(index);
+            let dropped = self.dropped.entry(evicted.org).or_default();
+            *dropped = dropped.saturating_add(evicted.count);
         }
     }
 }
 
-fn row(kept: &Row) -> DenyRow {
+fn to_deny_row(stored: &Row) -> DenyRow {
     DenyRow {
-        subject: kept.subject.to_string(),
-        method: kept.method.to_string(),
-        path: kept.path.to_string(),
-        reason: kept.reason.to_owned(),
-        observed: kept.observed,
-        count: kept.count,
-        first: kept.first,
-        last: kept.last,
+        subject: stored.subject.to_string(),
+        method: stored.method.to_string(),
+        path: stored.path.to_string(),
+        reason: stored.reason.to_owned(),
+        observed: stored.observed,
+        count: stored.count,
+        first: stored.first,
+        last: stored.last,
     }
 }
 
-fn has(row: &DenyRow, folded: &str) -> bool {
+fn matches_text(row: &DenyRow, folded: &str) -> bool {
     folded.is_empty()
         || [&row.subject, &row.method, &row.path, &row.reason]
             .iter()
             .any(|field| fold(field).contains(folded))
 }
 
-fn latest(rows: &mut Vec<DenyRow>, max: usize) {
+fn keep_latest(rows: &mut Vec<DenyRow>, max: usize) {
     let order = |a: &DenyRow, b: &DenyRow| {
         let name = |r: &DenyRow| (r.subject.clone(), r.method.clone(), r.path.clone());
         b.last.cmp(&a.last).then_with(|| b.count.cmp(&a.count)).then_with(|| name(a).cmp(&name(b)))
@@ -209,16 +219,16 @@ fn latest(rows: &mut Vec<DenyRow>, max: usize) {
     rows.truncate(if max == 0 { DENIES_MAX } else { max.min(DENIES_MAX) });
 }
 
-/// The answers of several nodes as one: what is alike adds up.
-pub fn merge(answers: impl IntoIterator<Item = DeniesReply>, max: usize) -> DeniesReply {
-    let mut whole = DeniesReply::default();
+/// Merges the replies of several nodes, adding up the rows for the same denial.
+pub fn merge(replies: impl IntoIterator<Item = DeniesReply>, max: usize) -> DeniesReply {
+    let mut merged = DeniesReply::default();
     let mut rows: BTreeMap<(String, String, String, String, bool), DenyRow> = BTreeMap::new();
-    for answer in answers {
-        whole.answered_by.extend(answer.answered_by);
-        whole.silent.extend(answer.silent);
-        whole.since = whole.since.max(answer.since);
-        whole.dropped = whole.dropped.saturating_add(answer.dropped);
-        for row in answer.rows {
+    for reply in replies {
+        merged.answered_by.extend(reply.answered_by);
+        merged.silent.extend(reply.silent);
+        merged.since = merged.since.max(reply.since);
+        merged.dropped = merged.dropped.saturating_add(reply.dropped);
+        for row in reply.rows {
             let key = (
                 row.subject.clone(),
                 row.method.clone(),
@@ -230,20 +240,20 @@ pub fn merge(answers: impl IntoIterator<Item = DeniesReply>, max: usize) -> Deni
                 std::collections::btree_map::Entry::Vacant(vacant) => {
                     vacant.insert(row);
                 }
-                std::collections::btree_map::Entry::Occupied(mut held) => {
-                    let held = held.get_mut();
-                    held.count = held.count.saturating_add(row.count);
-                    held.first = held.first.min(row.first);
-                    held.last = held.last.max(row.last);
+                std::collections::btree_map::Entry::Occupied(mut existing) => {
+                    let existing = existing.get_mut();
+                    existing.count = existing.count.saturating_add(row.count);
+                    existing.first = existing.first.min(row.first);
+                    existing.last = existing.last.max(row.last);
                 }
             }
         }
     }
-    whole.rows = rows.into_values().collect();
-    latest(&mut whole.rows, max);
-    whole.answered_by.sort_unstable();
-    whole.silent.sort_unstable();
-    whole
+    merged.rows = rows.into_values().collect();
+    keep_latest(&mut merged.rows, max);
+    merged.answered_by.sort_unstable();
+    merged.silent.sort_unstable();
+    merged
 }
 
 #[cfg(test)]
@@ -262,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn alike_refusals_are_one_row_and_permits_are_none() {
+    fn identical_denials_share_a_row_and_permits_are_ignored() {
         let feed = DenyFeed::default();
         for _ in 0..3 {
             feed.record("acme", "till:s1/t1", "GET", "/v1/x", (Reason::NeedsRead.into(), None));
@@ -293,27 +303,27 @@ mod tests {
         assert_eq!(
             feed.query("acme", "places_too_many", Some(false), 0).rows.len(),
             1,
-            "a permit that was refused all the same"
+            "a call that was refused despite a permit"
         );
     }
 
     #[test]
-    fn it_is_bounded_and_counts_what_went() {
+    fn the_feed_is_bounded_and_counts_evictions() {
         let feed = DenyFeed::default();
         let rounds = 10_000u64;
         for n in 0..rounds {
             feed.add(key("acme", &format!("/{n}")), Tick(n));
         }
         let reply = feed.query("acme", "", None, 0);
-        let kept: usize = feed.shards.iter().map(|s| s.lock().rows.len()).sum();
-        assert_eq!(kept, SHARDS * ROWS_MAX);
-        assert_eq!(reply.dropped, rounds - kept as u64);
+        let stored: usize = feed.shards.iter().map(|s| s.lock().rows.len()).sum();
+        assert_eq!(stored, SHARDS * ROWS_MAX);
+        assert_eq!(reply.dropped, rounds - stored as u64);
         assert_eq!(reply.rows.len(), DENIES_MAX);
-        assert_eq!(reply.rows[0].path, "/9999", "the latest first");
+        assert_eq!(reply.rows[0].path, "/9999", "most recent first");
     }
 
     #[test]
-    fn one_org_that_floods_leaves_the_others_their_share() {
+    fn a_flooding_org_leaves_other_orgs_their_quota() {
         let feed = DenyFeed::default();
         (0..10_000).for_each(|n| feed.add(key("loud", &format!("/{n}")), Tick(n)));
         (0..500).for_each(|n| feed.add(key("quiet", &format!("/{n}")), Tick(20_000 + n)));
@@ -322,12 +332,12 @@ mod tests {
         assert_eq!(
             feed.query("quiet", "", None, 0).dropped,
             0,
-            "what is told of an org tells nothing of another"
+            "an org's reply reveals nothing about other orgs"
         );
     }
 
     #[test]
-    fn long_texts_are_cut_between_characters() {
+    fn long_fields_are_truncated_at_a_character_boundary() {
         let feed = DenyFeed::default();
         feed.record(
             "acme",
@@ -343,16 +353,16 @@ mod tests {
     #[test]
     fn a_check_never_waits() {
         let feed = DenyFeed::default();
-        let held: Vec<_> = feed.shards.iter().map(|s| s.lock()).collect();
+        let guards: Vec<_> = feed.shards.iter().map(|s| s.lock()).collect();
         feed.add(key("acme", "/x"), Tick(1));
-        drop(held);
+        drop(guards);
         let reply = feed.query("acme", "", None, 0);
         assert!(reply.rows.is_empty());
         assert_eq!(reply.dropped, 1);
     }
 
     #[test]
-    fn answers_add_up() {
+    fn merging_adds_up_replies() {
         let row = |count, first, last| DenyRow {
             subject: "store:s".into(),
             count,
@@ -375,10 +385,10 @@ mod tests {
             ..DeniesReply::default()
         };
         let lost = DeniesReply { silent: vec![3], ..DeniesReply::default() };
-        let whole = merge([one, two, lost], 0);
-        assert_eq!(whole.rows, [row(5, 4, 9)]);
+        let merged = merge([one, two, lost], 0);
+        assert_eq!(merged.rows, [row(5, 4, 9)]);
         assert_eq!(
-            (whole.answered_by, whole.silent, whole.since, whole.dropped),
+            (merged.answered_by, merged.silent, merged.since, merged.dropped),
             (vec![1, 2], vec![3], Tick(3), 3)
         );
     }

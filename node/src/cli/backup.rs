@@ -12,9 +12,8 @@ use crate::recovery::{files, restore, survivor};
 #[derive(Subcommand)]
 pub enum BackupVerb {
     /// Writes a backup from a stopped node's data. From a running cluster, `bailiwick cluster backup` takes one.
-    #[command(
-        after_help = "Example:\n  bailiwick-node backup create prod.backup --data /var/lib/bailiwick"
-    )]
+    #[command(after_help = "Example:\n  bailiwick-node backup create prod.backup --data \
+            /var/lib/bailiwick")]
     Create {
         /// The file to write; it must not be there.
         file: PathBuf,
@@ -65,7 +64,7 @@ impl Target {
     }
 }
 
-/// Runs the subcommand, and says what was done.
+/// Runs the subcommand and returns the text to print.
 pub fn run(verb: &BackupVerb) -> Result<String, BoxError> {
     match verb {
         BackupVerb::Create { file, data } => block_on(files::create(file, data)),
@@ -76,7 +75,8 @@ pub fn run(verb: &BackupVerb) -> Result<String, BoxError> {
     }
 }
 
-/// Makes a cluster of one node alone; without the cluster's name as `confirm`, only says what that would do.
+/// Forms a single-node cluster. Unless `confirm` is the cluster's name, only describes what would
+/// happen.
 pub fn force_new_cluster(target: &Target, confirm: Option<&str>) -> Result<String, BoxError> {
     block_on(survivor::force(&target.config()?, confirm, target.operator.as_deref()))
 }

@@ -1,8 +1,9 @@
-//! `certs`: certificates for a cluster made by hand. The first call in a folder makes the cluster's authority and the
-//! first operator's certificate; every call makes certificates for the nodes it names, by the same authority.
+//! `certs`: issues certificates for a manually deployed cluster. The first run in a directory
+//! creates the cluster's CA and the first operator's certificate. Every run issues certificates
+//! from that CA for the nodes that it names.
 //!
-//! Nothing is overwritten unless it is to be renewed: a certificate that is there may be in use. The authority's key
-//! belongs on no node.
+//! Nothing is overwritten except by a renewal, because an existing certificate may be in use. The
+//! CA's key must not be copied to any node.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,7 +25,7 @@ pub struct Options {
     cluster: Option<String>,
     /// A node, with the names and addresses under which callers reach it: ID=HOST[,HOST]…; may be repeated.
     #[arg(long = "node", value_name = "ID=HOSTS", value_parser = parse_node)]
-    nodes: Vec<Named>,
+    nodes: Vec<NodeSpec>,
     /// An operator who gets a certificate; with a new authority, `operator` if none is named.
     #[arg(long, value_name = "NAME")]
     operator: Option<String>,
@@ -36,14 +37,14 @@ pub struct Options {
     renew_authority: bool,
 }
 
-/// A node as its certificate is to name it.
+/// A node's ID and the hosts for its certificate.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Named {
+struct NodeSpec {
     id: u64,
     hosts: Vec<String>,
 }
 
-fn parse_node(text: &str) -> Result<Named, String> {
+fn parse_node(text: &str) -> Result<NodeSpec, String> {
     let (id, hosts) = text.split_once('=').unwrap_or((text, ""));
     let id = id
         .parse()
@@ -56,29 +57,29 @@ fn parse_node(text: &str) -> Result<Named, String> {
         .filter(|host| !host.is_empty())
         .map(str::to_owned)
         .collect();
-    if let Some(wrong) = hosts.iter().find(|host| {
+    if let Some(invalid) = hosts.iter().find(|host| {
         host.contains([' ', '/'])
             || (host.contains(':') && host.parse::<std::net::IpAddr>().is_err())
     }) {
-        return Err(format!("`{wrong}` is no name or address: leave the port out"));
+        return Err(format!("`{invalid}` is no name or address: leave the port out"));
     }
-    Ok(Named { id, hosts })
+    Ok(NodeSpec { id, hosts })
 }
 
-/// Makes the certificates and says where they are.
+/// Issues the certificates and prints their paths.
 pub fn run(options: &Options) -> Result<(), BoxError> {
     fs::create_dir_all(&options.dir)
         .map_err(|source| CertError::File { path: options.dir.clone(), source })?;
-    for line in make(options)? {
+    for line in issue(options)? {
         println!("{line}");
     }
     Ok(())
 }
 
-fn make(options: &Options) -> Result<Vec<String>, BoxError> {
+fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
     let dir = &options.dir;
     let mut lines = Vec::new();
-    // Nothing is made if one of them is there already.
+    // Check for existing files first, so that a conflict leaves nothing half done.
     let stems = options
         .nodes
         .iter()
@@ -86,24 +87,25 @@ fn make(options: &Options) -> Result<Vec<String>, BoxError> {
         .map(|node| format!("n{}", node.id))
         .chain(options.operator.clone());
     for stem in stems {
-        free(dir, &stem)?;
+        ensure_unused(dir, &stem)?;
     }
-    let nodes = if options.renew { renewed(dir, &options.nodes)? } else { options.nodes.clone() };
-    let (mut authority, is_new) = authority(dir, options.cluster.as_deref())?;
+    let nodes =
+        if options.renew { resolve_renewals(dir, &options.nodes)? } else { options.nodes.clone() };
+    let (mut ca, is_new) = load_or_create_ca(dir, options.cluster.as_deref())?;
     if options.renew_authority && !is_new {
-        authority = authority.renew()?;
-        let path = authority.write(dir)?;
+        ca = ca.renew()?;
+        let path = ca.write(dir)?;
         lines.push(format!(
             "authority of cluster {}: {}, which lasts longer now (goes to every node and caller)",
-            authority.cluster(),
+            ca.cluster(),
             path.display()
         ));
     }
     if is_new {
-        let path = authority.write(dir)?;
+        let path = ca.write(dir)?;
         lines.push(format!(
             "authority of cluster {}: {} (goes to every node and caller; ca.key to none)",
-            authority.cluster(),
+            ca.cluster(),
             path.display()
         ));
     }
@@ -113,14 +115,14 @@ fn make(options: &Options) -> Result<Vec<String>, BoxError> {
         None => None,
     };
     if let Some(name) = operator {
-        let (certificate, _) = authority.issue_operator(name)?.write(dir, name)?;
+        let (certificate, _) = ca.issue_operator(name)?.write(dir, name)?;
         lines.push(format!("operator {name}: {} and its key", certificate.display()));
     }
     for node in &nodes {
         let hosts: Vec<&str> = node.hosts.iter().map(String::as_str).collect();
         let (certificate, _) =
-            authority.issue_node(node.id, &hosts)?.write(dir, &format!("n{}", node.id))?;
-        let names = std::iter::once(node_dns_name(node.id, authority.cluster()))
+            ca.issue_node(node.id, &hosts)?.write(dir, &format!("n{}", node.id))?;
+        let names = std::iter::once(node_dns_name(node.id, ca.cluster()))
             .chain(node.hosts.iter().cloned())
             .collect::<Vec<_>>()
             .join(", ");
@@ -132,25 +134,25 @@ fn make(options: &Options) -> Result<Vec<String>, BoxError> {
     Ok(lines)
 }
 
-/// The nodes as their present certificates name them, where no names are given.
-fn renewed(dir: &Path, nodes: &[Named]) -> Result<Vec<Named>, BoxError> {
-    let named = |node: &Named| {
+/// Fills in the hosts from the current certificate for each node that was given without hosts.
+fn resolve_renewals(dir: &Path, nodes: &[NodeSpec]) -> Result<Vec<NodeSpec>, BoxError> {
+    let resolve = |node: &NodeSpec| {
         let path = dir.join(format!("n{}.pem", node.id));
-        let present = read_certificates(&path)
-            .map_err(|why| format!("{why}: to make a first certificate, leave --renew out"))?;
-        let had = present.first().map(|der| hosts_of(der)).unwrap_or_default();
-        Ok(Named {
+        let current = read_certificates(&path)
+            .map_err(|error| format!("{error}: to make a first certificate, leave --renew out"))?;
+        let current_hosts = current.first().map(|der| hosts_of(der)).unwrap_or_default();
+        Ok(NodeSpec {
             id: node.id,
-            hosts: if node.hosts.is_empty() { had } else { node.hosts.clone() },
+            hosts: if node.hosts.is_empty() { current_hosts } else { node.hosts.clone() },
         })
     };
     match nodes {
         [] => Err("name the nodes whose certificates are to be renewed: --node ID".into()),
-        nodes => nodes.iter().map(named).collect(),
+        nodes => nodes.iter().map(resolve).collect(),
     }
 }
 
-fn free(dir: &Path, stem: &str) -> Result<(), BoxError> {
+fn ensure_unused(dir: &Path, stem: &str) -> Result<(), BoxError> {
     for path in [dir.join(format!("{stem}.pem")), dir.join(format!("{stem}.key"))] {
         if path.exists() {
             return Err(format!(
@@ -163,24 +165,25 @@ fn free(dir: &Path, stem: &str) -> Result<(), BoxError> {
     Ok(())
 }
 
-/// The authority of the folder; a new one if there is none, and none of its files either.
-fn authority(dir: &Path, cluster: Option<&str>) -> Result<(Authority, bool), BoxError> {
+/// Loads the directory's CA, or creates one if neither of its files exists. Also returns whether
+/// the CA is new.
+fn load_or_create_ca(dir: &Path, cluster: Option<&str>) -> Result<(Authority, bool), BoxError> {
     if dir.join("ca.pem").exists() || dir.join("ca.key").exists() {
-        let authority = Authority::load(dir)?;
+        let ca = Authority::load(dir)?;
         return match cluster {
-            Some(other) if other != authority.cluster() => Err(format!(
+            Some(other) if other != ca.cluster() => Err(format!(
                 "the authority in `{}` is of cluster `{}`, not `{other}`: give another --dir",
                 dir.display(),
-                authority.cluster()
+                ca.cluster()
             )
             .into()),
-            Some(_) | None => Ok((authority, false)),
+            Some(_) | None => Ok((ca, false)),
         };
     }
     let cluster = cluster.ok_or_else(|| {
         format!("`{}` has no authority yet: name the cluster by --cluster", dir.display())
     })?;
-    free(dir, "operator")?;
+    ensure_unused(dir, "operator")?;
     Ok((Authority::create(cluster)?, true))
 }
 
@@ -208,12 +211,12 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_comes_later_has_the_same_authority() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let dir = folder.path();
+    fn a_node_added_later_gets_the_same_ca() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let dir = temp.path();
         let first =
-            make(&options(dir, Some("shop"), &["1=10.0.0.1", "2=10.0.0.2,db2.example"], None))
-                .expect("made");
+            issue(&options(dir, Some("shop"), &["1=10.0.0.1", "2=10.0.0.2,db2.example"], None))
+                .expect("issued");
         assert_eq!(first.len(), 4, "{first:?}");
         assert!(
             first
@@ -221,7 +224,7 @@ mod tests {
                 .any(|line| line.contains("n2.shop.bailiwick.internal, 10.0.0.2, db2.example")),
             "{first:?}"
         );
-        make(&options(dir, None, &["4=10.0.0.4"], None)).expect("made");
+        issue(&options(dir, None, &["4=10.0.0.4"], None)).expect("issued");
         let own = KeyFiles { certificate: dir.join("n4.pem"), key: dir.join("n4.key") };
         let der = read_certificates(&own.certificate).expect("a certificate").remove(0);
         assert_eq!(
@@ -233,59 +236,61 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_overwritten_and_nothing_half_made() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let dir = folder.path();
-        let no_cluster = make(&options(dir, None, &["1"], None)).expect_err("refused");
+    fn a_rejected_run_overwrites_and_creates_nothing() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let dir = temp.path();
+        let no_cluster = issue(&options(dir, None, &["1"], None)).expect_err("rejected");
         assert!(no_cluster.to_string().contains("--cluster"), "{no_cluster}");
-        make(&options(dir, Some("shop"), &["1"], Some("ines"))).expect("made");
-        let before = fs::read(dir.join("n1.pem")).expect("there");
-        let again = make(&options(dir, None, &["2", "1"], None)).expect_err("refused");
+        issue(&options(dir, Some("shop"), &["1"], Some("ines"))).expect("issued");
+        let before = fs::read(dir.join("n1.pem")).expect("exists");
+        let again = issue(&options(dir, None, &["2", "1"], None)).expect_err("rejected");
         assert!(again.to_string().contains("n1.pem"), "{again}");
         assert!(!dir.join("n2.pem").exists());
-        assert_eq!(fs::read(dir.join("n1.pem")).expect("there"), before);
-        assert!(make(&options(dir, Some("other"), &["3"], None)).is_err());
+        assert_eq!(fs::read(dir.join("n1.pem")).expect("exists"), before);
+        assert!(issue(&options(dir, Some("other"), &["3"], None)).is_err());
         assert!(
-            make(&options(dir, Some("shop"), &[], None))
-                .expect_err("refused")
+            issue(&options(dir, Some("shop"), &[], None))
+                .expect_err("rejected")
                 .to_string()
                 .contains("--node")
         );
-        for wrong in ["", "0", "x=1.2.3.4", "1=10.0.0.1:7400", "1=a b"] {
-            assert!(parse_node(wrong).is_err(), "{wrong}");
+        for invalid in ["", "0", "x=1.2.3.4", "1=10.0.0.1:7400", "1=a b"] {
+            assert!(parse_node(invalid).is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn a_renewed_certificate_names_what_the_old_one_did() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let dir = folder.path();
-        make(&options(dir, Some("shop"), &["1=10.0.0.1,db1.example", "2=10.0.0.2"], None))
-            .expect("made");
-        let read = |name: &str| fs::read(dir.join(name)).expect("there");
-        let (before, second, authority) = (read("n1.pem"), read("n2.pem"), read("ca.pem"));
+    fn a_renewed_certificate_keeps_its_hosts() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let dir = temp.path();
+        issue(&options(dir, Some("shop"), &["1=10.0.0.1,db1.example", "2=10.0.0.2"], None))
+            .expect("issued");
+        let read = |name: &str| fs::read(dir.join(name)).expect("exists");
+        let (before, second, ca) = (read("n1.pem"), read("n2.pem"), read("ca.pem"));
         let renew =
-            |nodes: &[&str]| make(&Options { renew: true, ..options(dir, None, nodes, None) });
-        let told = renew(&["1"]).expect("renewed");
+            |nodes: &[&str]| issue(&Options { renew: true, ..options(dir, None, nodes, None) });
+        let lines = renew(&["1"]).expect("renewed");
         assert!(
-            told.iter()
+            lines
+                .iter()
                 .any(|line| line.ends_with("n1.shop.bailiwick.internal, 10.0.0.1, db1.example")),
-            "{told:?}"
+            "{lines:?}"
         );
         assert_ne!(read("n1.pem"), before);
-        assert_eq!((read("n2.pem"), read("ca.pem")), (second, authority.clone()));
+        assert_eq!((read("n2.pem"), read("ca.pem")), (second, ca.clone()));
         renew(&["2=10.0.0.22"]).expect("renewed for another address");
         assert_eq!(
             hosts_of(&read_certificates(&dir.join("n2.pem")).expect("a certificate").remove(0)),
             ["10.0.0.22"]
         );
-        assert!(renew(&["3"]).expect_err("refused").to_string().contains("leave --renew out"));
-        assert!(renew(&[]).expect_err("refused").to_string().contains("--node ID"));
+        assert!(renew(&["3"]).expect_err("rejected").to_string().contains("leave --renew out"));
+        assert!(renew(&[]).expect_err("rejected").to_string().contains("--node ID"));
 
-        make(&Options { renew_authority: true, ..options(dir, None, &[], None) }).expect("renewed");
-        assert_ne!(read("ca.pem"), authority);
+        issue(&Options { renew_authority: true, ..options(dir, None, &[], None) })
+            .expect("renewed");
+        assert_ne!(read("ca.pem"), ca);
         let own = KeyFiles { certificate: dir.join("n1.pem"), key: dir.join("n1.key") };
         NodeTls::load(NodeFiles { ca: dir.join("ca.pem"), own }, "shop", 1)
-            .expect("what the authority signed before holds");
+            .expect("certificates signed before the CA's renewal remain valid");
     }
 }

@@ -1,8 +1,9 @@
-//! Writes the log to standard error without holding up whoever logs. A pipe that nobody reads blocks its writer, and so does a file on
-//! a disk that hangs. So a thread of its own writes, and lines that find its queue full are dropped.
+//! Writes the log to standard error without blocking the threads that log. A write blocks on a pipe
+//! that nobody reads, or on a disk that hangs, so a dedicated thread does the writing and lines are
+//! dropped while its queue is full.
 //!
-//! The crate `tracing-appender` does the same, but if its queue is full when the process ends, it prints to standard output. That may be
-//! the same pipe.
+//! The `tracing-appender` crate does the same, but it prints to standard output if its queue is
+//! full when the process exits, and that may be the same blocked pipe.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -13,12 +14,12 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
-/// Lines that may wait to be written: more than a node logs at once, and about a mebibyte.
+/// The capacity of the queue: about one mebibyte, and more lines than a node logs in a burst.
 const LINES_MAX: usize = 4_096;
-/// How long a process that ends waits for its last lines to be written.
-const FLUSH_MAX: Duration = Duration::from_secs(1);
+/// How long an exiting process waits for its last lines to be written.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Takes one whole line with each write. Clones share the queue.
+/// A non-blocking writer that expects one whole line per write. Clones share the queue.
 #[derive(Clone)]
 pub struct LogWriter {
     queue: SyncSender<Vec<u8>>,
@@ -29,9 +30,9 @@ pub struct LogWriter {
 struct Counts {
     /// Lines that are in the queue, or being written.
     waiting: Mutex<u64>,
-    /// Notified when none are left.
+    /// Notified when `waiting` reaches zero.
     written: Condvar,
-    /// Lines that were dropped since the last one that found room.
+    /// Lines dropped since the last line that was queued.
     dropped: AtomicU64,
 }
 
@@ -40,7 +41,7 @@ impl Counts {
         self.waiting.lock()
     }
 
-    /// Notes that a line was written or dropped.
+    /// Records that a line was written or dropped.
     fn line_done(&self) {
         let mut waiting = self.waiting();
         *waiting -= 1;
@@ -58,7 +59,7 @@ impl LogWriter {
         let shared = counts.clone();
         thread::spawn(move || {
             for line in lines {
-                // A terminal that is gone can't be written to, and is no reason to end.
+                // Writes fail once the terminal is closed, which is no reason to exit.
                 drop(output.write_all(&line));
                 shared.line_done();
             }
@@ -68,7 +69,8 @@ impl LogWriter {
 }
 
 impl Write for LogWriter {
-    /// Never waits for the output, and never fails. The next line that finds room says how many were dropped before it.
+    /// Never blocks on the output and never fails. The next line that is queued reports how many
+    /// were dropped before it.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let dropped = self.counts.dropped.swap(0, Ordering::Relaxed);
         let text = match dropped {
@@ -87,13 +89,13 @@ impl Write for LogWriter {
         Ok(line.len())
     }
 
-    /// Waits until all lines are written, for a second at most.
+    /// Waits up to `FLUSH_TIMEOUT` for all lines to be written.
     fn flush(&mut self) -> io::Result<()> {
         let mut waiting = self.counts.waiting();
         if self
             .counts
             .written
-            .wait_while_for(&mut waiting, |lines| *lines > 0, FLUSH_MAX)
+            .wait_while_for(&mut waiting, |lines| *lines > 0, FLUSH_TIMEOUT)
             .timed_out()
         {
             Err(io::ErrorKind::TimedOut.into())
@@ -108,7 +110,7 @@ mod tests {
     use super::*;
     use std::sync::mpsc::{Receiver, Sender, channel};
 
-    /// Takes one line, and more only once the other end of `reads` is dropped.
+    /// Accepts one line, then blocks until the sender of `reads` is dropped.
     struct Output {
         lines: Sender<String>,
         reads: Receiver<()>,
@@ -118,7 +120,7 @@ mod tests {
         fn write(&mut self, line: &[u8]) -> io::Result<usize> {
             self.lines
                 .send(String::from_utf8_lossy(line).into_owned())
-                .expect("the test takes lines");
+                .expect("the test receives lines");
             let _dropped = self.reads.recv();
             Ok(line.len())
         }
@@ -134,7 +136,7 @@ mod tests {
         let mut log = LogWriter::start(Output { lines, reads });
         log.write_all(b"first\n").unwrap();
         assert_eq!(written.recv().unwrap(), "first\n");
-        // The thread is stuck now.
+        // The writer thread is now blocked.
         for _ in 0..LINES_MAX + 3 {
             log.write_all(b"more\n").unwrap();
         }

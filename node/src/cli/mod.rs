@@ -1,4 +1,5 @@
-//! The node's command line: `serve`, `dev`, `certs`, `operator`, `backup`, `force-new-cluster` and `audit verify`.
+//! The node's command line: `serve`, `dev`, `certs`, `operator`, `backup`, `force-new-cluster` and
+//! `audit verify`.
 
 mod backup;
 mod certs;
@@ -20,7 +21,8 @@ use crate::server;
 use backup::{BackupVerb, Target};
 use log_writer::LogWriter;
 
-/// The exit code of a node that would end again however often it is started, until a person has seen to it. `contrib/systemd` knows it.
+/// The exit code for a failure that a restart cannot fix, and that needs an operator. The unit in
+/// `contrib/systemd` relies on this value.
 const EXIT_NO_RESTART: u8 = 78;
 
 /// A replica of Bailiwick: serves checks, takes changes, replicates.
@@ -30,12 +32,15 @@ pub struct Cli {
     #[command(subcommand)]
     verb: Verb,
     /// What is logged to standard error, as `tracing` filters have it.
-    // A heartbeat that fails is tried again ten times a second, and logged each time. Calls that take too long are the caller's to know.
+    // A failed heartbeat is retried ten times a second and would be logged each time. Calls that
+    // time out are for the caller to report.
     #[arg(
         long,
         global = true,
         env = "BAILIWICK_LOG",
-        default_value = "info,openraft=warn,openraft::core::heartbeat=error,tarpc=warn,tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,rustls=warn"
+        default_value = "info,openraft=warn,openraft::core::heartbeat=error,tarpc=warn,\
+            tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,\
+            rustls=warn"
     )]
     log: String,
 }
@@ -68,7 +73,8 @@ Examples:
     Certs(certs::Options),
     /// Lets a platform operator in again when none can sign in, by a new credential.
     #[command(
-        after_help = "Example, beside a running node:\n  bailiwick-node operator night-shift --config /etc/bailiwick/node.toml --token-out night-shift.token"
+        after_help = "Example, beside a running node:\n  bailiwick-node operator night-shift \
+            --config /etc/bailiwick/node.toml --token-out night-shift.token"
     )]
     Operator(operator::Options),
     /// Backups: from a stopped node's data, verified, restored into a new cluster
@@ -102,13 +108,13 @@ enum AuditVerb {
     },
 }
 
-/// Parses, runs, says what went wrong.
+/// Parses the command line, runs the subcommand, and reports any error.
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
     let filter = match tracing_subscriber::EnvFilter::try_new(&cli.log) {
         Ok(filter) => filter,
-        Err(why) => {
-            eprintln!("bailiwick-node: --log `{}`: {why}", cli.log);
+        Err(error) => {
+            eprintln!("bailiwick-node: --log `{}`: {error}", cli.log);
             return ExitCode::from(2);
         }
     };
@@ -127,20 +133,21 @@ pub fn main() -> ExitCode {
         Verb::Dev(options) => dev::run(options),
         Verb::Certs(options) => certs::run(&options),
         Verb::Operator(options) => operator::run(&options).map(|token| println!("{token}")),
-        Verb::Backup(verb) => backup::run(&verb).map(|said| println!("{said}")),
+        Verb::Backup(verb) => backup::run(&verb).map(|output| println!("{output}")),
         Verb::ForceNewCluster { target, confirm } => {
-            backup::force_new_cluster(&target, confirm.as_deref()).map(|said| println!("{said}"))
+            backup::force_new_cluster(&target, confirm.as_deref())
+                .map(|output| println!("{output}"))
         }
         Verb::Audit(AuditVerb::Verify { data }) => {
-            verify::verify(&data).map(|said| println!("{said}"))
+            verify::verify(&data).map(|output| println!("{output}"))
         }
     };
     let code = match result {
         Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            // Not by `eprintln`, which would wait for whoever reads the log.
-            drop(log.write_all(format!("bailiwick-node: {why}\n").as_bytes()));
-            if is_node && needs_operator(why) {
+        Err(error) => {
+            // `eprintln` would block if nobody reads standard error.
+            drop(log.write_all(format!("bailiwick-node: {error}\n").as_bytes()));
+            if is_node && needs_operator(error) {
                 ExitCode::from(EXIT_NO_RESTART)
             } else {
                 ExitCode::FAILURE
@@ -151,9 +158,10 @@ pub fn main() -> ExitCode {
     code
 }
 
-/// Whether what ended a node is wrong with its data folder, and not with the device or with anything else that may pass.
-fn needs_operator(why: BoxError) -> bool {
-    why.downcast::<Fault>().is_ok_and(|fault| !fault.kind.may_pass())
+/// Whether the node stopped for a permanent fault in its data directory, rather than for a device
+/// error or another condition that may be transient.
+fn needs_operator(error: BoxError) -> bool {
+    error.downcast::<Fault>().is_ok_and(|fault| !fault.kind.may_pass())
 }
 
 #[cfg(test)]
@@ -162,9 +170,13 @@ mod tests {
     use bailiwick_storage::FaultKind;
 
     #[test]
-    fn only_a_data_folder_that_is_wrong_needs_a_person() {
-        let ended = |kind| needs_operator(Fault::new(kind, "data", "wrong").into());
-        assert!(ended(FaultKind::Stranger) && ended(FaultKind::Rules) && !ended(FaultKind::Full));
+    fn only_a_permanent_storage_fault_needs_an_operator() {
+        let needs_operator_for = |kind| needs_operator(Fault::new(kind, "data", "wrong").into());
+        assert!(
+            needs_operator_for(FaultKind::Stranger)
+                && needs_operator_for(FaultKind::Rules)
+                && !needs_operator_for(FaultKind::Full)
+        );
         assert!(!needs_operator("the address is taken".into()));
     }
 }

@@ -1,6 +1,7 @@
-//! `operator`: a way back in when no platform operator can sign in any more, since their certificates have ended or
-//! their tokens are lost. It takes the certificate and key of a node, run beside that node: whoever has them can act
-//! for anybody as it is. The audit says how it was done.
+//! `operator`: restores access when no platform operator can authenticate, because their
+//! certificates have expired or their tokens are lost. The command runs on a node's machine and
+//! uses that node's certificate and key, whose holder can already act on behalf of anyone. The
+//! audit log records how the credential was created.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -24,8 +25,8 @@ use crate::config::{Config, Overrides};
 use crate::error::BoxError;
 use crate::service::{OPERATOR_TOPIC, OperatorRequest};
 
-/// How long the node may take, a change of leaders included.
-const WAIT: Duration = Duration::from_secs(25);
+/// How long the node may take, including a leader election.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// Options of `operator`.
 #[derive(Clone, Debug, clap::Args)]
@@ -42,37 +43,38 @@ pub struct Options {
     overrides: Overrides,
 }
 
-/// Asks the node that runs here, and returns the new token, or where it is.
+/// Requests a credential from the local node. Returns the new token, or a message that names its
+/// file.
 pub fn run(options: &Options) -> Result<String, BoxError> {
     let config = Config::load(&options.config, &options.overrides)?;
-    // Before the token is made: one that can't be kept lets nobody in.
-    let kept = options.token_out.as_ref().map(|path| {
+    // The file is created first, because a token that cannot be saved is useless.
+    let token_file = options.token_out.as_ref().map(|path| {
         let opened = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-        opened.map(|file| (path, file)).map_err(|why| format!("`{}`: {why}", path.display()))
+        opened.map(|file| (path, file)).map_err(|error| format!("`{}`: {error}", path.display()))
     });
-    let kept = kept.transpose()?;
-    let asked = tokio::runtime::Builder::new_current_thread()
+    let token_file = token_file.transpose()?;
+    let result = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?
-        .block_on(ask(&config, &options.id));
-    match (kept, asked) {
+        .block_on(request_token(&config, &options.id));
+    match (token_file, result) {
         (None, token) => token,
         (Some((path, mut file)), Ok(token)) => {
             writeln!(file, "{token}")
                 .and_then(|()| file.sync_all())
-                .map_err(|why| format!("`{}`: {why}: ask for another id", path.display()))?;
+                .map_err(|error| format!("`{}`: {error}: ask for another id", path.display()))?;
             Ok(format!("the token of `{}` is in `{}`", options.id, path.display()))
         }
-        (Some((path, _)), Err(why)) => {
+        (Some((path, _)), Err(error)) => {
             drop(std::fs::remove_file(path));
-            Err(why)
+            Err(error)
         }
     }
 }
 
-async fn ask(config: &Config, id: &str) -> Result<String, BoxError> {
+async fn request_token(config: &Config, id: &str) -> Result<String, BoxError> {
     let tls = PeerTls::load(&config.tls.files(), &config.cluster, config.node)?;
-    // Where a node listens on every address, it does on this machine's own.
+    // A node that listens on all addresses is reachable on loopback.
     let addr = config.peer_listen.replace("0.0.0.0:", "127.0.0.1:").replace("[::]:", "[::1]:");
     let hello = ClientHello::new(
         PEER_SERVICE,
@@ -82,17 +84,19 @@ async fn ask(config: &Config, id: &str) -> Result<String, BoxError> {
         connect(&Tcp, &addr, tls.client_config(), tls.server_name(config.node)?, &hello).await?;
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();
     let token = Token::generate();
-    let asked = OperatorRequest {
+    let request = OperatorRequest {
         id: id.to_owned(),
         token_hash: token.hash(),
         request_id: RequestId(ulid::Ulid::new().0),
     };
-    let answer = client
-        .ask(context_within(WAIT), OPERATOR_TOPIC.to_owned(), wire::encode(&asked)?)
+    let reply = client
+        .ask(context_within(REQUEST_TIMEOUT), OPERATOR_TOPIC.to_owned(), wire::encode(&request)?)
         .await??;
-    match wire::decode::<Result<SubmitReply, ApiError>>(&answer)?? {
+    match wire::decode::<Result<SubmitReply, ApiError>>(&reply)?? {
         SubmitReply::Committed { .. } => Ok(token.reveal().to_owned()),
-        SubmitReply::Rejected(no) => Err(format!("{}: {}", no.code, no.message).into()),
+        SubmitReply::Rejected(rejection) => {
+            Err(format!("{}: {}", rejection.code, rejection.message).into())
+        }
         SubmitReply::Unknown { message } => Err(format!(
             "{message}: it may have been made, but its token is lost; ask for another id"
         )

@@ -1,4 +1,4 @@
-//! Backups as files: written from a stopped node's data, and verified.
+//! Creates backup files from a stopped node's data, and verifies them.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufReader, Read, Write};
@@ -15,16 +15,16 @@ use super::verify::open_stopped;
 use super::{at, renew};
 use crate::error::BoxError;
 
-/// Bytes that are copied at once.
+/// The buffer size for reading and copying.
 const COPY_BYTES: usize = 4 * 1024 * 1024;
 
-/// Hashes all that is read through it.
-struct Hashing<R> {
+/// A reader that hashes everything read through it.
+struct HashingReader<R> {
     source: R,
     hash: Sha256,
 }
 
-impl<R: Read> Read for Hashing<R> {
+impl<R: Read> Read for HashingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.source.read(buffer)?;
         self.hash.update(buffer.get(..read).unwrap_or_default());
@@ -32,27 +32,34 @@ impl<R: Read> Read for Hashing<R> {
     }
 }
 
-/// Reads and judges all of a backup; its state, and the SHA-256 of the file.
+/// Reads and validates a whole backup. Returns its state and the SHA-256 of the file.
 pub(super) fn read(file: &Path) -> Result<(State, String), BoxError> {
     let source =
-        BufReader::with_capacity(COPY_BYTES, File::open(file).map_err(|why| at(file, why))?);
-    let mut source = Hashing { source, hash: Sha256::new() };
-    let state = snapshot::state_of("", &mut source).map_err(|fault| at(file, format!("this program can't restore it: it is damaged, no backup, or from a newer version, whose program verifies it ({})", fault.cause)))?;
+        BufReader::with_capacity(COPY_BYTES, File::open(file).map_err(|error| at(file, error))?);
+    let mut source = HashingReader { source, hash: Sha256::new() };
+    let state = snapshot::state_of("", &mut source).map_err(|fault| {
+        let message = format!(
+            "this program can't restore it: it is damaged, no backup, or from a newer version, \
+             whose program verifies it ({})",
+            fault.cause
+        );
+        at(file, message)
+    })?;
     Ok((state, hex::encode(source.hash.finalize())))
 }
 
-/// What a state is, in one line.
-pub(super) fn told(state: &State) -> String {
+/// Describes a state in one line.
+pub(super) fn describe(state: &State) -> String {
     let cluster = state.cluster.as_ref().map_or("no cluster".to_owned(), |cluster| {
         format!("cluster `{}`, incarnation {}", cluster.id, cluster.incarnation)
     });
     format!("{cluster}, revision {}, content {}", state.revision, hex::encode(content_hash(state)))
 }
 
-/// Reads all of a backup and says what it holds.
+/// Validates a whole backup and returns a summary of its contents.
 pub fn verify(file: &Path) -> Result<String, BoxError> {
     let (state, sha256) = read(file)?;
-    Ok(format!("{}: the backup is whole\nsha256 {sha256}", told(&state)))
+    Ok(format!("{}: the backup is whole\nsha256 {sha256}", describe(&state)))
 }
 
 /// Writes a backup from a stopped node's data.
@@ -63,7 +70,7 @@ pub async fn create(file: &Path, data: &Path) -> Result<String, BoxError> {
             "it is there already, and backups are never overwritten: name another file",
         ));
     }
-    super::refuse_wrong(data)?;
+    super::refuse_diverged(data)?;
     let (identity, mut opened) = open_stopped(data)?;
     renew::catch_up(&mut opened, identity.node).await?;
     let mut builder =
@@ -72,31 +79,33 @@ pub async fn create(file: &Path, data: &Path) -> Result<String, BoxError> {
     copy(&written, file)?;
     let last = renew::log(&mut opened).get_log_state().await?.last_log_id.map(|last| last.index);
     let view = opened.views.load();
-    let left = last.unwrap_or(0).saturating_sub(view.applied_index().unwrap_or(0));
+    let unapplied = last.unwrap_or(0).saturating_sub(view.applied_index().unwrap_or(0));
     let revision: Revision = view.revision;
     opened.storage.close();
-    let told = format!(
+    let summary = format!(
         "node {} of cluster `{}`, revision {revision}: {} bytes in `{}`",
         identity.node,
         identity.cluster,
         written.len(),
         file.display()
     );
-    Ok(match left {
-        0 => told,
+    Ok(match unapplied {
+        0 => summary,
         _ => format!(
-            "{told}\nIts log goes on for {left} more, which may have been acknowledged: they aren't in the backup. Another node may know, and \
-             `force-new-cluster` keeps them"
+            "{summary}\n\
+             Its log goes on for {unapplied} more, which may have been acknowledged: they aren't \
+             in the backup. Another node may know, and `force-new-cluster` keeps them"
         ),
     })
 }
 
-/// Copies a snapshot under a temporary name, and renames it once it is whole on the disk. Only its owner may read it: it holds hashes of secrets.
+/// Copies a snapshot to a temporary file, and renames that file once it is synced. Only the owner
+/// may read it, because it contains hashes of secrets.
 fn copy(from: &SnapshotFile, to: &Path) -> Result<(), BoxError> {
     let mut part = to.as_os_str().to_owned();
     part.push(".part");
     let part = Path::new(&part);
-    let fail = |why: io::Error| at(part, why);
+    let fail = |error: io::Error| at(part, error);
     let mut target = OpenOptions::new()
         .write(true)
         .create(true)
@@ -111,8 +120,7 @@ fn copy(from: &SnapshotFile, to: &Path) -> Result<(), BoxError> {
         offset += bytes.len() as u64;
     }
     target.sync_all().and_then(|()| std::fs::rename(part, to)).map_err(fail)?;
-    // Its name, too.
-    let folder =
-        to.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(folder).and_then(|folder| folder.sync_all()).map_err(|why| at(folder, why))
+    // Sync the directory to make the rename durable.
+    let dir = to.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| at(dir, error))
 }

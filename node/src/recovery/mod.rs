@@ -34,7 +34,7 @@ pub fn fingerprint_of(pem: &Path) -> Result<[u8; 32], BoxError> {
 }
 
 /// Refuses a data directory whose state is known to have diverged from the cluster's.
-fn refuse_wrong(data: &Path) -> Result<(), BoxError> {
+fn refuse_diverged(data: &Path) -> Result<(), BoxError> {
     let Some(reason) = Folders::wrong_in(data)? else { return Ok(()) };
     Err(format!(
         "the state in `{}` is wrong: use another remaining node, or a backup. The node had found: \

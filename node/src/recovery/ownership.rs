@@ -9,7 +9,7 @@ use rustix::process::{Uid, geteuid};
 use super::at;
 use crate::error::BoxError;
 
-/// The remedy for an error that is caused by running as the wrong user.
+/// The suggested fix for an error that is caused by running as the wrong user.
 pub const RUN_AS_OWNER: &str = "run this as the user that the node runs as";
 
 /// Fails if this process is root and `path`, or else its nearest existing parent, is not root's.

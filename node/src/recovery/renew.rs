@@ -1,6 +1,6 @@
-//! A new incarnation of a cluster, begun on one stopped node: two entries are put behind all that the node's log has, the one with the
-//! new members, the other with the new incarnation. Both are applied, and everything before them is replaced by a snapshot. So what other
-//! nodes are sent names the new members only.
+//! Starts a new incarnation of a cluster on one stopped node. Two entries are appended to the
+//! node's log: the new membership and the new incarnation. Both are applied, and the log is then
+//! replaced by a snapshot, so other nodes only ever receive the new membership.
 
 use std::collections::BTreeMap;
 
@@ -20,21 +20,21 @@ use openraft::storage::{
 use crate::error::BoxError;
 use bailiwick_pdp::freshness::wall_clock;
 
-/// Who goes on, and as what.
+/// The parameters of a new incarnation.
 pub(super) struct Renewal {
-    /// This node.
+    /// The ID of this node.
     pub(super) node: u64,
-    /// Who has a vote from now on.
+    /// The voters of the new cluster.
     pub(super) voters: BTreeMap<u64, PeerNode>,
-    /// Ids that no node may have any more.
+    /// Node IDs that must never be used again.
     pub(super) retired: Vec<u64>,
-    /// An operator who is to be let in besides those that are known.
+    /// An operator credential to add to the existing ones.
     pub(super) operator: Option<Secret>,
-    /// Why, for the audit.
+    /// The reason to record in the audit log.
     pub(super) reason: String,
 }
 
-/// Wants the implementation for this configuration.
+/// Selects the log's `RaftLogStorage` implementation for `TypeConfig`.
 pub(super) fn log<E: Engine>(
     opened: &mut Opened<E>,
 ) -> &mut (impl RaftLogStorage<TypeConfig> + use<E>) {
@@ -51,7 +51,8 @@ pub async fn catch_up<E: Engine>(opened: &mut Opened<E>, node: u64) -> Result<()
     Ok(())
 }
 
-/// Begins the new incarnation. What was logged and never said to be committed is kept: it may have been acknowledged.
+/// Starts the new incarnation. Log entries that are not known to be committed are kept, because
+/// they may have been acknowledged.
 pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Result<(), BoxError> {
     let Renewal { node, voters, retired, operator, reason } = renewal;
     let vote =
@@ -62,12 +63,13 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
             + 1;
     log(opened).save_vote(&Vote::new(term, node)).await?;
 
-    let id = |behind: u64| LogId {
+    let id = |offset: u64| LogId {
         leader_id: LeaderId { term, node_id: node },
-        index: last.map_or(0, |last| last.index + 1) + behind,
+        index: last.map_or(0, |last| last.index + 1) + offset,
     };
     let membership = Membership::new(vec![voters.keys().copied().collect()], voters)?;
-    // Not before what was logged: then neither the entry nor its request can be too old.
+    // The timestamp is never earlier than the state's, so neither the entry nor its request ID can
+    // be rejected as too old.
     let at = Tick(wall_clock().0.max(opened.views.load().state.tick.0));
     let incarnation = at.0 / 1_000;
     let envelope = Envelope {
@@ -94,12 +96,17 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
         .as_ref()
         .is_none_or(|cluster| cluster.incarnation < incarnation)
     {
-        return Err("the new incarnation was not taken in: this is a defect of the program; keep the data folder, and report it".into());
+        return Err(
+            "the new incarnation was not taken in: this is a defect of the program; keep the data \
+             folder, and report it"
+                .into(),
+        );
     }
     replace_log(opened).await
 }
 
-/// Replaces all that is applied by a snapshot. So no other node applies it again, by the rules of another version.
+/// Replaces the applied log entries with a snapshot, so that no other node replays them under the
+/// rules of a different version.
 pub async fn replace_log<E: Engine>(opened: &mut Opened<E>) -> Result<(), BoxError> {
     let mut builder =
         RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;

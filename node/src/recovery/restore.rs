@@ -1,5 +1,6 @@
-//! Restores a backup into the data of a new cluster's first node. The others start on empty folders and are sent the state, as any node
-//! that comes later. So there is one place at which the cluster begins, and no two nodes can form different ones.
+//! Restores a backup into the data directory of a new cluster's first node. The other nodes start
+//! with empty directories and receive the state like any node that joins later. The cluster thus
+//! has a single origin, and two nodes cannot form different clusters.
 
 use std::fs;
 use std::io::{Read, Seek, SeekFrom};
@@ -17,43 +18,46 @@ use super::{at, files};
 use crate::config::Config;
 use crate::error::BoxError;
 
-/// The folder, within the data folder, in which the node's data is made. While it is there, the data is not whole.
-const UNFINISHED: &str = "restoring";
-/// What a node's data is made of. The identity comes last: a folder with one is whole.
+/// The staging directory inside the data directory. While it exists, the restore is incomplete.
+const STAGING_DIR: &str = "restoring";
+/// The parts of a node's data. The identity is moved last, so a directory that has one is complete.
 const PARTS: [&str; 4] = ["raft", "state", "snapshots", "identity"];
-/// What a node adds while it runs.
-const LATER: [&str; 2] = ["folders", "usage"];
-/// Bytes that are read at once.
+/// The parts that a node adds while it runs.
+const RUNTIME_PARTS: [&str; 2] = ["folders", "usage"];
+/// The size of one read.
 const COPY_BYTES: usize = 4 * 1024 * 1024;
 
-/// Refuses a data folder into which a backup was restored in part.
+/// Rejects a data directory that holds an incomplete restore.
 pub fn refuse_unfinished(data: &Path) -> Result<(), BoxError> {
-    if data.join(UNFINISHED).exists() {
-        not_beside_a_node(data)?;
+    if data.join(STAGING_DIR).exists() {
+        ensure_no_node_data(data)?;
         return Err(at(
             data,
-            "a backup was restored into this folder and did not come to its end: run `bailiwick-node backup restore` again",
+            "a backup was restored into this folder and did not come to its end: run \
+             `bailiwick-node backup restore` again",
         ));
     }
     Ok(())
 }
 
-/// Refuses what an unfinished restoration has left beside the data of a node that has run, which was moved here since.
-fn not_beside_a_node(data: &Path) -> Result<(), BoxError> {
-    if LATER.iter().any(|part| data.join(part).exists()) {
-        let told = "this is left of a restoration that did not come to its end, beside the data of a node: delete it, and start the node";
-        return Err(at(&data.join(UNFINISHED), told));
+/// Rejects a leftover staging directory alongside the data of a node that has run. That data was
+/// moved here after the interrupted restore.
+fn ensure_no_node_data(data: &Path) -> Result<(), BoxError> {
+    if RUNTIME_PARTS.iter().any(|part| data.join(part).exists()) {
+        let message = "this is left of a restoration that did not come to its end, beside the \
+            data of a node: delete it, and start the node";
+        return Err(at(&data.join(STAGING_DIR), message));
     }
     Ok(())
 }
 
-/// Restores a backup, and says what is to be done next.
+/// Restores a backup, and returns a summary with the next steps.
 pub async fn restore(
     file: &Path,
     config: &Config,
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
-    first_node(config)?;
+    ensure_first_node(config)?;
     let operator =
         operator.map(super::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
     let data = &config.data;
@@ -73,31 +77,32 @@ pub async fn restore(
         None => {
             return Err(at(
                 file,
-                "this is the backup of a cluster that has no first entry yet: there is nothing to restore",
+                "this is the backup of a cluster that has no first entry yet: there is nothing to \
+                 restore",
             ));
         }
     }
-    let told = files::told(&state);
+    let backup = files::describe(&state);
     let reason = format!("restored from a backup of revision {}", state.revision);
     drop(state);
-    make_room(data)?;
+    prepare_directory(data)?;
 
-    let made = data.join(UNFINISHED);
+    let staging = data.join(STAGING_DIR);
     let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
-    let mut opened = Storage::open(&made, &expected)?;
+    let mut opened = Storage::open(&staging, &expected)?;
     install(&mut opened, file).await?;
     let voters = config
         .initial_members
         .iter()
         .map(|m| (m.id, PeerNode { peer: m.peer.clone(), client: m.client.clone() }))
         .collect();
-    // Every folder of the new cluster is a new one, so its nodes may have ids of former ones.
+    // All data directories of the new cluster are new, so its nodes may reuse former node IDs.
     renew(
         &mut opened,
         Renewal { node: config.node, voters, retired: Vec::new(), operator, reason },
     )
     .await?;
-    let now = files::told(&opened.views.load().state);
+    let restored = files::describe(&opened.views.load().state);
     opened.storage.close();
     drop(opened);
     publish(data)?;
@@ -112,38 +117,42 @@ pub async fn restore(
     } else {
         format!("start this node, and {} on empty data folders", others.join(" and "))
     };
-    Ok(format!("the backup: {told}\nrestored:   {now}\nnext: {next}"))
+    Ok(format!("the backup: {backup}\nrestored:   {restored}\nnext: {next}"))
 }
 
-/// Only the node that forms a cluster may begin with a state: another would be left with it beside a new, empty cluster.
-fn first_node(config: &Config) -> Result<(), BoxError> {
+/// Fails unless this node is the one that forms the cluster. On any other node, the restored state
+/// would be stranded alongside a new, empty cluster.
+fn ensure_first_node(config: &Config) -> Result<(), BoxError> {
     match config.initial_members.iter().map(|m| m.id).min() {
-        Some(least) if least == config.node => Ok(()),
-        Some(least) => {
-            let told = format!(
-                "restore on node {least}, which has the least id of `initial_members` and forms the cluster; node {} starts on an empty data folder",
+        Some(lowest) if lowest == config.node => Ok(()),
+        Some(lowest) => {
+            let message = format!(
+                "restore on node {lowest}, which has the least id of `initial_members` and forms \
+                 the cluster; node {} starts on an empty data folder",
                 config.node
             );
-            Err(told.into())
+            Err(message.into())
         }
         None => Err("`initial_members` is empty".into()),
     }
 }
 
-/// Takes away what an earlier restoration has left unfinished; refuses a folder with data of a node.
-fn make_room(data: &Path) -> Result<(), BoxError> {
-    let unfinished = data.join(UNFINISHED);
-    if unfinished.exists() {
-        not_beside_a_node(data)?;
-        // All parts beside it came out of it.
-        for part in PARTS.map(|part| data.join(part)).into_iter().chain([unfinished]) {
-            remove(&part).map_err(|why| at(&part, why))?;
+/// Removes what an interrupted restore left behind. Rejects a directory that holds a node's data.
+fn prepare_directory(data: &Path) -> Result<(), BoxError> {
+    let staging = data.join(STAGING_DIR);
+    if staging.exists() {
+        ensure_no_node_data(data)?;
+        // Any parts alongside the staging directory were moved out of it.
+        for part in PARTS.map(|part| data.join(part)).into_iter().chain([staging]) {
+            remove(&part).map_err(|error| at(&part, error))?;
         }
     }
-    match PARTS.iter().chain(&LATER).map(|part| data.join(part)).find(|part| part.exists()) {
+    match PARTS.iter().chain(&RUNTIME_PARTS).map(|part| data.join(part)).find(|part| part.exists())
+    {
         Some(part) => Err(at(
             &part,
-            "there is data of a node already, and a backup is restored into an empty folder: move it away, or name another by --data",
+            "there is data of a node already, and a backup is restored into an empty folder: move \
+             it away, or name another by --data",
         )),
         None => Ok(()),
     }
@@ -153,24 +162,24 @@ fn remove(path: &PathBuf) -> std::io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => fs::remove_dir_all(path),
         Ok(_) => fs::remove_file(path),
-        Err(why) if why.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        Err(why) => Err(why),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(error),
     }
 }
 
-/// Has a storage that is new take over the state of a backup, as if another node had sent it.
+/// Installs a backup into fresh storage, as if it were a snapshot from another node.
 async fn install<E: Engine>(opened: &mut Opened<E>, file: &Path) -> Result<(), BoxError> {
-    let mut source = fs::File::open(file).map_err(|why| at(file, why))?;
+    let mut source = fs::File::open(file).map_err(|error| at(file, error))?;
     let mut receiving = Receiving::create(opened.storage.snapshot_folder())?;
     let mut chunk = Vec::new();
     loop {
-        source.seek(SeekFrom::Start(receiving.len())).map_err(|why| at(file, why))?;
+        source.seek(SeekFrom::Start(receiving.len())).map_err(|error| at(file, error))?;
         chunk.clear();
         source
             .by_ref()
             .take(COPY_BYTES as u64)
             .read_to_end(&mut chunk)
-            .map_err(|why| at(file, why))?;
+            .map_err(|error| at(file, error))?;
         if chunk.is_empty() {
             break;
         }
@@ -185,18 +194,19 @@ async fn install<E: Engine>(opened: &mut Opened<E>, file: &Path) -> Result<(), B
     Ok(())
 }
 
-/// Moves the parts to where a node looks for them. Until the last step the folder counts as unfinished.
+/// Moves the parts out of the staging directory. The restore counts as incomplete until the last
+/// step removes that directory.
 fn publish(data: &Path) -> Result<(), BoxError> {
-    let made = data.join(UNFINISHED);
+    let staging = data.join(STAGING_DIR);
     for part in PARTS {
-        let (from, to) = (made.join(part), data.join(part));
-        fs::rename(&from, &to).map_err(|why| at(&from, why))?;
+        let (from, to) = (staging.join(part), data.join(part));
+        fs::rename(&from, &to).map_err(|error| at(&from, error))?;
     }
-    let sync = || fs::File::open(data).and_then(|folder| folder.sync_all());
+    let sync = || fs::File::open(data).and_then(|dir| dir.sync_all());
     sync()
-        .and_then(|()| fs::remove_dir_all(&made))
+        .and_then(|()| fs::remove_dir_all(&staging))
         .and_then(|()| sync())
-        .map_err(|why| at(data, why))
+        .map_err(|error| at(data, error))
 }
 
 #[cfg(test)]
@@ -204,37 +214,37 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_restored_in_part_serves_nobody_and_is_made_anew_and_other_data_is_left_alone() {
-        let folder = tempfile::tempdir().unwrap();
-        let data = folder.path();
+    fn an_incomplete_restore_is_rejected_and_cleared_but_other_data_is_kept() {
+        let dir = tempfile::tempdir().unwrap();
+        let data = dir.path();
         fs::create_dir(data.join("lost+found")).unwrap();
-        assert!(refuse_unfinished(data).is_ok() && make_room(data).is_ok(), "a new device");
+        assert!(refuse_unfinished(data).is_ok() && prepare_directory(data).is_ok(), "a new device");
 
-        fs::create_dir_all(data.join(UNFINISHED).join("state")).unwrap();
+        fs::create_dir_all(data.join(STAGING_DIR).join("state")).unwrap();
         fs::create_dir(data.join("raft")).unwrap();
         assert!(refuse_unfinished(data).unwrap_err().to_string().contains("backup restore"));
-        make_room(data).unwrap();
+        prepare_directory(data).unwrap();
         assert!(refuse_unfinished(data).is_ok() && !data.join("raft").exists());
 
-        fs::create_dir(data.join(UNFINISHED)).unwrap();
+        fs::create_dir(data.join(STAGING_DIR)).unwrap();
         for part in ["raft", "folders"] {
             fs::create_dir(data.join(part)).unwrap();
         }
-        for refused in [refuse_unfinished(data), make_room(data)] {
+        for result in [refuse_unfinished(data), prepare_directory(data)] {
             assert!(
-                refused
+                result
                     .unwrap_err()
                     .to_string()
                     .contains("restoring`: this is left of a restoration")
             );
         }
-        for part in [UNFINISHED, "raft", "folders"] {
+        for part in [STAGING_DIR, "raft", "folders"] {
             fs::remove_dir(data.join(part)).unwrap();
         }
 
-        for part in PARTS.iter().chain(&LATER) {
+        for part in PARTS.iter().chain(&RUNTIME_PARTS) {
             fs::write(data.join(part), "a node's").unwrap();
-            assert!(make_room(data).unwrap_err().to_string().contains(part));
+            assert!(prepare_directory(data).unwrap_err().to_string().contains(part));
             assert!(data.join(part).exists());
             fs::remove_file(data.join(part)).unwrap();
         }

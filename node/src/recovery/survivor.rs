@@ -1,4 +1,5 @@
-//! A cluster made of the one node that is left, when most nodes are lost for good and no backup is as new as what it has.
+//! Forms a cluster from one surviving node, for when a majority of the nodes is permanently lost
+//! and no backup is as recent as the survivor's data.
 
 use std::path::Path;
 
@@ -13,7 +14,7 @@ use crate::config::Config;
 use crate::error::BoxError;
 use bailiwick_pdp::freshness::wall_clock;
 
-/// Makes the cluster; without the cluster's name as `confirm`, only says what that would do.
+/// Forms the cluster. Unless `confirm` is the cluster's name, only describes what would happen.
 pub async fn force(
     config: &Config,
     confirm: Option<&str>,
@@ -21,7 +22,7 @@ pub async fn force(
 ) -> Result<String, BoxError> {
     let operator =
         operator.map(super::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
-    super::refuse_wrong(&config.data)?;
+    super::refuse_diverged(&config.data)?;
     let (identity, mut opened) = open_stopped(&config.data)?;
     identity.check(
         &config.data,
@@ -42,21 +43,21 @@ pub async fn force(
     let members = view.membership.membership();
     let others: Vec<u64> =
         members.nodes().map(|(id, _)| *id).filter(|id| *id != identity.node).collect();
-    let end = log(&mut opened)
+    let log_end = log(&mut opened)
         .get_log_state()
         .await?
         .last_log_id
         .map_or_else(String::new, |last| format!("{}.{}", last.leader_id.term, last.index));
-    let told = warning(
+    let warning = format_warning(
         &identity.cluster,
         identity.node,
         &others,
-        (view.revision.0, &end),
+        (view.revision.0, &log_end),
         wall_clock().0.saturating_sub(view.state.tick.0) / 60_000,
     );
-    // With another operator it is renewed once more, so that this one is let in.
+    // If an operator is given, even a single-node cluster is renewed, to add that credential.
     if others.is_empty() && operator.is_none() {
-        // The last try may have ended before its snapshot was written.
+        // A previous attempt may have been interrupted before it wrote its snapshot.
         replace_log(&mut opened).await?;
         Folders::forget(&config.data)?;
         opened.storage.close();
@@ -68,7 +69,7 @@ pub async fn force(
     if confirm != Some(identity.cluster.as_str()) {
         opened.storage.close();
         return Err(format!(
-            "{told}\n\nNothing was changed. If all this is so, add `--confirm {}`",
+            "{warning}\n\nNothing was changed. If all this is so, add `--confirm {}`",
             identity.cluster
         )
         .into());
@@ -101,36 +102,40 @@ pub async fn force(
         },
     )
     .await?;
-    // Whether the lost nodes refused this folder, or it is a copy, counts no more.
+    // It no longer matters whether the lost nodes rejected this directory, or whether it is a copy.
     Folders::forget(&config.data)?;
     opened.storage.close();
     Ok(format!(
-        "{told}\n\nDone. Next: start node {}, then add new nodes (`bailiwick cluster add`)",
+        "{warning}\n\nDone. Next: start node {}, then add new nodes (`bailiwick cluster add`)",
         identity.node
     ))
 }
 
-fn warning(
+fn format_warning(
     cluster: &str,
     node: u64,
     others: &[u64],
-    (revision, end): (u64, &str),
+    (revision, log_end): (u64, &str),
     minutes: u64,
 ) -> String {
-    let named: Vec<String> = others.iter().map(u64::to_string).collect();
-    let gone = match named.as_slice() {
+    let ids: Vec<String> = others.iter().map(u64::to_string).collect();
+    let retired_note = match ids.as_slice() {
         [] => String::new(),
-        named => format!(
-            "- Nodes {} must never run again on their old data: end them, and delete it. Their ids are never used again.\n",
-            named.join(", ")
+        ids => format!(
+            "- Nodes {} must never run again on their old data: end them, and delete it. Their \
+             ids are never used again.\n",
+            ids.join(", ")
         ),
     };
     format!(
-        "This makes a new cluster `{cluster}` of node {node} alone. Do it only if most nodes are lost for good.\n\
-         - Node {node} has revision {revision}, last changed {} ago. Changes that it never got are LOST, also those that were acknowledged.\n\
-         - Its log ends at {end} (term and place). If another node is left too, compare, and go on from the one whose log ends latest: the \
-         higher term, or in the same term the higher place.\n\
-         {gone}- Receipts from before are refused.",
+        "This makes a new cluster `{cluster}` of node {node} alone. Do it only if most nodes are \
+         lost for good.\n\
+         - Node {node} has revision {revision}, last changed {} ago. Changes that it never got \
+         are LOST, also those that were acknowledged.\n\
+         - Its log ends at {log_end} (term and place). If another node is left too, compare, and \
+         go on from the one whose log ends latest: the higher term, or in the same term the \
+         higher place.\n\
+         {retired_note}- Receipts from before are refused.",
         counted(minutes, "minute")
     )
 }

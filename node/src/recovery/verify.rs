@@ -1,5 +1,6 @@
-//! `audit verify`: judges the chain of a stopped node's audit, row by row, without a cluster. What it reads is the
-//! state on disk; entries that the log holds beyond it are applied, and judged, when the node starts again.
+//! `audit verify`: verifies the hash chain of a stopped node's audit log, row by row, without a
+//! cluster. It reads the state on disk. Raft log entries beyond that state are applied and
+//! validated when the node restarts.
 
 use std::path::Path;
 
@@ -11,51 +12,53 @@ use bailiwick_storage::{Fault, Identity, IdentityExpectation, Opened, Storage};
 use super::ownership::{RUN_AS_OWNER, ensure_same_owner};
 use crate::error::BoxError;
 
-/// Verifies the chain and says in one line what was found. An error names the place where it is broken.
+/// Verifies the chain and returns a one-line summary. An error says where the chain is broken.
 pub fn verify(data: &Path) -> Result<String, BoxError> {
-    let shown = data.display();
+    let path = data.display();
     let (identity, opened) = open_stopped(data)?;
     let Opened { views, audit, storage, log: _log, machine: _machine } = opened;
     let verdict = audit.verify();
     let last = views.load().revision;
     storage.close();
     let verdict =
-        verdict.map_err(|fault| format!("the audit of `{shown}` is not whole: {fault}"))?;
-    let whose = format!("node {} of cluster `{}`", identity.node, identity.cluster);
+        verdict.map_err(|fault| format!("the audit of `{path}` is not whole: {fault}"))?;
+    let owner = format!("node {} of cluster `{}`", identity.node, identity.cluster);
     let rows = counted(verdict.rows, "row");
     Ok(if verdict.rows == 0 {
         format!(
-            "{whose}: {rows}: the audit is empty at revision {last}, head {}",
+            "{owner}: {rows}: the audit is empty at revision {last}, head {}",
             hex::encode(verdict.head)
         )
     } else {
         format!(
-            "{whose}: {rows}, revisions {} to {last}, head {}: the chain is whole",
+            "{owner}: {rows}, revisions {} to {last}, head {}: the chain is whole",
             verdict.from.max(Revision(1)),
             hex::encode(verdict.head)
         )
     })
 }
 
-/// Opens the data of a node that doesn't run, and says whose it is.
+/// Opens the data directory of a stopped node, and returns the node's identity with its storage.
 pub fn open_stopped(data: &Path) -> Result<(Identity, Opened<RocksEngine>), BoxError> {
-    // Opening would make a folder that isn't there.
+    // The identity is read first, because opening the storage would create a missing directory.
     let identity = Identity::read(data)?.ok_or_else(|| {
         format!("`{}` is no data folder of a node: it has no file `identity`", data.display())
     })?;
-    // Opening writes files even if nothing is changed. The folder itself may be root's, as that of a mounted device is.
+    // Opening writes files even if nothing changes. The owner is taken from the identity file,
+    // because the directory itself may belong to root, as a mount point does.
     ensure_same_owner(&data.join("identity"))?;
     let expected = IdentityExpectation { cluster: identity.cluster.clone(), node: identity.node };
-    let opened = Storage::open(data, &expected).map_err(|fault| refused(data, &fault))?;
+    let opened =
+        Storage::open(data, &expected).map_err(|fault| explain_open_error(data, &fault))?;
     Ok((identity, opened))
 }
 
-fn refused(data: &Path, fault: &Fault) -> BoxError {
+fn explain_open_error(data: &Path, fault: &Fault) -> BoxError {
     let text = fault.to_string();
     if text.contains("Permission denied") {
         return format!("{text}: {RUN_AS_OWNER}").into();
     }
-    // RocksDB locks this file for as long as a process has the folder open.
+    // RocksDB locks this file for as long as a process has the directory open.
     if text.contains("/LOCK:") {
         return format!("a node runs on `{}`: stop it first, or take another node", data.display())
             .into();
@@ -72,23 +75,23 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_of_no_node_is_refused_and_nothing_is_made_in_it() {
-        let folder = tempfile::tempdir().unwrap();
-        let told = verify(folder.path()).unwrap_err().to_string();
-        assert!(told.contains("no data folder"), "{told}");
-        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
+    fn a_directory_without_an_identity_is_rejected_and_left_empty() {
+        let dir = tempfile::tempdir().unwrap();
+        let message = verify(dir.path()).unwrap_err().to_string();
+        assert!(message.contains("no data folder"), "{message}");
+        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
     }
 
     #[test]
-    fn a_folder_in_use_is_refused_and_a_stopped_one_is_judged() {
-        let folder = tempfile::tempdir().unwrap();
-        let data = folder.path().join("data");
+    fn a_directory_in_use_is_rejected_and_a_stopped_one_is_verified() {
+        let dir = tempfile::tempdir().unwrap();
+        let data = dir.path().join("data");
         let opened = Storage::open(&data, &expected()).unwrap();
-        let told = verify(&data).unwrap_err().to_string();
-        assert!(told.contains("a node runs on"), "{told}");
+        let message = verify(&data).unwrap_err().to_string();
+        assert!(message.contains("a node runs on"), "{message}");
         opened.storage.close();
         drop(opened);
-        let told = verify(&data).unwrap();
-        assert!(told.starts_with("node 2 of cluster `c1`: 0 rows"), "{told}");
+        let message = verify(&data).unwrap();
+        assert!(message.starts_with("node 2 of cluster `c1`: 0 rows"), "{message}");
     }
 }

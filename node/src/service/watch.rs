@@ -14,7 +14,7 @@ use bailiwick_storage::{AuditPage, AuditReader, Fault, Order};
 use tokio::time::{Instant, timeout_at};
 
 use super::access::Context;
-use super::audit::{of_org, subjects_of, weight};
+use super::audit::{restrict_to_org, subjects_of, weight};
 use super::write::receipt;
 
 /// The most events in one reply, and the most audit entries, by weight, that are read for it.
@@ -71,7 +71,7 @@ async fn wait_for_events(
             if !reply.events.is_empty() || reply.compacted.is_some() {
                 return Ok(reply);
             }
-            // None of these entries is visible to the caller, so continue behind them.
+            // None of these entries is visible to the caller, so continue after them.
             next = reply.next;
             if next < head && Instant::now() >= deadline {
                 break;
@@ -94,12 +94,13 @@ async fn read_events(
     let (view, viewer) = (cx.latest(), cx.viewer().clone());
     cx.service
         .audit
-        .read(move |audit| events(audit, &view, &viewer, org.as_ref(), after, max))
+        .read(move |audit| scan_events(audit, &view, &viewer, org.as_ref(), after, max))
         .await
 }
 
-/// What a viewer sees of the entries after a revision. Where the next question goes on, others' entries lie behind it too.
-fn events(
+/// Returns the events after a revision that the viewer may see. The reply's `next` also skips the
+/// entries of other orgs.
+fn scan_events(
     audit: &AuditReader,
     view: &PolicyView,
     viewer: &Viewer,
@@ -108,7 +109,7 @@ fn events(
     max: usize,
 ) -> Result<WatchReply, Fault> {
     let from = Revision(after.0.saturating_add(1));
-    let (mut events, mut next, mut looked) = (Vec::new(), view.revision, 0);
+    let (mut events, mut next, mut scanned) = (Vec::new(), view.revision, 0);
     for row in
         audit.about(&subjects_of(org), AuditPage { from, order: Order::Up, max: EVENTS_MAX })?
     {
@@ -117,18 +118,18 @@ fn events(
         if revision > view.revision {
             break;
         }
-        looked += weight(&row);
-        let row = if let Some(org) = org { of_org(row, org) } else { Some(row) };
+        scanned += weight(&row);
+        let row = if let Some(org) = org { restrict_to_org(row, org) } else { Some(row) };
         events.extend(
             row.and_then(|row| visible_part(viewer, &view.state, row))
                 .map(|row| event(&row, &view.state)),
         );
-        if events.len() >= max || looked >= EVENTS_MAX {
+        if events.len() >= max || scanned >= EVENTS_MAX {
             next = revision;
             break;
         }
     }
-    // Last, for a snapshot may have been installed in the meantime.
+    // The floor is read last, because a snapshot may have been installed in the meantime.
     let floor = audit.floor()?;
     if floor > from {
         return Ok(WatchReply {
@@ -168,7 +169,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_watch_of_an_org_reads_no_entries_of_others_and_goes_on_behind_them() {
+    async fn a_watch_of_an_org_skips_other_orgs_entries_without_reading_them() {
         let mut memory = MemoryStore::new().await;
         let start = memory.view().revision;
         let first = memory.stores("acme", PutMode::Create, 0..1, "Store").await;
@@ -177,7 +178,7 @@ mod tests {
         let head = memory.stores("rival", PutMode::Edit, 0..1, "Name").await;
         let watch = |org: Option<&str>, after, max| {
             let org = org.map(|org| org.parse().unwrap());
-            events(
+            scan_events(
                 &memory.store.audit,
                 &memory.view(),
                 &memory.operator(),
@@ -192,7 +193,7 @@ mod tests {
         };
         assert_eq!(watch(None, start, 10).unwrap(), (vec![first, rivals, second, head], head));
 
-        // An entry that can't be read is noticed by whoever reads it.
+        // Corrupt the other org's entry, so that any watch that reads it fails.
         let nth = usize::try_from(rivals.0 - 1).unwrap();
         memory.disk.state().unwrap().unwrap().rot(Space::Audit, nth, 20);
         assert!(watch(None, start, 10).is_err());
@@ -200,7 +201,7 @@ mod tests {
         assert_eq!(
             watch(Some("acme"), start, 1).unwrap(),
             (vec![first], first),
-            "the rest comes with the next question"
+            "the rest comes with the next request"
         );
         assert_eq!(watch(Some("acme"), first, 10).unwrap(), (vec![second], head));
         assert_eq!(watch(Some("acme"), second, 10).unwrap(), (vec![], head), "nothing of this org");

@@ -1,7 +1,9 @@
-//! Public keys that issuers publish, fetched off the path of calls. A set stays in use until the issuer publishes another, and is on
-//! the node's disk, for the case that the issuer is down when the node starts.
+//! Fetches the public keys that issuers publish, outside the request path. A key set stays in use
+//! until the issuer publishes another. It is also cached on disk, in case the issuer is down when
+//! the node starts.
 //!
-//! An org chooses the address, so nodes call only hosts that an operator has allowed, by https, and follow nobody further.
+//! An org chooses the URL, so nodes contact only hosts that an operator has allowed, use only
+//! HTTPS, and follow no redirects.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -26,79 +28,82 @@ use crate::Pdp;
 use crate::task::ticker;
 
 /// How often each set is fetched.
-const RENEW_EVERY: Duration = Duration::from_secs(300);
-/// How soon a set is fetched again because a token names a key that isn't in it, or because it could not be had.
-const AGAIN_AFTER: Duration = Duration::from_secs(10);
-/// How often it is looked which sets are due.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
+/// How soon a set is fetched again if a token names an unknown key or the last fetch failed.
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// How often the sets are checked for being due.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// How long an issuer has to send one.
-const FETCH_MAX: Duration = Duration::from_secs(5);
-/// Bytes of one: real ones have a few thousand.
+/// The time limit for one fetch.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
+/// The size limit for a set. Real sets have a few kilobytes.
 const SET_BYTES_MAX: usize = 256 * 1_024;
-/// Keys of one.
+/// The most keys in a set.
 const KEYS_MAX: usize = 100;
 
-/// The file of the last good sets, in the node's data folder. One that is lost or damaged is made again.
-const FILE: &str = "issuer-keys.json";
+/// The file in the data directory that caches the last good sets. It is recreated if it is lost or
+/// damaged.
+const CACHE_FILE: &str = "issuer-keys.json";
 
-/// What one address has given.
+/// The state of one key set URL.
 #[derive(Clone, Default)]
 struct Set {
-    /// The last good ones.
+    /// The last good keys.
     keys: Option<Arc<[PublicKey]>>,
-    /// When it was last asked, whatever came of it.
-    asked: Option<Instant>,
-    /// A token names a key that isn't in it.
+    /// When the last fetch finished, whether or not it succeeded.
+    last_fetch: Option<Instant>,
+    /// Whether a token has named a key that is not in the set.
     wanted: bool,
-    fault: Option<String>,
+    problem: Option<String>,
 }
 
 impl Set {
     fn is_due(&self) -> bool {
-        let is_good = self.keys.is_some() && self.fault.is_none() && !self.wanted;
-        self.asked
-            .is_none_or(|asked| asked.elapsed() >= if is_good { RENEW_EVERY } else { AGAIN_AFTER })
+        let is_good = self.keys.is_some() && self.problem.is_none() && !self.wanted;
+        self.last_fetch.is_none_or(|last_fetch| {
+            last_fetch.elapsed() >= if is_good { REFRESH_INTERVAL } else { RETRY_INTERVAL }
+        })
     }
 
-    /// Takes in what its address has just given. Returns whether the keys are others than before.
-    fn take(&mut self, url: &str, fetched: Fetched) -> bool {
-        self.asked = Some(Instant::now());
+    /// Stores the result of a fetch. Returns whether the keys changed.
+    fn store(&mut self, url: &str, fetched: Fetched) -> bool {
+        self.last_fetch = Some(Instant::now());
         self.wanted = false;
         let before = self.keys.clone();
-        let fault = match fetched {
-            Ok((keys, fault)) => {
+        let problem = match fetched {
+            Ok((keys, problem)) => {
                 self.keys = Some(keys);
-                fault
+                problem
             }
-            Err(why) => Some(format!("{why}; the last good ones stay in use")),
+            Err(error) => Some(format!("{error}; the last good ones stay in use")),
         };
-        if let Some(why) = &fault
-            && self.fault != fault
+        if let Some(error) = &problem
+            && self.problem != problem
         {
-            warn!(%url, why, "an issuer gives no keys that can be used");
+            warn!(%url, why = error, "an issuer gives no keys that can be used");
         }
-        self.fault = fault;
+        self.problem = problem;
         self.keys != before
     }
 }
 
-/// The keys of an address, and if none of them can be used, why; or why it has sent no set of keys.
+/// The fetched keys, with the reason if none of them is usable. An error means that the URL
+/// returned no key set.
 type Fetched = Result<(Arc<[PublicKey]>, Option<String>), String>;
 
-/// Reads a set as issuers publish it.
-fn published(text: &[u8]) -> Fetched {
+/// Parses a JSON Web Key Set.
+fn parse_key_set(text: &[u8]) -> Fetched {
     let set: KeySet = serde_json::from_slice(text)
-        .map_err(|why| format!("it sends no JSON Web Key Set: {why}"))?;
-    let (keys, others) = set.read();
+        .map_err(|error| format!("it sends no JSON Web Key Set: {error}"))?;
+    let (keys, unusable) = set.read();
     if keys.len() > KEYS_MAX {
         return Err(format!("it sends {} keys: at most {KEYS_MAX} are looked at", keys.len()));
     }
-    // An issuer that withdraws a key means it, also if nodes can't use the new one.
-    let fault = others
+    // A key that the issuer has withdrawn is dropped, even if nodes cannot use its replacement.
+    let problem = unusable
         .first()
-        .filter(|_why| keys.is_empty())
-        .map(|why| format!("none of its keys can be used: {why}"));
-    Ok((keys.into(), fault))
+        .filter(|_| keys.is_empty())
+        .map(|error| format!("none of its keys can be used: {error}"));
+    Ok((keys.into(), problem))
 }
 
 /// The CAs for identity providers cannot be loaded.
@@ -120,15 +125,19 @@ pub struct KeySets {
 }
 
 impl KeySets {
-    /// Loads the sets cached in `data_dir`. Fetches trust the CAs in `ca_file`, or else the system's.
+    /// Loads the sets cached in `data_dir`. Fetches trust the CAs in `ca_file`, or the system's.
     pub fn load(ca_file: Option<&Path>, data_dir: &Path) -> Result<Self, IssuerCaError> {
         signatures::install();
         if ca_file.is_some() {
             tls_config(ca_file)?;
         }
-        let file = data_dir.join(FILE);
-        let sets = read(&file).unwrap_or_else(|error| {
-            warn!(file = %file.display(), %error, "cannot read the cached issuer keys: fetching them again");
+        let file = data_dir.join(CACHE_FILE);
+        let sets = read_cache(&file).unwrap_or_else(|error| {
+            warn!(
+                file = %file.display(),
+                %error,
+                "cannot read the cached issuer keys: fetching them again"
+            );
             BTreeMap::new()
         });
         Ok(Self {
@@ -156,18 +165,18 @@ impl KeySets {
             if !set.is_due() {
                 return true;
             }
-            set.asked
+            set.last_fetch
         };
         self.wanted.notify_one();
         let is_fetched =
-            |_: &u64| self.sets.read().get(url).is_none_or(|set| set.asked != previous);
+            |_: &u64| self.sets.read().get(url).is_none_or(|set| set.last_fetch != previous);
         timeout(wait, fetches.wait_for(is_fetched)).await.is_ok()
     }
 
     /// The number of sets, and the number whose last fetch failed.
     pub(crate) fn counts(&self) -> (u64, u64) {
         let sets = self.sets.read();
-        (sets.len() as u64, sets.values().filter(|set| set.fault.is_some()).count() as u64)
+        (sets.len() as u64, sets.values().filter(|set| set.problem.is_some()).count() as u64)
     }
 
     /// The URLs to fetch now. Forgets the sets that no issuer on an allowed host uses.
@@ -195,7 +204,7 @@ impl KeySets {
     /// Fetches a set and stores the result. Returns whether its keys changed.
     async fn update(&self, url: &Arc<str>) -> bool {
         let fetched = self.fetch(url).await;
-        let changed = self.sets.write().get_mut(url).is_some_and(|set| set.take(url, fetched));
+        let changed = self.sets.write().get_mut(url).is_some_and(|set| set.store(url, fetched));
         if changed {
             info!(%url, "the keys of an issuer have changed");
         }
@@ -207,28 +216,29 @@ impl KeySets {
         // The CAs are read for each fetch, because they can be replaced while the node runs.
         let ca_file = self.ca_file.clone();
         let tls = tokio::task::spawn_blocking(move || tls_config(ca_file.as_deref())).await;
-        let tls = tls.map_err(|error| chain(&error))?.map_err(|error| chain(&error))?;
+        let tls =
+            tls.map_err(|error| format_chain(&error))?.map_err(|error| format_chain(&error))?;
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(tls)
             .https_only(true)
             .redirect(redirect::Policy::none())
-            .timeout(FETCH_MAX)
+            .timeout(FETCH_TIMEOUT)
             .user_agent("bailiwick")
             .build()
-            .map_err(|error| chain(&error))?;
+            .map_err(|error| format_chain(&error))?;
         let request = client.get(url).header(ACCEPT, "application/json, application/jwk-set+json");
-        let mut response = request.send().await.map_err(|error| chain(&error))?;
+        let mut response = request.send().await.map_err(|error| format_chain(&error))?;
         if response.status() != 200 {
             return Err(format!("it responds with status {}", response.status()));
         }
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| chain(&error))? {
+        while let Some(chunk) = response.chunk().await.map_err(|error| format_chain(&error))? {
             body.extend_from_slice(&chunk);
             if body.len() > SET_BYTES_MAX {
                 return Err(format!("its response is longer than {SET_BYTES_MAX} bytes"));
             }
         }
-        published(&body)
+        parse_key_set(&body)
     }
 
     /// Writes the last good sets to the cache file.
@@ -269,10 +279,10 @@ fn tls_config(ca_file: Option<&Path>) -> Result<ClientConfig, IssuerCaError> {
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// Reads the sets that were written last; none if there is no file.
-fn read(file: &Path) -> io::Result<BTreeMap<Arc<str>, Set>> {
+/// Reads the cached sets. A missing file counts as empty.
+fn read_cache(file: &Path) -> io::Result<BTreeMap<Arc<str>, Set>> {
     let text = match fs::read(file) {
-        Err(why) if why.kind() == io::ErrorKind::NotFound => return Ok(BTreeMap::new()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeMap::new()),
         text => text?,
     };
     let sets: BTreeMap<Arc<str>, Arc<[PublicKey]>> = serde_json::from_slice(&text)?;
@@ -282,8 +292,8 @@ fn read(file: &Path) -> io::Result<BTreeMap<Arc<str>, Set>> {
         .collect())
 }
 
-/// An error with what caused it: by itself, it says only that something failed.
-fn chain(error: &dyn std::error::Error) -> String {
+/// Formats an error with its sources, because the outermost error says only that something failed.
+fn format_chain(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(Some(error), |error| error.source());
     causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
@@ -335,11 +345,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_withdrawn_by_another_that_nodes_cannot_use_but_not_by_an_error() {
+    fn an_unusable_key_set_withdraws_the_old_keys_but_an_error_does_not() {
         let mut set = Set::default();
         let mut keys_after = |text: &str| {
-            set.take("https://login.example/keys", published(text.as_bytes()));
-            (set.keys.as_ref().map(|keys| keys.len()), set.fault.is_some())
+            set.store("https://login.example/keys", parse_key_set(text.as_bytes()));
+            (set.keys.as_ref().map(|keys| keys.len()), set.problem.is_some())
         };
         let number = "x".repeat(43);
         let good = format!(
@@ -358,15 +368,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn authorities_are_read_again_for_each_fetch() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = bailiwick_rpc::certs::Authority::create("issuers")
-            .unwrap()
-            .write(folder.path())
-            .unwrap();
-        let keys = KeySets::load(Some(&file), folder.path()).unwrap();
+    async fn cas_are_reloaded_for_each_fetch() {
+        let dir = tempfile::tempdir().unwrap();
+        let file =
+            bailiwick_rpc::certs::Authority::create("issuers").unwrap().write(dir.path()).unwrap();
+        let keys = KeySets::load(Some(&file), dir.path()).unwrap();
         fs::remove_file(&file).unwrap();
-        let told = keys.fetch("https://127.0.0.1:1/keys").await.unwrap_err();
-        assert!(told.contains("`issuer_ca`"), "{told}");
+        let message = keys.fetch("https://127.0.0.1:1/keys").await.unwrap_err();
+        assert!(message.contains("`issuer_ca`"), "{message}");
     }
 }

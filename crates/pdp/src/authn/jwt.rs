@@ -1,7 +1,9 @@
-//! Tokens of identity providers: whose they are, whether they hold, and whom they name.
+//! Validates the tokens of identity providers: finds the issuer, verifies the token, and resolves
+//! its subject.
 //!
-//! Until the signature is verified, a token is what somebody claims: it chooses among the issuers that the org believes, and
-//! can choose neither the algorithm nor the key. Each issuer has its own, and one mismatch ends it.
+//! Until its signature is verified, a token is untrusted input. It selects one of the issuers that
+//! the org trusts, but cannot introduce an algorithm or a key: each issuer has its own, and any
+//! mismatch rejects the token.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,22 +23,22 @@ use crate::consistency::time_left;
 use crate::gateway::Refusal;
 use crate::{Error, Pdp};
 
-/// The longest token that is looked at.
+/// The size of the longest token that is accepted.
 const TOKEN_BYTES_MAX: usize = 16 * 1_024;
 
-/// Types of tokens that are signed for other purposes than calls.
+/// The `typ` values of tokens that are not access tokens.
 const OTHER_TYPES: [&str; 3] = ["logout+jwt", "dpop+jwt", "secevent+jwt"];
 
-/// Claims that name the application through which a token was got. Tokens of people who signed in there have them too.
+/// Claims that name the application through which a token was obtained. The tokens of users who
+/// signed in through that application carry them too.
 const CLIENT_CLAIMS: [&str; 4] = ["azp", "client_id", "cid", "appid"];
 
-/// Entra ID's counterpart of `email_verified`: whether the owner of the address's domain is verified.
+/// Entra ID's counterpart of `email_verified`: whether the address's domain owner is verified.
 const ENTRA_EMAIL_VERIFIED: &str = "xms_edov";
 
-/// The claims of a token.
 type Claims = Map<String, Value>;
 
-/// Whether a bearer token has the shape of a JWT. No key of ours has a dot.
+/// Whether a bearer token has the shape of a JWT. Bailiwick's own keys contain no dot.
 pub fn is_jwt(text: &str) -> bool {
     text.split('.').count() == 3
 }
@@ -90,9 +92,9 @@ impl Pdp {
         let view = self.reader().latest();
         let org =
             view.state.orgs.get(org).ok_or_else(|| refuse("the org was removed".to_owned()))?;
-        let (issuer, header) = issuer(org, token).map_err(refuse)?;
+        let (issuer, header) = find_issuer(org, token).map_err(refuse)?;
         let verify_with =
-            |keys: &[PublicKey]| verified(issuer, &header, keys, (token, self.reader().now()));
+            |keys: &[PublicKey]| verify_claims(issuer, &header, keys, (token, self.reader().now()));
         let claims = match &issuer.keys {
             KeySource::Fixed(keys) => verify_with(keys).map_err(refuse)?,
             KeySource::Url(url) => {
@@ -110,7 +112,7 @@ impl Pdp {
                     return Ok(unknown_key(Refusal::issuer_unavailable(message)));
                 };
                 let is_named = |key: &PublicKey| {
-                    header.key.is_some() && key.id.is_some() && header.may_be_of(key)
+                    header.key.is_some() && key.id.is_some() && header.matches_key(key)
                 };
                 match verify_with(&keys) {
                     Ok(claims) => claims,
@@ -119,21 +121,21 @@ impl Pdp {
                 }
             }
         };
-        named(org, &issuer.subject, &claims).map(Verification::Valid).map_err(refuse)
+        resolve_subject(org, &issuer.subject, &claims).map(Verification::Valid).map_err(refuse)
     }
 }
 
-/// What a token says of its signature.
+/// What a token's header says about its signature.
 struct Header {
     algorithm: Algorithm,
     key: Option<String>,
 }
 
 impl Header {
-    /// Whether a key may have signed the token.
-    fn may_be_of(&self, key: &PublicKey) -> bool {
+    /// Whether `key` could have signed the token.
+    fn matches_key(&self, key: &PublicKey) -> bool {
         let is_named = match (&self.key, &key.id) {
-            (Some(named), Some(id)) => **named == **id,
+            (Some(key_id), Some(id)) => **key_id == **id,
             (None, _) | (_, None) => true,
         };
         is_named
@@ -142,8 +144,8 @@ impl Header {
     }
 }
 
-/// The one issuer of the org whose a token claims to be.
-fn issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), String> {
+/// Finds the one issuer of the org that the token claims to come from.
+fn find_issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), String> {
     if token.len() > TOKEN_BYTES_MAX {
         return Err(format!(
             "the token has {} bytes: {TOKEN_BYTES_MAX} are looked at",
@@ -151,9 +153,9 @@ fn issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), St
         ));
     }
     let header = jsonwebtoken::decode_header(token)
-        .map_err(|why| format!("the token can't be read: {why}"))?;
+        .map_err(|error| format!("the token can't be read: {error}"))?;
     let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token)
-        .map_err(|why| format!("the token can't be read: {why}"))?;
+        .map_err(|error| format!("the token can't be read: {error}"))?;
     check_purpose(header.typ.as_deref(), &claims)?;
     let name =
         claims.get("iss").and_then(Value::as_str).ok_or("the token doesn't say who made it")?;
@@ -166,8 +168,9 @@ fn issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), St
     if known.peek().is_none() {
         return Err("the org believes no issuer of this name".to_owned());
     }
-    let mut meant = known.filter(|issuer| issuer.audiences.iter().any(|audience| is_for(audience)));
-    let issuer = match (meant.next(), meant.next()) {
+    let mut matching =
+        known.filter(|issuer| issuer.audiences.iter().any(|audience| is_for(audience)));
+    let issuer = match (matching.next(), matching.next()) {
         (Some(one), None) => one,
         (None, _) => {
             return Err(
@@ -181,18 +184,19 @@ fn issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), St
             );
         }
     };
-    let named = format!("{:?}", header.alg);
-    let algorithm = issuer.algorithms.iter().find(|allowed| allowed.as_str() == named);
+    let alg = format!("{:?}", header.alg);
+    let algorithm = issuer.algorithms.iter().find(|allowed| allowed.as_str() == alg);
     let algorithm =
-        *algorithm.ok_or_else(|| format!("issuer `{}` doesn't sign by {named}", issuer.id))?;
+        *algorithm.ok_or_else(|| format!("issuer `{}` doesn't sign by {alg}", issuer.id))?;
     Ok((issuer, Header { algorithm, key: header.kid }))
 }
 
-/// Refuses what isn't an access token, and what only the holder of a key may use: a gateway's question doesn't prove who that is.
+/// Rejects tokens that are not access tokens. Also rejects sender-constrained tokens, because a
+/// gateway's request does not prove possession of the key.
 fn check_purpose(kind: Option<&str>, claims: &Claims) -> Result<(), String> {
     let kind = kind.unwrap_or_default().to_ascii_lowercase();
     let kind = kind.strip_prefix("application/").unwrap_or(&kind);
-    // A token that tells of an event, such as a logout, need not have a type (RFC 8417).
+    // A security event token, such as a logout token, need not have a `typ` (RFC 8417).
     if OTHER_TYPES.contains(&kind) || claims.get("events").is_some_and(Value::is_object) {
         return Err(
             "this is no access token: its `typ` or its `events` say that it has another purpose"
@@ -200,51 +204,57 @@ fn check_purpose(kind: Option<&str>, claims: &Claims) -> Result<(), String> {
         );
     }
     if claims.contains_key("cnf") {
-        return Err("the token is bound to a key or certificate of its holder (`cnf`), which nodes can't check: have the issuer give tokens without it".to_owned());
+        return Err(
+            "the token is bound to a key or certificate of its holder (`cnf`), which nodes can't \
+             check: have the issuer give tokens without it"
+                .to_owned(),
+        );
     }
     Ok(())
 }
 
-/// Fails unless it is the token's time. That is by the clocks of most nodes: this machine's own may be wrong.
+/// Fails if the token has expired or is not valid yet. `now` follows the clocks of a majority of
+/// the nodes, because the local clock may be wrong.
 fn check_time(claims: &Claims, leeway_s: u32, now: Tick) -> Result<(), String> {
     let (now_s, leeway_s) = (Duration::from_millis(now.0).as_secs_f64(), f64::from(leeway_s));
-    let moment = |claim: &str| {
+    let timestamp = |claim: &str| {
         claims
             .get(claim)
             .map(|at| at.as_f64().ok_or_else(|| format!("the token's `{claim}` is no time")))
             .transpose()
     };
-    if moment("exp")?.is_none_or(|end_s| end_s + leeway_s <= now_s) {
+    if timestamp("exp")?.is_none_or(|expires_s| expires_s + leeway_s <= now_s) {
         return Err("the token has expired".to_owned());
     }
-    if moment("nbf")?.is_some_and(|begin_s| begin_s - leeway_s > now_s) {
+    if timestamp("nbf")?.is_some_and(|not_before_s| not_before_s - leeway_s > now_s) {
         return Err("the token isn't valid yet".to_owned());
     }
     Ok(())
 }
 
-/// The claims of a token that the issuer has signed, that is meant for us, and whose time it is.
-fn verified(
+/// Verifies a token's signature, issuer, audience and validity period, and returns its claims.
+fn verify_claims(
     issuer: &Issuer,
     header: &Header,
     keys: &[PublicKey],
     (token, now): (&str, Tick),
 ) -> Result<Claims, String> {
-    let mut rules = Validation::new(library(header.algorithm));
-    rules.validate_exp = false;
-    rules.set_issuer(&[&*issuer.issuer]);
-    rules.set_audience(&issuer.audiences);
-    rules.set_required_spec_claims(&["exp", "iss", "aud"]);
-    let mut why = format!("issuer `{}` has no key that the token could be signed with", issuer.id);
-    for key in keys.iter().filter(|key| header.may_be_of(key) && key.signs_for(&issuer.issuer)) {
-        let read =
-            decoding_key(key).and_then(|key| jsonwebtoken::decode::<Claims>(token, &key, &rules));
-        match read {
+    let mut validation = Validation::new(to_library_algorithm(header.algorithm));
+    validation.validate_exp = false;
+    validation.set_issuer(&[&*issuer.issuer]);
+    validation.set_audience(&issuer.audiences);
+    validation.set_required_spec_claims(&["exp", "iss", "aud"]);
+    let mut reason =
+        format!("issuer `{}` has no key that the token could be signed with", issuer.id);
+    for key in keys.iter().filter(|key| header.matches_key(key) && key.signs_for(&issuer.issuer)) {
+        let decoded = decoding_key(key)
+            .and_then(|key| jsonwebtoken::decode::<Claims>(token, &key, &validation));
+        match decoded {
             Ok(token) => {
                 return check_time(&token.claims, issuer.leeway_s, now).map(|()| token.claims);
             }
             Err(error) => {
-                why = match error.kind() {
+                reason = match error.kind() {
                     ErrorKind::InvalidSignature => {
                         format!("issuer `{}` has not signed the token", issuer.id)
                     }
@@ -253,7 +263,7 @@ fn verified(
             }
         }
     }
-    Err(why)
+    Err(reason)
 }
 
 fn decoding_key(key: &PublicKey) -> jsonwebtoken::errors::Result<DecodingKey> {
@@ -266,7 +276,7 @@ fn decoding_key(key: &PublicKey) -> jsonwebtoken::errors::Result<DecodingKey> {
     }
 }
 
-fn library(algorithm: Algorithm) -> jsonwebtoken::Algorithm {
+fn to_library_algorithm(algorithm: Algorithm) -> jsonwebtoken::Algorithm {
     use jsonwebtoken::Algorithm as Library;
     match algorithm {
         Algorithm::RS256 => Library::RS256,
@@ -281,14 +291,17 @@ fn library(algorithm: Algorithm) -> jsonwebtoken::Algorithm {
     }
 }
 
-/// Whether a token was given to an application itself. Its `sub` then names the application as well (RFC 9068, section 2.2), at Auth0 with
-/// `@clients` behind it. Where it names an account of the application, Keycloak adds `clientHost`, and Entra can add `idtyp`.
-fn is_own(claims: &Claims, application: &str) -> bool {
+/// Whether a token was issued to the application itself rather than to one of its users. Its `sub`
+/// then names the application too (RFC 9068, section 2.2), which Auth0 suffixes with `@clients`.
+/// Where `sub` names a service account instead, Keycloak adds `clientHost` and Entra can add
+/// `idtyp`.
+fn is_application_token(claims: &Claims, application: &str) -> bool {
     let names_itself = match claims.get("sub") {
         Some(sub) => sub
             .as_str()
             .is_some_and(|sub| sub.strip_suffix("@clients").unwrap_or(sub) == application),
-        // Keycloak can leave `sub` out of people's tokens as well, and AD FS does. These have a session, or the time of signing in.
+        // AD FS omits `sub` from user tokens too, and Keycloak can. Such tokens have a session ID
+        // or an authentication time.
         None => !claims.contains_key("sid") && !claims.contains_key("auth_time"),
     };
     names_itself
@@ -313,18 +326,23 @@ fn is_email_claim(claim: &str) -> bool {
     claim.rsplit(['/', ':']).next() == Some("email")
 }
 
-/// Whom the claims name. Whether that one is there, the check says.
-fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<String, String> {
+/// Resolves the claims to a subject. The check decides later whether that subject exists.
+fn resolve_subject(
+    org: &OrgState,
+    subject: &TokenSubject,
+    claims: &Claims,
+) -> Result<String, String> {
     let text = |claim: &str| match claims.get(claim) {
         Some(Value::String(text)) if !text.is_empty() => Ok(text.as_str()),
         Some(_) | None => {
             Err(format!("the token has no text as `{claim}`, which is to say who calls"))
         }
     };
-    // No such issuer can be set any more, but an older one may be there.
+    // Such an issuer can no longer be configured, but one may already be stored.
     if let Some(claim) = subject.self_described_claim() {
         return Err(format!(
-            "people choose their `{claim}` themselves: have the issuer's tokens name the caller by another claim"
+            "people choose their `{claim}` themselves: have the issuer's tokens name the caller \
+             by another claim"
         ));
     }
     match subject {
@@ -334,7 +352,7 @@ fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<Stri
                 return Err(format!("the issuer has not verified the token's `{claim}`"));
             }
             if !user.contains('@') {
-                // An issuer may accept any text as an address. That text must not pass for a user ID.
+                // An issuer may accept any text as an address, which must not pass for a user ID.
                 if is_email_claim(claim) {
                     return Err(format!("the token's `{claim}` is not an e-mail address"));
                 }
@@ -342,7 +360,8 @@ fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<Stri
             }
             if subject.is_chosen() && text("email") != Ok(user) {
                 return Err(format!(
-                    "`{claim}` looks like an e-mail address, and need not be the caller's: have the issuer's `--user` name `email`"
+                    "`{claim}` looks like an e-mail address, and need not be the caller's: have \
+                     the issuer's `--user` name `email`"
                 ));
             }
             // An unverified address is whatever its user typed in.
@@ -356,9 +375,10 @@ fn named(org: &OrgState, subject: &TokenSubject, claims: &Claims) -> Result<Stri
         TokenSubject::Till { store, till } => Ok(format!("till:{}/{}", text(store)?, text(till)?)),
         TokenSubject::Application(claim) => {
             let application = text(claim)?;
-            if CLIENT_CLAIMS.contains(&&**claim) && !is_own(claims, application) {
+            if CLIENT_CLAIMS.contains(&&**claim) && !is_application_token(claims, application) {
                 return Err(format!(
-                    "`{claim}` also names the application through which a person signed in, and nothing shows that this token is the application's own"
+                    "`{claim}` also names the application through which a person signed in, and \
+                     nothing shows that this token is the application's own"
                 ));
             }
             Ok(format!("application:{application}"))
@@ -376,9 +396,9 @@ mod tests {
     }
 
     #[test]
-    fn only_access_tokens_that_anybody_may_show_are_for_calls() {
+    fn only_bearer_access_tokens_are_accepted() {
         let logout = json!({"events": {"http://schemas.openid.net/event/backchannel-logout": {}}});
-        for (kind, more, fits) in [
+        for (kind, json, is_accepted) in [
             (None, json!({}), true),
             (Some("JWT"), json!({"events": "all"}), true),
             (Some("at+jwt"), json!({}), true),
@@ -389,14 +409,15 @@ mod tests {
             (Some("JWT"), logout, false),
             (Some("at+jwt"), json!({"cnf": {"jkt": "x"}}), false),
         ] {
-            assert_eq!(check_purpose(kind, &claims(&more)).is_ok(), fits, "{kind:?} {more}");
+            assert_eq!(check_purpose(kind, &claims(&json)).is_ok(), is_accepted, "{kind:?} {json}");
         }
     }
 
     #[test]
-    fn a_token_counts_from_its_beginning_to_its_end() {
-        let at = |more: Value| {
-            check_time(&claims(&more), 60, Tick(1_000_000)).map_err(|why| why.contains("expired"))
+    fn a_token_is_valid_from_nbf_until_exp() {
+        let at = |json: Value| {
+            check_time(&claims(&json), 60, Tick(1_000_000))
+                .map_err(|reason| reason.contains("expired"))
         };
         assert_eq!(at(json!({"exp": 941})), Ok(()));
         assert_eq!(at(json!({"exp": 940.0})), Err(true));
@@ -407,8 +428,8 @@ mod tests {
     }
 
     #[test]
-    fn a_token_of_somebody_who_signed_in_through_an_application_is_not_its_own() {
-        for (more, own) in [
+    fn a_user_token_obtained_through_an_application_is_not_an_application_token() {
+        for (json, own) in [
             (json!({}), true),
             (json!({"sub": "erp"}), true),
             (json!({"sub": "erp@clients"}), true),
@@ -419,11 +440,15 @@ mod tests {
             (json!({"sub": null}), false),
             (json!({"sid": "8a41"}), false),
             (
-                json!({"appid": "erp", "email": "ann@example.com", "auth_time": "2026-02-13T08:27:46.918Z"}),
+                json!({
+                    "appid": "erp",
+                    "email": "ann@example.com",
+                    "auth_time": "2026-02-13T08:27:46.918Z",
+                }),
                 false,
             ),
         ] {
-            assert_eq!(is_own(&claims(&more), "erp"), own, "{more}");
+            assert_eq!(is_application_token(&claims(&json), "erp"), own, "{json}");
         }
     }
 }

@@ -1,6 +1,7 @@
-//! How signatures of tokens are verified: by `ring`, which TLS uses too. `jsonwebtoken` leaves that to whoever uses it.
+//! Verifies token signatures with `ring`, which TLS also uses. `jsonwebtoken` leaves the choice of
+//! a crypto provider to the application.
 //!
-//! There is no way here to sign, and none to verify by a shared secret.
+//! This provider supports neither signing nor shared-secret algorithms.
 
 use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{Error, ErrorKind, Result};
@@ -11,40 +12,40 @@ use ring::signature::*;
 static PROVIDER: CryptoProvider = CryptoProvider {
     signer_factory: |_algorithm, _key| Err(Error::from(ErrorKind::UnsupportedAlgorithm)),
     verifier_factory: |algorithm, key| verifier(*algorithm, key),
-    // Keys are made of their numbers, never of what the library calls a JWK.
+    // Keys are built from their components, never from the library's JWK type.
     key_utils: KeyUtils::new_unimplemented(),
 };
 
-/// Makes it the library's; it may be so already.
+/// Installs this provider as the default of `jsonwebtoken`, unless one is already installed.
 pub fn install() {
     PROVIDER.install_default().ok();
 }
 
-/// A key, and how it verifies.
+/// A public key and its verification algorithm.
 enum Key {
-    Rsa { n: Vec<u8>, e: Vec<u8>, by: &'static RsaParameters },
-    Other { key: Vec<u8>, by: &'static dyn VerificationAlgorithm },
+    Rsa { n: Vec<u8>, e: Vec<u8>, scheme: &'static RsaParameters },
+    Other { key: Vec<u8>, scheme: &'static dyn VerificationAlgorithm },
 }
 
-struct ByRing {
+struct RingVerifier {
     algorithm: Algorithm,
     key: Key,
 }
 
-/// Some issuers write a zero before a number's first byte, which `ring` refuses.
-fn without_zeros(number: &[u8]) -> Vec<u8> {
+/// Some issuers prefix an integer with a zero byte, which `ring` rejects.
+fn strip_leading_zeros(number: &[u8]) -> Vec<u8> {
     number.iter().copied().skip_while(|byte| *byte == 0).collect()
 }
 
 fn verifier(algorithm: Algorithm, key: &DecodingKey) -> Result<Box<dyn JwtVerifier>> {
-    let rsa = |by: &'static RsaParameters| match key.kind() {
+    let rsa = |scheme: &'static RsaParameters| match key.kind() {
         DecodingKeyKind::RsaModulusExponent { n, e } => {
-            Ok(Key::Rsa { n: without_zeros(n), e: without_zeros(e), by })
+            Ok(Key::Rsa { n: strip_leading_zeros(n), e: strip_leading_zeros(e), scheme })
         }
         DecodingKeyKind::SecretOrDer(_) => Err(Error::from(ErrorKind::InvalidKeyFormat)),
     };
-    let other = |by: &'static dyn VerificationAlgorithm| {
-        key.try_get_as_bytes().map(|key| Key::Other { key: key.to_vec(), by })
+    let other = |scheme: &'static dyn VerificationAlgorithm| {
+        key.try_get_as_bytes().map(|key| Key::Other { key: key.to_vec(), scheme })
     };
     let key = match algorithm {
         Algorithm::RS256 => rsa(&RSA_PKCS1_2048_8192_SHA256)?,
@@ -58,24 +59,28 @@ fn verifier(algorithm: Algorithm, key: &DecodingKey) -> Result<Box<dyn JwtVerifi
         Algorithm::EdDSA => other(&ED25519)?,
         _shared_secret => return Err(Error::from(ErrorKind::UnsupportedAlgorithm)),
     };
-    Ok(Box::new(ByRing { algorithm, key }))
+    Ok(Box::new(RingVerifier { algorithm, key }))
 }
 
-impl Verifier<Vec<u8>> for ByRing {
+impl Verifier<Vec<u8>> for RingVerifier {
     fn verify(
         &self,
         message: &[u8],
         signature: &Vec<u8>,
     ) -> std::result::Result<(), signature::Error> {
-        let verified = match &self.key {
-            Key::Rsa { n, e, by } => RsaPublicKeyComponents { n, e }.verify(by, message, signature),
-            Key::Other { key, by } => UnparsedPublicKey::new(*by, key).verify(message, signature),
+        let result = match &self.key {
+            Key::Rsa { n, e, scheme } => {
+                RsaPublicKeyComponents { n, e }.verify(scheme, message, signature)
+            }
+            Key::Other { key, scheme } => {
+                UnparsedPublicKey::new(*scheme, key).verify(message, signature)
+            }
         };
-        verified.map_err(|ring::error::Unspecified| signature::Error::new())
+        result.map_err(|ring::error::Unspecified| signature::Error::new())
     }
 }
 
-impl JwtVerifier for ByRing {
+impl JwtVerifier for RingVerifier {
     fn algorithm(&self) -> Algorithm {
         self.algorithm
     }
@@ -85,23 +90,25 @@ impl JwtVerifier for ByRing {
 mod tests {
     use super::*;
 
-    /// Key and signature are by openssl; the zero was put before the modulus.
+    /// The key and signature were generated with openssl, and a zero byte was prepended to the
+    /// modulus.
     #[test]
-    fn a_modulus_with_a_zero_before_it_verifies() {
-        const MODULUS: &str = "AJyYMssBTSC3osWEpAUb8sM8knCdrpGEhg03gsPOPnJgvBxpjT3qUfKNWgnCiVfb2-uyQGgd8rOmj5ClJCrLeztOP0XT8wKIE8KpPgogV1M6dxAneXpBuaqA\
-            HaGm7n7PqyGsPihnxDy0c_kRBJlc3-SQWTOoueXULtHkO6cGP3fw6YIIy0m7ZZvbmKXGgM4-PycQv4JfgAv8eLfigMxxgwnZbvsYxE7nxTsjhpYeaQodKGXo\
-            dXDh8H47cHOqwhRnFpPM6Rvixc5pNzZfOuqS9tvcG_YhM3o5qO219GjaCq6QlGL3n8c_UoWRY_5GjljJmjpGDdPAy27e21qz3NspEBM";
-        const SIGNATURE: &str = "gJBBKNtlRnohtaiT-NYHFA0JGyPsL_tCod9VWR_dWm5T4y4Nkw4cBbYXBgkA3jBO975FEOGL96G6SfppwVRIKopa6AgCa8ownQlwEI4-guaMet1ZYlMvwBUk\
-            84LKJKCCiDhoJbIWYCwEmBJvDGfQ5pHEdcIYXRyb15IRTKCZd0rH10jFEZd8U5gM1p3E6b4keV7D65nbiRfZRpiDqa-JMiHe6QVgWs8myPWQ7sNurxTNOhOw\
-            qzzFtaNE80xcCbsLoJ3UA4xByw4axRFJfyOZ_OHF1Zct_AzWynMvfk1bQlmsEQDYYueG-LcHEJNGnN59ezNBC7LAaIciAMZyEJjptg";
+    fn a_modulus_with_a_leading_zero_verifies() {
+        const MODULUS: &str = "AJyYMssBTSC3osWEpAUb8sM8knCdrpGEhg03gsPOPnJgvBxpjT3qUfKNWgnCiVfb2-u\
+            yQGgd8rOmj5ClJCrLeztOP0XT8wKIE8KpPgogV1M6dxAneXpBuaqAHaGm7n7PqyGsPihnxDy0c_kRBJlc3-SQW\
+            TOoueXULtHkO6cGP3fw6YIIy0m7ZZvbmKXGgM4-PycQv4JfgAv8eLfigMxxgwnZbvsYxE7nxTsjhpYeaQodKGX\
+            odXDh8H47cHOqwhRnFpPM6Rvixc5pNzZfOuqS9tvcG_YhM3o5qO219GjaCq6QlGL3n8c_UoWRY_5GjljJmjpGD\
+            dPAy27e21qz3NspEBM";
+        const SIGNATURE: &str = "gJBBKNtlRnohtaiT-NYHFA0JGyPsL_tCod9VWR_dWm5T4y4Nkw4cBbYXBgkA3jBO9\
+            75FEOGL96G6SfppwVRIKopa6AgCa8ownQlwEI4-guaMet1ZYlMvwBUk84LKJKCCiDhoJbIWYCwEmBJvDGfQ5pH\
+            EdcIYXRyb15IRTKCZd0rH10jFEZd8U5gM1p3E6b4keV7D65nbiRfZRpiDqa-JMiHe6QVgWs8myPWQ7sNurxTNO\
+            hOwqzzFtaNE80xcCbsLoJ3UA4xByw4axRFJfyOZ_OHF1Zct_AzWynMvfk1bQlmsEQDYYueG-LcHEJNGnN59ezN\
+            BC7LAaIciAMZyEJjptg";
         let key = DecodingKey::from_rsa_components(MODULUS, "AQAB").expect("a key");
         install();
-        let verified = |message: &[u8]| {
+        let verify = |message: &[u8]| {
             jsonwebtoken::crypto::verify(SIGNATURE, message, &key, Algorithm::RS256).ok()
         };
-        assert_eq!(
-            [verified(b"a message"), verified(b"another message")],
-            [Some(true), Some(false)]
-        );
+        assert_eq!([verify(b"a message"), verify(b"another message")], [Some(true), Some(false)]);
     }
 }

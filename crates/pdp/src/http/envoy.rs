@@ -1,11 +1,11 @@
-//! Envoy's messages (`envoy.service.auth.v3`), as far as they are looked at or answered with. The numbers are those of its published
-//! definitions; other fields are passed over, as protobuf has it.
+//! The parts of Envoy's messages (`envoy.service.auth.v3`) that are read or sent here. The tags are
+//! those of Envoy's published definitions. Protobuf decoding skips all other fields.
 
 use std::collections::HashMap;
 
 use prost::{Message, Oneof};
 
-/// `CheckRequest`.
+/// `service.auth.v3.CheckRequest`.
 #[derive(Clone, PartialEq, Message)]
 pub struct CheckRequest {
     #[prost(message, optional, tag = "1")]
@@ -15,12 +15,12 @@ pub struct CheckRequest {
 /// `AttributeContext`: a call, and what Envoy knows about it.
 #[derive(Clone, PartialEq, Message)]
 pub struct AttributeContext {
-    /// Who has connected to Envoy.
+    /// The downstream peer that connected to Envoy.
     #[prost(message, optional, tag = "1")]
     pub source: Option<Peer>,
     #[prost(message, optional, tag = "4")]
     pub request: Option<Request>,
-    /// What the configuration of the route says.
+    /// Values from the route's configuration.
     #[prost(map = "string, string", tag = "10")]
     pub context_extensions: HashMap<String, String>,
 }
@@ -28,7 +28,7 @@ pub struct AttributeContext {
 /// `AttributeContext.Peer`.
 #[derive(Clone, PartialEq, Message)]
 pub struct Peer {
-    /// PEM with percent signs, if Envoy was told to include it.
+    /// Percent-encoded PEM, if Envoy is configured to include it.
     #[prost(string, tag = "5")]
     pub certificate: String,
 }
@@ -45,13 +45,13 @@ pub struct Request {
 pub struct HttpRequest {
     #[prost(string, tag = "2")]
     pub method: String,
-    /// By name in lower case; those of one name are joined by commas.
+    /// Keyed by lower-case name. The values of a repeated header are joined with commas.
     #[prost(map = "string, string", tag = "3")]
     pub headers: HashMap<String, String>,
-    /// With its query.
+    /// The path, including the query string.
     #[prost(string, tag = "4")]
     pub path: String,
-    /// One by one, instead of `headers`, if Envoy was told so.
+    /// Replaces `headers`, with one entry per header, if Envoy is configured to send raw headers.
     #[prost(message, optional, tag = "13")]
     pub header_map: Option<HeaderMap>,
 }
@@ -70,15 +70,15 @@ pub struct HeaderValue {
     pub key: String,
     #[prost(string, tag = "2")]
     pub value: String,
-    /// Instead of `value`, if Envoy was told so.
+    /// Replaces `value` if Envoy is configured to send raw headers.
     #[prost(bytes = "vec", tag = "3")]
     pub raw_value: Vec<u8>,
 }
 
-/// `CheckResponse`.
+/// `service.auth.v3.CheckResponse`.
 #[derive(Clone, PartialEq, Message)]
 pub struct CheckResponse {
-    /// Code 0 lets the call through.
+    /// Code 0 allows the call.
     #[prost(message, optional, tag = "1")]
     pub status: Option<Status>,
     #[prost(message, optional, tag = "4")]
@@ -87,7 +87,7 @@ pub struct CheckResponse {
     pub http_response: Option<HttpResponse>,
 }
 
-/// What the caller or the upstream is sent.
+/// The response for a denied caller, or the header changes for the upstream request.
 #[derive(Clone, PartialEq, Oneof)]
 pub enum HttpResponse {
     #[prost(message, tag = "2")]
@@ -132,7 +132,7 @@ pub struct HeaderValueOption {
     pub append_action: i32,
 }
 
-/// `HeaderAppendAction`: the header takes the place of those that the call has.
+/// The `HeaderAppendAction` that replaces any headers of the same name.
 pub const OVERWRITE_IF_EXISTS_OR_ADD: i32 = 2;
 
 /// `google.rpc.Status`.
@@ -151,14 +151,14 @@ pub struct Struct {
     pub fields: HashMap<String, Value>,
 }
 
-/// `google.protobuf.Value`, of the kinds that are used here.
+/// `google.protobuf.Value`, limited to the kinds that are used here.
 #[derive(Clone, PartialEq, Message)]
 pub struct Value {
     #[prost(oneof = "Kind", tags = "3, 6")]
     pub kind: Option<Kind>,
 }
 
-/// The kinds.
+/// The `kind` oneof of `google.protobuf.Value`.
 #[derive(Clone, PartialEq, Oneof)]
 pub enum Kind {
     #[prost(string, tag = "3")]

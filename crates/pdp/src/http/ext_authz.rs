@@ -1,7 +1,9 @@
-//! Envoy's external authorization (`envoy.service.auth.v3.Authorization`) by gRPC: Envoy, Envoy Gateway, Istio, Contour.
+//! Envoy's external authorization (`envoy.service.auth.v3.Authorization`) over gRPC, as used by
+//! Envoy, Envoy Gateway, Istio and Contour.
 //!
-//! What Envoy itself has found out is believed: the certificate of the caller's connection, and the context that a route's
-//! configuration gives. Headers are the caller's, so none of them names a subject.
+//! What Envoy itself has established is trusted: the certificate of the caller's connection, and
+//! the context from a route's configuration. The caller controls the headers, so no header can name
+//! a subject.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -19,21 +21,23 @@ use crate::Pdp;
 use crate::gateway::{Answer, Call, Outcome, Refusal, bearer_token};
 use crate::metrics::Protocol;
 
-/// Where Envoy asks.
+/// The path of the gRPC method that Envoy calls.
 pub const PATH: &str = "/envoy.service.auth.v3.Authorization/Check";
 
-/// How long Envoy waits, unless it is told otherwise.
+/// Envoy's default timeout for an authorization request.
 const ENVOY_TIMEOUT: Duration = Duration::from_millis(200);
-/// Bytes of a question: the heads that Envoy lets through, and a little of a body that isn't looked at.
+/// The size limit for a request: the headers that Envoy accepts, plus a short body, which is
+/// ignored.
 const REQUEST_BYTES_MAX: usize = 256 * 1_024;
-/// The word under which a route's configuration (`context_extensions`) may name whoever calls it.
+/// The key in a route's `context_extensions` that names the subject for all its callers.
 const SUBJECT: &str = "subject";
 
 /// The header with the caller's token or key.
 const AUTHORIZATION: &str = "authorization";
 
-/// Headers that a permit takes off the call: the caller's own copies of those that it can set, unless it sets them, and those
-/// that some frameworks take for the method or the path, which would then be others than were judged.
+/// Headers that are stripped from a permitted call. These are the caller's copies of Bailiwick's
+/// headers, unless the response overwrites them, and the headers with which some frameworks
+/// override the method or path that was checked.
 const STRIPPED_HEADERS: [&str; 13] = [
     headers::REASON,
     headers::REVISION,
@@ -95,10 +99,12 @@ fn respond(pdp: &Pdp, answer: &Answer, aliases: Vec<String>) -> Response {
     grpc::respond(Ok(&response(answer, aliases)))
 }
 
-/// Headers of a call that some servers take for one of [`STRIPPED_HEADERS`]: to CGI, WSGI and PHP, `X_Bailiwick.Subject` is the same
-/// as `X-Bailiwick-Subject`. Also a key of ours: with it, whoever reads the API's log could act as the caller.
+/// Returns the headers that some servers treat as one of [`STRIPPED_HEADERS`]: to CGI, WSGI and
+/// PHP, `X_Bailiwick.Subject` is the same as `X-Bailiwick-Subject`. Also returns `authorization` if
+/// it holds a Bailiwick key, with which anyone who reads the API's log could impersonate the
+/// caller.
 fn extra_headers_to_strip(http: &HttpRequest) -> Vec<String> {
-    let plain = |name: &str| -> String {
+    let normalize = |name: &str| -> String {
         name.chars()
             .map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' })
             .collect()
@@ -110,7 +116,7 @@ fn extra_headers_to_strip(http: &HttpRequest) -> Vec<String> {
     let aliases = names
         .filter(|name| {
             !STRIPPED_HEADERS.contains(&name.as_str())
-                && STRIPPED_HEADERS.contains(&plain(name).as_str())
+                && STRIPPED_HEADERS.contains(&normalize(name).as_str())
         })
         .cloned();
     let has_key = authorization(http)
@@ -118,11 +124,11 @@ fn extra_headers_to_strip(http: &HttpRequest) -> Vec<String> {
     aliases.chain(has_key.then(|| AUTHORIZATION.to_owned())).collect()
 }
 
-/// The call that Envoy describes.
-fn parse_call(gateway: CallerIdentity, asked: &AttributeContext) -> Result<Call<'_>, Refusal> {
-    let http = asked.request.as_ref().and_then(|request| request.http.as_ref());
+/// Extracts the call from Envoy's attributes.
+fn parse_call(gateway: CallerIdentity, attributes: &AttributeContext) -> Result<Call<'_>, Refusal> {
+    let http = attributes.request.as_ref().and_then(|request| request.http.as_ref());
     let http = http.ok_or_else(|| Refusal::malformed("the question is about no HTTP request"))?;
-    let shown = asked
+    let certificate = attributes
         .source
         .as_ref()
         .map(|source| source.certificate.as_str())
@@ -130,15 +136,16 @@ fn parse_call(gateway: CallerIdentity, asked: &AttributeContext) -> Result<Call<
     Ok(Call {
         gateway,
         is_self_check: false,
-        certificate: shown.map(headers::parse_certificate).transpose()?,
+        certificate: certificate.map(headers::parse_certificate).transpose()?,
         authorization: authorization(http)?,
-        subject: asked.context_extensions.get(SUBJECT).map(String::as_str),
+        subject: attributes.context_extensions.get(SUBJECT).map(String::as_str),
         method: &http.method,
         path: &http.path,
     })
 }
 
-/// Envoy joins headers of one name by commas, or lists them one by one.
+/// Reads the `authorization` header, which must not be repeated. Envoy either joins repeated
+/// headers with commas or lists them separately.
 fn authorization(http: &HttpRequest) -> Result<Option<&str>, Refusal> {
     let listed = http
         .header_map
@@ -154,7 +161,7 @@ fn authorization(http: &HttpRequest) -> Result<Option<&str>, Refusal> {
     });
     let mut all = http.headers.get(AUTHORIZATION).map(String::as_str).into_iter().chain(listed);
     match (all.next(), all.next()) {
-        // Other schemes than ours have commas of their own.
+        // Schemes other than Bearer can contain commas of their own.
         (Some(one), None)
             if !one.split(',').skip(1).any(|other| bearer_token(Some(other)).is_some()) =>
         {
@@ -166,7 +173,7 @@ fn authorization(http: &HttpRequest) -> Result<Option<&str>, Refusal> {
 }
 
 fn response(answer: &Answer, aliases: Vec<String>) -> CheckResponse {
-    let said = forward_auth::answer_headers(answer);
+    let answer_headers = forward_auth::answer_headers(answer);
     let option = |(name, value): &(&'static str, String)| HeaderValueOption {
         header: Some(HeaderValue {
             key: (*name).to_owned(),
@@ -175,12 +182,12 @@ fn response(answer: &Answer, aliases: Vec<String>) -> CheckResponse {
         }),
         append_action: OVERWRITE_IF_EXISTS_OR_ADD,
     };
-    let mut headers: Vec<HeaderValueOption> = said.iter().map(option).collect();
+    let mut headers: Vec<HeaderValueOption> = answer_headers.iter().map(option).collect();
     let (code, http) = if answer.outcome == Outcome::Permit {
-        let is_said = |name: &&str| said.iter().any(|(ours, _)| ours == name);
+        let is_set = |name: &&str| answer_headers.iter().any(|(ours, _)| ours == name);
         let headers_to_remove = STRIPPED_HEADERS
             .iter()
-            .filter(|name| !is_said(name))
+            .filter(|name| !is_set(name))
             .map(|name| (*name).to_owned())
             .chain(aliases)
             .collect();
@@ -211,11 +218,11 @@ fn response(answer: &Answer, aliases: Vec<String>) -> CheckResponse {
     }
 }
 
-/// The same as metadata, for filters and access logs behind this one.
+/// The decision as dynamic metadata, for later filters and access logs.
 fn metadata(answer: &Answer) -> Struct {
     let text = |text: &str| Value { kind: Some(Kind::Text(text.to_owned())) };
-    let list = |words: &[String]| Value {
-        kind: Some(Kind::List(ListValue { values: words.iter().map(|word| text(word)).collect() })),
+    let list = |items: &[String]| Value {
+        kind: Some(Kind::List(ListValue { values: items.iter().map(|item| text(item)).collect() })),
     };
     let mut fields = HashMap::from([
         ("reason".to_owned(), text(&answer.reason)),
@@ -231,7 +238,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn headers_that_some_servers_take_for_ours_are_taken_off() {
+    fn aliases_of_stripped_headers_are_stripped() {
         let names = [
             "x_bailiwick.subject",
             "x-http_method-override",
@@ -249,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_says_what_its_body_is_and_asks_for_a_proof_where_one_is_missing() {
+    fn a_denial_has_a_content_type_and_a_challenge_if_unauthenticated() {
         let headers = |outcome| {
             let answer = Answer { outcome, ..Answer::from(Refusal::malformed("")) };
             let Some(HttpResponse::Denied(denied)) = response(&answer, Vec::new()).http_response
@@ -263,10 +270,11 @@ mod tests {
                 .map(|header| (header.key, header.value))
                 .collect::<Vec<_>>()
         };
-        let [json, proof] = [("content-type", "application/json"), ("www-authenticate", "Bearer")]
-            .map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let [json, challenge] =
+            [("content-type", "application/json"), ("www-authenticate", "Bearer")]
+                .map(|(name, value)| (name.to_owned(), value.to_owned()));
         let (denied, unknown) = (headers(Outcome::Deny), headers(Outcome::Unauthenticated));
-        assert!(denied.contains(&json) && !denied.contains(&proof), "{denied:?}");
-        assert!(unknown.contains(&json) && unknown.contains(&proof), "{unknown:?}");
+        assert!(denied.contains(&json) && !denied.contains(&challenge), "{denied:?}");
+        assert!(unknown.contains(&json) && unknown.contains(&challenge), "{unknown:?}");
     }
 }

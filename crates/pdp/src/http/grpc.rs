@@ -1,4 +1,5 @@
-//! One question and one answer by gRPC, over HTTP/2: each a message behind its length. Envoy asks nothing else.
+//! Unary gRPC over HTTP/2: one length-prefixed request message and one response message. Envoy
+//! needs nothing else.
 
 use std::convert::Infallible;
 
@@ -12,13 +13,13 @@ use prost::Message;
 
 const STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
-/// Before each message: whether it is compressed, and its length.
-const HEAD: usize = 5;
+/// The size of a message's prefix: a compression flag and the length.
+const PREFIX_BYTES: usize = 5;
 
-/// Why a question can't be answered: a code of gRPC, and words of ASCII.
+/// Why a request failed: a gRPC status code and an ASCII message.
 pub type Failed = (Code, &'static str);
 
-/// The codes that are used here.
+/// The gRPC status codes that are used here.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Code {
     Ok = 0,
@@ -30,7 +31,7 @@ pub enum Code {
     Unauthenticated = 16,
 }
 
-/// Whether a request is one by gRPC.
+/// Whether a request has a gRPC content type.
 pub fn is_grpc<B>(request: &Request<B>) -> bool {
     request
         .headers()
@@ -38,13 +39,13 @@ pub fn is_grpc<B>(request: &Request<B>) -> bool {
         .is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
 
-/// Reads the one message of a request, of so many bytes at most.
+/// Reads the single message of a request body of at most `bytes_max` bytes.
 pub async fn read_message<M: Message + Default>(body: Body, bytes_max: usize) -> Result<M, Failed> {
-    let mut bytes = axum::body::to_bytes(body, bytes_max).await.map_err(|_broken_or_long| {
-        (Code::ResourceExhausted, "the question is too long, or broke off")
-    })?;
+    let mut bytes = axum::body::to_bytes(body, bytes_max)
+        .await
+        .map_err(|_| (Code::ResourceExhausted, "the question is too long, or broke off"))?;
 
-    if bytes.len() < HEAD {
+    if bytes.len() < PREFIX_BYTES {
         return Err((Code::InvalidArgument, "there is no question"));
     }
     let (is_compressed, length) = (bytes.get_u8() != 0, bytes.get_u32());
@@ -54,29 +55,29 @@ pub async fn read_message<M: Message + Default>(body: Body, bytes_max: usize) ->
     if usize::try_from(length).ok() != Some(bytes.len()) {
         return Err((Code::InvalidArgument, "the question has another length than it says"));
     }
-    M::decode(bytes).map_err(|_garbled| (Code::InvalidArgument, "the question can't be read"))
+    M::decode(bytes).map_err(|_| (Code::InvalidArgument, "the question can't be read"))
 }
 
-/// A message as it is sent.
+/// Encodes a message with its prefix.
 pub fn frame(message: &impl Message) -> Bytes {
     let length = message.encoded_len();
-    let mut bytes = BytesMut::with_capacity(HEAD + length);
+    let mut bytes = BytesMut::with_capacity(PREFIX_BYTES + length);
     bytes.put_u8(0);
     bytes.put_u32(u32::try_from(length).unwrap_or(u32::MAX));
     bytes.put_slice(&message.encode_to_vec());
     bytes.freeze()
 }
 
-/// An answer, or why there is none.
-pub fn respond(answer: Result<&impl Message, Failed>) -> Response<Body> {
-    let (message, (code, words)) = match answer {
+/// Builds the response for a message or a failure.
+pub fn respond(result: Result<&impl Message, Failed>) -> Response<Body> {
+    let (message, (code, text)) = match result {
         Ok(message) => (Some(frame(message)), (Code::Ok, "")),
         Err(failed) => (None, failed),
     };
     let mut trailers = HeaderMap::new();
     trailers.insert(STATUS, HeaderValue::from(code as u16));
-    if !words.is_empty() {
-        trailers.insert(MESSAGE, HeaderValue::from_static(words));
+    if !text.is_empty() {
+        trailers.insert(MESSAGE, HeaderValue::from_static(text));
     }
     let frames: Vec<Result<Frame<Bytes>, Infallible>> =
         message.map(Frame::data).into_iter().chain([Frame::trailers(trailers)]).map(Ok).collect();

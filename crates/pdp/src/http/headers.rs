@@ -1,4 +1,4 @@
-//! What gateways put into headers, as they write it.
+//! The headers that are exchanged with gateways, and their parsers.
 
 use axum::http::HeaderMap;
 use bailiwick_rpc::identity::fingerprint;
@@ -8,13 +8,13 @@ use rustls::pki_types::pem::PemObject;
 
 use crate::gateway::Refusal;
 
-/// The gateway's own key, where it has no certificate.
+/// The gateway's own key, if it has no certificate.
 pub const KEY: &str = "x-bailiwick-key";
-/// Whom the gateway takes the caller for.
+/// The subject that the gateway asserts for the caller.
 pub const SUBJECT: &str = "x-bailiwick-subject";
-/// The certificate that the caller has shown to the gateway.
+/// The certificate that the caller presented to the gateway.
 pub const CERTIFICATE: &str = "x-bailiwick-certificate";
-/// The reason code of the answer.
+/// The reason code of the decision.
 pub const REASON: &str = "x-bailiwick-reason";
 /// The revision at which the call was checked.
 pub const REVISION: &str = "x-bailiwick-revision";
@@ -25,10 +25,11 @@ pub const PLACES: &str = "x-bailiwick-places";
 /// Why the call would be denied if its access group were not in observe mode.
 pub const WOULD_DENY: &str = "x-bailiwick-would-deny";
 
-/// A header that stands once at most: of two, gateway and upstream could each believe another. A blank one is none.
+/// Reads a header that may occur at most once: given two, the gateway and the upstream could each
+/// trust a different one. An empty header counts as absent.
 pub fn single<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Refusal> {
-    let mut all = headers.get_all(name).iter();
-    match (all.next(), all.next()) {
+    let mut values = headers.get_all(name).iter();
+    match (values.next(), values.next()) {
         (None, _) => Ok(None),
         (Some(value), None) => {
             let text = value.to_str().map_err(|_| {
@@ -42,8 +43,9 @@ pub fn single<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>,
     }
 }
 
-/// The gateway's own key. A blank one is refused: it is what a gateway sends whose settings have lost its key, and without a key
-/// callers would ask about themselves, also those of other orgs.
+/// Reads the gateway's own key. An empty key is rejected, because a gateway sends one when the key
+/// is missing from its configuration. Treating it as absent would turn calls into self-checks, even
+/// for callers from other orgs.
 pub fn gateway_key(headers: &HeaderMap) -> Result<Option<&str>, Refusal> {
     match single(headers, KEY)? {
         None if headers.contains_key(KEY) => {
@@ -53,9 +55,10 @@ pub fn gateway_key(headers: &HeaderMap) -> Result<Option<&str>, Refusal> {
     }
 }
 
-/// SHA-256 of a certificate, which is given as such in hex, or whole: PEM with percent signs, as nginx and Envoy write it.
+/// Returns a certificate's SHA-256 fingerprint. `text` is either the fingerprint in hex, or the
+/// whole certificate as percent-encoded PEM, as nginx and Envoy send it.
 pub fn parse_certificate(text: &str) -> Result<[u8; 32], Refusal> {
-    let wrong = || {
+    let invalid = || {
         Refusal::malformed(
             "the caller's certificate is neither PEM, percent-encoded, nor its SHA-256 in hex",
         )
@@ -64,10 +67,10 @@ pub fn parse_certificate(text: &str) -> Result<[u8; 32], Refusal> {
         let mut fingerprint = [0; 32];
         return hex::decode_to_slice(text, &mut fingerprint)
             .map(|()| fingerprint)
-            .map_err(|_| wrong());
+            .map_err(|_| invalid());
     }
     let pem: Vec<u8> = percent_decode_str(text).collect();
-    CertificateDer::from_pem_slice(&pem).map(|der| fingerprint(&der)).map_err(|_| wrong())
+    CertificateDer::from_pem_slice(&pem).map(|der| fingerprint(&der)).map_err(|_| invalid())
 }
 
 #[cfg(test)]
@@ -75,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_header_that_stands_twice_is_refused() {
+    fn a_repeated_header_is_rejected() {
         let mut headers = HeaderMap::new();
         assert_eq!(single(&headers, SUBJECT).ok(), Some(None));
         headers.append(SUBJECT, "user:ann".parse().expect("a value"));
@@ -85,22 +88,22 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_read_as_gateways_write_them() {
-        let authority = bailiwick_rpc::certs::Authority::create("tests").expect("an authority");
-        let folder = tempfile::tempdir().expect("a folder");
-        let (file, _) = authority
+    fn certificates_are_parsed_from_pem_or_hex() {
+        let ca = bailiwick_rpc::certs::Authority::create("tests").expect("a CA");
+        let dir = tempfile::tempdir().expect("a directory");
+        let (file, _) = ca
             .issue_operator("ann")
-            .and_then(|issued| issued.write(folder.path(), "ann"))
+            .and_then(|issued| issued.write(dir.path(), "ann"))
             .expect("a certificate");
-        let pem = std::fs::read_to_string(&file).expect("there");
+        let pem = std::fs::read_to_string(&file).expect("exists");
         let der = bailiwick_rpc::tls::read_certificates(&file).expect("a certificate").remove(0);
         let escaped =
             pem.replace('+', "%2B").replace('\n', "%0A").replace(' ', "%20").replace('=', "%3D");
         assert_eq!(parse_certificate(&escaped).ok(), Some(fingerprint(&der)));
         let hex: String = fingerprint(&der).iter().map(|byte| format!("{byte:02X}")).collect();
         assert_eq!(parse_certificate(&hex).ok(), Some(fingerprint(&der)));
-        for wrong in ["", "x", &"z".repeat(64), "%2", "-----BEGIN CERTIFICATE-----"] {
-            assert!(parse_certificate(wrong).is_err(), "{wrong}");
+        for invalid in ["", "x", &"z".repeat(64), "%2", "-----BEGIN CERTIFICATE-----"] {
+            assert!(parse_certificate(invalid).is_err(), "{invalid}");
         }
     }
 }

@@ -1,5 +1,6 @@
-//! What the sieve found new, owned, until it is looked at: bounded in number and in bytes, of all and of each org, so
-//! that one org's many tills leave the others their room.
+//! Holds the uses that passed the duplicate filter until they are collected. The queue is bounded
+//! in entries and in bytes, and each org has a quota of entries, so that an org with many tills
+//! cannot crowd out the others.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,23 +9,23 @@ use bailiwick_policy::decision::{Ask, Context, EntityAction, Request, Subject};
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::permission::Action;
 
-/// Entries at most: an eighth of a million permits that differ is more than a node looks at in a minute.
+/// The most entries. This many distinct permits are more than a node processes in a minute.
 pub const QUEUE_MAX: usize = 131_072;
-/// Entries of one org at most.
+/// The most entries of one org.
 pub const ORG_MAX: usize = QUEUE_MAX / 2;
-/// Bytes of their texts at most: callers choose paths and places.
+/// The most bytes of text in all entries, since callers choose paths and places.
 pub const BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Something that was used, as of a revision.
+/// A use of something at a given revision.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Use {
-    /// What permits this request.
+    /// A use of the grants that permit this request.
     Request(Revision, Box<OwnedRequest>),
-    /// A credential that let somebody in.
+    /// A credential that authenticated a caller.
     Credential(Revision, OrgCode, CredentialId),
 }
 
-/// A request that owns its text.
+/// A request that owns its strings.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OwnedRequest {
     org: Box<str>,
@@ -32,7 +33,7 @@ pub struct OwnedRequest {
     ask: OwnedAsk,
     instance: bool,
     by_token: bool,
-    /// Place, who created it, whom it is assigned to, the type in its body.
+    /// The place, the creator, the assignee and the body type.
     context: [Option<Box<str>>; 4],
 }
 
@@ -45,7 +46,7 @@ enum OwnedAsk {
 }
 
 impl OwnedRequest {
-    /// A copy of a request.
+    /// Copies a borrowed request.
     pub fn new(request: &Request<'_>) -> Self {
         let Context { place, instance, created_by, assigned_to, body_type, by_token } =
             request.context;
@@ -70,7 +71,8 @@ impl OwnedRequest {
         }
     }
 
-    /// The request again; none if its subject makes no sense, which one that was permitted never lacks.
+    /// Borrows the request. Returns `None` if its subject cannot be parsed, which never happens for
+    /// a permitted request.
     pub fn request(&self) -> Option<Request<'_>> {
         let [place, created_by, assigned_to, body_type] = &self.context;
         Some(Request {
@@ -118,45 +120,45 @@ impl Use {
     fn bytes(&self) -> usize {
         match self {
             Self::Request(_, owned) => owned.bytes(),
-            // Both are shared with the state.
+            // Both strings are shared with the state.
             Self::Credential(..) => 0,
         }
     }
 }
 
-/// The queue.
+/// A bounded queue of uses, each with the minute in which it occurred.
 #[derive(Default)]
 pub struct Queue {
     entries: Vec<(u32, Use)>,
     bytes: usize,
-    of_org: BTreeMap<Arc<str>, usize>,
+    org_entries: BTreeMap<Arc<str>, usize>,
 }
 
 impl Queue {
-    /// Adds what was used in a minute; says whether there was room.
+    /// Adds a use that occurred in `minute`. Returns `false` if a limit has been reached.
     pub fn add(&mut self, minute: u32, used: Use) -> bool {
         let bytes = self.bytes.saturating_add(used.bytes());
-        let of_org = self.of_org.get(used.org()).copied().unwrap_or(0);
-        if self.entries.len() >= QUEUE_MAX || of_org >= ORG_MAX || bytes > BYTES_MAX {
+        let org_entries = self.org_entries.get(used.org()).copied().unwrap_or(0);
+        if self.entries.len() >= QUEUE_MAX || org_entries >= ORG_MAX || bytes > BYTES_MAX {
             return false;
         }
         self.bytes = bytes;
-        match self.of_org.get_mut(used.org()) {
+        match self.org_entries.get_mut(used.org()) {
             Some(count) => *count += 1,
-            None => drop(self.of_org.insert(used.org().into(), 1)),
+            None => drop(self.org_entries.insert(used.org().into(), 1)),
         }
         self.entries.push((minute, used));
         true
     }
 
-    /// Takes all of it.
+    /// Removes and returns all entries.
     pub fn take(&mut self) -> Vec<(u32, Use)> {
         self.bytes = 0;
-        self.of_org.clear();
+        self.org_entries.clear();
         std::mem::take(&mut self.entries)
     }
 
-    /// How much is in it.
+    /// The number of entries.
     #[cfg(test)]
     pub fn len(&self) -> usize {
         self.entries.len()
@@ -175,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_comes_back_as_it_was() {
+    fn a_request_round_trips() {
         let context = Context {
             place: Some("zone:North"),
             instance: true,
@@ -203,24 +205,28 @@ mod tests {
     }
 
     #[test]
-    fn it_is_bounded_and_each_org_has_its_share() {
+    fn the_queue_is_bounded_and_each_org_has_a_quota() {
         let mut queue = Queue::default();
-        let taken = (0..QUEUE_MAX).filter(|n| queue.add(7, used("loud", &format!("/{n}")))).count();
-        assert_eq!(taken, ORG_MAX);
-        assert!(queue.add(7, used("quiet", "/x")), "another org has room");
+        let accepted =
+            (0..QUEUE_MAX).filter(|n| queue.add(7, used("loud", &format!("/{n}")))).count();
+        assert_eq!(accepted, ORG_MAX);
+        assert!(queue.add(7, used("quiet", "/x")), "another org is within its quota");
         let rest = (0..QUEUE_MAX).filter(|n| queue.add(7, used("third", &format!("/{n}")))).count();
         assert_eq!(rest, QUEUE_MAX - ORG_MAX - 1);
         assert!(!queue.add(7, used("quiet", "/y")), "full");
         assert_eq!(queue.take().len(), QUEUE_MAX);
-        assert!(queue.len() == 0 && queue.add(8, used("loud", "/x")), "empty again, for everybody");
+        assert!(
+            queue.len() == 0 && queue.add(8, used("loud", "/x")),
+            "taking the entries resets the quotas"
+        );
     }
 
     #[test]
-    fn long_texts_fill_it_sooner() {
+    fn long_paths_reach_the_byte_limit_first() {
         let mut queue = Queue::default();
         let long = format!("/{}", "x".repeat(64 * 1024));
-        let taken = (0..10_000).filter(|_| queue.add(7, used("acme", &long))).count();
-        assert_eq!(taken, BYTES_MAX / (long.len() + "acmetill:s/tGET".len()));
+        let accepted = (0..10_000).filter(|_| queue.add(7, used("acme", &long))).count();
+        assert_eq!(accepted, BYTES_MAX / (long.len() + "acmetill:s/tGET".len()));
         queue.take();
         assert!(queue.add(7, used("acme", &long)));
     }

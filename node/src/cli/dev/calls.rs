@@ -1,4 +1,5 @@
-//! The few calls that `dev` makes of its own nodes. The console's client knows more; a node may not use it.
+//! The few calls that `dev` makes to its own nodes. The console has a more complete client, but the
+//! node must not depend on it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,21 +19,21 @@ use tokio::time::interval;
 use crate::error::BoxError;
 
 /// How long one call may take.
-const CALL_WAIT: Duration = Duration::from_secs(15);
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Calls to whichever node answers.
+/// A client that calls whichever node is reachable.
 pub struct Calls {
     tls: Arc<rustls::ClientConfig>,
     addresses: Vec<String>,
 }
 
 impl Calls {
-    /// As the dev operator.
+    /// Creates a client that authenticates as the dev operator.
     pub fn new(ca: &Path, operator: &KeyFiles, addresses: Vec<String>) -> Result<Self, BoxError> {
         Ok(Self { tls: caller_client_config(ca, Some(operator))?, addresses })
     }
 
-    async fn connected(
+    async fn connect_to(
         &self,
         addr: &str,
         service: &str,
@@ -45,34 +46,34 @@ impl Calls {
     }
 
     /// Waits until every node is fresh and knows a leader.
-    pub async fn ready(
+    pub async fn wait_until_ready(
         &self,
-        within: Duration,
-        mut dead: impl FnMut() -> Option<String>,
+        timeout: Duration,
+        mut find_exited: impl FnMut() -> Option<String>,
     ) -> Result<(), BoxError> {
-        let deadline = Instant::now() + within;
+        let deadline = Instant::now() + timeout;
         let mut ticks = interval(Duration::from_millis(100));
         let mut last = "no node has answered yet".to_owned();
         while Instant::now() < deadline {
             ticks.tick().await;
-            if let Some(why) = dead() {
-                return Err(why.into());
+            if let Some(error) = find_exited() {
+                return Err(error.into());
             }
-            match self.all_fresh().await {
+            match self.ensure_all_fresh().await {
                 Ok(()) => return Ok(()),
-                Err(why) => last = why,
+                Err(error) => last = error,
             }
         }
-        Err(format!("the cluster wasn't ready within {} s: {last}", within.as_secs()).into())
+        Err(format!("the cluster wasn't ready within {} s: {last}", timeout.as_secs()).into())
     }
 
-    async fn all_fresh(&self) -> Result<(), String> {
+    async fn ensure_all_fresh(&self) -> Result<(), String> {
         for addr in &self.addresses {
-            let connected = self.connected(addr, "cluster").await.map_err(|e| e.to_string())?;
+            let connected = self.connect_to(addr, "cluster").await.map_err(|e| e.to_string())?;
             let client =
                 ClusterClient::new(connected.client_config(), connected.transport()).spawn();
             let status = client
-                .node(context_within(CALL_WAIT), false)
+                .node(context_within(CALL_TIMEOUT), false)
                 .await
                 .map_err(|e| e.to_string())?
                 .map_err(|e| e.to_string())?;
@@ -88,25 +89,25 @@ impl Calls {
     async fn admin(&self) -> Result<AdminClient, BoxError> {
         let mut last = None;
         for addr in &self.addresses {
-            match self.connected(addr, "admin").await {
+            match self.connect_to(addr, "admin").await {
                 Ok(connected) => {
                     return Ok(
                         AdminClient::new(connected.client_config(), connected.transport()).spawn()
                     );
                 }
-                Err(why) => last = Some(why),
+                Err(error) => last = Some(error),
             }
         }
         Err(last.map_or_else(|| "no node is known".into(), Into::into))
     }
 
-    /// The name of an org, if it is there.
+    /// The name of an org, if the org exists.
     pub async fn org_name(&self, org: &OrgCode) -> Result<Option<String>, BoxError> {
         let addr = self.addresses.first().ok_or("no node is known")?;
-        let connected = self.connected(addr, "browse").await?;
+        let connected = self.connect_to(addr, "browse").await?;
         let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
         match client
-            .get(context_within(CALL_WAIT), ObjectId::Org(org.clone()), At::Linearizable)
+            .get(context_within(CALL_TIMEOUT), ObjectId::Org(org.clone()), At::Linearizable)
             .await?
         {
             Ok(GetReply { item: Item::Org { org, .. }, .. }) => Ok(Some(org.name.to_string())),
@@ -116,8 +117,8 @@ impl Calls {
         }
     }
 
-    /// Makes a change, or says why not; the codes named count as made.
-    pub async fn submit(&self, command: &Command, made: &[&str]) -> Result<(), BoxError> {
+    /// Submits a command. A rejection with one of the `ignored_codes` counts as success.
+    pub async fn submit(&self, command: &Command, ignored_codes: &[&str]) -> Result<(), BoxError> {
         let request = SubmitRequest {
             request_id: RequestId(ulid::Ulid::new().0),
             command: encode_command(command)?,
@@ -126,9 +127,13 @@ impl Calls {
             reason: Some("demo organisation".to_owned()),
             job: None,
         };
-        match self.admin().await?.submit(context_within(CALL_WAIT), request).await?? {
+        match self.admin().await?.submit(context_within(CALL_TIMEOUT), request).await?? {
             SubmitReply::Committed { .. } => Ok(()),
-            SubmitReply::Rejected(rejection) if made.contains(&rejection.code.as_str()) => Ok(()),
+            SubmitReply::Rejected(rejection)
+                if ignored_codes.contains(&rejection.code.as_str()) =>
+            {
+                Ok(())
+            }
             SubmitReply::Rejected(rejection) => {
                 Err(format!("{}: {rejection}", command.name()).into())
             }

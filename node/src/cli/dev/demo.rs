@@ -1,6 +1,8 @@
-//! The demo organisation: an authored retailer, in `node/demo/`, loaded by the same commands that anybody would use.
+//! The demo organisation: a fictional retailer, defined in `node/demo/` and loaded with ordinary
+//! commands.
 //!
-//! Its files are part of the program, so a row that can't be read is a fault of the program and says where.
+//! The files are compiled into the binary, so an invalid row is a bug. The error names the file and
+//! the row.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -27,11 +29,12 @@ macro_rules! demo_file {
     };
 }
 
-/// The org's name while it is loaded, and after: the last command tells a whole demo from one that was interrupted.
+/// The org's name during and after loading. The last command renames the org, which distinguishes a
+/// complete load from an interrupted one.
 const LOADING: &str = "Harbour & Field (loading)";
 const LOADED: &str = "Harbour & Field";
 
-/// Loads the demo organisation, unless it is there. What an interrupted load left behind is completed.
+/// Loads the demo organisation unless it already exists. Completes an interrupted load.
 pub(super) async fn load(calls: &Calls) -> Result<(), BoxError> {
     let org: OrgCode = ORG.parse()?;
     let name = calls.org_name(&org).await?;
@@ -53,7 +56,7 @@ pub(super) async fn load(calls: &Calls) -> Result<(), BoxError> {
     Ok(())
 }
 
-/// The commands that make it, in order, for an org of this code.
+/// The commands that create the demo under the given org code, in order.
 pub fn commands(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
     let mode = PutMode::Import;
     let mut commands = vec![
@@ -88,7 +91,7 @@ pub fn commands(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
         rows: rows(demo_file!("tills.csv"), till)?,
     });
     commands.extend(allocations(org)?);
-    commands.extend(people(org)?);
+    commands.extend(users(org)?);
     commands.push(Command::EditOrg { org: org.clone(), name: LOADED.parse()? });
     Ok(commands)
 }
@@ -99,10 +102,10 @@ fn rows<R: for<'de> Deserialize<'de>, T>(
 ) -> Result<Vec<T>, BoxError> {
     let mut reader = csv::Reader::from_reader(text.as_bytes());
     let mut all = Vec::new();
-    for (at, row) in reader.deserialize::<R>().enumerate() {
-        let place = |why: &dyn Display| format!("demo/{name}, row {}: {why}", at + 1);
-        let row = row.map_err(|e| place(&e))?;
-        all.push(read(row).map_err(|e| place(&e))?);
+    for (index, row) in reader.deserialize::<R>().enumerate() {
+        let locate = |error: &dyn Display| format!("demo/{name}, row {}: {error}", index + 1);
+        let row = row.map_err(|e| locate(&e))?;
+        all.push(read(row).map_err(|e| locate(&e))?);
     }
     Ok(all)
 }
@@ -121,7 +124,7 @@ fn text(text: &str) -> Field<Arc<str>> {
     if text.is_empty() { Field::Keep } else { Field::To(text.into()) }
 }
 
-/// Degrees × 10⁷ of a decimal text, without a float.
+/// Parses decimal degrees into degrees × 10⁷, without floating point.
 fn degrees(text: &str) -> Result<Field<i32>, BoxError> {
     if text.is_empty() {
         return Ok(Field::Keep);
@@ -220,7 +223,7 @@ struct CellLine {
     levels: String,
 }
 
-/// One command for each group; its first row describes it.
+/// One command for each access group. A group's first row has its description.
 fn groups(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
     let lines = rows(demo_file!("groups.csv"), |line: CellLine| {
         let grant = Grant {
@@ -257,7 +260,7 @@ struct AllocationLine {
     access_group: String,
 }
 
-/// One command for each group.
+/// One allocation command for each access group.
 fn allocations(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
     let lines = rows(demo_file!("allocations.csv"), |line: AllocationLine| {
         Ok((line.access_group, line.store))
@@ -283,14 +286,14 @@ struct UserLine {
     email: String,
     r#type: String,
     place: String,
-    /// A permission set that the user has there.
+    /// A permission set that the user holds at `place`.
     set: String,
     /// A user group that the user is in.
     group: String,
 }
 
-/// People of the back office with what they hold, and an application.
-fn people(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
+/// The commands for the back-office users, their grants, and one application.
+fn users(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
     let lines =
         rows(demo_file!("users.csv"), |line: UserLine| Ok((line.place.parse::<Place>()?, line)))?;
     let row = |(place, line): &(Place, UserLine)| -> Result<UserRow, BoxError> {
@@ -365,9 +368,9 @@ mod tests {
     use bailiwick_policy::outcome::Outcome;
     use bailiwick_policy::state::State;
 
-    /// The whole demo goes through the policy without a rejection, and a till of north-7 may add to a customer.
+    /// Every demo command is committed, and a till of north-7 may then post to a customer.
     #[test]
-    fn the_demo_is_lawful() {
+    fn the_demo_is_valid() {
         let org: OrgCode = ORG.parse().expect("a code");
         let mut state = State::default();
         let init =
@@ -375,9 +378,9 @@ mod tests {
         let operator = Actor::Credential("operator-1".parse().expect("an id"));
         let all = std::iter::once((Actor::System, init))
             .chain(commands(&org).expect("readable").into_iter().map(|c| (operator.clone(), c)));
-        for (at, (actor, command)) in all.enumerate() {
+        for (index, (actor, command)) in all.enumerate() {
             let name = command.name();
-            let now = Tick(1_000_000_000_000 + at as u64);
+            let now = Tick(1_000_000_000_000 + index as u64);
             let envelope = Envelope {
                 request_id: RequestId((u128::from(now.0) << 80) + 1),
                 actor,
@@ -393,7 +396,7 @@ mod tests {
                 "{name}: {outcome:?}"
             );
         }
-        let harbour = state.orgs.get(&org).expect("there");
+        let harbour = state.orgs.get(&org).expect("exists");
         assert!(
             harbour.stores.len() >= 190 && harbour.zones.len() >= 5 && harbour.tills.len() >= 400
         );
@@ -407,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn degrees_are_whole_numbers() {
+    fn degrees_are_parsed_as_integers() {
         let e7 = |text: &str| degrees(text).ok().and_then(|f| f.value().copied());
         assert_eq!(e7("54.4850"), Some(544_850_000));
         assert_eq!(e7("-0.6141"), Some(-6_141_000));

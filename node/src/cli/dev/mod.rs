@@ -1,5 +1,5 @@
-//! `dev`: a three-node cluster on loopback, as three processes, with generated certificates and a demo organisation:
-//! what somebody gets who wants to see it, and what the scripts start.
+//! `dev`: runs a three-node cluster as three processes on loopback, with generated certificates and
+//! a demo organisation. It is meant for trying Bailiwick out, and the scripts use it too.
 
 mod calls;
 pub mod demo;
@@ -24,12 +24,12 @@ use crate::error::BoxError;
 
 /// The name of the cluster that `dev` runs.
 const CLUSTER: &str = "dev";
-/// Its nodes.
+/// The number of nodes.
 const NODES: u64 = 3;
-/// How long the cluster has to form, recover and elect.
-const READY_WAIT: Duration = Duration::from_secs(60);
-/// How long a node has to stop in order before it is killed.
-const STOP_WAIT: Duration = Duration::from_secs(10);
+/// How long the cluster may take to form or recover, and to elect a leader.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a node may take to shut down gracefully before it is killed.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Options of `dev`.
 #[derive(Clone, Debug, clap::Args)]
@@ -48,7 +48,7 @@ pub struct Options {
     no_demo: bool,
 }
 
-/// What `dev.json` says; `bailiwick --dev` reads it.
+/// The contents of `dev.json`, which `bailiwick --dev` reads.
 #[derive(Debug, Serialize, Deserialize)]
 struct DevFile {
     cluster: String,
@@ -64,7 +64,7 @@ struct DevNode {
     id: u64,
     client: String,
     peer: String,
-    /// Where gateways and monitors reach it, by HTTP and gRPC.
+    /// The HTTP and gRPC address for gateways and monitoring.
     web: String,
     pid: u32,
     dir: PathBuf,
@@ -76,17 +76,17 @@ struct DevOperator {
     key: PathBuf,
 }
 
-/// Runs the cluster until told to stop.
+/// Runs the cluster until a shutdown signal arrives.
 pub fn run(options: Options) -> Result<(), BoxError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(run_until_told(options))
+    runtime.block_on(run_until_signal(options))
 }
 
-async fn run_until_told(options: Options) -> Result<(), BoxError> {
+async fn run_until_signal(options: Options) -> Result<(), BoxError> {
     let state = options.state.clone().map_or_else(default_state, Ok)?;
     let dev_json = state.join("dev.json");
     fs::create_dir_all(&state)?;
-    // Held until this process ends: two that start at once would use the same data.
+    // The lock is held until this process exits. Two concurrent runs would use the same data.
     let lock = fs::File::create(state.join("dev.lock"))?;
     lock.try_lock().map_err(|_| {
         format!(
@@ -107,19 +107,20 @@ async fn run_until_told(options: Options) -> Result<(), BoxError> {
             authority.write(&home)?;
             authority
         }
-        Err(why) => return Err(why.into()),
+        Err(error) => return Err(error.into()),
     };
     let operator = operator_files(&authority, &home)?;
-    let configs = configs(&authority, &home, &operator, options.base_port)?;
-    // By name: a build in the meantime replaces the program, and the system then calls the old one deleted.
-    let program = std::env::current_exe()?;
-    let mut cluster = Running { program, configs, home, children: BTreeMap::new() };
+    let configs = prepare_configs(&authority, &home, &operator, options.base_port)?;
+    // The path is resolved once: after a rebuild replaces the binary, the kernel reports the
+    // running one as deleted.
+    let binary = std::env::current_exe()?;
+    let mut cluster = Running { binary, configs, home, children: BTreeMap::new() };
     cluster.start_missing()?;
-    // Already now, so that scripts/down can end what is starting.
+    // The file is written early, so that scripts/down can stop a cluster that is still starting.
     cluster.write(&dev_json, &operator)?;
     let result = tokio::select! {
-        ended = bring_up(&dev_json, &operator, &mut cluster, !options.no_demo) => ended,
-        () = told_to_stop() => Ok(()),
+        result = supervise(&dev_json, &operator, &mut cluster, !options.no_demo) => result,
+        () = wait_for_shutdown_signal() => Ok(()),
     };
     info!("stopping the cluster");
     cluster.stop().await;
@@ -127,19 +128,19 @@ async fn run_until_told(options: Options) -> Result<(), BoxError> {
     result
 }
 
-/// Waits for the cluster, loads the demo, says so, and stays until a child's end is all that is left. On SIGUSR1, nodes that have
-/// ended are started again.
-async fn bring_up(
+/// Waits for the cluster, loads the demo, prints that it is ready, and supervises the nodes until
+/// all have exited. SIGUSR1 restarts the nodes that have exited.
+async fn supervise(
     dev_json: &Path,
     operator: &KeyFiles,
     cluster: &mut Running,
     demo: bool,
 ) -> Result<(), BoxError> {
-    let mut asked = signal(SignalKind::user_defined1())?;
+    let mut restart = signal(SignalKind::user_defined1())?;
     let addresses: Vec<String> =
         cluster.configs.iter().map(|(_, config)| config.client_listen.clone()).collect();
     let calls = calls::Calls::new(&cluster.home.join("ca.pem"), operator, addresses)?;
-    calls.ready(READY_WAIT, || cluster.first_dead()).await?;
+    calls.wait_until_ready(READY_TIMEOUT, || cluster.first_exit()).await?;
     if demo {
         demo::load(&calls).await?;
     }
@@ -147,23 +148,25 @@ async fn bring_up(
     println!("ready: {NODES} nodes, org {}, {}", demo::ORG, dev_json.display());
     let mut ticks = interval(Duration::from_millis(500));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut told = std::collections::BTreeSet::new();
+    let mut reported = std::collections::BTreeSet::new();
     loop {
         tokio::select! {
             _ = ticks.tick() => {}
-            _ = asked.recv() => {
-                if let Err(why) = cluster.start_missing().and_then(|()| cluster.write(dev_json, operator)) {
-                    warn!(%why, "what is missing can't be started; the others go on");
+            _ = restart.recv() => {
+                let started =
+                    cluster.start_missing().and_then(|()| cluster.write(dev_json, operator));
+                if let Err(error) = started {
+                    warn!(why = %error, "what is missing can't be started; the others go on");
                 }
-                told.clear();
+                reported.clear();
             }
         }
-        for (id, status) in cluster.ended() {
-            if told.insert(id) {
+        for (id, status) in cluster.exited() {
+            if reported.insert(id) {
                 warn!(node = id, %status, "a node has ended; the others go on");
             }
         }
-        if told.len() as u64 == NODES {
+        if reported.len() as u64 == NODES {
             return Err("all nodes have ended: see their logs".into());
         }
     }
@@ -181,8 +184,8 @@ fn default_state() -> Result<PathBuf, BoxError> {
     Ok(base.join("bailiwick"))
 }
 
-/// Whether a process lives. Signal 0 would need unsafe code; the kernel's own list doesn't.
-fn lives(pid: u32) -> bool {
+/// Whether a process is running. Reads `/proc`, because sending signal 0 would need unsafe code.
+fn is_running(pid: u32) -> bool {
     let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
     let state = stat
         .rsplit_once(')')
@@ -193,14 +196,19 @@ fn lives(pid: u32) -> bool {
 fn refuse_if_running(dev_json: &Path) -> Result<(), BoxError> {
     let Ok(text) = fs::read(dev_json) else { return Ok(()) };
     let Ok(file) = serde_json::from_slice::<DevFile>(&text) else { return Ok(()) };
-    let living: Vec<u32> = std::iter::once(file.pid)
+    let running: Vec<u32> = std::iter::once(file.pid)
         .chain(file.nodes.iter().map(|n| n.pid))
-        .filter(|pid| lives(*pid))
+        .filter(|pid| is_running(*pid))
         .collect();
-    if living.is_empty() {
+    if running.is_empty() {
         return Ok(());
     }
-    Err(format!("a dev cluster runs already (processes {living:?}, `{}`): use it, or end it with scripts/down", dev_json.display()).into())
+    Err(format!(
+        "a dev cluster runs already (processes {running:?}, `{}`): use it, or end it with \
+         scripts/down",
+        dev_json.display()
+    )
+    .into())
 }
 
 fn remove_if_ours(dev_json: &Path) {
@@ -208,8 +216,8 @@ fn remove_if_ours(dev_json: &Path) {
         .ok()
         .and_then(|text| serde_json::from_slice::<DevFile>(&text).ok())
         .is_some_and(|f| f.pid == std::process::id());
-    if ours && let Err(why) = fs::remove_file(dev_json) {
-        warn!(%why, "`{}` can't be removed", dev_json.display());
+    if ours && let Err(error) = fs::remove_file(dev_json) {
+        warn!(why = %error, "`{}` can't be removed", dev_json.display());
     }
 }
 
@@ -221,8 +229,9 @@ fn operator_files(authority: &Authority, home: &Path) -> Result<KeyFiles, BoxErr
     Ok(files)
 }
 
-/// The configurations: those of the last time if there are any, with other ports where somebody else has taken them.
-fn configs(
+/// Writes and returns the nodes' configurations. Those of the previous run are reused if they
+/// exist, with new ports for any that are now in use.
+fn prepare_configs(
     authority: &Authority,
     home: &Path,
     operator: &KeyFiles,
@@ -252,16 +261,16 @@ fn configs(
             .map(move |(saved, offset)| saved.unwrap_or(base_port.saturating_add(offset)))
     });
     let ports = free_ports(wanted)?;
-    let (places, _) = ports.as_chunks::<3>();
-    let places: Vec<[String; 3]> =
-        places.iter().map(|ports| ports.map(|port| format!("127.0.0.1:{port}"))).collect();
+    let (addresses, _) = ports.as_chunks::<3>();
+    let addresses: Vec<[String; 3]> =
+        addresses.iter().map(|ports| ports.map(|port| format!("127.0.0.1:{port}"))).collect();
     let member = |(id, [peer, client, _]): (u64, &[String; 3])| InitialMember {
         id,
         peer: peer.clone(),
         client: client.clone(),
     };
-    let members: Vec<InitialMember> = (1..=NODES).zip(&places).map(member).collect();
-    for ((config, file), [peer, client, web]) in configs.iter_mut().zip(&files).zip(places) {
+    let members: Vec<InitialMember> = (1..=NODES).zip(&addresses).map(member).collect();
+    for ((config, file), [peer, client, web]) in configs.iter_mut().zip(&files).zip(addresses) {
         (config.peer_listen, config.client_listen, config.web_listen) = (peer, client, Some(web));
         config.initial_members = members.clone();
         fs::write(file, toml::to_string_pretty(config)?)?;
@@ -276,14 +285,14 @@ fn new_config(
     operator: &KeyFiles,
     id: u64,
 ) -> Result<Config, BoxError> {
-    let folder = home.join(format!("n{id}"));
-    fs::create_dir_all(&folder)?;
+    let dir = home.join(format!("n{id}"));
+    fs::create_dir_all(&dir)?;
     let (certificate, key) =
-        authority.issue_node(id, &["localhost", "127.0.0.1"])?.write(&folder, "node")?;
+        authority.issue_node(id, &["localhost", "127.0.0.1"])?.write(&dir, "node")?;
     Ok(Config {
         cluster: CLUSTER.to_owned(),
         node: id,
-        data: folder.join("data"),
+        data: dir.join("data"),
         peer_listen: String::new(),
         client_listen: String::new(),
         web_listen: None,
@@ -304,31 +313,32 @@ fn port_of(address: &str) -> Option<u16> {
     address.rsplit_once(':')?.1.parse().ok()
 }
 
-/// The wanted ports, and others for those that are taken. They are let go again before the nodes take them: on a busy machine
-/// somebody else may be quicker, and the node then says so.
+/// Returns the wanted ports, substituting free ones for those in use. The ports are released before
+/// the nodes bind them, so on a busy machine another process may take one first. The node then
+/// reports the error.
 fn free_ports(wanted: impl Iterator<Item = u16>) -> Result<Vec<u16>, BoxError> {
     let take = |port: u16| {
         TcpListener::bind(("127.0.0.1", port)).or_else(|_taken| TcpListener::bind(("127.0.0.1", 0)))
     };
-    let held = wanted.map(take).collect::<Result<Vec<_>, _>>()?;
-    Ok(held
+    let listeners = wanted.map(take).collect::<Result<Vec<_>, _>>()?;
+    Ok(listeners
         .iter()
         .map(|listener| listener.local_addr().map(|address| address.port()))
         .collect::<Result<_, _>>()?)
 }
 
-/// The three processes.
+/// The node processes.
 struct Running {
-    program: PathBuf,
+    binary: PathBuf,
     configs: Vec<(PathBuf, Config)>,
     home: PathBuf,
     children: BTreeMap<u64, Child>,
 }
 
 impl Running {
-    /// Starts the nodes that don't run.
+    /// Starts the nodes that are not running.
     fn start_missing(&mut self) -> Result<(), BoxError> {
-        for (id, _) in self.ended() {
+        for (id, _) in self.exited() {
             self.children.remove(&id);
         }
         for (file, config) in &self.configs {
@@ -339,7 +349,7 @@ impl Running {
                 .create(true)
                 .append(true)
                 .open(self.home.join(format!("n{}.log", config.node)))?;
-            let child = Command::new(&self.program)
+            let child = Command::new(&self.binary)
                 .arg("serve")
                 .arg("--config")
                 .arg(file)
@@ -353,7 +363,7 @@ impl Running {
         Ok(())
     }
 
-    /// Tells others where the cluster is.
+    /// Writes `dev.json`, through which clients find the cluster.
     fn write(&self, dev_json: &Path, operator: &KeyFiles) -> Result<(), BoxError> {
         let node = |(_, config): &(PathBuf, Config)| DevNode {
             id: config.node,
@@ -374,32 +384,32 @@ impl Running {
                 key: operator.key.clone(),
             },
         };
-        let beside = dev_json.with_extension("json.new");
-        fs::write(&beside, serde_json::to_vec_pretty(&file)?)?;
-        Ok(fs::rename(&beside, dev_json)?)
+        let temporary = dev_json.with_extension("json.new");
+        fs::write(&temporary, serde_json::to_vec_pretty(&file)?)?;
+        Ok(fs::rename(&temporary, dev_json)?)
     }
 
-    fn ended(&mut self) -> Vec<(u64, std::process::ExitStatus)> {
+    fn exited(&mut self) -> Vec<(u64, std::process::ExitStatus)> {
         self.children
             .iter_mut()
             .filter_map(|(id, child)| child.try_wait().ok().flatten().map(|status| (*id, status)))
             .collect()
     }
 
-    fn first_dead(&mut self) -> Option<String> {
-        self.ended().first().map(|(id, status)| {
+    fn first_exit(&mut self) -> Option<String> {
+        self.exited().first().map(|(id, status)| {
             format!("node {id} ended while starting ({status}): see dev/n{id}.log")
         })
     }
 
-    /// Asks each to stop, and kills those that don't.
+    /// Sends SIGTERM to each node, and kills those that do not exit in time.
     async fn stop(&mut self) {
         for child in self.children.values() {
             terminate(child.id());
         }
-        let deadline = Instant::now() + STOP_WAIT;
+        let deadline = Instant::now() + STOP_TIMEOUT;
         let mut ticks = interval(Duration::from_millis(20));
-        while Instant::now() < deadline && self.ended().len() < self.children.len() {
+        while Instant::now() < deadline && self.exited().len() < self.children.len() {
             ticks.tick().await;
         }
         for (id, child) in &mut self.children {
@@ -411,16 +421,17 @@ impl Running {
     }
 }
 
-/// Sends SIGTERM to a child of ours.
+/// Sends SIGTERM to a child process.
 fn terminate(pid: u32) {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
-    if let Some(Err(why)) = pid.map(|pid| kill_process(pid, Signal::TERM)) {
-        warn!(?pid, %why, "can't be told to stop");
+    if let Some(Err(error)) = pid.map(|pid| kill_process(pid, Signal::TERM)) {
+        warn!(?pid, why = %error, "can't be told to stop");
     }
 }
 
-async fn told_to_stop() {
-    // The nodes outlive a terminal that is closed, since it tells them to read their certificates.
+async fn wait_for_shutdown_signal() {
+    // SIGHUP must stop the cluster. The nodes treat it as a request to reload their certificates,
+    // so they would outlive a closed terminal.
     let signals = (
         signal(SignalKind::terminate()),
         signal(SignalKind::interrupt()),

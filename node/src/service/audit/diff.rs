@@ -15,7 +15,7 @@ use bailiwick_policy::view::without_issuer_hosts;
 use bailiwick_rpc::api::DiffReply;
 use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 
-use super::{fitting, wait_for_revision, weight};
+use super::{take_fitting, wait_for_revision, weight};
 use crate::service::access::Context;
 
 /// The changes that a reply lists. Further ones are only counted.
@@ -36,7 +36,8 @@ pub(in crate::service) async fn diff(
     let entries = high.0 - low.0;
     if entries > DIFF_ENTRIES_MAX {
         return Err(Error::BadRequest(format!(
-            "{entries} entries lie between {low} and {high}: at most {DIFF_ENTRIES_MAX} can be compared"
+            "{entries} entries lie between {low} and {high}: at most {DIFF_ENTRIES_MAX} can be \
+             compared"
         )));
     }
     wait_for_revision(&cx, high).await?;
@@ -70,60 +71,65 @@ pub(in crate::service) async fn diff(
         Ok(DiffReply {
             from,
             to,
-            impact: impact(&alone(&before, &org), &alone(&after, &org), &all),
+            impact: impact(&isolate_org(&before, &org), &isolate_org(&after, &org), &all),
             changes_total: changes.len() as u64,
-            changes: fitting(changes.into_iter().take(DIFF_CHANGES)),
+            changes: take_fitting(changes.into_iter().take(DIFF_CHANGES)),
         })
     })
     .await
 }
 
-/// Whether a change is about every org: of the platform's catalogue, or of the clock, by which time limits begin and end.
-fn is_about_all(change: &Change) -> bool {
+/// Whether a change affects every org: a change to the platform's catalogue, or to the clock, which
+/// starts and expires time-limited grants.
+fn affects_all_orgs(change: &Change) -> bool {
     matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock))
 }
 
-/// What differs over a run of rows, oldest first: each object once, as it was before the first and after the last.
-fn folded(
+/// Merges `rows`, oldest first, into one change per object: from its state before the first row to
+/// its state after the last.
+fn merge_changes(
     rows: impl Iterator<Item = AuditRow>,
     org: &OrgCode,
     into: &mut BTreeMap<String, Change>,
 ) {
     for change in
-        rows.flat_map(|row| row.changes).filter(|c| c.org() == Some(org) || is_about_all(c))
+        rows.flat_map(|row| row.changes).filter(|c| c.org() == Some(org) || affects_all_orgs(c))
     {
         let Some(id) = change.id() else { continue };
         match into.entry(id.to_string()) {
             Entry::Vacant(vacant) => drop(vacant.insert(change)),
-            // It came and went.
-            Entry::Occupied(held) if held.get().before.is_none() && change.after.is_none() => {
-                drop(held.remove())
+            // The object was created and removed again.
+            Entry::Occupied(existing)
+                if existing.get().before.is_none() && change.after.is_none() =>
+            {
+                drop(existing.remove())
             }
-            Entry::Occupied(mut held) => held.get_mut().after = change.after,
+            Entry::Occupied(mut existing) => existing.get_mut().after = change.after,
         }
     }
 }
 
-/// Whether the sides differ in more than who touched them and when.
+/// Whether the two sides differ in more than who modified them and when.
 fn differs(change: &Change) -> bool {
-    let blank = |object: &Option<Object>| {
+    let without_meta = |object: &Option<Object>| {
         object.clone().map(|mut object| {
             *object.meta_mut() = Meta::default();
             object
         })
     };
-    blank(&change.before) != blank(&change.after)
+    without_meta(&change.before) != without_meta(&change.after)
 }
 
-/// A state without the other orgs.
-fn alone(state: &State, org: &OrgCode) -> State {
-    let mut alone = state.clone();
-    alone.orgs = state.orgs.get(org).map(|own| (org.clone(), own.clone())).into_iter().collect();
-    alone
+/// Copies a state without the other orgs.
+fn isolate_org(state: &State, org: &OrgCode) -> State {
+    let mut isolated = state.clone();
+    isolated.orgs = state.orgs.get(org).map(|own| (org.clone(), own.clone())).into_iter().collect();
+    isolated
 }
 
-/// The changes of an org's entries after `low` up to `high`, one for each object; refused if some are no longer held, or if they are
-/// too many to be held at once. Time limits that ended and new versions of the platform's catalogue change an org, too.
+/// Returns the net change of each of an org's objects after `low`, up to and including `high`.
+/// Expired time limits and new versions of the platform's catalogue also change an org. Fails if
+/// some entries have been compacted, or if there are too many changes to hold in memory.
 fn changes_between(
     audit: &AuditReader,
     org: &OrgCode,
@@ -150,11 +156,12 @@ fn changes_between(
             break;
         }
         read += weight(&row) as u64;
-        folded(std::iter::once(row), org, &mut changes);
+        merge_changes(std::iter::once(row), org, &mut changes);
         if changes.len() > DIFF_OBJECTS_MAX || read > DIFF_ENTRIES_MAX {
             let message = format!(
-                "too much of `{org}` changed between {low} and {high}, at most {DIFF_OBJECTS_MAX} objects can be compared: name revisions \
-                 that lie closer together, or have `audit export` write all changes to a file"
+                "too much of `{org}` changed between {low} and {high}, at most {DIFF_OBJECTS_MAX} \
+                 objects can be compared: name revisions that lie closer together, or have `audit \
+                 export` write all changes to a file"
             );
             return Ok(Err(Error::BadRequest(message)));
         }
@@ -171,7 +178,7 @@ mod tests {
     use crate::service::testing::MemoryStore;
 
     #[tokio::test]
-    async fn a_difference_of_too_many_objects_is_refused() {
+    async fn a_diff_of_too_many_objects_is_rejected() {
         let mut memory = MemoryStore::new().await;
         let before = memory.view().revision;
         let half = memory.stores("acme", PutMode::Create, 0..60, "Store").await;
@@ -183,16 +190,16 @@ mod tests {
         assert_eq!(between(before, half).unwrap().len(), 60);
         assert_eq!(between(before, rivals).unwrap().len(), 60);
         assert_eq!(between(half, all).unwrap().len(), 60);
-        let refused = between(before, all).unwrap_err();
-        assert!(matches!(refused, Error::BadRequest(_)), "{refused:?}");
-        assert!(refused.to_string().contains("closer together"), "{refused:?}");
+        let error = between(before, all).unwrap_err();
+        assert!(matches!(error, Error::BadRequest(_)), "{error:?}");
+        assert!(error.to_string().contains("closer together"), "{error:?}");
     }
 
     #[test]
-    fn a_difference_has_each_object_once_and_nothing_that_came_and_went() {
+    fn a_diff_lists_each_object_once_and_omits_transient_ones() {
         let between = |rows: Vec<AuditRow>| {
             let mut changes = BTreeMap::new();
-            folded(rows.into_iter(), &"acme".parse().unwrap(), &mut changes);
+            merge_changes(rows.into_iter(), &"acme".parse().unwrap(), &mut changes);
             changes.into_values().filter(differs).collect::<Vec<_>>()
         };
         let acme = Some("acme");
@@ -201,15 +208,15 @@ mod tests {
             row(2, acme, change(Some(zone("N", "ann")), Some(zone("The North", "bob")))),
         ]);
         assert_eq!(renamed, change(Some(zone("North", "ann")), Some(zone("The North", "bob"))));
-        let there_and_back = between(vec![
+        let renamed_back = between(vec![
             row(1, acme, change(Some(zone("North", "ann")), Some(zone("N", "ann")))),
             row(2, acme, change(Some(zone("N", "ann")), Some(zone("North", "bob")))),
         ]);
-        assert_eq!(there_and_back, [], "who touched it last is no difference");
-        let came_and_went = between(vec![
+        assert_eq!(renamed_back, [], "a different last modifier is not a change");
+        let created_and_removed = between(vec![
             row(1, acme, change(None, Some(zone("N", "ann")))),
             row(2, acme, change(Some(zone("N", "ann")), None)),
         ]);
-        assert_eq!(came_and_went, []);
+        assert_eq!(created_and_removed, []);
     }
 }

@@ -12,7 +12,7 @@ use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 use serde_bytes::ByteBuf;
 
-use super::{BATCH_ROWS, fitting, of_org, wait_for_revision, weight};
+use super::{BATCH_ROWS, restrict_to_org, take_fitting, wait_for_revision, weight};
 use crate::service::access::Context;
 use crate::service::redact;
 
@@ -25,9 +25,9 @@ pub(in crate::service) async fn entry(
     revision: Revision,
 ) -> Result<AuditEntry, Error> {
     let (row, _is_complete) = visible_row(&cx, revision).await?;
-    let changes = fitting(row.changes.iter().cloned());
+    let changes = take_fitting(row.changes.iter().cloned());
     let entry = AuditEntry::of(&row, &cx.latest().state);
-    let (undone_by, _weight) = cx.service.audit.read(move |audit| undone(audit, &row)).await?;
+    let (undone_by, _weight) = cx.service.audit.read(move |audit| find_undo(audit, &row)).await?;
     Ok(AuditEntry { changes, undone_by, ..entry })
 }
 
@@ -62,7 +62,7 @@ async fn visible_row(cx: &Context, revision: Revision) -> Result<(AuditRow, bool
     let (row, floor) = cx.service.audit.read(read).await?;
     let mut row = row.filter(|row| row.revision == revision);
     if let Some(org) = cx.viewer().org() {
-        row = row.and_then(|row| of_org(row, org));
+        row = row.and_then(|row| restrict_to_org(row, org));
     }
     let total = row.as_ref().map_or(0, |row| row.changes.len());
     match row.and_then(|row| visible_part(cx.viewer(), &cx.latest().state, row)) {
@@ -78,9 +78,11 @@ async fn visible_row(cx: &Context, revision: Revision) -> Result<(AuditRow, bool
     }
 }
 
-/// The entry that undid one, and the weight of those that were read to find it. An undo changes every object that it can put back, so
-/// it is among the next entries about any of them. Removed users, for example, stay as they are.
-pub(super) fn undone(
+/// Finds the entry that undid `row`. Also returns the weight of the entries read to find it.
+///
+/// An undo changes every object that it can restore, so it is among the next entries about any one
+/// of them. Some objects cannot be restored: a removed user, for example, stays removed.
+pub(super) fn find_undo(
     audit: &AuditReader,
     row: &AuditRow,
 ) -> Result<(Option<Revision>, usize), Fault> {
@@ -97,16 +99,18 @@ pub(super) fn undone(
         max: BATCH_ROWS,
     };
     let (mut undoing, mut read) = (Vec::new(), 0);
-    for by in audit.about(&[AuditSubject::Object(object)], page)? {
-        let by = by?;
-        read += weight(&by);
-        let Some(of) = undoes(&by).filter(|of| (row.revision..by.revision).contains(of)) else {
+    for candidate in audit.about(&[AuditSubject::Object(object)], page)? {
+        let candidate = candidate?;
+        read += weight(&candidate);
+        let Some(of) =
+            undoes(&candidate).filter(|of| (row.revision..candidate.revision).contains(of))
+        else {
             continue;
         };
         let later = if of == row.revision { None } else { audit.rows(of, 1)?.pop() };
         read += later.as_ref().map_or(0, weight);
-        if restores(&by, later.as_ref().unwrap_or(row)) {
-            undoing.push((by.revision, of));
+        if restores(&candidate, later.as_ref().unwrap_or(row)) {
+            undoing.push((candidate.revision, of));
         }
     }
     Ok((undone_by(row.revision, &undoing), read))

@@ -29,7 +29,7 @@ pub(super) const BATCH_ROWS: usize = 32;
 /// This many changes in an entry cost as much to read as another entry. An import has thousands.
 const WEIGHT_CHANGES: usize = 32;
 /// The size of the changes in one reply: half a frame, which leaves space for the rest.
-const ANSWER_BYTES: usize = bailiwick_rpc::limits::FRAME_BYTES_MAX / 2;
+const REPLY_BYTES_MAX: usize = bailiwick_rpc::limits::FRAME_BYTES_MAX / 2;
 
 /// The audit log, with a limit on concurrent readers.
 pub(super) struct AuditLog {
@@ -54,25 +54,27 @@ impl AuditLog {
     }
 }
 
-/// What it costs to read an entry, as a number of small ones.
+/// The cost of reading an entry, in units of one small entry.
 pub(super) fn weight(row: &AuditRow) -> usize {
     1 + row.changes.len() / WEIGHT_CHANGES
 }
 
-/// What the entries that an org sees are read by: its own, and what was done to the platform's catalogue. Without an org, all are.
+/// The index keys of the entries that an org sees: its own, and changes to the platform's
+/// catalogue. Without an org the list is empty, which selects all entries.
 pub(super) fn subjects_of(org: Option<&OrgCode>) -> Vec<AuditSubject> {
     org.map_or_else(Vec::new, |org| {
         vec![AuditSubject::Org(org.clone()), AuditSubject::Object(ObjectId::Platform)]
     })
 }
 
-/// An entry as an org sees it. One that is no org's, such as a new catalogue or the end of what was limited in time, has only what
-/// changed for this org; `None` if that is nothing.
-pub(super) fn of_org(mut row: AuditRow, org: &OrgCode) -> Option<AuditRow> {
+/// Restricts an entry to what an org sees. An entry that belongs to no org, such as a new catalogue
+/// or the expiry of time-limited grants, keeps only the changes that affect this org. Returns
+/// `None` if nothing is left.
+pub(super) fn restrict_to_org(mut row: AuditRow, org: &OrgCode) -> Option<AuditRow> {
     if row.org.is_some() {
         return Some(row).filter(|row| row.org.as_ref() == Some(org));
     }
-    // The cluster's first entry has the first catalogue in it, and is none's.
+    // The cluster's first entry contains the initial catalogue, but no org sees it.
     let is_new_catalogue = &*row.command == "catalogue apply";
     row.changes.retain(|change| {
         change.org() == Some(org) || is_new_catalogue && change.id() == Some(ObjectId::Platform)
@@ -80,17 +82,18 @@ pub(super) fn of_org(mut row: AuditRow, org: &OrgCode) -> Option<AuditRow> {
     Some(row).filter(|row| !row.changes.is_empty())
 }
 
-/// Bytes of a change on the wire. Plain data into memory can't fail to be encoded; were it to, it would count as large.
-fn size(change: &Change) -> usize {
-    rmp_serde::to_vec_named(change).map_or(ANSWER_BYTES, |bytes| bytes.len())
+/// The encoded size of a change. Encoding plain data into memory cannot fail, but a failure would
+/// count as a large change.
+fn encoded_size(change: &Change) -> usize {
+    rmp_serde::to_vec_named(change).map_or(REPLY_BYTES_MAX, |bytes| bytes.len())
 }
 
-/// As many changes, from the first, as one answer bears.
-fn fitting(changes: impl IntoIterator<Item = Change>) -> Vec<Change> {
+/// Takes as many leading changes as fit into one reply, with their secrets redacted.
+fn take_fitting(changes: impl IntoIterator<Item = Change>) -> Vec<Change> {
     let mut bytes = 0;
     let fits = |change: &Change| {
-        bytes += size(change);
-        bytes <= ANSWER_BYTES
+        bytes += encoded_size(change);
+        bytes <= REPLY_BYTES_MAX
     };
     changes.into_iter().map(redact::secrets).take_while(fits).collect()
 }
@@ -154,7 +157,7 @@ mod tests {
         let platform = change(None, Some(Object::Platform(Arc::default())));
         let ours = change(None, Some(zone("N", "the cluster")));
         let seen = |of: Option<&str>, command: &str, changes: Vec<Change>| {
-            of_org(AuditRow { command: command.into(), ..row(1, of, changes) }, &org)
+            restrict_to_org(AuditRow { command: command.into(), ..row(1, of, changes) }, &org)
                 .map(|row| row.changes)
         };
         assert_eq!(seen(Some("acme"), "zone create", ours.clone()), Some(ours.clone()));

@@ -12,13 +12,13 @@ use bailiwick_policy::view::{Viewer, visible_part};
 use bailiwick_rpc::api::*;
 use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 
-use super::entry::undone;
-use super::{ANSWER_BYTES, of_org, size, subjects_of, weight};
+use super::entry::find_undo;
+use super::{REPLY_BYTES_MAX, encoded_size, restrict_to_org, subjects_of, weight};
 use crate::service::access::Context;
 use crate::service::redact;
 
-/// The most entries, by weight, that one request reads. The cursor continues behind them.
-const LOOKED_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
+/// The most entries, by weight, that one request reads. The cursor continues after them.
+const SCAN_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
 /// The changes that a page lists for each entry.
 const PAGE_CHANGES: usize = 3;
 
@@ -32,13 +32,13 @@ pub(in crate::service) async fn search(
     cx.service.audit.read(move |audit| search.run(audit, &viewer, &read.view)).await
 }
 
-/// Which entries, with everything parsed.
+/// A parsed audit query.
 struct Search {
     org: Option<OrgCode>,
-    /// Made by any of these credentials.
+    /// Matches the entries made by any of these credentials.
     actors: Option<Vec<Actor>>,
     object: Option<ObjectId>,
-    /// Folded.
+    /// The search text, case-folded.
     text: String,
     since: Option<Tick>,
     until: Option<Tick>,
@@ -50,8 +50,10 @@ struct Search {
 impl Search {
     fn parse(viewer: &Viewer, state: &State, query: AuditQuery) -> Result<Self, Error> {
         let org = viewer.org().cloned().or(query.org);
-        let actors =
-            query.actor.map(|text| actors(viewer, state, org.as_ref(), &text)).transpose()?;
+        let actors = query
+            .actor
+            .map(|text| resolve_actors(viewer, state, org.as_ref(), &text))
+            .transpose()?;
         let max = if query.max == 0 { AUDIT_PAGE_MAX } else { query.max.min(AUDIT_PAGE_MAX) };
         Ok(Self {
             org,
@@ -66,7 +68,7 @@ impl Search {
         })
     }
 
-    /// What the rows are read by: the index that leaves the fewest, or all rows.
+    /// The keys of the most selective index. An empty list selects all rows.
     fn subjects(&self) -> Vec<AuditSubject> {
         match (&self.object, &self.actors, &self.org) {
             (Some(object), _, _) => vec![AuditSubject::Object(object.clone())],
@@ -75,8 +77,9 @@ impl Search {
         }
     }
 
-    /// Whether an entry is asked for. The row must contain only what the viewer sees, since the text is looked for in all of it.
-    fn wants(&self, row: &AuditRow, state: &State) -> bool {
+    /// Whether an entry matches the query. `row` must contain only what the viewer sees, because
+    /// all of it is searched for the text.
+    fn matches(&self, row: &AuditRow, state: &State) -> bool {
         self.actors.as_ref().is_none_or(|actors| actors.contains(&row.actor))
             && self
                 .object
@@ -86,8 +89,9 @@ impl Search {
                 || AuditEntry::of(row, state).mentions(&row.changes, &self.text))
     }
 
-    /// The revisions it can lie between, both included, and the one in force at the end of the time asked for. Entries are in the order
-    /// of their times, but for some that a wrong clock has stamped.
+    /// Returns the inclusive range of revisions to scan, and the revision in force at the end of
+    /// the requested period. Entries are ordered by timestamp, except for any stamped by a wrong
+    /// clock.
     fn range(
         &self,
         audit: &AuditReader,
@@ -96,10 +100,12 @@ impl Search {
     ) -> Result<(Revision, Revision, Option<Revision>), Fault> {
         let (mut low, mut high, mut in_force) = (floor, head, None);
         if let Some(since) = self.since {
-            low = low.max(not_before(audit, floor, head, since)?);
+            low = low.max(find_first_not_before(audit, floor, head, since)?);
         }
         if let Some(until) = self.until {
-            high = high.min(Revision(not_before(audit, floor, head, until)?.0.saturating_sub(1)));
+            high = high.min(Revision(
+                find_first_not_before(audit, floor, head, until)?.0.saturating_sub(1),
+            ));
             in_force = Some(high).filter(|last| *last >= floor);
         }
         match (self.cursor, self.order) {
@@ -124,28 +130,28 @@ impl Search {
         if self.actors.as_ref().is_some_and(Vec::is_empty) {
             return Ok(reply);
         }
-        let (mut looked, mut bytes) = (0, 0);
+        let (mut scanned, mut bytes) = (0, 0);
         let from = match self.order {
             Order::Up => low,
             Order::Down => high,
         };
-        for row in audit.about(&subjects, AuditPage { from, order: self.order, max: LOOKED_MAX })? {
+        for row in audit.about(&subjects, AuditPage { from, order: self.order, max: SCAN_MAX })? {
             let row = row?;
             let revision = row.revision;
             if !(low..=high).contains(&revision) {
                 break;
             }
-            looked += weight(&row);
-            let row = if let Some(org) = &self.org { of_org(row, org) } else { Some(row) };
+            scanned += weight(&row);
+            let row = if let Some(org) = &self.org { restrict_to_org(row, org) } else { Some(row) };
             let row = row.and_then(|row| visible_part(viewer, &view.state, row));
-            if let Some(row) = row.filter(|row| self.wants(row, &view.state)) {
-                let (undone_by, read) = undone(audit, &row)?;
-                looked += read;
-                let entry = AuditEntry { undone_by, ..self.entry_of(&row, &view.state) };
-                bytes += entry.changes.iter().map(size).sum::<usize>();
+            if let Some(row) = row.filter(|row| self.matches(row, &view.state)) {
+                let (undone_by, read) = find_undo(audit, &row)?;
+                scanned += read;
+                let entry = AuditEntry { undone_by, ..self.build_entry(&row, &view.state) };
+                bytes += entry.changes.iter().map(encoded_size).sum::<usize>();
                 reply.entries.push(entry);
             }
-            if reply.entries.len() >= self.max || looked >= LOOKED_MAX || bytes >= ANSWER_BYTES {
+            if reply.entries.len() >= self.max || scanned >= SCAN_MAX || bytes >= REPLY_BYTES_MAX {
                 let end = match self.order {
                     Order::Up => high,
                     Order::Down => low,
@@ -157,13 +163,14 @@ impl Search {
         Ok(reply)
     }
 
-    /// An entry of a page: of its changes those about the object asked for, else the first.
-    fn entry_of(&self, row: &AuditRow, state: &State) -> AuditEntry {
-        let about = |change: &&Change| self.object.is_none() || change.id() == self.object;
+    /// Builds the entry for a page, with its first few changes. If the query names an object, only
+    /// changes to that object are listed.
+    fn build_entry(&self, row: &AuditRow, state: &State) -> AuditEntry {
+        let is_relevant = |change: &&Change| self.object.is_none() || change.id() == self.object;
         let changes = row
             .changes
             .iter()
-            .filter(about)
+            .filter(is_relevant)
             .take(PAGE_CHANGES)
             .cloned()
             .map(redact::secrets)
@@ -172,42 +179,44 @@ impl Search {
     }
 }
 
-/// Whose entries are asked for: a credential's, or with `user:` those of all that a person has or had. Whoever sees all of an org
-/// is told that nobody there is called so.
-fn actors(
+/// Resolves the `actor` filter: a credential ID, or `user:` for all current and former credentials
+/// of a user. An unknown user is an error only for a viewer who sees the whole org.
+fn resolve_actors(
     viewer: &Viewer,
     state: &State,
     org: Option<&OrgCode>,
     text: &str,
 ) -> Result<Vec<Actor>, Error> {
-    let Some(person) = text.strip_prefix("user:") else {
-        let id = text
-            .parse::<CredentialId>()
-            .map_err(|why| Error::BadRequest(format!("the actor is a credential's id: {why}")))?;
+    let Some(user) = text.strip_prefix("user:") else {
+        let id = text.parse::<CredentialId>().map_err(|error| {
+            Error::BadRequest(format!("the actor is a credential's id: {error}"))
+        })?;
         return Ok(vec![Actor::Credential(id)]);
     };
-    let theirs = credentials_of(state, org, person);
-    if theirs.is_empty() && org.is_none_or(|org| viewer.sees_all(state, org.as_str())) {
+    let credentials = credentials_of(state, org, user);
+    if credentials.is_empty() && org.is_none_or(|org| viewer.sees_all(state, org.as_str())) {
         let message = format!(
-            "no user `{person}` had a way in: `user list` shows who there is, the id finds whoever was removed, and `actor` takes a credential of anybody"
+            "no user `{user}` had a way in: `user list` shows who there is, the id finds whoever \
+             was removed, and `actor` takes a credential of anybody"
         );
         return Err(Error::NotFound(message));
     }
-    Ok(theirs.into_iter().map(Actor::Credential).collect())
+    Ok(credentials.into_iter().map(Actor::Credential).collect())
 }
 
-/// The first revision whose entry is not before a moment; the one after the head if there is none.
-fn not_before(
+/// Finds the first revision whose timestamp is not before `at`. Returns the revision after `head`
+/// if there is none.
+fn find_first_not_before(
     audit: &AuditReader,
     floor: Revision,
     head: Revision,
-    moment: Tick,
+    at: Tick,
 ) -> Result<Revision, Fault> {
     let (mut low, mut high) = (floor.0, head.0.saturating_add(1));
     while low < high {
         let middle = low + (high - low) / 2;
         let rows = audit.rows(Revision(middle), 1)?;
-        if rows.first().is_some_and(|row| row.at < moment) {
+        if rows.first().is_some_and(|row| row.at < at) {
             low = middle + 1;
         } else {
             high = middle;
@@ -228,9 +237,10 @@ mod tests {
     use super::*;
     use crate::service::testing::MemoryStore;
 
-    /// Whether an entry was undone is looked for among the entries after it: those count too, and no answer is left out for them.
+    /// The search for an undo reads later entries, which count towards the limit. The page then
+    /// ends early, but no result is lost.
     #[tokio::test]
-    async fn a_page_ends_early_where_undos_are_long_looked_for() {
+    async fn searching_for_undos_counts_towards_the_scan_limit() {
         let mut memory = MemoryStore::new().await;
         memory.stores("acme", PutMode::Create, 0..3, "Store").await;
         for n in 0..20 {
@@ -269,7 +279,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_entry_is_undone_though_a_user_whom_it_removed_stays_away() {
+    async fn an_entry_counts_as_undone_although_a_removed_user_is_not_restored() {
         let mut memory = MemoryStore::new().await;
         let org: OrgCode = "acme".parse().unwrap();
         memory.stores("acme", PutMode::Create, 0..1, "Store").await;
@@ -282,21 +292,22 @@ mod tests {
             .commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![bob] })
             .await;
         let state = memory.view().state.clone();
-        let gone = [
+        let removed = [
             ObjectId::User(org.clone(), "bob".parse().unwrap()),
             ObjectId::Store(org.clone(), "s0".parse().unwrap()),
         ];
-        let changes = gone.iter().map(|id| Change { before: state.get(id), after: None }).collect();
+        let changes =
+            removed.iter().map(|id| Change { before: state.get(id), after: None }).collect();
         let pruned = memory.commit(Command::Apply { org, changes }).await;
         let row = memory.store.audit.rows(pruned, 1).unwrap().remove(0);
         let undone_by = memory.commit(plan::inverse(&row)).await;
-        assert_eq!(undone(&memory.store.audit, &row).unwrap().0, Some(undone_by));
+        assert_eq!(find_undo(&memory.store.audit, &row).unwrap().0, Some(undone_by));
     }
 
     #[tokio::test]
-    async fn a_text_is_looked_for_in_all_changes_that_the_viewer_sees() {
+    async fn text_search_covers_all_visible_changes() {
         let mut memory = MemoryStore::new().await;
-        let made = memory.stores("acme", PutMode::Create, 0..40, "Store").await;
+        let created = memory.stores("acme", PutMode::Create, 0..40, "Store").await;
         memory.stores("rival", PutMode::Create, 0..50, "Store").await;
         let (view, operator) = (memory.view(), memory.operator());
         let found = |text: &str| {
@@ -311,19 +322,19 @@ mod tests {
                 .unwrap();
             reply.entries.iter().map(|entry| entry.revision).collect::<Vec<_>>()
         };
-        assert_eq!((found("STORE:s39"), found("store:s49")), (vec![made], Vec::new()));
+        assert_eq!((found("STORE:s39"), found("store:s49")), (vec![created], Vec::new()));
     }
 
     #[tokio::test]
     async fn an_auditor_of_a_store_learns_nothing_of_others_that_an_entry_changed() {
         let mut memory = MemoryStore::new().await;
         let (org, bob): (OrgCode, UserId) = ("acme".parse().unwrap(), "bob".parse().unwrap());
-        let made = memory.stores("acme", PutMode::Create, 0..2, "Store").await;
-        let there = || vec!["store:s0".parse::<Place>().unwrap()];
+        let created = memory.stores("acme", PutMode::Create, 0..2, "Store").await;
+        let places = || vec!["store:s0".parse::<Place>().unwrap()];
         let row = UserRow {
             name: Some("Bob".parse().unwrap()),
             user_type: Some(UserType::Admin),
-            places: Field::To(there()),
+            places: Field::To(places()),
             ..UserRow::new(bob.clone())
         };
         memory
@@ -342,7 +353,7 @@ mod tests {
                 clone_of: None,
             })
             .await;
-        let sets = vec![Assign::new("Auditor").at(there())];
+        let sets = vec![Assign::new("Auditor").at(places())];
         memory
             .commit(Command::AssignSets {
                 org: org.clone(),
@@ -370,18 +381,19 @@ mod tests {
                 .map(|entry| (entry.revision, entry.changes_total))
                 .collect::<Vec<_>>()
         };
-        assert_eq!((found("store:s0"), found("store:s1")), (vec![(made, 1)], Vec::new()));
+        assert_eq!((found("store:s0"), found("store:s1")), (vec![(created, 1)], Vec::new()));
     }
 
-    /// The last entry that an org sees may be older: time limits end by entries of the cluster.
+    /// The last entry that an org sees may be older than the revision in force, because time limits
+    /// expire through entries of the cluster.
     #[tokio::test]
-    async fn the_revision_in_force_at_a_moment_is_told_whoever_made_it() {
+    async fn the_revision_in_force_is_reported_whichever_org_made_it() {
         let mut memory = MemoryStore::new().await;
         let ours = memory.stores("acme", PutMode::Create, 0..1, "Store").await;
         let theirs = memory.stores("rival", PutMode::Create, 0..1, "Store").await;
         memory.stores("acme", PutMode::Edit, 0..1, "Shop").await;
         let (view, operator) = (memory.view(), memory.operator());
-        let asked = |until: Option<Tick>| {
+        let search_until = |until: Option<Tick>| {
             let query = AuditQuery {
                 org: Some("acme".parse().unwrap()),
                 until,
@@ -395,12 +407,12 @@ mod tests {
             (reply.entries.first().map(|entry| entry.revision), reply.in_force)
         };
         let after = Tick(memory.store.audit.rows(theirs, 1).unwrap()[0].at.0 + 1);
-        assert_eq!(asked(Some(after)), (Some(ours), Some(theirs)));
+        assert_eq!(search_until(Some(after)), (Some(ours), Some(theirs)));
         assert_eq!(
-            asked(Some(Tick(1))),
+            search_until(Some(Tick(1))),
             (None, None),
-            "nothing is kept from before the cluster began"
+            "no revision precedes the creation of the cluster"
         );
-        assert_eq!(asked(None).1, None);
+        assert_eq!(search_until(None).1, None);
     }
 }

@@ -80,7 +80,7 @@ impl UsageLog {
         self.with_counts(move |log, counts| {
             let tick = |minute: u32| Tick(u64::from(minute) * MINUTE_MS);
             let marks = request.grants.iter().zip(0u64..).filter_map(|(grant, index)| {
-                let mark = counts.of(&request.org, grant)?;
+                let mark = counts.get(&request.org, grant)?;
                 Some((index, tick(mark.first), tick(mark.last)))
             });
             let stored = counts.window();
@@ -158,7 +158,7 @@ fn collect(
         }
     }
     let left = recorder.requeue(uses);
-    counts.miss(recorder.take_dropped());
+    counts.count_missed(recorder.take_dropped());
     counts.write();
     left
 }
@@ -219,7 +219,7 @@ mod tests {
             recorder
                 .record(Use::Request(Revision(revision), Box::new(OwnedRequest::new(&request))));
             collect(&recorder, &mut counts, state_at, COLLECT_TIME_MAX);
-            counts.of("acme", &Used::User("ann".parse().unwrap()).key()).is_some()
+            counts.get("acme", &Used::User("ann".parse().unwrap()).key()).is_some()
         });
         assert_eq!(is_marked, [false, true]);
     }
@@ -250,7 +250,7 @@ mod tests {
         assert_eq!(recorder.requeue(recorder.take().into_iter()), 1);
         collect(&recorder, &mut counts, |_| State::default(), COLLECT_TIME_MAX);
         let is_marked =
-            |id: &str| counts.of("acme", &Used::Credential(id.parse().unwrap()).key()).is_some();
+            |id: &str| counts.get("acme", &Used::Credential(id.parse().unwrap()).key()).is_some();
         assert_eq!([is_marked("pos"), is_marked("op")], [true, false]);
     }
 }

@@ -1,5 +1,5 @@
-//! When grants were last used. Each node turns the uses that its checks recorded into its own marks,
-//! once a minute and before it answers a request. A report merges the marks of all nodes.
+//! When grants were last used. Each node turns the uses that its checks recorded into its own
+//! marks, once a minute and before it answers a request. A report merges the marks of all nodes.
 
 mod counts;
 mod log;
@@ -82,7 +82,7 @@ pub(super) async fn report(cx: Context, request: UsageRequest) -> Result<UsageRe
     Ok(UsageReply { rows, next, windows, silent, since, revision: view.revision })
 }
 
-/// A grant with the marks of all nodes.
+/// Builds the row for a grant from the merged marks of all nodes.
 fn row(grant: &Used, mark: Option<(Tick, Tick)>) -> UsageRow {
     UsageRow {
         kind: grant.kind().to_owned(),
@@ -93,19 +93,19 @@ fn row(grant: &Used, mark: Option<(Tick, Tick)>) -> UsageRow {
     }
 }
 
-/// One page of what the nodes told about some grants: those that are wanted, as many as fit; and the grant that the next
-/// page comes after. `is_new` is asked about grants that were never used.
+/// Merges the nodes' marks and returns at most `max` matching rows, with the cursor for the next
+/// page. `is_new` is called only for grants that were never used.
 fn page(
     grants: &[Used],
     more: bool,
-    told: &[MarksReply],
+    replies: &[MarksReply],
     unused_before: Option<Tick>,
     is_new: impl Fn(&Used) -> bool,
     max: usize,
 ) -> (Vec<UsageRow>, Option<String>) {
     let mut marks: Vec<Option<(Tick, Tick)>> = vec![None; grants.len()];
-    for (place, first, last) in told.iter().flat_map(|told| &told.marks) {
-        if let Some(mark) = usize::try_from(*place).ok().and_then(|place| marks.get_mut(place)) {
+    for (index, first, last) in replies.iter().flat_map(|reply| &reply.marks) {
+        if let Some(mark) = usize::try_from(*index).ok().and_then(|index| marks.get_mut(index)) {
             *mark = Some(mark.map_or((*first, *last), |(a, b)| (a.min(*first), b.max(*last))));
         }
     }
@@ -123,8 +123,8 @@ fn page(
     (rows, last.filter(|_| more).map(Used::key))
 }
 
-/// When the last node was removed, by the latest entries about the cluster: what only that node had counted is gone. Zero if none
-/// was.
+/// Finds when a node was last removed, given the latest entries about the cluster. Uses that only
+/// that node had recorded are lost. Returns zero if no node was removed.
 fn last_removal(entries: impl IntoIterator<Item = (Tick, Vec<Change>)>) -> Tick {
     let retired = |side: &Option<Object>| {
         if let Some(Object::Cluster(cluster)) = side { cluster.retired_nodes.len() } else { 0 }
@@ -147,14 +147,14 @@ mod tests {
         Used::User(id.parse().unwrap())
     }
 
-    fn told(marks: &[(u64, u64, u64)]) -> MarksReply {
+    fn reply(marks: &[(u64, u64, u64)]) -> MarksReply {
         let marks =
-            marks.iter().map(|(place, first, last)| (*place, Tick(*first), Tick(*last))).collect();
+            marks.iter().map(|(index, first, last)| (*index, Tick(*first), Tick(*last))).collect();
         MarksReply { marks, ..MarksReply::default() }
     }
 
     #[test]
-    fn a_removed_node_takes_along_what_it_counted() {
+    fn the_last_node_removal_is_found_in_the_cluster_entries() {
         let cluster = |retired_nodes: &[u64]| {
             let (id, meta, retired_nodes) = ("c".into(), Meta::default(), retired_nodes.to_vec());
             Some(Object::Cluster(Arc::new(Cluster {
@@ -173,12 +173,12 @@ mod tests {
     }
 
     #[test]
-    fn marks_of_several_nodes_are_one_from_the_first_to_the_last() {
+    fn marks_of_several_nodes_merge_into_the_first_and_last_use() {
         let grants = [user("ann"), user("bob"), user("cy")];
         let (rows, next) = page(
             &grants,
             false,
-            &[told(&[(0, 5, 9), (9, 1, 1)]), told(&[(0, 3, 4), (2, 7, 7)])],
+            &[reply(&[(0, 5, 9), (9, 1, 1)]), reply(&[(0, 3, 4), (2, 7, 7)])],
             None,
             |_| false,
             10,
@@ -197,9 +197,9 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_unused_ones_goes_on_where_it_stopped_even_if_it_is_empty() {
+    fn a_page_of_unused_grants_has_a_cursor_even_if_it_is_empty() {
         let grants = [user("ann"), user("bob"), user("cy")];
-        let used = [told(&[(0, 5, 9), (1, 5, 9)])];
+        let used = [reply(&[(0, 5, 9), (1, 5, 9)])];
         let names =
             |rows: &[UsageRow]| rows.iter().map(|row| row.grant.clone()).collect::<Vec<_>>();
         let (rows, next) =
@@ -210,13 +210,13 @@ mod tests {
         assert_eq!(
             (names(&rows), next),
             (vec![], Some(user("bob").key())),
-            "empty, and it goes on"
+            "an empty page has a cursor"
         );
         let (rows, next) = page(&grants, false, &used, Some(Tick(10)), |_| true, 1);
         assert_eq!(
             (names(&rows), next),
             (vec!["user `ann`".to_owned()], Some(user("ann").key())),
-            "full, and it goes on"
+            "a full page has a cursor"
         );
         assert!(!rows[0].is_new, "it was used");
     }
