@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, Stdio};
 
 use bailiwick_pdp::http::envoy::{AttributeContext, CheckRequest, HttpRequest, Request};
@@ -25,6 +25,9 @@ struct Options {
     /// Instead of throughput, measure latency beside this many idle, unauthenticated connections
     #[arg(long, value_name = "COUNT")]
     idle: Option<usize>,
+    /// The node's binary [default: `bailiwick-node` beside this one], to compare two versions
+    #[arg(long)]
+    node: Option<PathBuf>,
     /// Print JSON
     #[arg(long)]
     json: bool,
@@ -122,7 +125,11 @@ fn median(mut rates: Vec<f64>) -> f64 {
 }
 
 async fn run(options: Options) -> Result<(), String> {
-    let cluster = Cluster::start(Settings { nodes: 1, ..Settings::of_folder(None)? }).await;
+    let mut settings = Settings { nodes: 1, ..Settings::of_folder(None)? };
+    if let Some(node) = &options.node {
+        settings.node_program = node.clone();
+    }
+    let cluster = Cluster::start(settings).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 4_000).await;
     let (key, _) = Gateway::credential(&node.caller, ORG).await;
