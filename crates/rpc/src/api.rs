@@ -115,7 +115,8 @@ impl fmt::Display for Receipt {
 }
 
 /// Why a call could not be answered. Not a rejection: those are outcomes.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
+#[error("{code}: {message}")]
 pub struct ApiError {
     /// One of the identifiers below, or one that a newer node knows.
     pub code: String,
@@ -170,14 +171,6 @@ impl ApiError {
         Self { code: code.to_owned(), message: message.into() }
     }
 }
-
-impl fmt::Display for ApiError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.code, self.message)
-    }
-}
-
-impl std::error::Error for ApiError {}
 
 /// Who the caller is.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -38,15 +38,19 @@ pub const OPERATOR_VALID_FOR: Duration = Duration::from_secs(365 * 24 * 3600);
 const AUTHORITY_NAME: &str = "bailiwick authority of ";
 
 /// Why a certificate could not be made, read or kept.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum CertError {
     /// A name that can't stand in a certificate.
+    #[error("{0}")]
     Name(String),
     /// The files are no authority of ours.
+    #[error("{0}")]
     Authority(String),
     /// The library could not make it.
+    #[error("while making a certificate: {0}")]
     Make(rcgen::Error),
     /// A file could not be read or written.
+    #[error("`{}`: {source}", .path.display())]
     File {
         /// Which.
         path: PathBuf,
@@ -54,18 +58,6 @@ pub enum CertError {
         source: io::Error,
     },
 }
-
-impl fmt::Display for CertError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Name(told) | Self::Authority(told) => f.write_str(told),
-            Self::Make(source) => write!(f, "while making a certificate: {source}"),
-            Self::File { path, source } => write!(f, "`{}`: {source}", path.display()),
-        }
-    }
-}
-
-impl std::error::Error for CertError {}
 
 impl From<rcgen::Error> for CertError {
     fn from(source: rcgen::Error) -> Self {

@@ -5,7 +5,6 @@
 //! can't be understood is answered or reported by its id, for the same reason. A long answer is compressed for clients
 //! that ask for it: a list takes a tenth of its bytes then.
 
-use std::fmt;
 use std::io::{self, Read, Write};
 use std::ops::RangeInclusive;
 use std::pin::Pin;
@@ -36,32 +35,28 @@ const COMPRESSED_BYTES: RangeInclusive<usize> = 2 * 1024..=1024 * 1024;
 pub const NO_ROOM: io::ErrorKind = io::ErrorKind::ConnectionAborted;
 
 /// Why a message could not be written or read.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CodecError {
     /// The message is larger than a frame may be.
+    #[error(
+        "the message has {bytes} bytes, a frame holds at most {FRAME_BYTES_MAX}: ask for less at \
+         once"
+    )]
     TooLarge {
         /// Its size in bytes.
         bytes: usize,
     },
     /// Others that wait to be read take all the room that there is for messages.
+    #[error(
+        "messages that wait to be read take all the room: send fewer at once, and read the answers"
+    )]
     NoRoom,
     /// The message can't be written as MessagePack.
+    #[error("the message could not be written: {0}")]
     Write(String),
     /// The bytes are no such message.
+    #[error("the message could not be understood: {0}")]
     Read(String),
-}
-
-impl fmt::Display for CodecError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TooLarge { bytes } => {
-                write!(f, "the message has {bytes} bytes, a frame holds at most {FRAME_BYTES_MAX}: ask for less at once")
-            }
-            Self::NoRoom => f.write_str("messages that wait to be read take all the room: send fewer at once, and read the answers"),
-            Self::Write(cause) => write!(f, "the message could not be written: {cause}"),
-            Self::Read(cause) => write!(f, "the message could not be understood: {cause}"),
-        }
-    }
 }
 
 impl CodecError {
@@ -71,8 +66,6 @@ impl CodecError {
         ServerError::new(kind, self.to_string())
     }
 }
-
-impl std::error::Error for CodecError {}
 
 impl From<CodecError> for io::Error {
     fn from(error: CodecError) -> Self {

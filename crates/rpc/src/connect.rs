@@ -25,9 +25,10 @@ pub type ClientTransport<Req, Resp> =
     tarpc::serde_transport::Transport<SecureIo, Response<Resp>, ClientMessage<Req>, ClientCodec>;
 
 /// Why there is no connection.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     /// Nobody answers there, or not in time: try another node.
+    #[error("`{addr}` can't be reached: {source}")]
     Unreachable {
         /// Where.
         addr: String,
@@ -35,6 +36,7 @@ pub enum ConnectError {
         source: io::Error,
     },
     /// One side doesn't believe the other: trying again won't help.
+    #[error("no trust between us and `{addr}`: {cause}")]
     Tls {
         /// Where.
         addr: String,
@@ -42,6 +44,7 @@ pub enum ConnectError {
         cause: String,
     },
     /// The node said no, and why.
+    #[error("`{addr}` refused: {refusal}")]
     Refused {
         /// Where.
         addr: String,
@@ -49,34 +52,13 @@ pub enum ConnectError {
         refusal: Refusal,
     },
     /// What answers there isn't a node, or breaks off in the middle.
+    #[error("`{addr}` doesn't answer as a node does: {cause}")]
     Protocol {
         /// Where.
         addr: String,
         /// What is wrong.
         cause: String,
     },
-}
-
-impl fmt::Display for ConnectError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unreachable { addr, source } => write!(f, "`{addr}` can't be reached: {source}"),
-            Self::Tls { addr, cause } => write!(f, "no trust between us and `{addr}`: {cause}"),
-            Self::Refused { addr, refusal } => write!(f, "`{addr}` refused: {refusal}"),
-            Self::Protocol { addr, cause } => {
-                write!(f, "`{addr}` doesn't answer as a node does: {cause}")
-            }
-        }
-    }
-}
-
-impl std::error::Error for ConnectError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Unreachable { source, .. } => Some(source),
-            Self::Tls { .. } | Self::Refused { .. } | Self::Protocol { .. } => None,
-        }
-    }
 }
 
 impl ConnectError {

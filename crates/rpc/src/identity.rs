@@ -112,20 +112,10 @@ pub fn node_dns_name(node: u64, cluster: &str) -> String {
 }
 
 /// Why a text is no name for a cluster.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("`{}` is no cluster name: lower-case letters, digits and inner `-`, at most \
+     {CLUSTER_BYTES_MAX}", .0.escape_debug())]
 pub struct BadCluster(pub String);
-
-impl fmt::Display for BadCluster {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "`{}` is no cluster name: lower-case letters, digits and inner `-`, at most {CLUSTER_BYTES_MAX}",
-            self.0.escape_debug()
-        )
-    }
-}
-
-impl std::error::Error for BadCluster {}
 
 /// A cluster's name is a label of a DNS name, in lower case.
 pub fn check_cluster(cluster: &str) -> Result<(), BadCluster> {

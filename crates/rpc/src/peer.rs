@@ -90,8 +90,9 @@ pub struct ReadIndex {
 }
 
 /// Why a node couldn't do as another asked.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, thiserror::Error)]
 #[serde(default)]
+#[error("{message}")]
 pub struct PeerFault {
     /// For programs.
     pub code: PeerFaultCode,
@@ -107,14 +108,6 @@ impl PeerFault {
         Self { code, message: message.into(), leader: None }
     }
 }
-
-impl fmt::Display for PeerFault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for PeerFault {}
 
 /// What kind of fault: an open set, since a newer node may know more kinds. One that isn't known counts as `unknown`.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

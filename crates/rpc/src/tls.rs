@@ -44,9 +44,10 @@ pub struct NodeFiles {
 }
 
 /// Why TLS could not be set up. Nothing has changed when this is returned.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file is missing or not what it should be.
+    #[error("`{}`: {cause}", .path.display())]
     File {
         /// Which.
         path: PathBuf,
@@ -54,19 +55,9 @@ pub enum TlsError {
         cause: String,
     },
     /// The files don't fit together, or not this node.
+    #[error("{0}")]
     Setup(String),
 }
-
-impl fmt::Display for TlsError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::File { path, cause } => write!(f, "`{}`: {cause}", path.display()),
-            Self::Setup(cause) => f.write_str(cause),
-        }
-    }
-}
-
-impl std::error::Error for TlsError {}
 
 impl From<rustls::Error> for TlsError {
     fn from(error: rustls::Error) -> Self {

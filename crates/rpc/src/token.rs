@@ -13,19 +13,9 @@ use crate::limits::TOKEN_BYTES_MAX;
 pub struct Token(String);
 
 /// Why a text can't be an access token. The text itself is not repeated.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("an access token has 1 to {TOKEN_BYTES_MAX} visible ASCII characters and nothing else")]
 pub struct BadToken;
-
-impl fmt::Display for BadToken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "an access token has 1 to {TOKEN_BYTES_MAX} visible ASCII characters and nothing else"
-        )
-    }
-}
-
-impl std::error::Error for BadToken {}
 
 /// What generated tokens begin with. Scanners of repositories find those that got away by it, and gateways keep them from the APIs.
 pub const PREFIX: &str = "bw_";

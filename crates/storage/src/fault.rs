@@ -72,7 +72,8 @@ impl FaultKind {
 }
 
 /// One fact about what is wrong, where, and the remedy.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{place}: {cause}; {}", .kind.remedy())]
 pub struct Fault {
     /// What kind of wrong.
     pub kind: FaultKind,
@@ -108,19 +109,6 @@ impl Fault {
         self
     }
 }
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { kind, place, cause } = self;
-        // The steps come first, because a service manager shows only the beginning of the line.
-        if *kind == FaultKind::Rules {
-            return write!(f, "{} ({place}: {cause})", kind.remedy());
-        }
-        write!(f, "{place}: {cause}; {}", kind.remedy())
-    }
-}
-
-impl std::error::Error for Fault {}
 
 impl From<Fault> for std::io::Error {
     fn from(fault: Fault) -> Self {
