@@ -44,6 +44,8 @@ pub struct MessageMemory {
     pub budgets: Vec<Arc<Semaphore>>,
     /// The runtime that decodes large messages. Decoding 8 MiB can take a tenth of a second.
     pub decoder: Handle,
+    /// Called when a message does not fit.
+    pub on_exceeded: Arc<dyn Fn() + Send + Sync>,
 }
 
 /// The memory that one message has reserved.
@@ -59,6 +61,7 @@ impl MessageMemory {
                 .iter()
                 .map(|budget| budget.clone().try_acquire_many_owned(kib))
                 .collect::<Result<_, _>>()
+                .inspect_err(|_| (self.on_exceeded)())
                 .map_err(|_| CodecError::NoRoom),
         }
     }

@@ -180,7 +180,7 @@ impl Writer {
     async fn dry_run(&self, payload: Payload) -> Result<Option<Rejection>, Error> {
         let view = self.reader.read(&At::Linearizable).await?.view;
         self.pool
-            .run_blocking(move || {
+            .run_for_write(move || {
                 let executed = execute(&mut view.state.clone(), &decode_envelope(&payload).ok()?);
                 match executed.outcome {
                     Outcome::Rejected(rejection) if !executed.repeated => Some(rejection),
@@ -218,7 +218,7 @@ impl Writer {
         bytes: usize,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
-        if bytes <= INLINE_COMMAND_BYTES { Ok(work()) } else { self.pool.run_blocking(work).await }
+        if bytes <= INLINE_COMMAND_BYTES { Ok(work()) } else { self.pool.run_for_write(work).await }
     }
 }
 

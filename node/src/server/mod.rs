@@ -42,8 +42,6 @@ const RAFT_THREADS: usize = 2;
 const REQUEST_THREADS_MIN: usize = 2;
 /// Threads that drive queries while they wait for a view or for other nodes.
 const BACKGROUND_ASYNC_THREADS: usize = 2;
-/// Slow jobs that run at once: more than the queries and large messages of one organisation.
-const BACKGROUND_BLOCKING_THREADS: usize = 12;
 
 /// Runs a node until it receives SIGTERM or SIGINT, or fails. `moved` confirms that the data
 /// directory was moved as a whole and is not an older copy.
@@ -61,7 +59,7 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
     let raft = runtime("raft", RAFT_THREADS).build()?;
     let requests = runtime("requests", request_threads(&config)).build()?;
     let background = runtime("background", BACKGROUND_ASYNC_THREADS)
-        .max_blocking_threads(BACKGROUND_BLOCKING_THREADS)
+        .max_blocking_threads(BackgroundPool::THREADS)
         .on_thread_start(process::lower_thread_priority)
         .build()?;
     let pool = BackgroundPool::new(background.handle().clone());
@@ -175,12 +173,17 @@ async fn run(
     );
 
     let task_stopped = async {
-        tokio::select! {
+        let stopped = tokio::select! {
             stopped = duties.first_stopped() => stopped,
             stopped = client_listeners.first_stopped() => stopped,
             stopped = peer_listener.first_stopped() => stopped,
             stopped = write_path.first_stopped() => stopped,
+        };
+        if stop_clients.is_cancelled() {
+            // The watchdog has closed the listeners, and is about to abort the process.
+            std::future::pending::<()>().await;
         }
+        stopped
     };
     let result = tokio::select! {
         () = shutdown_signal() => {

@@ -112,7 +112,10 @@ impl Context {
         F: Future<Output = Result<T, Error>> + Send + 'static,
     {
         let permit = self.service.pdp.acquire(self.tenant(), Work::Query, QUEUE_WAIT_MAX).await?;
-        permit.run(handler(self)).await
+        let reply = permit.run(handler(self.clone())).await?;
+        // A query can wait at several points, and then read data from after a revocation.
+        self.reauthenticate()?;
+        Ok(reply)
     }
 
     /// Runs a handler that calls other nodes, within the tenant's limit on such calls.
@@ -203,7 +206,7 @@ impl Session {
 
     /// The memory that the connection's messages may take.
     pub fn message_memory(&self) -> MessageMemory {
-        self.pdp.admission().message_memory(Tenant::of(&self.principal))
+        self.pdp.message_memory(&self.principal)
     }
 
     /// Waits until the credential is no longer valid or the client certificate has expired.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bailiwick_pdp::admission::{Limit, Quotas};
+use bailiwick_pdp::admission::{Limit, Quotas, Tenant, Work};
 use bailiwick_policy::command::{Command, NewKey};
 use bailiwick_policy::object::{ApplicationType, Secret};
 use bailiwick_policy::plan::RULES;
@@ -264,6 +264,45 @@ async fn a_credential_that_is_revoked_while_its_request_waits_gets_no_answer() {
         errors.iter().all(|error| matches!(error, Some(Error::Unauthenticated(_)))),
         "{errors:?}"
     );
+}
+
+#[tokio::test]
+async fn a_revoked_token_does_not_fall_back_to_the_certificate_of_its_connection() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let key = fixture.owner("ann").await;
+    let both = CallerIdentity { token_hash: key.identity.token_hash, ..fixture.operator.clone() };
+    fixture.cluster.commit_elsewhere(Command::RevokeCredential { id: key.id });
+    let result = fixture.service.check(&both, check(At::Linearizable), deadline()).await;
+    assert!(matches!(result, Err(Error::Unauthenticated(_))), "{result:?}");
+}
+
+#[tokio::test]
+async fn a_credential_that_is_revoked_while_its_query_is_queued_gets_no_answer() {
+    let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
+    let key = fixture.owner("ann").await;
+    let principal = fixture.pdp.authenticate(&key.identity).unwrap();
+    let running = fixture.pdp.acquire(Tenant::of(&principal), Work::Query, Duration::ZERO).await;
+    let revoke = async {
+        fixture.commit(Command::RevokeCredential { id: key.id.clone() }).await;
+        drop(running);
+    };
+    let (result, ()) =
+        futures::join!(fixture.service.audit_entry(&key.identity, Revision(3)), revoke);
+    assert!(matches!(result, Err(Error::Unauthenticated(_))), "{result:?}");
+}
+
+#[tokio::test]
+async fn only_a_tenants_own_load_raises_the_quota_alarm() {
+    let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
+    let principal = fixture.pdp.authenticate(&fixture.owner("ann").await.identity).unwrap();
+    let acquire = || fixture.pdp.acquire(Tenant::of(&principal), Work::Query, Duration::ZERO);
+    let _running = acquire().await.unwrap();
+    fixture.cluster.partition();
+    assert!(matches!(acquire().await, Err(Error::Unavailable(_))));
+    assert_eq!(fixture.pdp.admission().alarm(), None);
+
+    (fixture.pdp.message_memory(&principal).on_exceeded)();
+    assert!(fixture.pdp.admission().alarm().is_some());
 }
 
 #[tokio::test]

@@ -34,8 +34,8 @@ use tracing::warn;
 
 pub use connection::ConnectionSlot;
 
-use crate::Error;
 use crate::task::{BackgroundPool, ticker};
+use crate::{Error, Pdp};
 use account::{Account, Bucket};
 
 /// Authenticated connections per listener. An organisation may open half of this number in total.
@@ -248,12 +248,6 @@ impl Admission {
         }
     }
 
-    /// The memory that the messages on a tenant's RPC connections share.
-    pub fn message_memory(&self, tenant: Tenant<'_>) -> MessageMemory {
-        let budgets = self.accounts(tenant).map(|account| account.messages_kib.clone()).collect();
-        MessageMemory { budgets, decoder: self.pool.runtime().clone() }
-    }
-
     /// Admits a request other than a plain check: charges the request rate and reserves memory.
     pub fn admit_request(&self, tenant: Tenant<'_>, bytes: usize) -> Result<Permit, Overloaded> {
         self.take_tokens(tenant, tokens(bytes), |account| Some(&account.requests))?;
@@ -286,24 +280,20 @@ impl Admission {
     }
 
     /// Waits for a concurrency permit, for at most `wait` and never longer than [`QUEUE_WAIT_MAX`].
-    pub async fn acquire(
+    /// A timeout is not counted as a rejection here, because an outage causes timeouts too.
+    pub(crate) async fn acquire(
         &self,
         tenant: Tenant<'_>,
         work: Work,
         wait: Duration,
-    ) -> Result<Permit, Overloaded> {
+    ) -> Option<Permit> {
         let deadline = Instant::now() + wait.min(QUEUE_WAIT_MAX);
         let mut held = Vec::new();
         for account in self.accounts(tenant) {
             let acquiring = account.concurrency(work).clone().acquire_many_owned(work.permits());
-            match timeout_at(deadline, acquiring).await {
-                Ok(Ok(permit)) => held.push(permit),
-                Ok(Err(_)) | Err(_) => {
-                    return Err(self.reject(tenant, Limit::Concurrency, QUEUE_WAIT_MAX));
-                }
-            }
+            held.push(timeout_at(deadline, acquiring).await.ok()?.ok()?);
         }
-        Ok(Permit { held, pool: (work == Work::Query).then(|| self.pool.clone()) })
+        Some(Permit { held, pool: (work == Work::Query).then(|| self.pool.clone()) })
     }
 
     /// Waits until the write rate lets a write of the given size into the log.
@@ -411,6 +401,42 @@ impl Admission {
             warn!(%org, credential = %tenant.credential, limit = limit.as_str(), "quota exceeded");
         }
         Overloaded { limit, retry_after }
+    }
+}
+
+impl Pdp {
+    /// Waits for a concurrency permit. While there is no quorum, earlier requests cannot finish
+    /// and the tenant is not at fault, so a timeout is then reported as unavailability.
+    pub async fn acquire(
+        &self,
+        tenant: Tenant<'_>,
+        work: Work,
+        wait: Duration,
+    ) -> Result<Permit, Error> {
+        match self.admission().acquire(tenant, work, wait).await {
+            Some(permit) => Ok(permit),
+            None if self.reader().is_fresh_within(QUEUE_WAIT_MAX) => {
+                Err(self.admission().reject(tenant, Limit::Concurrency, QUEUE_WAIT_MAX).into())
+            }
+            None => Err(Error::Unavailable(
+                "earlier requests are waiting for a majority of the nodes: retry, and keep the \
+                 request ID of a change"
+                    .to_owned(),
+            )),
+        }
+    }
+
+    /// The memory that the messages on a caller's RPC connections share.
+    pub fn message_memory(&self, viewer: &Viewer) -> MessageMemory {
+        let accounts = self.admission().accounts(Tenant::of(viewer));
+        let (pdp, viewer) = (self.clone(), viewer.clone());
+        MessageMemory {
+            budgets: accounts.map(|account| account.messages_kib.clone()).collect(),
+            decoder: self.admission().pool.runtime().clone(),
+            on_exceeded: Arc::new(move || {
+                pdp.admission().reject(Tenant::of(&viewer), Limit::Memory, QUEUE_WAIT_MAX);
+            }),
+        }
     }
 }
 

@@ -129,12 +129,12 @@ async fn concurrency_permits_are_awaited_until_the_deadline() {
     let first = acquire(&mine, QUEUE_WAIT_MAX).await.unwrap();
     for (wait, waited) in [(200, 200), (60_000, 1_000)] {
         let start = Instant::now();
-        let rejection = acquire(&mine, Duration::from_millis(wait)).await.unwrap_err();
-        assert_eq!((rejection.limit, start.elapsed().as_millis()), (Limit::Concurrency, waited));
+        assert!(acquire(&mine, Duration::from_millis(wait)).await.is_none());
+        assert_eq!(start.elapsed().as_millis(), waited);
     }
     let _other = acquire(&other, QUEUE_WAIT_MAX).await.expect("another credential");
     let (next, ()) = tokio::join!(acquire(&mine, QUEUE_WAIT_MAX), async { drop(first) });
-    assert!(next.is_ok(), "{next:?}");
+    assert!(next.is_some(), "{next:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -143,13 +143,12 @@ async fn a_large_write_takes_all_permits_of_its_credential() {
     let (mine, other) = (viewer("acme", "a"), viewer("acme", "b"));
     let write =
         |viewer, bytes| admission.acquire(Tenant::of(viewer), Work::Write(bytes), QUEUE_WAIT_MAX);
-    let small = futures::future::try_join_all((0..WRITES_MAX / 2).map(|_| write(&mine, 100)))
-        .await
-        .unwrap();
-    write(&mine, 100).await.expect_err("one too many");
+    let small = futures::future::join_all((0..WRITES_MAX / 2).map(|_| write(&mine, 100))).await;
+    assert!(small.iter().all(Option::is_some));
+    assert!(write(&mine, 100).await.is_none(), "one too many");
     drop(small);
     let _large = write(&mine, 1 << 20).await.unwrap();
-    write(&mine, 100).await.expect_err("a small write beside the large one");
+    assert!(write(&mine, 100).await.is_none(), "a small write beside the large one");
     let _other = write(&other, 1 << 20).await.expect("another credential");
 }
 

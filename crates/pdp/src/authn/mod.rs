@@ -83,7 +83,14 @@ impl Pdp {
 
     /// Fails if the credential has become invalid since the caller was authenticated.
     pub fn reauthenticate(&self, principal: &Principal) -> Result<(), Error> {
-        self.authenticate(&principal.identity).map(drop)
+        // An identity with both a token and a certificate can fall back to another credential.
+        if self.authenticate(&principal.identity)?.credential == principal.credential {
+            return Ok(());
+        }
+        Err(Error::Unauthenticated(format!(
+            "credential `{}` was revoked or has expired",
+            principal.credential
+        )))
     }
 
     /// The viewer whose rights filter `view`. For a past revision this depends on the caller's

@@ -17,7 +17,7 @@ use bailiwick_rpc::api::{
 };
 use bailiwick_rpc::identity::CallerIdentity;
 
-use crate::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Work};
+use crate::admission::{Permit, Tenant, Work};
 use crate::authn::{Principal, invitation_forbidden};
 use crate::consistency::{ReadError, ReadView, time_left};
 use crate::freshness::millis_rounded_up;
@@ -88,27 +88,6 @@ impl Pdp {
         match work {
             Some(work) => Ok(memory.and(self.acquire(tenant, work, time_left(deadline)).await?)),
             None => Ok(memory),
-        }
-    }
-
-    /// Waits for a concurrency permit. While there is no quorum, earlier requests cannot finish
-    /// and the tenant is not at fault, so a timeout is then reported as unavailability.
-    pub async fn acquire(
-        &self,
-        tenant: Tenant<'_>,
-        work: Work,
-        wait: Duration,
-    ) -> Result<Permit, Error> {
-        match self.admission().acquire(tenant, work, wait).await {
-            Ok(permit) => Ok(permit),
-            Err(overloaded) if self.reader().is_fresh_within(QUEUE_WAIT_MAX) => {
-                Err(overloaded.into())
-            }
-            Err(_) => Err(Error::Unavailable(
-                "earlier requests are waiting for a majority of the nodes: retry, and keep the \
-                 request ID of a change"
-                    .to_owned(),
-            )),
         }
     }
 

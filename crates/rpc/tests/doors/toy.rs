@@ -80,8 +80,11 @@ impl<I: Debug + Send + Sync + 'static> Handler<I> for ToyHandler<I> {
         (self.admit)(who)
     }
     fn serve(&self, mut connection: Connection<I>, (): ()) -> BoxFuture<'static, ()> {
-        connection.memory =
-            Some(MessageMemory { budgets: vec![self.room.clone()], decoder: Handle::current() });
+        connection.memory = Some(MessageMemory {
+            budgets: vec![self.room.clone()],
+            decoder: Handle::current(),
+            on_exceeded: Arc::new(|| {}),
+        });
         let server = ToyServer(format!("{:?}", connection.who));
         Box::pin(connection.run(server.serve()))
     }
