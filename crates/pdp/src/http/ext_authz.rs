@@ -9,8 +9,8 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use axum::extract::{Extension, Request, State};
-use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+
+use axum::response::Response;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::token;
 
@@ -61,7 +61,7 @@ pub async fn check(
     request: Request,
 ) -> Response {
     if !grpc::is_grpc(&request) {
-        return StatusCode::NOT_FOUND.into_response();
+        return super::not_found();
     }
     let (request, body) = request.into_parts();
     // The body is read only for an authenticated gateway, so that nobody else can fill memory.

@@ -18,8 +18,9 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::State;
-use axum::http::header::{AUTHORIZATION, CACHE_CONTROL};
+use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use bailiwick_rpc::identity::CallerIdentity;
 use tower_http::set_header::SetResponseHeaderLayer;
@@ -75,21 +76,31 @@ pub fn router(pdp: Pdp, more: Router) -> Router {
         .route("/readyz", any(readyz))
         .with_state(pdp)
         .merge(more)
+        .fallback(async || not_found())
         .layer(SetResponseHeaderLayer::overriding(
             CACHE_CONTROL,
             HeaderValue::from_static("no-store"),
         ))
 }
 
+/// A response with a plain-text body.
+pub fn plain_text(status: StatusCode, text: impl Into<String>) -> Response {
+    (status, [(CONTENT_TYPE, "text/plain")], text.into()).into_response()
+}
+
+fn not_found() -> Response {
+    plain_text(StatusCode::NOT_FOUND, "")
+}
+
 /// Succeeds as long as the process responds. A restart does not help a node that has no leader.
-async fn livez() -> &'static str {
-    "alive\n"
+async fn livez() -> Response {
+    plain_text(StatusCode::OK, "alive\n")
 }
 
 /// Succeeds if checks are answered within the staleness bound.
-async fn readyz(State(pdp): State<Pdp>) -> (StatusCode, String) {
+async fn readyz(State(pdp): State<Pdp>) -> Response {
     match pdp.reader().readiness() {
-        Ok(()) => (StatusCode::OK, "ready\n".to_owned()),
-        Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
+        Ok(()) => plain_text(StatusCode::OK, "ready\n"),
+        Err(reason) => plain_text(StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
     }
 }

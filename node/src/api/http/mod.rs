@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::Limit;
-use bailiwick_pdp::http::Connection;
+use bailiwick_pdp::http::{Connection, plain_text};
 
 use crate::service::Service;
 
@@ -42,17 +42,15 @@ impl From<Error> for HttpError {
 
 impl IntoResponse for HttpError {
     fn into_response(self) -> Response {
-        let message = format!("{}\n", self.0);
-        match self.0 {
+        let respond = |status| plain_text(status, format!("{}\n", self.0));
+        match &self.0 {
             Error::Unauthenticated(_) => {
-                (StatusCode::UNAUTHORIZED, [(WWW_AUTHENTICATE, "Bearer")], message).into_response()
+                ([(WWW_AUTHENTICATE, "Bearer")], respond(StatusCode::UNAUTHORIZED)).into_response()
             }
-            Error::Forbidden(_) => (StatusCode::FORBIDDEN, message).into_response(),
-            Error::BadRequest(_) => (StatusCode::BAD_REQUEST, message).into_response(),
-            Error::NotFound(_) => (StatusCode::NOT_FOUND, message).into_response(),
-            Error::Unavailable(_) | Error::Other(_) => {
-                (StatusCode::SERVICE_UNAVAILABLE, message).into_response()
-            }
+            Error::Forbidden(_) => respond(StatusCode::FORBIDDEN),
+            Error::BadRequest(_) => respond(StatusCode::BAD_REQUEST),
+            Error::NotFound(_) => respond(StatusCode::NOT_FOUND),
+            Error::Unavailable(_) | Error::Other(_) => respond(StatusCode::SERVICE_UNAVAILABLE),
             Error::Overloaded(overloaded) => {
                 let status = match overloaded.limit {
                     Limit::Connections => StatusCode::SERVICE_UNAVAILABLE,
@@ -60,7 +58,7 @@ impl IntoResponse for HttpError {
                         StatusCode::TOO_MANY_REQUESTS
                     }
                 };
-                (status, [(RETRY_AFTER, overloaded.retry_after_s())], message).into_response()
+                ([(RETRY_AFTER, overloaded.retry_after_s())], respond(status)).into_response()
             }
         }
     }
