@@ -76,10 +76,11 @@ pub fn parse_duration(text: &str) -> Result<Duration, ParseError> {
     number.checked_mul(scale).map(Duration::from_millis).ok_or_else(invalid)
 }
 
-/// Parses a duration that is stored in whole seconds. Any number but 0 needs a unit, and a
-/// fraction of a second is refused instead of being dropped.
+/// Parses a duration that is stored in whole seconds. A fraction of a second is refused instead of
+/// being dropped. A bare number means milliseconds, so `60` needs a unit; `30000` is accepted for
+/// released scripts.
 pub fn parse_seconds(text: &str) -> Result<Duration, ParseError> {
-    if text.parse::<u64>().is_ok_and(|number| number > 0) {
+    if text.parse::<u64>().is_ok_and(|number| !number.is_multiple_of(1_000)) {
         return Err(ParseError::MissingUnit(text.to_owned()));
     }
     match parse_duration(text) {
@@ -233,11 +234,13 @@ mod tests {
 
     #[test]
     fn seconds_need_a_unit_and_lose_no_fraction() {
-        for (text, seconds) in [("0", 0), ("0s", 0), ("60s", 60), ("2m", 120), ("2000ms", 2)] {
+        for (text, seconds) in
+            [("0", 0), ("0s", 0), ("60s", 60), ("2m", 120), ("2000ms", 2), ("30000", 30)]
+        {
             assert_eq!(parse_seconds(text), Ok(Duration::from_secs(seconds)));
         }
         let code = |text| parse_seconds(text).unwrap_err().code();
-        assert_eq!(["60", "+60", "30000"].map(code), ["missing_unit"; 3]);
+        assert_eq!(["60", "+60", "1500"].map(code), ["missing_unit"; 3]);
         assert_eq!(["500ms", "1500ms", "soon", ""].map(code), ["invalid_duration"; 4]);
     }
 

@@ -14,7 +14,7 @@ fn a_leeway_needs_a_unit() {
     let bare = set("60");
     assert!(bare.exit == Exit::Usage && bare.stderr.contains("write `60s`"), "{bare:?}");
     assert_eq!(set("500ms").exit, Exit::Usage);
-    for (leeway, seconds) in [("60s", 60), ("0", 0)] {
+    for (leeway, seconds) in [("60s", 60), ("0", 0), ("30000", 30)] {
         assert_eq!(set(leeway).exit, Exit::Done);
         let listed = done(&fake, "issuer list --json").json();
         assert_eq!(listed.pointer("/items/0/leeway_s"), Some(&seconds.into()));
