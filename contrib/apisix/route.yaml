@@ -1,6 +1,6 @@
 # APISIX in its standalone mode (conf/apisix.yaml): the route asks Bailiwick before each call.
 # Requires APISIX 3.16 or later: earlier versions copy a decoded line break into the headers of the check.
-# In conf/config.yaml, the authority of the nodes goes into
+# In conf/config.yaml, the CA certificate of the nodes goes into
 # `apisix.ssl.ssl_trusted_certificate`, and `nginx_config.http.underscores_in_headers` has to be "off": some servers take
 # `X_Bailiwick_Subject` for the same with dashes.
 routes:
