@@ -1,6 +1,6 @@
 //! Replication: Raft, the peers, and the duties of a cluster member.
 //!
-//! The layers above use this module through [`ClusterApi`] and `StateSource`, so they can be tested
+//! The layers above use this module through `ClusterApi` and `StateSource`, so they can be tested
 //! without Raft. Start at `consensus`, then read `writer` for changes and `replica` for reads.
 
 mod api;
