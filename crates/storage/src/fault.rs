@@ -73,7 +73,6 @@ impl FaultKind {
 
 /// One fact about what is wrong, where, and the remedy.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{place}: {cause}; {}", .kind.remedy())]
 pub struct Fault {
     /// What kind of wrong.
     pub kind: FaultKind,
@@ -107,6 +106,17 @@ impl Fault {
     pub fn while_doing(mut self, doing: impl fmt::Display) -> Self {
         self.cause = format!("while {doing}: {}", self.cause);
         self
+    }
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { kind, place, cause } = self;
+        // The steps come first, because a service manager shows only the beginning of the line.
+        if *kind == FaultKind::Rules {
+            return write!(f, "{} ({place}: {cause})", kind.remedy());
+        }
+        write!(f, "{place}: {cause}; {}", kind.remedy())
     }
 }
 

@@ -175,14 +175,12 @@ async fn a_command_that_waits_to_be_applied_by_other_rules_is_refused_with_what_
     let fault = Storage::open_disk(&disk, Driver::Thread).err().unwrap();
     assert_eq!(fault.kind, FaultKind::Rules);
     let told = fault.to_string();
-    let first_line = told.lines().next().unwrap();
-    for part in [
-        "1 of its commands wait",
-        "1. start all nodes with the previous version",
-        "2. start all nodes with this version",
-    ] {
-        assert!(first_line.contains(part), "{told}");
-    }
+    assert!(
+        told.contains("1 of its commands wait")
+            && told
+                .starts_with("upgrade in two steps: 1. start all nodes with the previous version"),
+        "{told}"
+    );
     assert_eq!(rules_of(&disk), None, "nothing was changed");
 }
 
