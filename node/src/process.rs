@@ -1,15 +1,11 @@
-//! The resources of this process: open files, memory and thread priority.
+//! The resources of this process: open files and memory.
 
 use bailiwick_pdp::admission::CONNECTIONS_MAX;
-use rustix::process::{
-    Resource, Rlimit, getpriority_process, getrlimit, setpriority_process, setrlimit,
-};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::warn;
 
 /// The connections of two listeners, plus unauthenticated connections, peers and storage files.
 const OPEN_FILES_NEEDED: u64 = 2 * CONNECTIONS_MAX as u64 + 4_096;
-/// The nice value of threads that do slow work.
-const BACKGROUND_NICENESS: i32 = 10;
 
 /// Raises the limit on open files as far as the system allows. With the usual default of 1,024,
 /// unauthenticated clients could keep the storage from opening its own files.
@@ -28,15 +24,6 @@ pub(crate) fn open_file_alarm() -> Option<String> {
         "the limit on open files is {allowed}, and the node can need {OPEN_FILES_NEEDED}: raise it \
          (`LimitNOFILE=` in the service unit, or `ulimit -Hn`)"
     ))
-}
-
-/// Lowers the priority of the calling thread. On Linux, each thread has its own nice value.
-pub(crate) fn lower_thread_priority() {
-    let lowered = getpriority_process(None)
-        .and_then(|current| setpriority_process(None, current.max(BACKGROUND_NICENESS)));
-    if let Err(error) = lowered {
-        warn!(%error, "cannot lower the priority of a background thread");
-    }
 }
 
 /// The resident memory of this process, or 0 if the kernel does not report it.

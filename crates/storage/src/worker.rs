@@ -50,8 +50,6 @@ pub(crate) trait Step: Send + 'static {
     type Request: Send + 'static;
     /// Names the thread, and the fault if it dies.
     const NAME: &'static str;
-    /// How much the system prefers other threads to this one: 0, not at all, to 19.
-    const NICENESS: i32 = 0;
     /// How long its thread waits after a request for more, so that one step answers them all.
     const LINGER: Duration = Duration::ZERO;
     /// Answers all of them, in order.
@@ -164,9 +162,6 @@ impl Drop for Alarm<'_> {
 
 fn run<S: Step>(mut step: S, mut rx: mpsc::Receiver<S::Request>, health: &Health) {
     let _alarm = Alarm(health, S::NAME);
-    if let Err(error) = rustix::process::nice(S::NICENESS) {
-        tracing::warn!(%error, thread = S::NAME, "it has the same priority as checks");
-    }
     while let Some(first) = rx.blocking_recv() {
         std::thread::sleep(S::LINGER);
         let mut requests = vec![first];

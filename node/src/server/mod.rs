@@ -60,7 +60,6 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
     let requests = runtime("requests", request_threads(&config)).build()?;
     let background = runtime("background", BACKGROUND_ASYNC_THREADS)
         .max_blocking_threads(BackgroundPool::THREADS)
-        .on_thread_start(process::lower_thread_priority)
         .build()?;
     let pool = BackgroundPool::new(background.handle().clone());
     let result = raft.block_on(run(Arc::new(config), moved, requests.handle(), pool));

@@ -80,7 +80,6 @@ struct Applied {
 impl Step for Work {
     type Request = Request;
     const NAME: &'static str = "state machine";
-    const NICENESS: i32 = 5;
 
     fn step(&mut self, requests: Vec<Request>) {
         for request in requests {
