@@ -1,4 +1,4 @@
-# Envoy asks Bailiwick by gRPC before each call. docs/ENVOY.md says how to get `bailiwick-ca.pem` and the key.
+# Envoy asks Bailiwick by gRPC before each call. docs/guides/envoy.md says how to get `bailiwick-ca.pem` and the key.
 static_resources:
   listeners:
   - name: gateway

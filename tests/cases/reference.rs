@@ -1,4 +1,4 @@
-//! `docs/COMMANDS.md` and `docs/SETTINGS.md` are made from the code. `UPDATE_DOCS=1 scripts/test reference` writes them anew.
+//! `docs/reference/commands.md` and `docs/reference/settings.md` are made from the code. `UPDATE_DOCS=1 scripts/test reference` writes them anew.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -103,7 +103,7 @@ fn the_reference_of_commands_is_made_from_the_code() {
     }
     let made = made.trim_end().to_owned() + "\n";
     assert!(made.contains("bailiwick allocate") && made.contains("bailiwick-node serve"));
-    holds("COMMANDS.md", &made);
+    holds("reference/commands.md", &made);
 }
 
 /// The fields of a struct in this source, with their doc comments.
@@ -179,13 +179,13 @@ fn the_reference_of_settings_is_made_from_the_code() {
             "`{name}` isn't listed"
         );
     }
-    holds("SETTINGS.md", &made);
+    holds("reference/settings.md", &made);
 }
 
 const INTRODUCTION: &str = "\
-A node reads them from the file that `bailiwick-node serve --config` names (TOML). [A cluster of your own](CLUSTER.md#configuration) has
+A node reads them from the file that `bailiwick-node serve --config` names (TOML). [A cluster of your own](../operations/deploy.md#configuration) has
 an example. A setting that doesn't exist is an error. Some can be given by flag or environment too, which win over the file:
-[`bailiwick-node serve`](COMMANDS.md#bailiwick-node-serve).
+[`bailiwick-node serve`](commands.md#bailiwick-node-serve).
 ";
 
 /// The settings that have no default.

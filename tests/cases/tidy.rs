@@ -261,7 +261,11 @@ fn configured_hosts() -> Vec<String> {
 fn rules_named_anywhere_exist() {
     let _story = Story::begin("tidy::rules_named_anywhere_exist");
     let files = files();
-    let text = &files.iter().find(|(path, _)| path == "docs/RULES.md").expect("docs/RULES.md").1;
+    let text = &files
+        .iter()
+        .find(|(path, _)| path == "docs/reference/rules.md")
+        .expect("docs/reference/rules.md")
+        .1;
     let rules = rules(text);
     assert!(rules.len() > 80, "only {} rules were found", rules.len());
     let scripts = ["tests/scenarios/", "tests/keys/"];
@@ -279,7 +283,11 @@ fn rules_named_anywhere_exist() {
             );
         }
     }
-    assert!(unknown.is_empty(), "docs/RULES.md doesn't have these:\n{}", unknown.join("\n"));
+    assert!(
+        unknown.is_empty(),
+        "docs/reference/rules.md doesn't have these:\n{}",
+        unknown.join("\n")
+    );
 }
 
 /// Runs `scripts/rules` on this text. Returns whether it succeeded, its output and its errors.
@@ -299,7 +307,8 @@ fn rules_script(text: &str, args: &[&str]) -> (bool, String, String) {
 #[test]
 fn every_rule_that_is_built_has_a_test_and_one_without_is_found() {
     let _story = Story::begin("tidy::every_rule_that_is_built_has_a_test_and_one_without_is_found");
-    let text = std::fs::read_to_string(root().join("docs/RULES.md")).expect("docs/RULES.md");
+    let text = std::fs::read_to_string(root().join("docs/reference/rules.md"))
+        .expect("docs/reference/rules.md");
     let (content, listed, said) = rules_script(&text, &[]);
     assert!(content, "{said}");
     let rules_listed: BTreeSet<String> =

@@ -7,7 +7,7 @@ use bailiwick_tests::chaos::{Plan, run, unsupported};
 use bailiwick_tests::harness::{Settings, Story};
 use clap::Parser;
 
-/// Breaks a cluster under load for a while; fails at the first answer, change or pause that isn't as docs/RELIABILITY.md promises.
+/// Breaks a cluster under load for a while; fails at the first answer, change or pause that isn't as docs/operations/reliability.md promises.
 #[derive(Parser)]
 #[command(
     name = "chaos",

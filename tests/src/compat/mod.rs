@@ -1,4 +1,4 @@
-//! Compares today's programs with recordings of released ones. `docs/COMPATIBILITY.md` describes
+//! Compares today's programs with recordings of released ones. `docs/reference/compatibility.md` describes
 //! the promises and the fixtures.
 //!
 //! Every check runs the steps of a [`Transcript`] and returns a transcript of what it observed.
@@ -82,7 +82,7 @@ impl Release {
         differences.retain(|line| !exceptions.iter().any(|exception| line.contains(exception)));
         assert!(
             differences.is_empty(),
-            "incompatible with release {} (see docs/COMPATIBILITY.md):\n{}",
+            "incompatible with release {} (see docs/reference/compatibility.md):\n{}",
             self.commit,
             differences.join("\n")
         );

@@ -1,5 +1,5 @@
 //! Paths and templates as they occur in practice: cases from the bug reports of other products, and the table of
-//! docs/PATHS.md.
+//! docs/reference/paths.md.
 
 use std::sync::Arc;
 
@@ -308,7 +308,7 @@ fn endpoints_of_older_versions_go_on() {
 
 #[test]
 fn the_table_of_paths_holds() {
-    let table = include_str!("../../../../docs/PATHS.md");
+    let table = include_str!("../../../../docs/reference/paths.md");
     let catalogue = [
         "/v2/customers",
         "/v2/customers/{id}",
@@ -340,7 +340,7 @@ fn the_table_of_paths_holds() {
         );
         seen += 1;
     }
-    assert!(seen > 20, "the table is in docs/PATHS.md");
+    assert!(seen > 20, "the table is in docs/reference/paths.md");
 }
 
 proptest! {

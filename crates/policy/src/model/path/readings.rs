@@ -1,5 +1,5 @@
 //! Other readings of a request's path. A gateway asks about a path and then forwards the request. The server behind it may
-//! drop, decode or fold parts of the path, and serve another endpoint than the one that was checked. docs/PATHS.md says
+//! drop, decode or fold parts of the path, and serve another endpoint than the one that was checked. docs/reference/paths.md says
 //! which server does what.
 
 use bitflags::bitflags;
