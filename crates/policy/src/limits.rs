@@ -1,98 +1,218 @@
-//! Every limit of the model, in one place, each with its unit and its reason.
+//! The fixed limits of the policy model.
+//!
+//! The first paragraph of each comment is published in `docs/reference/limits.md`, and the second
+//! gives the reason. The name of a constant includes its unit.
 
-/// Characters in a code. A till's subject id is two codes and a slash; short keys keep a leaf of the index dense.
+/// Maximum length of a code, such as a store code or a user ID.
+///
+/// A till's subject ID is two codes and a slash, and short keys keep the index dense.
 pub const CODE_CHARS_MAX: usize = 50;
-/// Characters in a name (AG-38).
+
+/// Maximum length of a name.
+///
+/// Required by AG-38.
 pub const NAME_CHARS_MAX: usize = 100;
-/// Characters of a given text that a message repeats: enough to recognise it.
+
+/// Maximum length of the input that an error message quotes. Longer input is truncated.
+///
+/// This is enough to recognise the input.
 pub const SHOWN_CHARS_MAX: usize = 60;
-/// Characters in a description or a reason given for a change. Both are stored with every audit row.
+
+/// Maximum length of a description, or of the reason given for a change.
+///
+/// Both are stored in every audit log entry.
 pub const TEXT_CHARS_MAX: usize = 1_000;
-/// Bytes of a path in a request or a template: longer ones are `path_malformed` rather than a slow match.
+
+/// Maximum length of a request path or an endpoint's path template. A request with a longer path is
+/// denied with `path_malformed`.
+///
+/// Bounds the time that matching takes.
 pub const PATH_BYTES_MAX: usize = 4_096;
-/// Segments of a path. Bounded for the same reason as `PATH_BYTES_MAX`.
+
+/// Maximum number of segments in a path.
+///
+/// Bounds the time that matching takes.
 pub const PATH_SEGMENTS_MAX: usize = 64;
-/// Levels of a tree of zones or concepts (AG-37).
+
+/// Maximum depth of the zone tree and of the concept tree.
+///
+/// Required by AG-37.
 pub const TREE_LEVELS_MAX: usize = 5;
-/// Rows in one entry of an import: bounds the size of an entry and the time it takes to apply.
+
+/// Maximum number of rows in one import batch. `bailiwick import` splits larger files
+/// automatically.
+///
+/// Bounds the size of a log entry and the time it takes to apply.
 pub const IMPORT_ROWS_MAX: usize = 2_000;
-/// Stores in one allocation. Bounded for the same reason as `IMPORT_ROWS_MAX`.
+
+/// Maximum number of stores in one allocation, and of places in one assignment command.
+///
+/// Bounds the size of a log entry and the time it takes to apply.
 pub const ALLOCATE_STORES_MAX: usize = 2_000;
-/// Endpoints that one cell of an access group may list to narrow it. A longer list deserves a resource of its own.
+
+/// Maximum number of endpoints in the `only` or `except` list of an access group's cell.
+///
+/// A longer list should be a resource of its own.
 pub const NARROW_ENDPOINTS_MAX: usize = 1_000;
-/// Changes that one undo may reverse. An entry of an import may also create objects that its rows name, hence the factor.
+
+/// Maximum number of object changes that one undo can reverse.
+///
+/// An import batch can also create the objects that its rows refer to, hence the factor.
 pub const REVERT_CHANGES_MAX: usize = 3 * IMPORT_ROWS_MAX;
-/// Examples that a rejection or an impact names; the rest is a count.
+
+/// Maximum number of example objects listed in a rejection or an impact report. The rest are only
+/// counted.
 pub const EXAMPLES_MAX: usize = 20;
-/// Milliseconds of replicated time for which the outcome of a request is kept.
+
+/// How long the cluster retains the outcome of a change, so that a retry with the same request ID
+/// is applied only once.
+///
+/// Measured in replicated time.
 pub const REQUEST_KEPT_MS: u64 = 24 * 60 * 60 * 1_000;
-/// Bytes of a rejection's message, and of all warnings of one change: each node keeps those of the last day.
+
+/// Maximum size of a rejection message, and of all warnings of one change together.
+///
+/// Every node retains the outcomes of the last day.
 pub const OUTCOME_BYTES_MAX: usize = 4_000;
-/// Outcomes of requests kept at most.
+
+/// Maximum number of retained outcomes in the cluster.
 pub const REQUESTS_KEPT_MAX: usize = 1_000_000;
-/// Outcomes that are kept of one org's requests. An org that sends more loses its own oldest outcomes, never those of
-/// another org. Raising this limit would let requests of the last day be applied a second time, unless a day passes between.
+
+/// Maximum number of retained outcomes per organisation. An organisation that sends more changes
+/// loses its own oldest outcomes, never those of another organisation.
+///
+/// Raising this limit would let requests of the last day be applied a second time, unless a day
+/// passes in between.
 pub const REQUESTS_OF_ORG_MAX: usize = 50_000;
-/// Outcomes that are kept of the platform's requests: those of its operators and of the cluster itself.
+
+/// Maximum number of retained outcomes of changes made by platform operators and by the cluster
+/// itself.
 pub const REQUESTS_OF_PLATFORM_MAX: usize = REQUESTS_KEPT_MAX / 2;
-/// Milliseconds by which a request id may lie ahead of replicated time before it is refused. Outcomes are forgotten in the
-/// order of their ids, so ids from the future would push out those of honest requests.
+
+/// How far the timestamp in a request ID can be ahead of the cluster's time. A later ID is rejected
+/// with `request_ahead`.
+///
+/// Outcomes are evicted in ID order, so IDs from the future would displace those of valid requests.
 pub const REQUEST_AHEAD_MS: u64 = 60 * 1_000;
-/// Milliseconds by which an entry's stamp may lie behind replicated time. One that lies further back says that an earlier
-/// stamp was wrong.
+
+/// How far a log entry's timestamp can be behind the cluster's time. An older timestamp shows that
+/// an earlier one was wrong, and the cluster's time is set back to it.
 pub const STAMP_BACK_MS: u64 = 10 * 60 * 1_000;
-/// Milliseconds that a request may have been on its way at most when time goes back. One that was made earlier is refused then: its outcome
-/// may have been forgotten.
+
+/// Age up to which a request is still accepted at the point where the cluster's time is set back.
+/// An older request can be rejected with `request_expired`.
+///
+/// The outcome of an older request may have been evicted.
 pub const REQUEST_TRAVEL_MS: u64 = 10 * 1_000;
-/// Milliseconds that an invitation lasts at most: 30 days, so that unused codes don't stay valid for ever.
+
+/// Maximum lifetime of an invitation.
+///
+/// Unused codes must not stay valid indefinitely.
 pub const INVITATION_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
-/// Scopes of one access control. All of them are read each time that a member's scopes are computed; a longer list should be
-/// several controls.
+
+/// Maximum number of scopes in one access control.
+///
+/// All of them are read whenever a member's scopes are computed.
 pub const CONTROL_SCOPES_MAX: usize = 1_000;
-/// Access controls of one user group. Bounded for the same reason as `CONTROL_SCOPES_MAX`.
+
+/// Maximum number of access controls assigned to one user group.
+///
+/// All of them are read whenever a member's scopes are computed.
 pub const GROUP_CONTROLS_MAX: usize = 1_000;
-/// Scopes of all access controls of one user group together. All of them are read for each member when the group changes.
+
+/// Maximum total number of scopes in the access controls of one user group.
+///
+/// All of them are read for each member when the group changes.
 pub const GROUP_SCOPES_MAX: usize = 10_000;
-/// Scopes that the members of one org's user groups have by these, counted for each member: each has a record of all, so that checks are
-/// fast. A hundred bytes each, so 200 MB.
+
+/// Maximum total number of scopes that an organisation's users hold through user groups, counted
+/// once per member.
+///
+/// The index stores every member's scopes so that checks are fast. At 100 bytes each, this is 200
+/// MB.
 pub const MEMBER_SCOPES_MAX: usize = 2_000_000;
-/// Access controls that all user groups of one org have together. They are counted with each new member.
+
+/// Maximum total number of access control assignments in an organisation's user groups.
+///
+/// They are counted whenever a member is added.
 pub const CONTROLS_ASSIGNED_MAX: usize = 50_000;
-/// Places that one user, or the access controls of one user group, name in all. They are read with every change of the user, and
-/// whoever needs more names zones or concepts.
+
+/// Maximum total number of places listed by one user, or by the access controls of one user group.
+/// Use zones or concepts to cover more stores.
+///
+/// All of them are read whenever the user changes.
 pub const PLACES_MAX: usize = 5_000;
-/// Places, and user groups, that the users and user groups that one change affects name in all, before and after it. An entry of the audit has each of
-/// these objects whole.
+
+/// Maximum total number of places and group memberships in the users and user groups that one
+/// change modifies, counted before and after the change.
+///
+/// An audit log entry stores each of these objects in full.
 pub const PLACES_REWRITTEN_MAX: usize = 1_000_000;
-/// Members that one command adds to or removes from a user group. Bounds the size of the log entry, and leaves room to undo
-/// it.
+
+/// Maximum number of members that one command adds to or removes from a user group.
+///
+/// Bounds the size of the log entry, and keeps the change small enough to undo.
 pub const MEMBERS_MAX: usize = 2_000;
-/// Scopes, and permissions, that one endpoint may list. Each is looked up with every call.
+
+/// Maximum number of scopes, and of permissions, that one endpoint lists.
+///
+/// Each one is looked up on every check.
 pub const ENDPOINT_ROUTES_MAX: usize = 100;
-/// Rows of a page that a query returns.
+
+/// Maximum number of rows in one page of a list.
 pub const PAGE_ROWS_MAX: usize = 1_000;
-/// Milliseconds of a day.
+
+/// One day.
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
-/// Milliseconds that a key of an application lasts at least, unless it lasts for ever (APP-19).
+
+/// Minimum lifetime of an application key.
+///
+/// Required by APP-19.
 pub const KEY_MS_MIN: u64 = DAY_MS;
-/// Longest lifetime of an application's key, in milliseconds, and the longest time for which a rotation keeps the older keys
-/// valid.
+
+/// Maximum lifetime of an application key that expires, and maximum overlap during which rotated
+/// keys stay valid.
 pub const KEY_MS_MAX: u64 = 366 * DAY_MS;
-/// Longest duration of a break-glass allocation, in milliseconds, also if it is prolonged. What is needed for longer is no emergency.
+
+/// Maximum duration of a break-glass allocation, including extensions.
+///
+/// Access that is needed for longer is not an emergency.
 pub const BREAK_GLASS_MS_MAX: u64 = 7 * DAY_MS;
-/// Milliseconds that a proposal waits by default. What nobody approves within a week isn't wanted.
+
+/// Default lifetime of a proposal.
+///
+/// A proposal that nobody approves within a week is unlikely to be wanted.
 pub const PROPOSAL_MS: u64 = 7 * DAY_MS;
-/// Milliseconds that a proposal may wait at most. After that, the state for which it was made has changed.
+
+/// Maximum lifetime of a proposal.
+///
+/// After this long, the state that it was planned against has changed.
 pub const PROPOSAL_MS_MAX: u64 = 30 * DAY_MS;
-/// Proposals of one org that wait at once: each is as large as a command may be.
+
+/// Maximum number of pending proposals per organisation.
+///
+/// Each one can be as large as a command.
 pub const PROPOSALS_MAX: usize = 200;
-/// Those of one person who isn't an owner.
+
+/// Maximum number of pending proposals per user. Owners are exempt.
 pub const PROPOSALS_OF_ONE_MAX: usize = 50;
-/// Token issuers that one org may trust. Each is compared with every token that a gateway forwards.
+
+/// Maximum number of token issuers that one organisation trusts.
+///
+/// Every token that a gateway forwards is compared with each issuer.
 pub const ISSUERS_MAX: usize = 20;
-/// Audiences of one issuer, and keys that are written down for it: bounds the size of the org's record.
+
+/// Maximum number of audiences, and of fixed keys, per issuer.
+///
+/// Bounds the size of the organisation's settings.
 pub const ISSUER_LIST_MAX: usize = 20;
-/// Seconds by which the clocks of an issuer and a node may differ. A token stays valid for that long after it expires.
+
+/// Maximum clock skew allowance (leeway) of an issuer. A token stays valid for the leeway after it
+/// expires.
 pub const LEEWAY_S_MAX: u32 = 300;
-/// Rights of a role, roles of an application or a user, and scopes of an application: bounds the size of one object.
+
+/// Maximum number of privileges per role, roles per user or application, user groups per user, and
+/// scopes per application.
+///
+/// Bounds the size of one object.
 pub const HELD_MAX: usize = 1_000;

@@ -1,41 +1,55 @@
-//! The bounds of everything that crosses a connection, in one place, each with its reason.
+//! The fixed limits of the wire protocol.
 //!
-//! These are contracts between two programs, so they are constants; what only one side keeps (how many connections,
-//! how long a handshake) is in `server::Limits` and can be configured.
+//! Both ends of a connection rely on them, so they are constants. Limits that only one end enforces
+//! are in `server::Limits`. The first paragraph of each comment is published in
+//! `docs/reference/limits.md`, and the second gives the reason.
 
 use std::time::Duration;
 
-/// The largest frame either way, in bytes. Raft appends are cut at 4 MiB, an import's batch at 1 MiB: twice the
-/// larger leaves room for names of fields, and bounds what one frame can make the receiver hold.
+/// Maximum size of a request or a response.
+///
+/// Raft appends are split at 4 MiB and import batches at 1 MiB. Twice the larger size leaves space
+/// for field names, and bounds the memory that one frame takes in the receiver.
 pub const FRAME_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// The largest chunk of a snapshot, in bytes: half a frame, as appends.
+/// Maximum size of a snapshot chunk sent between nodes.
+///
+/// Half a frame, like Raft appends.
 pub const SNAPSHOT_CHUNK_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// The largest preface, in bytes. It comes from somebody who has proved nothing yet.
+/// Maximum size of the preface, the first message on a connection.
+///
+/// Its sender is not authenticated yet.
 pub const PREFACE_BYTES_MAX: usize = 64 * 1024;
 
-/// The longest access token, in bytes. Ours have 67; the rest is room for other makers'.
+/// Maximum length of a Bailiwick token or key.
+///
+/// Generated tokens have 67 bytes. The rest allows for tokens from other generators.
 pub const TOKEN_BYTES_MAX: usize = 512;
 
-/// The longest name a client may give itself, in bytes. It goes into logs.
+/// Maximum length of the name that a client reports. A longer name is truncated.
+///
+/// The name is written to logs.
 pub const CLIENT_NAME_BYTES_MAX: usize = 100;
 
-/// How long a request may run at most. A longer deadline is cut to this before tarpc sees it: it adds what it reads
-/// to the present moment, and that addition panics.
+/// Maximum deadline of one request. A longer deadline is reduced to this value.
+///
+/// tarpc adds the deadline to the current time, and panics if that overflows.
 pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
 
-/// How deeply a message may nest. Decoding recurses, and a thread's stack is finite.
+/// Maximum nesting depth of a message.
+///
+/// Decoding is recursive, and a thread's stack is finite.
 pub const DEPTH_MAX: usize = 128;
 
-/// How many unreadable requests of one connection may wait for their refusal to be written.
+/// Maximum number of unsent error responses to malformed requests on one connection.
 pub const REFUSALS_PENDING_MAX: usize = 64;
 
-/// How long the TCP connection may take to come about, as seen by whoever connects.
+/// Timeout for establishing a TCP connection.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long the TLS handshake may take, either side.
+/// Timeout for the TLS handshake.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long the preface may take once TLS stands, either side.
+/// Timeout for exchanging prefaces after the TLS handshake.
 pub const PREFACE_TIMEOUT: Duration = Duration::from_secs(5);
