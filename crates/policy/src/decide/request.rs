@@ -29,8 +29,8 @@ impl<'a> Subject<'a> {
             Some(("till", id)) => Ok(Self::Till(id)),
             Some(("user", id)) => Ok(Self::User(id)),
             Some(("application", id)) => Ok(Self::Application(id)),
-            Some((kind, _)) => Err(format!("`{kind}` is no kind of subject: {KINDS}")),
-            None => Err(format!("`{text}` is no subject: it is {KINDS}")),
+            Some((kind, _)) => Err(format!("invalid subject type `{kind}`: expected {KINDS}")),
+            None => Err(format!("invalid subject `{text}`: expected {KINDS}")),
         }
     }
 }
@@ -89,10 +89,8 @@ impl<'a> Ask<'a> {
             Some(("module", module)) => Ok(Self::Module { module, action: action.parse()? }),
             Some(("scope", scope)) => Ok(Self::Scope { scope }),
             Some(("entity", entity)) => Ok(Self::Entity { entity, action: action.parse()? }),
-            Some((kind, _)) => {
-                Err(format!("`{kind}` is no kind of resource that can be checked: {KINDS}"))
-            }
-            None => Err(format!("`{resource}` is no resource: it is {KINDS}")),
+            Some((kind, _)) => Err(format!("invalid resource type `{kind}`: expected {KINDS}")),
+            None => Err(format!("invalid resource `{resource}`: expected {KINDS}")),
         }
     }
 }
@@ -131,7 +129,7 @@ impl std::str::FromStr for EntityAction {
             "create" => Ok(Self::Create),
             "manage" => Ok(Self::Manage),
             _other => Err(format!(
-                "`{}` is no action on an entity: it is view, read, create or manage",
+                "invalid entity action `{}`: expected view, read, create or manage",
                 shown(text)
             )),
         }

@@ -41,7 +41,7 @@ impl FromStr for Class {
         match text.trim().to_ascii_lowercase().as_str() {
             "data" => Ok(Self::Data),
             "config" => Ok(Self::Config),
-            _ => Err(format!("`{text}` is no class: it is `Data` or `Config`")),
+            _ => Err(format!("invalid class `{text}`: expected `Data` or `Config`")),
         }
     }
 }
@@ -81,7 +81,7 @@ impl FromStr for Level {
         match text.trim().to_ascii_lowercase().as_str() {
             "read" | "r" => Ok(Self::Read),
             "write" | "w" => Ok(Self::Write),
-            _ => Err(format!("`{text}` is no level: it is `Read` or `Write`")),
+            _ => Err(format!("invalid level `{text}`: expected `Read` or `Write`")),
         }
     }
 }
@@ -129,7 +129,7 @@ impl FromStr for Levels {
             "write" | "w" => Ok(Self::W),
             "read+write" | "rw" | "all" => Ok(Self::R | Self::W),
             _ => Err(format!(
-                "`{text}` is no permission: it is `None`, `Read`, `Write` or `Read+Write`"
+                "invalid permission `{text}`: expected `None`, `Read`, `Write` or `Read+Write`"
             )),
         }
     }
@@ -145,7 +145,7 @@ impl<'de> Deserialize<'de> for Levels {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let bits = u8::deserialize(deserializer)?;
         Self::from_bits(bits)
-            .ok_or_else(|| serde::de::Error::custom(format!("levels have no bits {bits:#x}")))
+            .ok_or_else(|| serde::de::Error::custom(format!("invalid level bits {bits:#x}")))
     }
 }
 

@@ -155,7 +155,7 @@ impl std::str::FromStr for Algorithm {
     fn from_str(text: &str) -> Result<Self, String> {
         Self::ALL.into_iter().find(|known| known.as_str() == text).ok_or_else(|| {
             let all = Self::ALL.map(Self::as_str).join(", ");
-            format!("`{}` is no algorithm that proves who signed: {all}", shown(text))
+            format!("unsupported signature algorithm `{}`: expected one of {all}", shown(text))
         })
     }
 }
@@ -281,18 +281,28 @@ impl KeySet {
 impl JsonWebKey {
     fn public(self) -> Result<PublicKey, String> {
         if self.d.is_some() {
-            return Err("it is a private key, which belongs to the issuer alone: replace it there, since it was shown".to_owned());
+            return Err(
+                "this is a private key and must now be considered compromised: rotate it at \
+                 the issuer, and provide only the public key"
+                    .to_owned(),
+            );
         }
         if self.purpose.as_deref().is_some_and(|purpose| purpose != "sig") {
-            return Err("it is not for signatures".to_owned());
+            return Err("the key is not a signing key".to_owned());
         }
         let numbers = match (&*self.kty, self.crv.as_deref(), self.n, self.e, self.x, self.y) {
             ("RSA", _, Some(n), Some(e), _, _) => KeyNumbers::Rsa { n, e },
             ("EC", Some("P-256"), _, _, Some(x), Some(y)) => KeyNumbers::P256 { x, y },
             ("EC", Some("P-384"), _, _, Some(x), Some(y)) => KeyNumbers::P384 { x, y },
             ("OKP", Some("Ed25519"), _, _, Some(x), _) => KeyNumbers::Ed25519 { x },
-            ("oct", ..) => return Err("it is a shared secret, which proves nothing about who signed".to_owned()),
-            _other => return Err("its kind isn't one of RSA, EC with P-256 or P-384, and Ed25519, or a number is missing".to_owned()),
+            ("oct", ..) => return Err("symmetric keys are not supported".to_owned()),
+            _other => {
+                return Err(
+                    "the key type is unsupported or a parameter is missing: expected RSA, EC \
+                 (P-256 or P-384) or Ed25519"
+                        .to_owned(),
+                );
+            }
         };
         let algorithm = self.alg.map(|alg| alg.parse::<Algorithm>()).transpose()?;
         let key = PublicKey { id: self.kid, algorithm, numbers, issuer: self.issuer };

@@ -39,7 +39,8 @@ impl Moment {
 pub fn parse_past(text: &str) -> Result<Moment, String> {
     let wrong = || {
         format!(
-            "`{text}` is no moment: write a date, a time such as 2026-05-01T08:30:00Z, or how long ago, such as 2h or 7d"
+            "invalid timestamp `{text}`: expected a date, a time such as \
+             2026-05-01T08:30:00Z, or a duration before now such as 2h or 7d"
         )
     };
     length_ms(text.trim())
@@ -52,7 +53,8 @@ pub fn parse_past(text: &str) -> Result<Moment, String> {
 pub fn parse_ahead(text: &str) -> Result<Moment, String> {
     let wrong = || {
         format!(
-            "`{text}` is no moment: write a date, a time such as 2026-05-01T08:30:00Z, or how long from now, such as 8h or 7d"
+            "invalid timestamp `{text}`: expected a date, a time such as \
+             2026-05-01T08:30:00Z, or a duration from now such as 8h or 7d"
         )
     };
     length_ms(text.trim())

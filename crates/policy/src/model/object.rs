@@ -306,9 +306,10 @@ impl std::str::FromStr for UserType {
             "owner" | "org owner" => Ok(Self::Owner),
             "admin" => Ok(Self::Admin),
             "standard" => Ok(Self::Standard),
-            _other => {
-                Err(format!("`{}` is no type of user: it is standard, admin or owner", shown(text)))
-            }
+            _other => Err(format!(
+                "invalid user type `{}`: expected standard, admin or owner",
+                shown(text)
+            )),
         }
     }
 }

@@ -241,9 +241,10 @@ impl std::str::FromStr for ApplicationType {
         match text {
             "application" => Ok(Self::Application),
             "extension" => Ok(Self::Extension),
-            _other => {
-                Err(format!("`{}` is no type: it is `application` or `extension`", shown(text)))
-            }
+            _other => Err(format!(
+                "invalid type `{}`: expected `application` or `extension`",
+                shown(text)
+            )),
         }
     }
 }

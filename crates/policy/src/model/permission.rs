@@ -66,7 +66,7 @@ impl FromStr for Action {
             "delete" => Ok(Self::Delete),
             "approval" | "approve" => Ok(Self::Approval),
             _other => Err(format!(
-                "`{}` is no action: it is view, create, edit, delete or approve",
+                "invalid action `{}`: expected view, create, edit, delete or approve",
                 shown(text)
             )),
         }
@@ -143,7 +143,7 @@ impl FromStr for Actions {
         let actions: Self =
             words.map(|word| word.parse::<Action>().map(Self::from)).collect::<Result<_, _>>()?;
         if actions.is_empty() {
-            Err("no action is named: it is letters of `VCEDA`, or words such as `view,create`"
+            Err("no action given: expected letters from `VCEDA`, or names such as `view,create`"
                 .to_owned())
         } else {
             Ok(actions)
@@ -185,7 +185,7 @@ impl FromStr for Permission {
     /// `Module/Sub-module:action`.
     fn from_str(text: &str) -> Result<Self, String> {
         let (module, action) = text.rsplit_once(':').ok_or_else(|| {
-            format!("`{}` is no permission: it is `Module/Sub-module:action`", shown(text))
+            format!("invalid permission `{}`: expected `Module/Sub-module:action`", shown(text))
         })?;
         Ok(Self {
             module: module.parse().map_err(|why: crate::model::ids::BadId| why.to_string())?,

@@ -122,7 +122,7 @@ impl FromStr for Place {
     fn from_str(text: &str) -> Result<Self, String> {
         let no = || {
             format!(
-                "`{}` is no place: it is `org`, `zone:CODE`, `concept:CODE` or `store:CODE`",
+                "invalid place `{}`: expected `org`, `zone:CODE`, `concept:CODE` or `store:CODE`",
                 shown(text)
             )
         };
@@ -186,7 +186,7 @@ impl FromStr for PlaceLevel {
             "concept" => Ok(Self::Concept),
             "store" => Ok(Self::Store),
             _other => Err(format!(
-                "`{}` is no level: it is `org`, `zone`, `concept` or `store`",
+                "invalid level `{}`: expected `org`, `zone`, `concept` or `store`",
                 shown(text)
             )),
         }

@@ -115,7 +115,7 @@ impl Document {
             }
         }
         if file.org.iter().flatten().any(|org| org.name == Some(None)) {
-            return Err(bad("org.name", "an org can't be without a name"));
+            return Err(bad("org.name", "the organisation's name cannot be empty"));
         }
         Self::over(Some(file), Some(&present), prune)
     }

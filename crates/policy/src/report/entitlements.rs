@@ -82,7 +82,7 @@ impl fmt::Display for Entitlement {
             write!(f, " at {}", self.place)?;
         }
         let words = [
-            (Obligations::OWN_ONLY, "one's own only"),
+            (Obligations::OWN_ONLY, "own records only"),
             (Obligations::MASK, "masked"),
             (Obligations::OMIT_PCI, "without card data"),
             (Obligations::EMPTY, "empty"),
@@ -91,7 +91,7 @@ impl fmt::Display for Entitlement {
             .iter()
             .filter(|(flag, _)| self.obligations.contains(*flag))
             .try_for_each(|(_, word)| write!(f, ", {word}"))?;
-        if self.open { f.write_str(", open to everybody") } else { Ok(()) }
+        if self.open { f.write_str(", public") } else { Ok(()) }
     }
 }
 

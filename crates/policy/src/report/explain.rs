@@ -294,7 +294,7 @@ pub fn explain(state: &State, request: &Request<'_>) -> Explanation {
     explanation.sentence = prose::sentence(&explanation);
     if reason == Reason::KeyExpired && trace.org.is_some_and(|org| org.tokens_name_applications()) {
         explanation.sentence +=
-            ", or let the application call with a token of an identity provider";
+            ", or have the application authenticate with a token from an identity provider";
     }
     if reason.verdict() == Verdict::Deny || would_deny.is_some() {
         explanation.remedies = remedy::remedies(state, request);

@@ -115,7 +115,7 @@ impl Impact {
     /// Sentences for people: "37 tills lose Write on Points (Data)".
     pub fn lines(&self) -> Vec<String> {
         if self.is_none() {
-            return vec!["nobody's access changes".to_owned()];
+            return vec!["no change in access".to_owned()];
         }
         let mut lines = Vec::new();
         for row in &self.rows {

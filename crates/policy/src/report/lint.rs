@@ -161,7 +161,7 @@ fn finding(code: LintCode, place: impl Into<String>, text: impl Into<String>) ->
 /// Returns a text about references to what no longer exists; `None` if there are none.
 fn dropped(gone: &[&str], what: &str) -> Option<String> {
     listed(gone.iter().copied()).map(|shown| {
-        format!("it names {what} that no catalogue knows any more, and that do nothing: {shown}")
+        format!("refers to {what} that were removed from the catalogue and have no effect: {shown}")
     })
 }
 
@@ -243,7 +243,7 @@ pub fn rows(rows: &[CatalogueRow]) -> Vec<Finding> {
                         finding(
                             LintCode::EndpointUnmapped,
                             line,
-                            format!("{shown} belongs to no resource"),
+                            format!("{shown} is not mapped to a resource"),
                         ),
                     ));
                 }
@@ -298,11 +298,14 @@ fn repeats(id: &EndpointId, rows: &[&CatalogueRow]) -> Vec<(u64, Finding)> {
         let above = rows.get(..place).unwrap_or_default();
         let line = format!("line {}", row.line);
         if let Some(same) = above.iter().find(|other| raw(other) == raw(row)) {
-            let text = format!("{id} stands on line {} too", same.line);
+            let text = format!("{id} duplicates line {}", same.line);
             found.push((row.line, finding(LintCode::EndpointRepeated, line, text)));
         } else if let Some(first) = above.first() {
-            let text =
-                format!("{id} stands on line {} too, written `{}`", first.line, first.path.trim());
+            let text = format!(
+                "{id} duplicates line {}, where it is written `{}`",
+                first.line,
+                first.path.trim()
+            );
             found.push((row.line, finding(LintCode::EndpointRepeatedAlike, line, text)));
         }
     }
@@ -343,7 +346,10 @@ fn alike<'a>(names: impl Iterator<Item = &'a str>) -> Vec<Finding> {
             finding(
                 LintCode::ResourcesAlike,
                 format!("resource:{}", names.join(", ")),
-                format!("{all} differ by case or number alone: one resource, or several?"),
+                format!(
+                    "{all} differ only in letter case or plural form: check whether they are \
+                     the same resource"
+                ),
             )
         })
         .collect()
@@ -382,10 +388,17 @@ pub fn org(org: &OrgState) -> Vec<Finding> {
         let place = format!("endpoint:{}", endpoint.id);
         found.extend(template(endpoint).map(|(code, text)| finding(code, place.clone(), text)));
         match &endpoint.resource {
-            None if endpoint.routes.as_ref().is_some_and(|routes| routes.open || !routes.scopes.is_empty() || !routes.permissions.is_empty()) => {}
-            None => found.push(finding(LintCode::EndpointUnmapped, place, "it belongs to no resource, and asks for no scope and no permission: nobody can be granted it")),
+            None if endpoint.routes.as_ref().is_some_and(|routes| {
+                routes.open || !routes.scopes.is_empty() || !routes.permissions.is_empty()
+            }) => {}
+            None => found.push(finding(
+                LintCode::EndpointUnmapped,
+                place,
+                "the endpoint has no resource, scope or permission, so access to it cannot be \
+                 granted",
+            )),
             Some(resource) if !org.resources.contains_key(resource) => {
-                found.push(finding(LintCode::EndpointResourceUnknown, place, format!("it names resource `{resource}`, which the catalogue lacks")));
+                found.push(finding(LintCode::EndpointResourceUnknown, place, format!("the endpoint refers to resource `{resource}`, which is not in the catalogue")));
             }
             Some(_) => {}
         }
@@ -396,7 +409,7 @@ pub fn org(org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::ResourceEmpty,
                 format!("resource:{resource}"),
-                "it has no endpoints: a grant on it does nothing",
+                "the resource has no endpoints, so grants on it have no effect",
             ));
         }
     }
@@ -412,7 +425,7 @@ pub fn org(org: &OrgState) -> Vec<Finding> {
         found.push(finding(
             LintCode::PlaceSuspended,
             place.to_string(),
-            format!("it is suspended, which closes {closed} in it and below"),
+            format!("the place is suspended, which closes {closed}"),
         ));
     }
     found.extend(groups(org));
@@ -424,7 +437,10 @@ pub fn org(org: &OrgState) -> Vec<Finding> {
 fn template(endpoint: &Endpoint) -> Option<(LintCode, String)> {
     let today = path::template(&endpoint.template).ok()?;
     if let Err(("method", why)) = endpoint_id(&endpoint.method, &endpoint.template) {
-        return Some((LintCode::EndpointUnreadable, format!("no call has its method: {why}")));
+        return Some((
+            LintCode::EndpointUnreadable,
+            format!("the endpoint's method is invalid: {why}"),
+        ));
     }
     if !endpoint.matchable {
         let why = today
@@ -433,11 +449,18 @@ fn template(endpoint: &Endpoint) -> Option<(LintCode, String)> {
             .find(|note| note.is_fatal())
             .copied()
             .unwrap_or(TemplateNote::BracesUnbalanced);
-        return Some((code_of(why), format!("its template matches nothing: {}", why.text())));
+        return Some((
+            code_of(why),
+            format!("the path template matches no request: {}", why.text()),
+        ));
     }
     let (_method, read) = endpoint.id.as_str().split_once(' ')?;
     (today.canonical != read || !today.matchable).then(|| {
-        let text = format!("it goes on as `{read}`, though `{}` means another today: remove it, and create it anew", endpoint.template);
+        let text = format!(
+            "the endpoint still matches `{read}`, but this version parses `{}` differently: \
+             remove the endpoint and create it again",
+            endpoint.template
+        );
         (LintCode::PathOutdated, text)
     })
 }
@@ -456,7 +479,7 @@ fn groups(org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::GrantInert,
                 place.clone(),
-                format!("it grants on resources that the catalogue lacks: {shown}"),
+                format!("the group has grants on resources that are not in the catalogue: {shown}"),
             ));
         }
         for cell in group.grants.iter() {
@@ -469,7 +492,7 @@ fn groups(org: &OrgState) -> Vec<Finding> {
                 .map_or(0, |narrow| narrow.endpoints().iter().filter(|id| !has(id)).count());
             if gone > 0 {
                 let text = format!(
-                    "{} ({}) is narrowed by {} that it no longer has",
+                    "{} ({}) is limited by a list that includes {} outside this cell",
                     cell.resource,
                     cell.class,
                     counted(gone as u64, "endpoint")
@@ -481,14 +504,14 @@ fn groups(org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::GroupEmpty,
                 place.clone(),
-                "it has no cell: whoever has it is denied everything",
+                "the group grants nothing, so all requests of its stores are denied",
             ));
         }
         if custom && group.active && unallocated(org, group).is_ok() {
             found.push(finding(
                 LintCode::GroupUnused,
                 place,
-                "no store has it: deactivate it, or allocate it",
+                "the group is not allocated to any store: allocate or deactivate it",
             ));
         }
     }
@@ -503,7 +526,10 @@ fn groups(org: &OrgState) -> Vec<Finding> {
         found.push(finding(
             LintCode::Observing,
             place.clone(),
-            format!("{observing} stores only observe: what their group would deny is permitted"),
+            format!(
+                "{observing} stores are in observe mode: requests that their group would deny \
+                 are permitted"
+            ),
         ));
     }
     match org.org.default_group.as_ref().and_then(|id| org.groups.get(id)) {
@@ -511,7 +537,7 @@ fn groups(org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::DefaultOverbroad,
                 place.clone(),
-                format!("its default group `{}` grants everything", default.name),
+                format!("the default group `{}` grants everything", default.name),
             ));
         }
         Some(_) => {}
@@ -519,7 +545,8 @@ fn groups(org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::DefaultMissing,
                 place.clone(),
-                "it has no default group: a store without a group of its own is denied everything",
+                "no default group is set: all requests of stores without an allocated group \
+                 are denied",
             ));
         }
         None => {}
@@ -528,7 +555,7 @@ fn groups(org: &OrgState) -> Vec<Finding> {
         found.push(finding(
             LintCode::Observing,
             place,
-            "its default only observes: what it would deny is permitted",
+            "the default group is in observe mode: requests that it would deny are permitted",
         ));
     }
     found

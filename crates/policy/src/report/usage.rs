@@ -245,7 +245,7 @@ impl fmt::Display for Used {
                 write!(f, "{level} on {resource} ({class}) in group `{group}`")
             }
             Self::Wildcard(group) => write!(f, "everything in group `{group}`"),
-            Self::Open(endpoint) => write!(f, "endpoint `{endpoint}`, open to everybody"),
+            Self::Open(endpoint) => write!(f, "public endpoint `{endpoint}`"),
             Self::Owner(user) => write!(f, "user `{user}` as owner"),
             Self::Membership(user, group) => write!(f, "user `{user}` in user group `{group}`"),
             Self::Control(group, control) => {

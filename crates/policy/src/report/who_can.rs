@@ -103,15 +103,16 @@ pub fn who_can(
     let after = page.after.as_deref().map(Cursor::parse).transpose()?;
     // Suspended stores can be named too, since they can still be administered.
     let named = |text| {
-        named_place(org, text, true)
-            .map_err(|why| format!("{why}: there is no place `{text}` in org `{}`", deed.org))
+        named_place(org, text, true).map_err(|why| {
+            format!("{why}: place `{text}` not found in organisation `{}`", deed.org)
+        })
     };
     let place = deed.context.place.map(named).transpose()?;
     if let Ask::Module { module, .. } = deed.ask
         && state.platform.module(module).is_none()
     {
         return Err(format!(
-            "{}: there is no sub-module `{module}` in the catalogue",
+            "{}: sub-module `{module}` not found in the catalogue",
             Reason::ModuleUnknown
         ));
     }

@@ -350,31 +350,31 @@ fn an_explanation_reads_as_lines() {
         "deny: till:north-7/t1 POST /v2/points/1 (till_suspended)\n  \
            till `north-7/t1` is suspended\n  \
            org       acme (acme), active\n  \
-           endpoint  POST /v2/points/{id}: Points, Data, Write needed\n  \
+           endpoint  POST /v2/points/{id}: Points, Data, requires Write\n  \
            store     north-7 (north-7), root zone, active\n  \
            till      t1, suspended\n  \
-           would allow it:\n    \
-             resume till `north-7/t1`, then set Points Data to Read+Write in group `custom`, which 1 store would follow"
+           suggested fixes:\n    \
+             resume till `north-7/t1`, then set Points Data to Read+Write in group `custom` (affects 1 store)"
     );
     assert_eq!(
         lines(Subject::Store("north-7"), "POST", "/v2/points/1"),
         "deny: store:north-7 POST /v2/points/1 (needs_write)\n  \
-           group `custom` grants Read on Points (Data), and Write is needed\n  \
+           group `custom` grants Read on Points (Data), but Write is required\n  \
            org       acme (acme), active\n  \
-           endpoint  POST /v2/points/{id}: Points, Data, Write needed\n  \
+           endpoint  POST /v2/points/{id}: Points, Data, requires Write\n  \
            store     north-7 (north-7), root zone, active\n  \
-           group     custom (custom), inherited from the org's default\n  \
+           group     custom (custom), inherited from the organisation's default\n  \
            cell      Points (Data): Read\n  \
-           would allow it:\n    \
-             set Points Data to Read+Write in group `custom`, which 1 store would follow\n    \
-             allocate group `POS` to store `north-7` in place of `custom`"
+           suggested fixes:\n    \
+             set Points Data to Read+Write in group `custom` (affects 1 store)\n    \
+             allocate group `POS` to store `north-7` instead of `custom`"
     );
     assert_eq!(
         lines(Subject::Store("north-7"), "PUT", "/v2/points/1").lines().nth(1),
-        Some("  no endpoint has PUT /v2/points/1; the path is known with POST")
+        Some("  no endpoint matches PUT /v2/points/1; the path exists with POST")
     );
     assert_eq!(
         lines(Subject::Store("north-7"), "POST", "/v2/points/1/2").lines().nth(1),
-        Some("  no endpoint has POST /v2/points/1/2; the nearest is `POST /v2/points/{}`")
+        Some("  no endpoint matches POST /v2/points/1/2; the closest is `POST /v2/points/{}`")
     );
 }

@@ -703,7 +703,7 @@ fn a_path_is_known_with_the_methods_of_the_platforms_catalogue_too() {
         &Request::call("acme", Subject::Store("s"), "PATCH", "/ccadmin/v1/sites"),
     )
     .sentence;
-    assert!(sentence.ends_with("known with DELETE, GET"), "{sentence}");
+    assert!(sentence.ends_with("exists with DELETE, GET"), "{sentence}");
 }
 
 #[test]

@@ -188,7 +188,7 @@ fn pruning_removes_what_a_section_lacks_and_no_section_that_a_file_lacks() {
         cut[section] = Value::Null;
         let told = read_pruning(&world, &cut, true).expect_err("a fault").to_string();
         assert!(
-            told.starts_with(&format!("{section}: nothing follows it: write `{{}}`")),
+            told.starts_with(&format!("{section}: the section is empty: write `{{}}`")),
             "{told}"
         );
     }
@@ -202,7 +202,7 @@ fn pruning_removes_what_a_section_lacks_and_no_section_that_a_file_lacks() {
     let told = read_pruning(&world, &stores(json!({"tills": null})), true)
         .expect_err("a fault")
         .to_string();
-    assert!(told.starts_with("stores.north-1.tills: nothing follows it"), "{told}");
+    assert!(told.starts_with("stores.north-1.tills: the section is empty"), "{told}");
 }
 
 #[test]
@@ -256,13 +256,13 @@ fn ends_are_dates_times_or_milliseconds_and_one_that_has_passed_is_told() {
     }
     for (wrong, told) in [
         (json!(1_924_992_000), "write 1924992000000, or 2031-01-01T00:00:00Z"),
-        (json!(20_310_501), "`20310501` is no moment: write a date such as 2031-05-01"),
-        (json!(2_031), "`2031` is no moment"),
-        (json!(20_310_501_083_000_u64), "`20310501083000` is no moment"),
-        (json!(31_122_031), "`31122031` is no moment"),
-        (json!(1_924_992_000_000_000_u64), "is no moment"),
-        (json!("8h"), "`8h` is no moment"),
-        (json!(true), "a moment is a date"),
+        (json!(20_310_501), "invalid timestamp `20310501`: expected a date such as 2031-05-01"),
+        (json!(2_031), "invalid timestamp `2031`"),
+        (json!(20_310_501_083_000_u64), "invalid timestamp `20310501083000`"),
+        (json!(31_122_031), "invalid timestamp `31122031`"),
+        (json!(1_924_992_000_000_000_u64), "invalid timestamp"),
+        (json!("8h"), "invalid timestamp `8h`"),
+        (json!(true), "a timestamp must be a date"),
     ] {
         let why =
             serde_json::from_value::<PolicyFile>(file(wrong)).expect_err("no moment").to_string();
@@ -371,24 +371,24 @@ fn what_is_there_is_found_however_a_file_writes_it() {
 #[test]
 fn a_fault_names_its_place_and_what_is_missing() {
     let world = World::acme();
-    let new = "there is none yet, and a new one needs a";
+    let required = "is required to create this object";
     assert_eq!(
         fault(&world, json!({"stores": {"north-9": {"zone": "North"}}})),
-        format!("stores.north-9: {new} `name`")
+        format!("stores.north-9: `name` {required}")
     );
     assert_eq!(
         fault(&world, json!({"users": {"bob": {"name": "Bob"}}})),
-        format!("users.bob: {new} `type`")
+        format!("users.bob: `type` {required}")
     );
     assert_eq!(
         fault(&world, json!({"entities": {"gift": null}})),
-        "entities.gift: it needs a name"
+        "entities.gift: a name is required"
     );
     let twice = json!({"endpoints": {"GET /v2/points/{id}": {"name": "A"}, "GET /v2/points/{x}": {"name": "B"}}});
-    assert_eq!(fault(&world, twice), "endpoint:GET /v2/points/{}: the file has it twice");
+    assert_eq!(fault(&world, twice), "endpoint:GET /v2/points/{}: defined twice in the file");
     assert_eq!(
         fault(&world, json!({"org": {"name": null}})),
-        "org.name: an org can't be without a name"
+        "org.name: the organisation's name cannot be empty"
     );
     for unread in [
         json!({"stores": {"north-1": {"name": null}}}),
@@ -430,9 +430,7 @@ fn ag_6_a_cell_that_no_command_would_make_is_told() {
     let cell = |resource: &str, cell: Value| json!({"access-groups": {"kiosk": {"name": "Kiosk", "grants": {resource: {"data": cell}}}}});
     let nothing = fault(&world, cell("Customer", json!({"levels": "Read", "only": []})));
     assert!(
-        nothing.contains(
-            "access-groups.kiosk.grants.Customer.data: it is narrowed to or around nothing"
-        ),
+        nothing.contains("access-groups.kiosk.grants.Customer.data: `only` or `except` is empty"),
         "{nothing}"
     );
     let told = |file: Value| {
@@ -469,7 +467,7 @@ fn ac_22_a_control_keeps_its_places_unless_a_file_names_others() {
         let told = fault(&world, controls(json!({"id": "orders", "at": nowhere})));
         assert_eq!(
             told,
-            "user-groups.pickers.controls.orders: `at` is empty: name places, or `org` for the whole organisation"
+            "user-groups.pickers.controls.orders: `at` is empty: list places, or use `org` for the whole organisation"
         );
     }
     // An export of a control that holds everywhere brings that back.
@@ -497,7 +495,7 @@ fn what_has_no_places_of_its_own_takes_none() {
             json!({"users": {"sid": {field: [{"id": "desk", "at": ["zone:North"]}]}}}),
         );
         assert!(
-            told.contains(&format!("users.sid.{field}.desk: it has no places of its own")),
+            told.contains(&format!("users.sid.{field}.desk: `at` is not supported here")),
             "{told}"
         );
     }

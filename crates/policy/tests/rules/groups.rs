@@ -508,7 +508,7 @@ fn a_remedy_takes_nothing_away_if_a_group_grants_as_much_and_goes_on_observing()
     let remedies = explain(&world.state, &asked).remedies;
     let remedy =
         remedies.iter().find(|remedy| remedy.text.starts_with("allocate")).expect("another group");
-    assert!(remedy.text.ends_with("in place of `Kiosk`"), "{}", remedy.text);
+    assert!(remedy.text.ends_with("instead of `Kiosk`"), "{}", remedy.text);
     remedy.commands.iter().for_each(|command| drop(world.ok(command.clone())));
     assert!(world.store("north-1").observe);
     assert_eq!(world.check("store:north-1 GET /v2/customers"), Reason::PermitGroup);

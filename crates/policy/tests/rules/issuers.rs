@@ -237,7 +237,7 @@ fn reports_know_that_tokens_let_in_an_application_without_a_key() {
         Reason::KeyExpired,
         "a check by name needs a key as before"
     );
-    assert!(sentence(&world).contains("a token of an identity provider"));
+    assert!(sentence(&world).contains("a token from an identity provider"));
 }
 
 #[test]

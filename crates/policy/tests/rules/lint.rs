@@ -222,12 +222,12 @@ fn ag_6_endpoints_that_a_narrowed_cell_no_longer_has_are_named() {
     world.ok(endpoints(&[("GET", "/v2/customers", "Points", Class::Data)]));
     assert_eq!(
         told(&world).as_deref(),
-        Some("Customer (Data) is narrowed by 1 endpoint that it no longer has")
+        Some("Customer (Data) is limited by a list that includes 1 endpoint outside this cell")
     );
     world.ok(endpoints(&[("POST", "/v2/customers", "Customer", Class::Config)]));
     assert_eq!(
         told(&world).as_deref(),
-        Some("Customer (Data) is narrowed by 2 endpoints that it no longer has")
+        Some("Customer (Data) is limited by a list that includes 2 endpoints outside this cell")
     );
 }
 
@@ -245,7 +245,7 @@ fn ag_10_resources_that_the_catalogue_lacks_are_named_once_and_the_rest_is_count
         .find(|finding| finding.place == "access-group:POS")
         .expect("a finding");
     assert!(
-        found.text.contains("lacks: `Gone 10`, `Gone 11`, ")
+        found.text.contains("not in the catalogue: `Gone 10`, `Gone 11`, ")
             && found.text.ends_with("`Gone 29` and 5 more"),
         "{found:?}"
     );

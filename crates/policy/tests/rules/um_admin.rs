@@ -92,7 +92,7 @@ fn um_3_a_preview_tells_who_becomes_an_admin_and_where() {
             PutMode::Edit,
             vec![UserRow { name: Some(id("Adam")), ..UserRow::new(id("adm")) }]
         )),
-        ["nobody's access changes"]
+        ["no change in access"]
     );
 }
 

@@ -47,7 +47,7 @@ impl<'a> Difference<'a> {
         let mut object = kind(Arc::new(object));
         let id = object.id();
         if self.named.insert(id.clone(), self.named.len()).is_some() {
-            return Err(bad(id.to_string(), "the file has it twice"));
+            return Err(bad(id.to_string(), "defined twice in the file"));
         }
         let before = self.before.get(&id);
         if let Some(before) = &before {
@@ -224,9 +224,9 @@ pub(super) fn endpoint(
     present: Option<&Endpoint>,
 ) -> Result<Endpoint, BadDocument> {
     let at = || format!("endpoints.{key}");
-    let (method, path) = key
-        .split_once(' ')
-        .ok_or_else(|| bad(at(), "it is a method, a blank and a path template"))?;
+    let (method, path) = key.split_once(' ').ok_or_else(|| {
+        bad(at(), "expected a method, a space and a path template, such as `GET /orders`")
+    })?;
     let method: Arc<str> = method.to_ascii_uppercase().into();
     let (id, template, matchable) = match present {
         Some(present) => (present.id.clone(), present.template.clone(), present.matchable),
@@ -308,14 +308,12 @@ pub(super) fn group(org: &OrgCode, id: &GroupId, part: &GroupPart) -> Result<Gro
                     (true, true) => {
                         return Err(bad(
                             at(),
-                            "it is narrowed to or around nothing: name endpoints, or write the levels alone for the whole cell",
+                            "`only` or `except` is empty: list endpoints, or give only the \
+                             levels to grant the whole cell",
                         ));
                     }
                     (false, false) => {
-                        return Err(bad(
-                            at(),
-                            "a cell is narrowed by `only` or by `except`, never by both",
-                        ));
+                        return Err(bad(at(), "a cell cannot have both `only` and `except`"));
                     }
                 },
             };
@@ -370,7 +368,7 @@ pub(super) fn controls(
     {
         return Err(bad(
             format!("{at}.{}", nowhere.id),
-            "`at` is empty: name places, or `org` for the whole organisation",
+            "`at` is empty: list places, or use `org` for the whole organisation",
         ));
     }
     let is_whole = |places: &[Place]| places.is_empty() || places.contains(&Place::Org);
@@ -533,7 +531,8 @@ where
     match parts.iter().find(|part| part.at.as_ref().is_some_and(|at| !at.is_empty())) {
         Some(part) => Err(bad(
             format!("{at}.{}", part.id),
-            "it has no places of its own: leave out `at`; those of an access control stand with its user group",
+            "`at` is not supported here: remove it; an access control's places are set on its \
+             user group",
         )),
         None => assigned(parts, at, one),
     }

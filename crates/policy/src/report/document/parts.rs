@@ -93,7 +93,7 @@ impl Part for Name {
         _present: Option<&Self>,
         _prune: bool,
     ) -> Result<Self, BadDocument> {
-        said.ok_or_else(|| bad("", "it needs a name"))
+        said.ok_or_else(|| bad("", "a name is required"))
     }
 }
 
@@ -153,7 +153,7 @@ macro_rules! parts {
 
 /// The error for a section that is `null` when pruning: somebody may have deleted all that it had, or only cut the file off there.
 const NOTHING_FOLLOWS: &str =
-    "nothing follows it: write `{}` to remove all that it had, or leave the line out to keep it";
+    "the section is empty: write `{}` to remove all its entries, or omit the section to keep them";
 
 /// Reads a field that can't be `null`, unless its type can.
 fn value<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
@@ -169,7 +169,7 @@ fn value_or_empty<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(
 
 fn lacks(field: &str) -> BadDocument {
     let key = if field == "name" { field } else { "type" };
-    bad("", format!("there is none yet, and a new one needs a `{key}`"))
+    bad("", format!("`{key}` is required to create this object"))
 }
 
 parts! {
@@ -392,7 +392,8 @@ pub struct Cells {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(
     untagged,
-    expecting = "a cell is `Read`, `Write` or `Read+Write`, or has the fields `levels` and `only` or `except`"
+    expecting = "a cell must be `Read`, `Write` or `Read+Write`, or a mapping with `levels` and \
+         either `only` or `except`"
 )]
 pub enum CellPart {
     Whole(String),
@@ -428,7 +429,10 @@ pub struct AssignedPart {
 
 /// A moment in a file.
 #[derive(Deserialize)]
-#[serde(untagged, expecting = "a moment is a date, a time, or a number of milliseconds since 1970")]
+#[serde(
+    untagged,
+    expecting = "a timestamp must be a date, an RFC 3339 time, or milliseconds since 1970"
+)]
 enum Written {
     Ms(u64),
     Text(String),
@@ -459,7 +463,8 @@ fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<T
         Written::Ms(seconds) if SECONDS.contains(&seconds) => {
             let meant = moment(Tick(seconds * 1_000));
             return Err(format!(
-                "`{seconds}` is a number of seconds, and milliseconds are read: write {seconds}000, or {meant}"
+                "timestamp `{seconds}` is in seconds, but milliseconds are expected: write \
+                 {seconds}000, or {meant}"
             ));
         }
         Written::Ms(ms) if ms == 0 || (MILLISECONDS.contains(&ms) && !is_date(&ms.to_string())) => {
@@ -473,7 +478,8 @@ fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<T
         },
     };
     Err(format!(
-        "`{text}` is no moment: write a date such as 2031-05-01, a time such as 2031-05-01T08:30:00Z, or milliseconds since 1970"
+        "invalid timestamp `{text}`: expected a date such as 2031-05-01, a time such as \
+         2031-05-01T08:30:00Z, or milliseconds since 1970"
     ))
 }
 

@@ -312,7 +312,7 @@ fn control(
     let members = org.group_users.get(&group.id).map_or(0, |users| users.len() as u64);
     let fix = |(id, _, _): (&ControlId, Option<Audience>, usize)| Fix {
         text: format!(
-            "give access control `{id}` at {at} to user group `{}`, of {}",
+            "assign access control `{id}` at {at} to user group `{}` ({})",
             group.name,
             crate::report::impact::counted(members, "member")
         ),
@@ -329,7 +329,7 @@ fn control(
 
 fn user_role(user: &Arc<User>, role: &RoleId) -> Fix {
     Fix {
-        text: format!("give role `{role}` to `user:{}`", user.id),
+        text: format!("assign role `{role}` to `user:{}`", user.id),
         command: Command::AssignUserRoles {
             org: user.org.clone(),
             user: user.id.clone(),
@@ -358,7 +358,7 @@ fn application_group(
 ) -> Fix {
     Fix {
         text: format!(
-            "give access group `{}` to `application:{}`{}",
+            "assign access group `{}` to `application:{}`{}",
             group.name,
             application.id,
             instead_of(group, present)

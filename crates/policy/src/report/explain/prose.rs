@@ -29,7 +29,8 @@ pub fn sentence(explanation: &Explanation) -> String {
     let store = place.rsplit_once('/').map_or(place, |(store, _)| store);
     if let Some(denied) = explanation.would_deny {
         return format!(
-            "observed only: {}; without observing it would be denied ({denied})",
+            "permitted in observe mode: {}; with enforcement the request would be denied \
+             ({denied})",
             short_cell(explanation)
         );
     }
@@ -51,64 +52,86 @@ pub fn sentence(explanation: &Explanation) -> String {
             deciding(explanation).unwrap_or_default()
         }
         Reason::PermitGroup | Reason::PermitDefaultGroup => permitted(explanation),
-        Reason::PermitOpen => "the endpoint is open to everybody".to_owned(),
-        Reason::PermitOwner => "the user owns the org".to_owned(),
-        Reason::PermitScope => "a scope that is held permits it".to_owned(),
-        Reason::PermitOwn => "a scope for what is one's own permits it".to_owned(),
-        Reason::PermitSet => "a permission set permits it".to_owned(),
-        Reason::PermitEndpointPrivilege => "the endpoint's privilege is held".to_owned(),
-        Reason::PermitPrivilege => "a functional privilege that is held reaches it".to_owned(),
-        Reason::ScopeMissing => "no scope that would do is held".to_owned(),
-        Reason::NotOwner => {
-            "only one's own would be permitted, and whose it is isn't known or another's".to_owned()
+        Reason::PermitOpen => "the endpoint is public".to_owned(),
+        Reason::PermitOwner => "the user is an owner of the organisation".to_owned(),
+        Reason::PermitScope => "the subject holds a scope that permits the request".to_owned(),
+        Reason::PermitOwn => {
+            "the subject holds a scope that permits access to its own records".to_owned()
         }
-        Reason::OutOfScope => "what would permit it is held at other places".to_owned(),
-        Reason::PermissionMissing => "no permission set that is held grants it".to_owned(),
-        Reason::PrivilegeMissing => "no privilege that reaches it is held".to_owned(),
-        Reason::ForbiddenToApplications => {
-            "applications reach this for extensions only, and the type isn't known to be one"
+        Reason::PermitSet => {
+            "the subject holds a permission set that permits the request".to_owned()
+        }
+        Reason::PermitEndpointPrivilege => "the subject holds the endpoint's privilege".to_owned(),
+        Reason::PermitPrivilege => {
+            "the subject holds a functional privilege that covers the endpoint".to_owned()
+        }
+        Reason::ScopeMissing => "the subject holds none of the required scopes".to_owned(),
+        Reason::NotOwner => {
+            "the subject may access only its own records, and the record's owner is unknown \
+             or someone else"
                 .to_owned()
         }
-        Reason::SubjectUnknown => format!("there is no `{subject}` in org `{org}`"),
+        Reason::OutOfScope => {
+            "the subject holds the required grant, but not at this place".to_owned()
+        }
+        Reason::PermissionMissing => {
+            "none of the subject's permission sets grants this permission".to_owned()
+        }
+        Reason::PrivilegeMissing => {
+            "the subject holds no privilege that covers the endpoint".to_owned()
+        }
+        Reason::ForbiddenToApplications => {
+            "applications may call this endpoint only for extensions, and the request does \
+             not state that type"
+                .to_owned()
+        }
+        Reason::SubjectUnknown => format!("`{subject}` not found in organisation `{org}`"),
         Reason::SubjectInactive => format!("`{subject}` is suspended"),
-        Reason::KeyExpired => format!("no key of `{subject}` lets in any more: rotate it"),
+        Reason::KeyExpired => {
+            format!("all keys of `{subject}` have expired or been revoked: rotate its key")
+        }
         Reason::PlaceUnknown => {
-            format!("there is no place `{}` in org `{org}`", named.unwrap_or_default())
+            format!("place `{}` not found in organisation `{org}`", named.unwrap_or_default())
         }
         Reason::ModuleUnknown => {
             let module = explanation.asked.split_once(' ').map_or("", |(_, module)| module);
-            format!("there is no sub-module `{module}` in the catalogue")
+            format!("sub-module `{module}` not found in the catalogue")
         }
-        Reason::OrgUnknown => format!("there is no org `{org}`"),
-        Reason::OrgSuspended => format!("org `{org}` is suspended"),
+        Reason::OrgUnknown => format!("organisation `{org}` not found"),
+        Reason::OrgSuspended => format!("organisation `{org}` is suspended"),
         Reason::PathMalformed if RequestPath::parse(path).is_some() => format!(
-            "a server may take `{path}` for another endpoint, as common ones ignore case, what follows a `;` or a dot, or how signs are encoded: \
-             write it as the catalogue does, or choose another id"
+            "the path `{path}` is ambiguous: a server that ignores letter case, text after \
+             `;` or `.`, or percent-encoding could route it to another endpoint; spell it as \
+             in the catalogue, or use another ID"
         ),
         Reason::PathMalformed => format!(
-            "the path `{path}` is malformed: it must start with a slash, and have no empty segment, no `.` or `..`, no `#`, no backslash, \
-             no encoded slash and no control character"
+            "the path `{path}` is malformed: it must start with a slash and must not contain \
+             an empty segment, `.`, `..`, `#`, a backslash, an encoded slash or a control \
+             character"
         ),
         Reason::EndpointUnknown => unknown_endpoint(explanation),
         Reason::EndpointUnmapped => match &explanation.miss {
             Some(Miss::Resource { named: Some(resource) }) => {
                 format!(
-                    "{method} {path} names resource `{resource}`, which the catalogue doesn't have"
+                    "{method} {path} belongs to resource `{resource}`, which is not in the \
+                     catalogue"
                 )
             }
             Some(_) | None => {
-                format!("{method} {path} belongs to no resource, so no group can grant it")
+                format!(
+                    "{method} {path} is not mapped to a resource, so no access group can grant it"
+                )
             }
         },
-        Reason::StoreUnknown => format!("there is no store `{store}` in org `{org}`"),
+        Reason::StoreUnknown => format!("store `{store}` not found in organisation `{org}`"),
         Reason::StoreInactive => closed_store(explanation, store),
         Reason::TillUnknown if place.contains('/') => {
-            format!("there is no till `{place}` in org `{org}`")
+            format!("till `{place}` not found in organisation `{org}`")
         }
-        Reason::TillUnknown => format!("`{place}` names no till: a till's id is STORE/TILL"),
+        Reason::TillUnknown => format!("invalid till ID `{place}`: expected STORE/TILL"),
         Reason::TillSuspended => format!("till `{place}` is suspended"),
         Reason::NoAccessGroup if subject.starts_with("application:") => {
-            format!("`{subject}` has no access group of its own")
+            format!("`{subject}` has no access group")
         }
         Reason::ResourceNone
         | Reason::NeedsRead
@@ -119,14 +142,14 @@ pub fn sentence(explanation: &Explanation) -> String {
             deciding(explanation).unwrap_or_default()
         }
         Reason::NoAccessGroup => format!(
-            "store `{store}` has no access group, and org `{org}` has no default to inherit"
+            "store `{store}` has no access group, and organisation `{org}` has no default group"
         ),
         Reason::ResourceNone
         | Reason::NeedsRead
         | Reason::NeedsWrite
         | Reason::EndpointExcluded => short_cell(explanation),
         Reason::StateUnavailable | Reason::Behind | Reason::Unavailable | Reason::Compacted => {
-            format!("the node couldn't decide: {reason}")
+            format!("the node could not decide: {reason}")
         }
     }
 }
@@ -142,7 +165,7 @@ fn closed_store(explanation: &Explanation, store: &str) -> String {
     match closed {
         Some(Place::Store(store)) => format!("store `{store}` is suspended"),
         Some(place) => format!(
-            "{} `{}` is suspended, which closes all stores in it and below",
+            "{} `{}` is suspended, which closes all of its stores",
             place.level(),
             place.code()
         ),
@@ -163,7 +186,7 @@ fn way(way: &Way) -> String {
     if obligations.is_empty() {
         format!("{text}: {}", way.reason)
     } else {
-        format!("{text}: {}, obliging to {}", way.reason, obligations.join(", "))
+        format!("{text}: {}, with obligations {}", way.reason, obligations.join(", "))
     }
 }
 
@@ -197,15 +220,15 @@ fn permitted(explanation: &Explanation) -> String {
     for step in &explanation.steps {
         if let Step::Group { name, via, .. } = step {
             group_text = match via {
-                Via::Explicit => format!("group `{name}`, allocated to the store"),
-                Via::Default => format!("group `{name}`, which the store inherits"),
+                Via::Explicit => format!("group `{name}` (allocated to the store)"),
+                Via::Default => format!("group `{name}` (inherited by the store)"),
             };
         }
         if let Step::Cell { resource, class, held, .. } = step {
             cell_text = format!("{held} on {resource} ({class})");
         }
     }
-    format!("{group_text}, grants {cell_text}")
+    format!("{group_text} grants {cell_text}")
 }
 
 fn unknown_endpoint(explanation: &Explanation) -> String {
@@ -213,14 +236,14 @@ fn unknown_endpoint(explanation: &Explanation) -> String {
     match &explanation.miss {
         Some(Miss::Endpoint { methods, .. }) if !methods.is_empty() => {
             format!(
-                "no endpoint has {method} {path}; the path is known with {}",
+                "no endpoint matches {method} {path}; the path exists with {}",
                 methods.join(", ")
             )
         }
         Some(Miss::Endpoint { nearest: Some(nearest), .. }) => {
-            format!("no endpoint has {method} {path}; the nearest is `{nearest}`")
+            format!("no endpoint matches {method} {path}; the closest is `{nearest}`")
         }
-        Some(_) | None => format!("no endpoint has {method} {path}"),
+        Some(_) | None => format!("no endpoint matches {method} {path}"),
     }
 }
 
@@ -231,16 +254,18 @@ fn short_cell(explanation: &Explanation) -> String {
         .find_map(|step| if let Step::Group { name, .. } = step { Some(&**name) } else { None });
     if let Some(Miss::Narrowed { resource, class, endpoint, .. }) = &explanation.miss {
         return format!(
-            "group `{}` narrows {resource} ({class}), and leaves out `{endpoint}`",
+            "group `{}` limits {resource} ({class}) to some endpoints and excludes `{endpoint}`",
             name.unwrap_or_default()
         );
     }
     let Some(Miss::Cell { resource, class, held, needed, .. }) = &explanation.miss else {
-        return "the endpoint belongs to no resource: no group grants it, though users and applications may reach it".to_owned();
+        return "the endpoint is not mapped to a resource, so no access group grants it; users \
+             and applications may still have access"
+            .to_owned();
     };
     let needed = needed.to_string().replace('+', " or ");
     format!(
-        "group `{}` grants {held} on {resource} ({class}), and {needed} is needed",
+        "group `{}` grants {held} on {resource} ({class}), but {needed} is required",
         name.unwrap_or_default()
     )
 }
@@ -265,7 +290,7 @@ pub fn lines(explanation: &Explanation) -> Vec<String> {
     ];
     let obligations: Vec<&str> = explanation.obligations.names().collect();
     if !obligations.is_empty() {
-        lines.push(format!("  {:<9} {}", "obliges", obligations.join(", ")));
+        lines.push(format!("  {:<9} {}", "requires", obligations.join(", ")));
     }
     if !explanation.places.is_empty() {
         lines.push(format!("  {:<9} {}", "places", listed(&explanation.places)));
@@ -273,11 +298,11 @@ pub fn lines(explanation: &Explanation) -> Vec<String> {
     for fact in &explanation.steps {
         lines.extend(step(fact).map(|(label, text)| format!("  {label:<9} {text}")));
         if let Step::Ways { ways, .. } = fact {
-            lines.extend(ways.iter().map(|one| format!("  {:<9} {}", "way", way(one))));
+            lines.extend(ways.iter().map(|one| format!("  {:<9} {}", "grant", way(one))));
         }
     }
     if !explanation.remedies.is_empty() {
-        lines.push("  would allow it:".to_owned());
+        lines.push("  suggested fixes:".to_owned());
         lines.extend(explanation.remedies.iter().map(|remedy| format!("    {}", remedy.text)));
     }
     lines
@@ -292,7 +317,7 @@ fn step(step: &Step) -> Option<(&'static str, String)> {
         // The first line has the path already.
         Step::Path { .. } | Step::Unknown | Step::Ways { .. } => None,
         Step::Subject { name, kind, active, keyed_out, places } => {
-            let keys = if *keyed_out { ", no key of which lets in" } else { "" };
+            let keys = if *keyed_out { ", no valid key" } else { "" };
             let places =
                 if places.is_empty() { String::new() } else { format!(", at {}", listed(places)) };
             Some(("subject", format!("{name} ({kind}), {}{keys}{places}", state(*active))))
@@ -306,11 +331,14 @@ fn step(step: &Step) -> Option<(&'static str, String)> {
             let method = endpoint.as_str().split_once(' ').map_or("", |(method, _)| method);
             let resource = match resource {
                 Some(resource) if *mapped => resource.to_string(),
-                Some(resource) => format!("{resource}, which the catalogue lacks"),
+                Some(resource) => format!("{resource} (not in the catalogue)"),
                 None => "no resource".to_owned(),
             };
             let needed = needed.to_string().replace('+', " or ");
-            Some(("endpoint", format!("{method} {template}: {resource}, {class}, {needed} needed")))
+            Some((
+                "endpoint",
+                format!("{method} {template}: {resource}, {class}, requires {needed}"),
+            ))
         }
         Step::Store { store, name, zone, zone_name, active, closed_by } => {
             let zone = match (zone, zone_name) {
@@ -330,7 +358,7 @@ fn step(step: &Step) -> Option<(&'static str, String)> {
         Step::Group { name, kind, via, observe, .. } => {
             let via = match via {
                 Via::Explicit => "allocated to the store",
-                Via::Default => "inherited from the org's default",
+                Via::Default => "inherited from the organisation's default",
             };
             let observe = if *observe { ", observing" } else { "" };
             Some(("group", format!("{name} ({kind}), {via}{observe}")))

@@ -172,7 +172,7 @@ fn fixes(state: &State, request: &Request<'_>) -> Vec<Fix> {
 fn resume_org(org: &OrgState) -> Fix {
     Fix {
         command: Command::Resume { target: ObjectId::Org(org.org.org.clone()) },
-        text: format!("resume org `{}`", org.org.org),
+        text: format!("resume organisation `{}`", org.org.org),
     }
 }
 
@@ -273,9 +273,8 @@ fn permitting<'a>(
 /// Says which group is replaced, and whether something is lost by that.
 pub(super) fn instead_of(group: &Group, present: Option<&Group>) -> String {
     present.map_or_else(String::new, |present| {
-        let loses =
-            if covers(group, present) { "" } else { ", which also grants what that one doesn't" };
-        format!(" in place of `{}`{loses}", present.name)
+        let loses = if covers(group, present) { "" } else { ", which removes some current grants" };
+        format!(" instead of `{}`{loses}", present.name)
     })
 }
 
@@ -318,7 +317,7 @@ fn set_default(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
             observe: false,
         },
         text: format!(
-            "make `{}` the default group, which {} would inherit",
+            "set `{}` as the default group (affects {})",
             group.name,
             counted(inheriting)
         ),
@@ -357,7 +356,7 @@ fn admit(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     if grant.narrow.is_none() {
         widen.push((resource, class));
     }
-    let text = format!("let `{}` into {} {}", endpoint.id, grant.resource, grant.class);
+    let text = format!("allow `{}` in {} {}", endpoint.id, grant.resource, grant.class);
     Some(put_cell(org, group, grant, widen, &text))
 }
 
@@ -376,7 +375,7 @@ fn put_cell(
 ) -> Fix {
     let reach = org.stores_explicit(&group.id) + org.stores_inherited(&group.id);
     Fix {
-        text: format!("{text} in group `{}`, which {} would follow", group.name, counted(reach)),
+        text: format!("{text} in group `{}` (affects {})", group.name, counted(reach)),
         command: Command::EditGroup {
             org: group.org.clone(),
             group: GroupRef::from(group.id.clone()),

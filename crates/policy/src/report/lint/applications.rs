@@ -20,7 +20,8 @@ pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
                 .map(|right| right.as_str()),
         ) {
             let text = format!(
-                "it replaces the platform's endpoint, whose privileges do nothing here: {named}"
+                "the endpoint overrides a platform endpoint, so these privileges do not apply \
+                 to it: {named}"
             );
             found.push(finding(
                 LintCode::EndpointReplaces,
@@ -35,7 +36,7 @@ pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::RoleUnused,
                 place.clone(),
-                "no application has it: assign it, or remove it",
+                "the role is not assigned to any application: assign or remove it",
             ));
         }
         let gone =
@@ -45,7 +46,8 @@ pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
                 LintCode::RoleTombstone,
                 place,
                 format!(
-                    "it names rights that the catalogue no longer has, and that do nothing: {named}"
+                    "the role refers to privileges that were removed from the catalogue and \
+                     have no effect: {named}"
                 ),
             ));
         }
@@ -62,7 +64,7 @@ pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
             .filter(|role| state.platform.role(role.as_str()).is_none());
         if let Some(named) = listed(gone.map(RoleId::as_str)) {
             let text = format!(
-                "it has roles that the catalogue no longer has, and that do nothing: {named}"
+                "these assigned roles were removed from the catalogue and have no effect: {named}"
             );
             found.push(finding(LintCode::RoleTombstone, format!("user:{}", user.id), text));
         }
@@ -85,7 +87,7 @@ fn of_application(
     if let Some(named) = listed(roles().filter(|role| !known(role)).map(RoleId::as_str)) {
         note(
             LintCode::RoleTombstone,
-            format!("it has roles that nobody knows any more, and that do nothing: {named}"),
+            format!("these assigned roles no longer exist and have no effect: {named}"),
         );
     }
     if let Some(default) =
@@ -96,28 +98,34 @@ fn of_application(
         note(
             LintCode::RoleNarrowsNothing,
             format!(
-                "{named} beside `{default}`, which reaches most of the API: remove that one to narrow it"
+                "{named} is assigned together with `{default}`, which covers most of the API: \
+                 remove `{default}` to restrict the application"
             ),
         );
     }
     if let Some(named) = listed(application.inert_roles.iter().map(RoleId::as_str)) {
         note(
             LintCode::RoleInert,
-            format!("these came with its registration and grant it nothing: {named}"),
+            format!(
+                "these roles were given at registration and grant nothing to applications: \
+                 {named}"
+            ),
         );
     }
     if application.roles.is_empty() && application.scopes.is_empty() && application.group.is_none()
     {
         note(
             LintCode::ApplicationPowerless,
-            "it has no role, no scope and no access group: every call of it is denied".to_owned(),
+            "the application has no role, scope or access group, so all of its requests are \
+             denied"
+                .to_owned(),
         );
     }
     // One that never had a key is known by an identity provider or a gateway.
     if state.is_locked_out(application) && !org.tokens_name_applications() {
         note(
             LintCode::ApplicationKeyless,
-            "no key of it is in force: issue one, or suspend it".to_owned(),
+            "the application has no valid key: issue a key or suspend the application".to_owned(),
         );
     }
 }

@@ -13,7 +13,9 @@ pub fn issuers(state: &State, org: &OrgState) -> Vec<Finding> {
             && !host_of(url).is_ok_and(|host| state.platform.allows_host(host))
         {
             let text = format!(
-                "nodes may not call `{url}` for its keys any more, so its tokens let nobody in: have the host allowed, or give the keys as a file"
+                "nodes are not allowed to fetch keys from `{url}`, so the issuer's tokens are \
+                 rejected: ask a platform operator to allow the host, or provide the keys as \
+                 a file"
             );
             found.push(finding(LintCode::IssuerUnreachable, place.clone(), text));
         }
@@ -21,7 +23,7 @@ pub fn issuers(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::IssuerPlain,
                 place,
-                format!("it calls itself `{}`: an issuer's address should be https", issuer.issuer),
+                format!("the issuer URL `{}` should use https", issuer.issuer),
             ));
         }
     }

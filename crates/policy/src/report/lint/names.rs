@@ -11,7 +11,7 @@ pub fn names(org: &OrgState) -> Vec<Finding> {
         finding(
             LintCode::NameBlank,
             object.id().to_string(),
-            "its name shows nothing: give it another",
+            "the name has no visible characters: rename the object",
         )
     });
     let entries: Vec<&NameEntry> = org.names.iter().collect();
@@ -26,7 +26,7 @@ pub fn names(org: &OrgState) -> Vec<Finding> {
             {
                 let kind = if one.kind == EMAIL { "user" } else { one.kind };
                 let text = format!(
-                    "its name `{}` can't be told from that of `{kind}:{}`: rename one of them",
+                    "the name `{}` looks the same as the name of `{kind}:{}`: rename one of them",
                     two.name, one.id
                 );
                 Some(finding(LintCode::NamesAlike, format!("{kind}:{}", two.id), text))

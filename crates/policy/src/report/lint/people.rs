@@ -59,14 +59,18 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
         found.push(finding(
             LintCode::CreateWithoutView,
             place(),
-            format!("it grants C on `{}` without V: what is made can't be looked at", grant.module),
+            format!(
+                "the set grants Create on `{}` without View, so users cannot see what they create",
+                grant.module
+            ),
         ));
     }
     for grant in set.grants.iter() {
         let dropped = grant.actions - offered(&grant.module).unwrap_or_default();
         if !dropped.is_empty() {
             let text = format!(
-                "it holds `{}` {dropped}, which the catalogue no longer offers: it grants nothing",
+                "the set includes `{}` {dropped}, which was removed from the catalogue and \
+                 has no effect",
                 grant.module
             );
             found.push(finding(LintCode::SetTombstone, place(), text));
@@ -76,14 +80,14 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
         found.push(finding(
             LintCode::SetEmpty,
             place(),
-            "it grants nothing: pick modules, or remove it",
+            "the set grants nothing: add permissions or remove it",
         ));
     }
     if !org.set_users.contains_key(&set.id) {
         found.push(finding(
             LintCode::SetUnused,
             place(),
-            "no user has it: assign it, or remove it",
+            "the set is not assigned to any user: assign or remove it",
         ));
     }
     found
@@ -96,7 +100,7 @@ pub fn standard_sets(platform: &Platform) -> Vec<Finding> {
         Some(finding(
             LintCode::NameLies,
             format!("permission-set:{}", set.id),
-            format!("a standard set: {text}"),
+            format!("standard set: {text}"),
         ))
     };
     platform.sets.iter().filter_map(of).collect()
@@ -109,7 +113,10 @@ pub fn unknown_modules(platform: &Platform, set: &StandardSet) -> Option<Finding
     let named: Vec<String> = missing.map(|grant| format!("`{}`", grant.module)).collect();
     let count = named.len();
     (count > 0).then(|| {
-        let text = format!("{count} of its sub-modules are in no catalogue: {}", first_of(named));
+        let text = format!(
+            "{count} of the set's sub-modules are not in the catalogue: {}",
+            first_of(named)
+        );
         finding(LintCode::ModuleUnknown, format!("permission-set:{}", set.id), text)
     })
 }
@@ -129,18 +136,20 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
     let beyond = all - Actions::V;
     if says(LOOKING) && !says(CHANGING) && !beyond.is_empty() {
         return Some(format!(
-            "its name says that it only looks, and it grants {}: rename it, or take them away",
+            "the name suggests read-only access, but the set grants {}: rename the set or \
+             remove these permissions",
             where_it_grants(beyond)
         ));
     }
     if says(MOVING) && !says(CHANGING) && all.has(Action::Approval) {
         return Some(format!(
-            "its name says that it moves data, and it approves: {}: rename it, or take that away",
+            "the name suggests data import or export, but the set grants Approval on {}: \
+             rename the set or remove these permissions",
             where_it_grants(Actions::A)
         ));
     }
     if says(editing) && !all.is_empty() && !all.has(Action::Edit) {
-        return Some(format!("its name says that it edits, and it grants {all} only"));
+        return Some(format!("the name suggests Edit, but the set grants only {all}"));
     }
     None
 }
@@ -155,7 +164,8 @@ fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::GrantUnmakeable,
                 place(),
-                "a customer with permission sets: nobody could assign them now",
+                "the user is a customer and holds permission sets, which cannot be assigned \
+                 to customers",
             ));
         }
         for grant in &more.sets {
@@ -163,7 +173,8 @@ fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
                 && let Some(reserved) = reserved(grants_of_set(state, org, &grant.set))
             {
                 let text = format!(
-                    "permission set `{}` holds `{reserved}`, which a standard user couldn't be given now",
+                    "permission set `{}` includes `{reserved}`, which cannot be assigned to a \
+                     standard user",
                     grant.set
                 );
                 found.push(finding(LintCode::GrantUnmakeable, place(), text));
@@ -178,7 +189,7 @@ fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
         let exceeds = exceeds_now(&AdminRights { state, org, user: maker }, user);
         if !exceeds.is_empty() {
             let text = format!(
-                "`user:{}`, who changed it last, could not give this now: {}",
+                "`user:{}`, who last changed this user, is not currently allowed to grant: {}",
                 maker.id,
                 first_of(exceeds)
             );

@@ -41,7 +41,7 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
                 found.push(finding(
                     LintCode::EndpointScopeless,
                     place,
-                    "it asks for no scope, where other endpoints of the org do",
+                    "the endpoint requires no scope, unlike other endpoints of the organisation",
                 ));
             }
             Some(_) | None => {}
@@ -58,14 +58,15 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::ScopeOdd,
                 place.clone(),
-                "its name has blanks or unusual characters: is it one scope, and spelt right?",
+                "the name contains spaces or unusual characters: check that it is a single, \
+                 correctly spelled scope",
             ));
         }
         if !used.contains(scope) {
             found.push(finding(
                 LintCode::ScopeUnused,
                 place,
-                "no access control, application or endpoint names it",
+                "no access control, application or endpoint uses this scope",
             ));
         }
     }
@@ -78,7 +79,7 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::ScopeUnused,
                 format!("entity:{entity}"),
-                "no access control, application or endpoint names a scope of it",
+                "no access control, application or endpoint uses a scope of this entity",
             ));
         }
     }
@@ -88,7 +89,7 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::ControlUnused,
                 place.clone(),
-                "no user group has it: assign it, or remove it",
+                "the access control is not assigned to any user group: assign or remove it",
             ));
         }
         found.extend(
@@ -124,7 +125,7 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(finding(
                 LintCode::UserGroupEmpty,
                 format!("user-group:{}", group.id),
-                "it has access controls, and nobody is in it",
+                "the user group has access controls but no members",
             ));
         }
     }
@@ -148,7 +149,8 @@ fn of_routes(
         && let Some(scope) = reading.first()
     {
         let text = format!(
-            "it writes, and `{scope}`, which is for reading, is enough for it: ask for another scope, or set its level to read"
+            "the endpoint writes, but the read scope `{scope}` grants access to it: require \
+             another scope, or set the endpoint's level to read"
         );
         found.push(finding(LintCode::EndpointWritesByRead, place, text));
     }

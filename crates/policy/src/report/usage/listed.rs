@@ -48,7 +48,7 @@ pub fn unknown_kind(object: &str) -> Option<String> {
         object.split_once(':').is_some_and(|(kind, id)| OBJECTS.contains(&kind) && !id.is_empty());
     (!known).then(|| {
         format!(
-            "`{}` is no object that grants are about: it is KIND:ID, and KIND is one of {}",
+            "invalid object `{}`: expected KIND:ID, where KIND is one of {}",
             shown(object),
             OBJECTS.join(", ")
         )
