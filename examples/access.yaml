@@ -1,17 +1,17 @@
-# What the demo organisation's tills may do, as tests: `bailiwick --dev test examples/access.yaml`.
+# Policy tests for the demo organisation. Run them with `bailiwick --dev test examples/access.yaml`.
 tests:
-  - name: a till creates customers
+  - name: a till can create customers
     subject: till:north-7/t1
     action: POST
     resource: /v2/customers/42
     expect: permit
-  - name: it has no tasks, which staff devices have
+  - name: a till cannot create tasks
     subject: till:north-7/t1
     action: POST
     resource: /v2/tasks
     expect: deny
     reason: resource_none
-  - name: a path with an encoded slash is no path
+  - name: a path with an encoded slash is malformed
     subject: till:north-7/t1
     action: POST
     resource: /v2/customers%2F42

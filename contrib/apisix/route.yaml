@@ -1,8 +1,9 @@
-# APISIX in its standalone mode (conf/apisix.yaml): the route asks Bailiwick before each call.
-# Requires APISIX 3.16 or later: earlier versions copy a decoded line break into the headers of the check.
-# In conf/config.yaml, the CA certificate of the nodes goes into
-# `apisix.ssl.ssl_trusted_certificate`, and `nginx_config.http.underscores_in_headers` has to be "off": some servers take
-# `X_Bailiwick_Subject` for the same with dashes.
+# APISIX in standalone mode (conf/apisix.yaml). The route authorizes each request with Bailiwick.
+# Requires APISIX 3.16 or later: earlier versions copy a decoded line break into the headers of the
+# authorization request.
+# In conf/config.yaml, set `apisix.ssl.ssl_trusted_certificate` to the cluster's CA certificate.
+# Also set `nginx_config.http.underscores_in_headers` to "off", because some servers read
+# `X_Bailiwick_Subject` as `X-Bailiwick-Subject`.
 routes:
   - uri: /*
     plugins:
@@ -15,7 +16,8 @@ routes:
         request_headers: [Authorization]
         extra_headers:
           X-Bailiwick-Key: ${{BAILIWICK_KEY}}
-          # By default APISIX sends the decoded path, so `/orders/42%3F/payment` would be checked as `/orders/42`.
+          # By default APISIX sends the decoded path, so `/orders/42%3F/payment` would be checked as
+          # `/orders/42`.
           X-Forwarded-Uri: $real_request_uri
         upstream_headers: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places]
         client_headers: [X-Bailiwick-Reason, WWW-Authenticate]
@@ -24,20 +26,22 @@ routes:
         use_real_request_uri_unsafe: true
         headers:
           remove:
-            # Some frameworks take these for the method or the path, which would then be others than were judged.
+            # Strip method and path override headers, which some frameworks would use to serve a
+            # different request from the one that was authorized.
             - X-HTTP-Method-Override
             - X-HTTP-Method
             - X-Method-Override
             - X-Original-URL
             - X-Rewrite-URL
-            # What callers make up.
+            # Strip Bailiwick headers that a caller could forge.
             - X-Bailiwick-Key
             - X-Bailiwick-Certificate
             - X-Bailiwick-Reason
             - X-Bailiwick-Revision
             - X-Bailiwick-Would-Deny
-            # Callers can't say where they come from: APISIX sets `X-Real-IP` itself, and `X-Forwarded-For` if it isn't there. Where
-            # another balancer stands before APISIX, `nginx_config.http.real_ip_from` tells of it.
+            # Prevent callers from spoofing their address. APISIX sets `X-Real-IP` itself, and sets
+            # `X-Forwarded-For` if it is absent. If APISIX is behind a load balancer, configure
+            # `nginx_config.http.real_ip_from`.
             - X-Forwarded-For
             - Forwarded
     upstream:

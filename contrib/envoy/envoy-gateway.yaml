@@ -1,14 +1,21 @@
-# Envoy Gateway (Kubernetes Gateway API): every route of the gateway `eg` asks Bailiwick by gRPC, unless it has a SecurityPolicy of its own.
-# Such a policy takes the place of this one, and its route is open to everybody: give it `mergeType: StrategicMerge`, and no `extAuth`.
-# Whoever may create a SecurityPolicy can switch Bailiwick off.
-# Requires Envoy Gateway 1.8 or later, which introduced `mergeType`.
+# Envoy Gateway (Kubernetes Gateway API). Every route of the Gateway `eg` authorizes requests with
+# Bailiwick over gRPC. Requires Envoy Gateway 1.8 or later, which introduced `mergeType`.
 #
-# The gateway proves itself by a certificate that the cluster's authority has signed, so no key is in here:
-#   bailiwick-node certs --dir authority --operator envoy-gateway
-#   bailiwick credential create enforcement-point envoy-gateway --with-certificate authority/envoy-gateway.pem
-#   kubectl create secret tls bailiwick-client --cert=authority/envoy-gateway.pem --key=authority/envoy-gateway.key
-#   kubectl create configmap bailiwick-ca --from-file=ca.crt=authority/ca.pem
-# The EnvoyProxy resource below has to be the one that the GatewayClass or the Gateway refers to.
+# A route's own SecurityPolicy replaces this one and leaves the route unprotected, unless it has
+# `mergeType: StrategicMerge` and no `extAuth`. Anyone who can create a SecurityPolicy can therefore
+# disable authorization.
+#
+# The gateway authenticates with a client certificate from the cluster's CA:
+#   bailiwick-node certs --dir certs --operator envoy-gateway
+#   bailiwick credential create enforcement-point envoy-gateway \
+#     --with-certificate certs/envoy-gateway.pem
+#   kubectl create secret tls bailiwick-client \
+#     --cert=certs/envoy-gateway.pem --key=certs/envoy-gateway.key
+#   kubectl create configmap bailiwick-ca --from-file=ca.crt=certs/ca.pem
+# Register each renewed certificate before you update the Secret, or all requests are rejected; see
+# docs/operations/certificates.md.
+#
+# The GatewayClass or the Gateway must refer to the EnvoyProxy resource below.
 apiVersion: gateway.envoyproxy.io/v1alpha1
 kind: SecurityPolicy
 metadata:
@@ -24,16 +31,18 @@ spec:
       backendRefs:
       - name: bailiwick
         port: 7420
-      # Where a node stops, the questions that it had are asked again.
+      # Retry in-flight checks when a node stops.
       backendSettings:
         retry:
           numRetries: 2
           retryOn: { triggers: [connect-failure, refused-stream, reset] }
-          # Keep `maxInterval`: without it the controller drops the whole update, and the proxy runs without authorization.
+          # Keep `maxInterval`: without it the controller drops the whole update, and the proxy runs
+          # without authorization.
           perRetry: { backOff: { baseInterval: 1ms, maxInterval: 10ms } }
 ---
-# Callers can't say where they come from. Where another balancer stands before the gateway, leave `X-Forwarded-For` out, and let
-# `clientIPDetection` tell of it. A gateway has one such policy: add this to yours if there is one.
+# Prevent callers from spoofing their address. If the gateway is behind a load balancer, take
+# `X-Forwarded-For` out of this list and configure `clientIPDetection`. A Gateway can have only one
+# ClientTrafficPolicy, so merge this into yours if you have one.
 apiVersion: gateway.envoyproxy.io/v1alpha1
 kind: ClientTrafficPolicy
 metadata:
@@ -47,7 +56,7 @@ spec:
     earlyRequestHeaders:
       remove: [X-Forwarded-For, X-Real-IP, Forwarded]
 ---
-# The nodes, wherever they run: list the addresses of their `web_listen`.
+# This Service must resolve to the nodes' HTTP listeners (`web_listen`).
 apiVersion: v1
 kind: Service
 metadata:
@@ -71,7 +80,7 @@ spec:
     - group: ""
       kind: ConfigMap
       name: bailiwick-ca
-    # All nodes' certificates have to bear this name.
+    # Every node's certificate must contain this name.
     hostname: bailiwick.example
 ---
 apiVersion: gateway.envoyproxy.io/v1alpha1

@@ -1,4 +1,5 @@
-# Envoy asks Bailiwick by gRPC before each call. docs/guides/envoy.md says how to get `bailiwick-ca.pem` and the key.
+# Envoy authorizes each request with Bailiwick over gRPC. docs/guides/envoy.md explains how to get
+# `bailiwick-ca.pem` and the gateway's key.
 static_resources:
   listeners:
   - name: gateway
@@ -10,16 +11,19 @@ static_resources:
         typed_config:
           "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: gateway
-          # Callers can't say where they come from. Where another balancer stands before Envoy, `xff_num_trusted_hops` tells of it.
+          # Prevent callers from spoofing their address. If Envoy is behind a load balancer,
+          # configure `xff_num_trusted_hops`.
           use_remote_address: true
-          # What is judged is what the API gets: the path as it was sent.
+          # Leave the path unchanged, so that the API receives the path that was authorized.
           normalize_path: false
           merge_slashes: false
           path_with_escaped_slashes_action: KEEP_UNCHANGED
-          # Some servers read `X_Bailiwick_Subject` as if it had dashes. Bailiwick takes off what has other signs in their place.
+          # Some servers read `X_Bailiwick_Subject` as `X-Bailiwick-Subject`. Bailiwick has Envoy
+          # strip the variants that use other punctuation.
           common_http_protocol_options: { headers_with_underscores_action: REJECT_REQUEST }
           route_config:
-            # Envoy itself only adds to what callers say in `x-forwarded-for`. The API gets the caller's address alone.
+            # Envoy normally appends to the caller's `x-forwarded-for`. Overwrite it, so that the
+            # API receives only the caller's real address.
             request_headers_to_add:
             - header: { key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%" }
               append_action: OVERWRITE_IF_EXISTS_OR_ADD
@@ -35,10 +39,10 @@ static_resources:
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz
               transport_api_version: V3
-              # A call that nobody could judge is refused, by the same status as when the cluster can't tell.
+              # Fail closed: if no node responds, return 503, as for an indeterminate decision.
               failure_mode_allow: false
               status_on_error: { code: ServiceUnavailable }
-              # The certificate of whoever calls, where the listener asks for one.
+              # Send the caller's client certificate, if the listener requests one.
               include_peer_certificate: true
               grpc_service:
                 timeout: 0.2s
@@ -46,7 +50,8 @@ static_resources:
                 initial_metadata:
                 - key: x-bailiwick-key
                   value: "%ENVIRONMENT(BAILIWICK_KEY)%"
-                # Where a node stops, another answers the questions that it had. Under `envoy_grpc`, this has no effect.
+                # Retry in-flight checks on another node when a node stops. This policy has no
+                # effect if it is placed under `envoy_grpc`.
                 retry_policy:
                   retry_on: connect-failure,refused-stream,reset
                   num_retries: 2
@@ -65,7 +70,8 @@ static_resources:
     type: STRICT_DNS
     lb_policy: LEAST_REQUEST
     connect_timeout: 0.2s
-    # Else Envoy would ask all nodes again, the dead ones too, once fewer than half of them are well.
+    # Disable panic mode, in which Envoy would also use unhealthy nodes once fewer than half are
+    # healthy.
     common_lb_config: { healthy_panic_threshold: { value: 0 } }
     typed_extension_protocol_options:
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
@@ -78,11 +84,11 @@ static_resources:
         - endpoint: { address: { socket_address: { address: 127.0.0.1, port_value: 7421 } } }
         - endpoint: { address: { socket_address: { address: 127.0.0.1, port_value: 7422 } } }
         - endpoint: { address: { socket_address: { address: 127.0.0.1, port_value: 7423 } } }
-    # A node that can't answer within the bound says so at `/readyz`, and is passed over.
+    # A node that is too stale fails `/readyz` and is taken out of rotation.
     health_checks:
     - timeout: 0.5s
       interval: 1s
-      # Until the first call comes, Envoy would look once a minute.
+      # By default, Envoy checks health only once a minute until the first request arrives.
       no_traffic_interval: 1s
       unhealthy_threshold: 1
       healthy_threshold: 1
@@ -91,7 +97,7 @@ static_resources:
       name: envoy.transport_sockets.tls
       typed_config:
         "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
-        # All nodes' certificates have to bear this name.
+        # Every node's certificate must contain this name. `localhost` is for the demo cluster.
         sni: localhost
         common_tls_context:
           alpn_protocols: [h2]
@@ -101,7 +107,7 @@ static_resources:
             - san_type: DNS
               matcher: { exact: localhost }
 
-  # The API that is protected: put your own in its place.
+  # The protected API. Replace it with your own.
   - name: api
     type: STATIC
     connect_timeout: 1s

@@ -1,4 +1,4 @@
-# Prometheus asks each node for what it counts. The key is that of any enforcement point, user or operator:
+# Scrapes the metrics of each node. Use the key of an enforcement point, a user or an operator:
 #   bailiwick credential create enforcement-point prometheus --token-out prometheus.key
 scrape_configs:
 - job_name: bailiwick

@@ -1,8 +1,9 @@
-# Kong Gateway (declarative, without a database). It has no forward-auth of its own that is free, so a function that comes
-# with it asks. Kong's configuration needs:
+# Kong Gateway in DB-less mode. The free edition has no forward-auth plugin, so the bundled
+# `pre-function` plugin calls Bailiwick. Add these settings to Kong's configuration:
 #   untrusted_lua_sandbox_requires = resty.http
 #   lua_ssl_trusted_certificate = /etc/kong/bailiwick-ca.pem
-#   nginx_proxy_underscores_in_headers = off    (some servers take `X_Bailiwick_Subject` for the same with dashes)
+#   nginx_proxy_underscores_in_headers = off
+# The last is needed because some servers read `X_Bailiwick_Subject` as `X-Bailiwick-Subject`.
 _format_version: "3.0"
 services:
 - name: api
@@ -12,13 +13,14 @@ services:
     paths: [/]
     strip_path: false
   plugins:
-  # Kong runs one `pre-function` for a call: any other one, on a route or a consumer, takes the place of this. Then nothing is judged, so
-  # put this function into that one as well.
+  # Kong runs only one `pre-function` per request. Another one on a route or consumer replaces this
+  # one and disables authorization, so copy this function into it.
   - name: pre-function
     config:
       access:
       - |
-        -- Else callers could have the headers below taken off again.
+        -- A caller could list Bailiwick's headers in `Connection` to have them removed as
+        -- hop-by-hop.
         if (ngx.var.http_connection or ""):lower():find("x-bailiwick", 1, true) then
           return kong.response.exit(400)
         end
@@ -27,7 +29,7 @@ services:
           return kong.response.exit(503, { code = 4001, reason = "gateway_without_key" })
         end
         local answer
-        -- Kong takes the addresses of a name in turn, so the next try asks another node.
+        -- Kong rotates through a name's addresses, so each attempt goes to another node.
         for _ = 1, 3 do
           local http = require("resty.http").new()
           http:set_timeouts(200, 1000, 1000)
@@ -56,18 +58,20 @@ services:
             kong.service.request.clear_header(name)
           end
         end
-        -- Keys of Bailiwick stay here: with them, whoever reads the API's log could act as the caller.
+        -- Strip Bailiwick keys, so that nobody can take one from the API's log and impersonate the
+        -- caller.
         if (kong.request.get_header("Authorization") or ""):lower():find("^%s*bearer%s+bw_") then
           kong.service.request.clear_header("Authorization")
         end
         for _, name in ipairs({
-          -- Some frameworks take these for the method or the path, which would then be others than were judged.
+          -- Strip method and path override headers, which some frameworks would use to serve a
+          -- different request from the one that was authorized.
           "X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override", "X-Original-URL", "X-Rewrite-URL",
-          -- What callers make up.
+          -- Strip Bailiwick headers that a caller could forge.
           "X-Bailiwick-Key", "X-Bailiwick-Certificate", "X-Bailiwick-Reason", "X-Bailiwick-Revision", "X-Bailiwick-Would-Deny", "Forwarded",
         }) do
           kong.service.request.clear_header(name)
         end
-        -- Kong sets `X-Real-IP` itself, but only adds to what callers say in `X-Forwarded-For`. Where another balancer stands before
-        -- Kong, `trusted_ips` in its configuration tells of it.
+        -- Kong sets `X-Real-IP` itself, but appends to the caller's `X-Forwarded-For`, so overwrite
+        -- it. If Kong is behind a load balancer, configure `trusted_ips`.
         ngx.var.upstream_x_forwarded_for = ngx.var.remote_addr

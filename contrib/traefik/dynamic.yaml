@@ -1,5 +1,6 @@
-# Traefik asks Bailiwick before each call. It needs version 3.7.13 or later, the key of this gateway in its environment as
-# BAILIWICK_KEY, and the authority of the nodes in `bailiwick-ca.pem`. Start it in the folder of these files:
+# Traefik authorizes each request with Bailiwick. Requires Traefik 3.7.13 or later, this gateway's
+# key in the environment variable BAILIWICK_KEY, and the cluster's CA certificate in
+# `bailiwick-ca.pem`. Start Traefik in this directory:
 #   traefik --configFile=traefik.yaml
 http:
   routers:
@@ -7,23 +8,26 @@ http:
     bailiwick: { entryPoints: [bailiwick], rule: Path(`/authorize/forwarded`), middlewares: [bailiwick-key, bailiwick-again], service: bailiwick }
 
   middlewares:
-    # Routers of your own need this one.
+    # Add this middleware to every router that you want to protect.
     bailiwick:
       chain: { middlewares: [bailiwick-plain, bailiwick-ask] }
     bailiwick-plain:
       headers:
         customRequestHeaders:
-          # Some frameworks take these for the method or the path, which would then be others than were judged.
+          # Strip method and path override headers, which some frameworks would use to serve a
+          # different request from the one that was authorized.
           X-HTTP-Method-Override: ""
           X-HTTP-Method: ""
           X-Method-Override: ""
           X-Original-URL: ""
           X-Rewrite-URL: ""
-          # Callers can't say where they come from: Traefik sets `X-Forwarded-For` and `X-Real-IP` itself.
+          # Prevent callers from spoofing their address. Traefik sets `X-Forwarded-For` and
+          # `X-Real-IP` itself.
           Forwarded: ""
-          # Else callers could go on by HTTP/2 behind Traefik, where nobody asks any more. Give websockets a router of their own.
+          # An h2c upgrade would open a tunnel to the API, whose requests would not be authorized.
+          # Use a separate router for WebSockets.
           Upgrade: ""
-          # What callers make up.
+          # Strip Bailiwick headers that a caller could forge.
           X-Bailiwick-Key: ""
           X-Bailiwick-Certificate: ""
           X-Bailiwick-Reason: ""
@@ -31,9 +35,10 @@ http:
           X-Bailiwick-Would-Deny: ""
     bailiwick-ask:
       forwardAuth:
-        # The address has no `/trust=`: Traefik passes on whatever headers callers send, so only their keys and tokens count.
+        # Do not add `/trust=` to this address. Traefik does not overwrite the subject and
+        # certificate headers, so callers must authenticate with a key or token.
         address: http://127.0.0.1:8482/authorize/forwarded
-        # Must stay off: else callers could say which path is judged.
+        # Keep this false, or callers could choose which path is authorized.
         trustForwardHeader: false
         authRequestHeaders: [Authorization]
         authResponseHeaders: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places]
@@ -41,23 +46,23 @@ http:
     bailiwick-key:
       headers:
         customRequestHeaders: { X-Bailiwick-Key: '{{ env "BAILIWICK_KEY" }}' }
-    # The next node is asked where one doesn't answer.
+    # Retry on another node if one does not respond.
     bailiwick-again:
       retry: { attempts: 3 }
 
   services:
-    # The API that is protected: put your own in its place.
+    # The protected API. Replace it with your own.
     api:
       loadBalancer: { servers: [{ url: http://127.0.0.1:8481 }] }
     bailiwick:
       loadBalancer:
         servers: [{ url: https://127.0.0.1:7421 }, { url: https://127.0.0.1:7422 }, { url: https://127.0.0.1:7423 }]
         serversTransport: bailiwick
-        # A node that can't answer within the bound says so at `/readyz`, and is passed over.
+        # A node that is too stale fails `/readyz` and is taken out of rotation.
         healthCheck: { path: /readyz, interval: 1s, timeout: 500ms }
   serversTransports:
     bailiwick:
-      # All nodes' certificates have to bear this name.
+      # Every node's certificate must contain this name. `localhost` is for the demo cluster.
       serverName: localhost
       rootCAs: [bailiwick-ca.pem]
       forwardingTimeouts: { dialTimeout: 200ms, responseHeaderTimeout: 1s }

@@ -1,14 +1,18 @@
-# Traefik's own configuration. `dynamic.yaml` has what is asked of Bailiwick, and says what both need.
+# Traefik's static configuration. See `dynamic.yaml` for the authorization setup and the
+# requirements.
 entryPoints:
-  # Callers come in here. Where another balancer stands before Traefik, `forwardedHeaders.trustedIPs` tells of it.
+  # The entry point for callers. If Traefik is behind a load balancer, configure
+  # `forwardedHeaders.trustedIPs`.
   web:
     address: 127.0.0.1:8480
-    # Some servers take `X_Bailiwick_Subject` or `X.Bailiwick.Subject` for the same with dashes.
+    # Some servers read `X_Bailiwick_Subject` and `X.Bailiwick.Subject` as `X-Bailiwick-Subject`.
     http: { aliasHeadersStrategy: delete }
-  # Traefik asks itself here, and passes the question to a node that can answer. Let nobody else reach this address.
+  # An internal entry point that balances Traefik's own authorization requests across the healthy
+  # nodes. It adds the gateway's key, so nothing else must be able to reach this address.
   bailiwick:
     address: 127.0.0.1:8482
-    # Else it would take what was called for made up, and judge its own question.
+    # Keep the `X-Forwarded-*` headers that describe the original request. Otherwise Traefik would
+    # overwrite them with the method and path of the authorization request.
     forwardedHeaders: { trustedIPs: [127.0.0.1/32] }
     http: { aliasHeadersStrategy: delete }
 providers:
