@@ -37,17 +37,17 @@ pub fn reach(address: &str) -> Option<Reach> {
 pub fn validate<'a>(address: &str, others: impl IntoIterator<Item = &'a str>) -> Option<String> {
     let escaped = address.escape_debug();
     match reach(address) {
-        None => Some(format!("`{escaped}` is no address: write HOST:PORT")),
+        None => Some(format!("invalid address `{escaped}`: expected HOST:PORT")),
         Some(Reach::Nowhere) => Some(format!(
-            "`{escaped}` is where a node listens, and nobody can call it: write the machine's own \
-             name or address"
+            "`{escaped}` is a wildcard address, which cannot be connected to: use the node's host \
+             name or IP address"
         )),
         Some(Reach::SameMachine) => {
             let elsewhere =
                 others.into_iter().find(|other| reach(other) == Some(Reach::Everywhere))?;
             Some(format!(
-                "`{escaped}` is another machine to each that calls it, and there is a node at \
-                 `{elsewhere}`: write the machine's own name or address"
+                "`{escaped}` is a loopback address, which the node at `{elsewhere}` cannot reach: \
+                 use a routable host name or IP address"
             ))
         }
         Some(Reach::Everywhere) => None,
@@ -87,7 +87,7 @@ mod tests {
         assert_eq!(validate("localhost:7404", ["127.0.0.1:7401", "127.0.0.1:7402"]), None);
         assert!(
             validate("localhost:7400", ["10.0.0.1:7400"])
-                .is_some_and(|message| message.contains("there is a node at `10.0.0.1:7400`"))
+                .is_some_and(|message| message.contains("the node at `10.0.0.1:7400`"))
         );
         assert_eq!(validate("10.0.0.4:7400", ["10.0.0.1:7400"]), None);
         assert!(validate("0.0.0.0:7400", []).is_some());

@@ -1,6 +1,8 @@
-//! A node's configuration: flag over environment over file over default; an unknown key is an error.
+//! A node's configuration. Flags override environment variables, which override the file, which
+//! overrides the defaults. An unknown key is an error.
 //!
-//! Nothing in here is read while applying an entry: what all replicas must agree on is in the state.
+//! No setting is read while applying a log entry: everything that the replicas must agree on is in
+//! the replicated state.
 
 pub mod address;
 
@@ -12,60 +14,75 @@ use bailiwick_pdp::admission::Quotas;
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
-/// The configuration, as the file has it.
+/// The contents of the configuration file. The doc comments of the fields are the settings
+/// reference.
+///
+/// A renamed key is serialised under its alias, which released nodes accept too.
+/// [`Config::to_toml`] writes the documented names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// The cluster's name: letters, digits and dashes; it is part of the names in certificates.
+    /// Cluster name: 1 to 40 lower-case letters, digits and dashes. The name is part of the DNS
+    /// names in the nodes' certificates.
     pub cluster: String,
-    /// This node's id, from 1; never reused in a cluster.
+    /// ID of this node, starting at 1. An ID is never reused within a cluster.
     pub node: u64,
-    /// Folder for log, state and snapshots.
+    /// Data directory, which holds the Raft log, the state and the snapshots.
     pub data: PathBuf,
-    /// `host:port` to listen on for other nodes.
+    /// Address (`host:port`) of the peer listener, which other nodes connect to.
     pub peer_listen: String,
-    /// `host:port` to listen on for callers.
+    /// Address (`host:port`) of the client listener, which the CLI, the console and the client
+    /// library connect to.
     pub client_listen: String,
-    /// `host:port` to listen on for gateways and monitors, by HTTP and gRPC. Without it, the node doesn't listen for them.
+    /// Address (`host:port`) of the HTTP listener, which serves gateways (HTTP and gRPC) and
+    /// monitoring. If unset, the HTTP listener is disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_listen: Option<String>,
-    /// Authorities (PEM) that identity providers' certificates are judged by. Without it, those of the system.
+    /// CA certificates (PEM) used to verify the TLS certificates of identity providers. If unset,
+    /// the node uses the system's trust store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuer_ca: Option<PathBuf>,
-    /// Certificates.
+    /// TLS certificates and private key of this node.
     pub tls: Tls,
-    /// Certificate (PEM) of the first platform operator; read by whichever node writes the first entry.
+    /// Certificate (PEM) of the first platform operator. The node that writes the cluster's first
+    /// log entry reads this file.
     pub first_operator: PathBuf,
-    /// The cluster's first members, and those that were added since. Every node has the same list. Once the cluster has formed, the
-    /// log says who is a member; a member that moved is found at the address that stands here.
+    /// The initial members of the cluster, and any that were added later. Use the same list on
+    /// every node. Once the cluster has formed, the Raft log determines membership, but a member
+    /// that has moved is contacted at the address in this list.
     pub initial_members: Vec<InitialMember>,
-    /// Staleness beyond which checks answer indeterminate, in milliseconds.
+    /// Maximum staleness, in milliseconds. A node that has not confirmed within this time that it
+    /// is up to date answers checks with `indeterminate`. Must be at least twice
+    /// `freshness_interval_ms`.
     #[serde(default = "staleness_bound_ms")]
     pub staleness_bound_ms: u64,
-    /// Milliseconds between freshness rounds.
+    /// Interval at which the node confirms that it is up to date, in milliseconds.
     #[serde(default = "freshness_interval_ms")]
     pub freshness_interval_ms: u64,
-    /// Threads that serve checks and other requests. Without it, one for each CPU core, and at least two.
+    /// Number of threads that serve checks and other requests. If unset, the node uses one per CPU
+    /// core, and at least two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_threads: Option<NonZeroUsize>,
-    /// Raft's timing and the triggers of snapshots.
+    /// Raft timing, snapshots and log retention.
     #[serde(default)]
     pub raft: RaftTiming,
-    /// The quotas of each organisation on this node. A credential has half of each quota.
-    #[serde(default)]
+    /// Per-organisation quotas on this node. A single credential can use half of each quota.
+    /// Platform operators are exempt. `[shares]` is accepted as an alias.
+    #[serde(default, rename(deserialize = "quotas"), alias = "shares")]
     pub shares: Shares,
-    /// Where decisions are logged; none is nowhere.
+    /// Decision logging. If this table is absent, decisions are not logged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decision_log: Option<DecisionLog>,
 }
 
-/// A log of decisions.
+/// Settings of the decision log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DecisionLog {
-    /// The file, to which lines of JSON are added. Whoever moves it away finds a new one within seconds.
+    /// File to which decisions are appended as JSON lines. If the file is moved for log rotation,
+    /// the node creates a new one within seconds.
     pub file: PathBuf,
-    /// One in so many decisions is written.
+    /// Sampling rate: one in every N decisions is logged.
     #[serde(default = "one_in")]
     pub one_in: u64,
 }
@@ -79,21 +96,26 @@ fn one_in() -> u64 {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Shares {
-    /// Memory for its requests in flight, in MiB.
+    /// Memory for an organisation's in-flight requests, in MiB. Minimum: 32.
     pub memory_mib: u32,
-    /// Its concurrent queries, such as lists, previews and searches of the audit log.
+    /// Concurrent queries per organisation, such as lists, previews and audit log searches.
+    /// Minimum: 2. `questions` is accepted as an alias.
+    #[serde(rename(deserialize = "queries"), alias = "questions")]
     pub questions: u32,
-    /// Its changes per second, while this node is the leader. A change counts once more for each 64 KiB.
+    /// Changes per second per organisation, enforced while this node is the leader. Each 64 KiB of
+    /// a change counts as one additional change. Minimum: 2.
     pub changes_per_s: u32,
-    /// Its requests per second, other than checks. A request counts once more for each 64 KiB.
+    /// Requests per second per organisation, excluding checks. Each 64 KiB of a request counts as
+    /// one additional request. Minimum: 2.
     pub requests_per_s: u32,
-    /// Its checks per second. A batch counts its checks. Without this setting, checks are not limited.
+    /// Checks per second per organisation. Each check in a batch counts. Minimum: 2. If unset,
+    /// checks are not rate-limited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub checks_per_s: Option<u32>,
-    /// Deprecated: accepted, and has no effect.
+    /// Deprecated. The node accepts this key and ignores it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub large_mib_per_s: Option<u32>,
-    /// Deprecated: accepted, and has no effect.
+    /// Deprecated. The node accepts this key and ignores it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub throttled_percent: Option<u32>,
 }
@@ -127,8 +149,8 @@ impl Shares {
     /// The keys that are set but have no effect.
     pub fn obsolete_keys(&self) -> impl Iterator<Item = &'static str> {
         let keys = [
-            ("shares.large_mib_per_s", self.large_mib_per_s),
-            ("shares.throttled_percent", self.throttled_percent),
+            ("quotas.large_mib_per_s", self.large_mib_per_s),
+            ("quotas.throttled_percent", self.throttled_percent),
         ];
         keys.into_iter().filter_map(|(key, value)| value.map(|_| key))
     }
@@ -137,29 +159,29 @@ impl Shares {
         // A credential's half must hold the largest request, and allow one request at a time.
         let minimums = [
             ("memory_mib", Some(self.memory_mib), 32),
-            ("questions", Some(self.questions), 2),
+            ("queries", Some(self.questions), 2),
             ("changes_per_s", Some(self.changes_per_s), 2),
             ("requests_per_s", Some(self.requests_per_s), 2),
             ("checks_per_s", self.checks_per_s, 2),
         ];
         for (key, value, minimum) in minimums {
             if let Some(value) = value.filter(|value| *value < minimum) {
-                return Err(format!("`shares.{key}` is {value}, and must be at least {minimum}"));
+                return Err(format!("`quotas.{key}` must be at least {minimum}, but is {value}"));
             }
         }
         Ok(())
     }
 }
 
-/// Where certificates lie.
+/// Paths of the node's TLS files.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
-    /// The authority's certificate (PEM).
+    /// Certificate (PEM) of the cluster's CA.
     pub ca: PathBuf,
-    /// This node's certificate (PEM).
+    /// Certificate (PEM) of this node.
     pub certificate: PathBuf,
-    /// Its key (PEM).
+    /// Private key (PEM) of this node.
     pub key: PathBuf,
 }
 
@@ -171,33 +193,36 @@ impl Tls {
     }
 }
 
-/// A member of the first membership.
+/// An entry of `initial_members`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct InitialMember {
-    /// Its id.
+    /// Node ID of the member.
     pub id: u64,
-    /// Where other nodes reach it.
+    /// Address (`host:port`) at which other nodes reach the member's peer listener.
     pub peer: String,
-    /// Where callers reach it.
+    /// Address (`host:port`) at which clients reach the member's client listener.
     pub client: String,
 }
 
-/// Raft's timing, in milliseconds, and when snapshots are taken.
+/// Raft timing, snapshot triggers and log retention.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct RaftTiming {
-    /// Between heartbeats.
+    /// Heartbeat interval, in milliseconds.
     pub heartbeat_ms: u64,
-    /// Shortest election timeout.
+    /// Minimum election timeout, in milliseconds. Must be at least twice `heartbeat_ms`.
     pub election_ms_min: u64,
-    /// Longest election timeout.
+    /// Maximum election timeout, in milliseconds. Must be greater than `election_ms_min`.
     pub election_ms_max: u64,
-    /// Bytes of log since the last snapshot that trigger the next; behind the one before, at most as many are kept.
+    /// The node takes a snapshot when the Raft log has grown by this many bytes since the last one.
+    /// The value also caps the size of the entries that `log_keep_entries` retains.
     pub snapshot_log_bytes: u64,
-    /// Seconds since the last snapshot that trigger the next, if anything was logged.
+    /// The node takes a snapshot when the last one is this many seconds old and the Raft log has
+    /// new entries.
     pub snapshot_age_s: u64,
-    /// Entries kept in the log behind the last snapshot but one at most, so that a follower that was away for a moment needs none.
+    /// Maximum number of Raft log entries retained from before the second most recent snapshot, so
+    /// that a follower can catch up from the log after a short outage.
     pub log_keep_entries: u64,
 }
 
@@ -222,40 +247,42 @@ fn freshness_interval_ms() -> u64 {
     100
 }
 
-/// Why a configuration can't be used.
+/// An unreadable or invalid configuration file.
 #[derive(Debug, thiserror::Error)]
-#[error("configuration `{}`: {why}", .file.display())]
+#[error("configuration file `{}`: {why}", .file.display())]
 pub struct ConfigError {
     file: PathBuf,
     why: String,
 }
 
-/// What flags and environment may set over the file.
+/// Flags and environment variables that override the configuration file.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct Overrides {
-    /// Folder for log, state and snapshots.
-    #[arg(long, env = "BAILIWICK_DATA")]
+    /// Data directory for the Raft log, state and snapshots
+    #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
     pub data: Option<PathBuf>,
-    /// `host:port` to listen on for other nodes.
-    #[arg(long, env = "BAILIWICK_PEER_LISTEN")]
+    /// Address of the peer listener, for other nodes
+    #[arg(long, env = "BAILIWICK_PEER_LISTEN", value_name = "HOST:PORT")]
     pub peer_listen: Option<String>,
-    /// `host:port` to listen on for callers.
-    #[arg(long, env = "BAILIWICK_CLIENT_LISTEN")]
+    /// Address of the client listener, for the CLI, the console and the client library
+    #[arg(long, env = "BAILIWICK_CLIENT_LISTEN", value_name = "HOST:PORT")]
     pub client_listen: Option<String>,
-    /// `host:port` to listen on for gateways and monitors.
-    #[arg(long, env = "BAILIWICK_WEB_LISTEN")]
+    /// Address of the HTTP listener, for gateways and monitoring
+    #[arg(long, env = "BAILIWICK_WEB_LISTEN", value_name = "HOST:PORT")]
     pub web_listen: Option<String>,
-    /// Staleness beyond which checks answer indeterminate, in milliseconds.
-    #[arg(long, env = "BAILIWICK_STALENESS_BOUND_MS")]
+    /// Maximum staleness in milliseconds, above which checks return `indeterminate`
+    #[arg(long, env = "BAILIWICK_STALENESS_BOUND_MS", value_name = "MS")]
     pub staleness_bound_ms: Option<u64>,
 }
 
 impl Config {
-    /// Reads a file, lays the overrides over it, and checks the whole.
+    /// Reads the file, applies the overrides and validates the result.
     pub fn load(file: &Path, overrides: &Overrides) -> Result<Self, ConfigError> {
         let fail = |why: String| ConfigError { file: file.to_owned(), why };
         let text =
-            std::fs::read_to_string(file).map_err(|e| fail(format!("can't be read: {e}")))?;
+            std::fs::read_to_string(file).map_err(|e| fail(format!("cannot be read: {e}")))?;
+        let table = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
+        reject_duplicate_aliases(&table).map_err(fail)?;
         let mut config: Self = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
         let o = overrides.clone();
         config.data = o.data.unwrap_or(config.data);
@@ -267,12 +294,25 @@ impl Config {
         Ok(config)
     }
 
+    /// Formats the configuration as a file, using the documented name of each key.
+    pub fn to_toml(&self) -> Result<String, toml::ser::Error> {
+        let mut table = toml::Table::try_from(self)?;
+        if let Some(toml::Value::Table(mut quotas)) = table.remove("shares") {
+            if let Some(queries) = quotas.remove("questions") {
+                quotas.insert("queries".to_owned(), queries);
+            }
+            table.insert("quotas".to_owned(), quotas.into());
+        }
+        toml::to_string_pretty(&table)
+    }
+
     /// The staleness above which checks are indeterminate.
     pub fn staleness_bound(&self) -> Duration {
         Duration::from_millis(self.staleness_bound_ms)
     }
 
-    /// The command that adds this node, once it runs: an address that isn't one to others is left to be filled in.
+    /// The command that adds this node to a cluster. A wildcard listen address is replaced by the
+    /// placeholder `HOST`.
     pub fn add_command(&self) -> String {
         let place = |listen: &str| match listen.rsplit_once(':') {
             Some(("0.0.0.0" | "[::]" | "", port)) => format!("HOST:{port}"),
@@ -290,16 +330,16 @@ impl Config {
         let word = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         if self.cluster.is_empty() || self.cluster.len() > 40 || !self.cluster.chars().all(word) {
             return Err(format!(
-                "`cluster = {:?}`: 1 to 40 lower-case letters, digits and dashes",
+                "invalid `cluster` {:?}: use 1 to 40 lower-case letters, digits and dashes",
                 self.cluster
             ));
         }
         if self.node == 0 {
-            return Err("`node = 0`: ids start at 1".to_owned());
+            return Err("invalid `node` 0: node IDs start at 1".to_owned());
         }
         if self.initial_members.is_empty() {
             return Err(
-                "`initial_members` is empty: list every first member, the same on every node"
+                "`initial_members` is empty: list all initial members, identically on every node"
                     .to_owned(),
             );
         }
@@ -307,15 +347,15 @@ impl Config {
         ids.sort_unstable();
         ids.dedup();
         if ids.len() != self.initial_members.len() || ids.first() == Some(&0) {
-            return Err("`initial_members`: each id stands once, and ids start at 1".to_owned());
+            return Err("`initial_members`: node IDs must be unique and start at 1".to_owned());
         }
         for member in &self.initial_members {
             let others = || self.initial_members.iter().filter(|other| other.id != member.id);
             let peer = address::validate(&member.peer, others().map(|other| &*other.peer));
-            if let Some(told) = peer
+            if let Some(message) = peer
                 .or_else(|| address::validate(&member.client, others().map(|other| &*other.client)))
             {
-                return Err(format!("`initial_members`, node {}: {told}", member.id));
+                return Err(format!("`initial_members`, node {}: {message}", member.id));
             }
         }
         let r = &self.raft;
@@ -323,15 +363,40 @@ impl Config {
             || r.election_ms_min < 2 * r.heartbeat_ms
             || r.election_ms_max <= r.election_ms_min
         {
-            return Err("`raft`: needs 0 < heartbeat_ms, 2 × heartbeat_ms ≤ election_ms_min < election_ms_max".to_owned());
+            return Err("invalid `[raft]` timing: `heartbeat_ms` must be greater than 0, \
+                `election_ms_min` at least twice `heartbeat_ms`, and `election_ms_max` greater \
+                than `election_ms_min`"
+                .to_owned());
         }
         self.shares.validate()?;
         if self.freshness_interval_ms == 0
             || self.staleness_bound_ms < 2 * self.freshness_interval_ms
         {
-            return Err("`staleness_bound_ms` must be at least twice `freshness_interval_ms`, and that above 0".to_owned());
+            return Err(
+                "`freshness_interval_ms` must be greater than 0, and `staleness_bound_ms` \
+                at least twice `freshness_interval_ms`"
+                    .to_owned(),
+            );
         }
         Ok(())
+    }
+}
+
+/// Rejects a file that sets a key under both its name and its alias. serde would only report a
+/// duplicate field, which is confusing when the file contains each name once.
+fn reject_duplicate_aliases(file: &toml::Table) -> Result<(), String> {
+    let check = |table: &toml::Table, name: &str, alias: &str| {
+        if table.contains_key(name) && table.contains_key(alias) {
+            return Err(format!(
+                "both `{name}` and its alias `{alias}` are set: keep only `{name}`"
+            ));
+        }
+        Ok(())
+    };
+    check(file, "quotas", "shares")?;
+    match file.get("quotas").or(file.get("shares")).and_then(toml::Value::as_table) {
+        Some(quotas) => check(quotas, "queries", "questions"),
+        None => Ok(()),
     }
 }
 
@@ -385,6 +450,46 @@ mod tests {
     fn an_unknown_key_is_an_error_that_names_it() {
         let error = load(&GOOD.replace("node = 1", "node = 1\n nodes = 2")).expect_err("refused");
         assert!(error.contains("unknown field `nodes`"), "{error}");
+    }
+
+    fn load_with(tables: &str) -> Result<Config, String> {
+        load(&format!("{GOOD}\n{tables}"))
+    }
+
+    #[test]
+    fn aliases_load_the_same_configuration() {
+        let text = |config: Config| config.to_toml().expect("TOML");
+        let expected = load_with("[quotas]\nqueries = 9\nmemory_mib = 48").expect("valid");
+        assert_eq!((expected.shares.questions, expected.shares.memory_mib), (9, 48));
+        let expected = text(expected);
+        for (table, key) in
+            [("shares", "questions"), ("shares", "queries"), ("quotas", "questions")]
+        {
+            let config = load_with(&format!("[{table}]\n{key} = 9\nmemory_mib = 48"));
+            assert_eq!(text(config.expect("valid")), expected, "{table}.{key}");
+        }
+    }
+
+    #[test]
+    fn a_key_and_its_alias_together_are_an_error() {
+        let tables = "both `quotas` and its alias `shares` are set: keep only `quotas`";
+        let keys = "both `queries` and its alias `questions` are set: keep only `queries`";
+        for (text, expected) in [
+            ("[quotas]\nqueries = 9\n[shares]\nmemory_mib = 48", tables),
+            ("[quotas]\nqueries = 9\nquestions = 9", keys),
+            ("[shares]\nqueries = 9\nquestions = 9", keys),
+        ] {
+            let error = load_with(text).expect_err("rejected");
+            assert!(error.ends_with(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_written_file_uses_the_documented_names() {
+        let config = load_with("[shares]\nquestions = 9").expect("valid");
+        let text = config.to_toml().expect("TOML");
+        assert!(text.contains("[quotas]") && text.contains("queries = 9"), "{text}");
+        assert_eq!(load(&text).expect("valid").shares.questions, 9);
     }
 
     #[test]
