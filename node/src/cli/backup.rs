@@ -8,49 +8,52 @@ use crate::config::{Config, Overrides};
 use crate::error::BoxError;
 use crate::recovery::{files, restore, survivor};
 
-/// What can be done with backups.
+/// Subcommands of `backup`.
 #[derive(Subcommand)]
 pub enum BackupVerb {
-    /// Writes a backup from a stopped node's data. From a running cluster, `bailiwick cluster backup` takes one.
+    /// Create a backup from a stopped node's data; for a running cluster, use
+    /// `bailiwick cluster backup`
     #[command(after_help = "Example:\n  bailiwick-node backup create prod.backup --data \
             /var/lib/bailiwick")]
     Create {
-        /// The file to write; it must not be there.
+        /// Backup file to create; must not exist
         file: PathBuf,
-        /// The data folder of a node that doesn't run.
-        #[arg(long, env = "BAILIWICK_DATA")]
+        /// Data directory of a stopped node
+        #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
         data: PathBuf,
     },
-    /// Reads all of a backup and says what it holds: exit code 1 and what is wrong if it can't be restored.
+    /// Verify a backup and summarise its contents; exit with code 1 if it cannot be restored
     #[command(after_help = "Example:\n  bailiwick-node backup verify prod.backup")]
     Verify {
-        /// The backup.
+        /// Backup file
         file: PathBuf,
     },
-    /// Makes the data of a new cluster's first node from a backup; the other nodes start on empty folders.
+    /// Restore a backup onto the first node of a new cluster; the other nodes start empty
     #[command(after_help = "\
-Example, on the node with the least id of `initial_members`:
+Example, on the node with the lowest ID in `initial_members`:
   bailiwick-node backup restore prod.backup --config /etc/bailiwick/node.toml
-Then start all nodes, the others with empty data folders.")]
+
+Then start all nodes. The other nodes must have empty data directories.")]
     Restore {
-        /// The backup.
+        /// Backup file
         file: PathBuf,
-        /// The node that the cluster goes on from.
+        /// The first node of the new cluster.
         #[command(flatten)]
         target: Target,
     },
 }
 
-/// The node that a cluster goes on from.
+/// The first node of a restored or re-formed cluster.
 #[derive(Args)]
 pub struct Target {
-    /// The node's configuration file (TOML).
-    #[arg(long, env = "BAILIWICK_CONFIG")]
+    /// Configuration file of the node (TOML)
+    #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
     config: PathBuf,
-    /// Folder for log, state and snapshots, if not the configuration's.
-    #[arg(long, env = "BAILIWICK_DATA")]
+    /// Data directory [default: `data` in the configuration file]
+    #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
     data: Option<PathBuf>,
-    /// A certificate (PEM) that is to let in as a platform operator, where all those that the cluster knows are lost.
+    /// Register this certificate (PEM) as a platform operator, if all existing operator credentials
+    /// are lost
     #[arg(long, value_name = "FILE")]
     operator: Option<PathBuf>,
 }

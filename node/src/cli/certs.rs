@@ -17,23 +17,26 @@ use crate::error::BoxError;
 /// Options of `certs`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
-    /// The folder of the authority (`ca.pem`, `ca.key`), and of what is made.
-    #[arg(long)]
+    /// Directory that holds the CA (`ca.pem`, `ca.key`) and receives the new certificates
+    #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// The cluster's name, as in the nodes' configuration; needed once, to make its authority.
-    #[arg(long)]
+    /// Cluster name, as in the nodes' configuration; required only to create the CA
+    #[arg(long, value_name = "NAME")]
     cluster: Option<String>,
-    /// A node, with the names and addresses under which callers reach it: ID=HOST[,HOST]…; may be repeated.
+    /// Issue a node certificate for the host names and IP addresses that clients connect to:
+    /// `ID=HOST[,HOST]…` (repeatable)
     #[arg(long = "node", value_name = "ID=HOSTS", value_parser = parse_node)]
     nodes: Vec<NodeSpec>,
-    /// An operator who gets a certificate; with a new authority, `operator` if none is named.
+    /// Issue a certificate for this platform operator [default: `operator`, when creating the CA]
     #[arg(long, value_name = "NAME")]
     operator: Option<String>,
-    /// Makes new certificates in place of those that the nodes have, for the same names and addresses unless others are given.
+    /// Replace the certificates of the given nodes, keeping their hosts unless new ones are given
     #[arg(long, conflicts_with = "operator")]
     renew: bool,
-    /// Makes the authority last as long again. What it has signed goes on holding; copy its new ca.pem to all nodes and callers.
-    #[arg(long, conflicts_with_all = ["operator", "cluster"])]
+    /// Renew the CA certificate. Certificates that it signed remain valid; copy the new ca.pem to
+    /// all nodes and clients
+    #[arg(long = "renew-ca", alias = "renew-authority")]
+    #[arg(conflicts_with_all = ["operator", "cluster"])]
     renew_authority: bool,
 }
 
@@ -46,11 +49,9 @@ struct NodeSpec {
 
 fn parse_node(text: &str) -> Result<NodeSpec, String> {
     let (id, hosts) = text.split_once('=').unwrap_or((text, ""));
-    let id = id
-        .parse()
-        .ok()
-        .filter(|id| *id > 0)
-        .ok_or("write ID=HOST[,HOST]…, for instance 4=10.0.0.4,db4.example: ids start at 1")?;
+    let id = id.parse().ok().filter(|id| *id > 0).ok_or(
+        "expected ID=HOST[,HOST]… with an ID of at least 1, such as 4=10.0.0.4,db4.example",
+    )?;
     let hosts: Vec<String> = hosts
         .split(',')
         .map(str::trim)
@@ -61,7 +62,9 @@ fn parse_node(text: &str) -> Result<NodeSpec, String> {
         host.contains([' ', '/'])
             || (host.contains(':') && host.parse::<std::net::IpAddr>().is_err())
     }) {
-        return Err(format!("`{invalid}` is no name or address: leave the port out"));
+        return Err(format!(
+            "invalid host `{invalid}`: expected a host name or IP address without a port"
+        ));
     }
     Ok(NodeSpec { id, hosts })
 }
@@ -96,7 +99,7 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
         ca = ca.renew()?;
         let path = ca.write(dir)?;
         lines.push(format!(
-            "authority of cluster {}: {}, which lasts longer now (goes to every node and caller)",
+            "renewed the CA of cluster {}: {} (copy it to every node and client)",
             ca.cluster(),
             path.display()
         ));
@@ -104,7 +107,7 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
     if is_new {
         let path = ca.write(dir)?;
         lines.push(format!(
-            "authority of cluster {}: {} (goes to every node and caller; ca.key to none)",
+            "CA of cluster {}: {} (copy it to every node and client; never distribute ca.key)",
             ca.cluster(),
             path.display()
         ));
@@ -129,7 +132,7 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
         lines.push(format!("node {}: {} and its key, for {names}", node.id, certificate.display()));
     }
     if lines.is_empty() {
-        return Err("nothing to make: name nodes by --node, or an operator by --operator".into());
+        return Err("no certificates to issue: specify --node or --operator".into());
     }
     Ok(lines)
 }
@@ -138,8 +141,9 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
 fn resolve_renewals(dir: &Path, nodes: &[NodeSpec]) -> Result<Vec<NodeSpec>, BoxError> {
     let resolve = |node: &NodeSpec| {
         let path = dir.join(format!("n{}.pem", node.id));
-        let current = read_certificates(&path)
-            .map_err(|error| format!("{error}: to make a first certificate, leave --renew out"))?;
+        let current = read_certificates(&path).map_err(|error| {
+            format!("{error}: omit --renew to issue a node's first certificate")
+        })?;
         let current_hosts = current.first().map(|der| hosts_of(der)).unwrap_or_default();
         Ok(NodeSpec {
             id: node.id,
@@ -147,7 +151,7 @@ fn resolve_renewals(dir: &Path, nodes: &[NodeSpec]) -> Result<Vec<NodeSpec>, Box
         })
     };
     match nodes {
-        [] => Err("name the nodes whose certificates are to be renewed: --node ID".into()),
+        [] => Err("no certificates to renew: specify the nodes with --node ID".into()),
         nodes => nodes.iter().map(resolve).collect(),
     }
 }
@@ -156,7 +160,7 @@ fn ensure_unused(dir: &Path, stem: &str) -> Result<(), BoxError> {
     for path in [dir.join(format!("{stem}.pem")), dir.join(format!("{stem}.key"))] {
         if path.exists() {
             return Err(format!(
-                "`{}` is there already: --renew puts a new one in its place, if it is a node's",
+                "`{}` already exists: to replace a node's certificate, use --renew",
                 path.display()
             )
             .into());
@@ -172,7 +176,7 @@ fn load_or_create_ca(dir: &Path, cluster: Option<&str>) -> Result<(Authority, bo
         let ca = Authority::load(dir)?;
         return match cluster {
             Some(other) if other != ca.cluster() => Err(format!(
-                "the authority in `{}` is of cluster `{}`, not `{other}`: give another --dir",
+                "the CA in `{}` belongs to cluster `{}`, not `{other}`: use a different --dir",
                 dir.display(),
                 ca.cluster()
             )
@@ -181,7 +185,7 @@ fn load_or_create_ca(dir: &Path, cluster: Option<&str>) -> Result<(Authority, bo
         };
     }
     let cluster = cluster.ok_or_else(|| {
-        format!("`{}` has no authority yet: name the cluster by --cluster", dir.display())
+        format!("no CA found in `{}`: specify --cluster to create one", dir.display())
     })?;
     ensure_unused(dir, "operator")?;
     Ok((Authority::create(cluster)?, true))
@@ -207,6 +211,18 @@ mod tests {
             operator: operator.map(str::to_owned),
             renew: false,
             renew_authority: false,
+        }
+    }
+
+    #[test]
+    fn renew_authority_is_an_alias_of_renew_ca() {
+        use crate::cli::{Cli, Verb};
+        use clap::Parser;
+
+        for flag in ["--renew-ca", "--renew-authority"] {
+            let cli = Cli::try_parse_from(["bailiwick-node", "certs", "--dir", "certs", flag]);
+            let Verb::Certs(options) = cli.expect("valid").verb else { unreachable!() };
+            assert!(options.renew_authority && !options.renew, "{flag}");
         }
     }
 
@@ -283,7 +299,7 @@ mod tests {
             hosts_of(&read_certificates(&dir.join("n2.pem")).expect("a certificate").remove(0)),
             ["10.0.0.22"]
         );
-        assert!(renew(&["3"]).expect_err("rejected").to_string().contains("leave --renew out"));
+        assert!(renew(&["3"]).expect_err("rejected").to_string().contains("omit --renew"));
         assert!(renew(&[]).expect_err("rejected").to_string().contains("--node ID"));
 
         issue(&Options { renew_authority: true, ..options(dir, None, &[], None) })

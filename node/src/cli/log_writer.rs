@@ -75,11 +75,8 @@ impl Write for LogWriter {
         let dropped = self.counts.dropped.swap(0, Ordering::Relaxed);
         let text = match dropped {
             0 => line.to_vec(),
-            _ => [
-                format!("log lines that could not be written in time: {dropped}\n").as_bytes(),
-                line,
-            ]
-            .concat(),
+            _ => [format!("log output blocked, lines dropped: {dropped}\n").as_bytes(), line]
+                .concat(),
         };
         *self.counts.waiting() += 1;
         if self.queue.try_send(text).is_err() {
@@ -146,7 +143,7 @@ mod tests {
         log.flush().unwrap();
         assert_eq!(
             written.try_iter().collect::<Vec<_>>(),
-            ["log lines that could not be written in time: 3\nlast\n"]
+            ["log output blocked, lines dropped: 3\nlast\n"]
         );
     }
 }

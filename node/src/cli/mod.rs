@@ -25,19 +25,20 @@ use log_writer::LogWriter;
 /// `contrib/systemd` relies on this value.
 const EXIT_NO_RESTART: u8 = 78;
 
-/// A replica of Bailiwick: serves checks, takes changes, replicates.
+/// Run and maintain a Bailiwick node, which serves checks and replicates the policy
 #[derive(Parser)]
 #[command(name = "bailiwick-node", version)]
 pub struct Cli {
     #[command(subcommand)]
     verb: Verb,
-    /// What is logged to standard error, as `tracing` filters have it.
+    /// Log filter in `tracing` syntax, such as `debug`; logs are written to standard error
     // A failed heartbeat is retried ten times a second and would be logged each time. Calls that
     // time out are for the caller to report.
     #[arg(
         long,
         global = true,
         env = "BAILIWICK_LOG",
+        value_name = "FILTER",
         default_value = "info,openraft=warn,openraft::core::heartbeat=error,tarpc=warn,\
             tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,\
             rustls=warn"
@@ -47,63 +48,77 @@ pub struct Cli {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// Runs one node from a configuration file.
+    /// Run a node from a configuration file
     #[command(after_help = "Example:\n  bailiwick-node serve --config /etc/bailiwick/node.toml")]
     Serve {
-        /// The configuration file (TOML).
-        #[arg(long, env = "BAILIWICK_CONFIG")]
+        /// Configuration file (TOML)
+        #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
         config: PathBuf,
         #[command(flatten)]
         overrides: Overrides,
-        /// The data folder was moved whole after its node had stopped. An older copy makes a node forget what it acknowledged, and
-        /// the others refuse it.
+        /// Confirm that the data directory was moved in full after the node stopped. Do not use an
+        /// older copy: it lacks changes that the node acknowledged, and the other nodes reject it
         #[arg(long)]
         moved: bool,
     },
-    /// Runs a three-node cluster on loopback, with generated certificates and a demo organisation.
+    /// Run a three-node development cluster on loopback, with generated certificates and a demo
+    /// organisation
     #[command(after_help = "Example:\n  bailiwick-node dev\n  bailiwick --dev cluster status")]
     Dev(dev::Options),
-    /// Makes certificates for a cluster: its authority, its nodes, its operators. Nothing is overwritten but by --renew.
+    /// Create or renew a cluster's CA, node and operator certificates; only a renewal overwrites
+    /// files
     #[command(after_help = "\
 Examples:
+  # Create the CA, the first operator's certificate and three node certificates
   bailiwick-node certs --dir certs --cluster shop --node 1=10.0.0.1 --node 2=10.0.0.2 --node 3=10.0.0.3
-  bailiwick-node certs --dir certs --node 4=10.0.0.4,db4.example     (later, by the same authority)
-  bailiwick-node certs --dir certs --renew --node 1                   (before it ends: the node takes it while it runs)
-  bailiwick-node certs --dir certs --operator night-shift             (`bailiwick credential create operator` registers it)")]
+
+  # Issue a certificate for a new node from the same CA
+  bailiwick-node certs --dir certs --node 4=10.0.0.4,db4.example
+
+  # Renew a certificate before it expires; the node reloads it without a restart
+  bailiwick-node certs --dir certs --renew --node 1
+
+  # Issue an operator certificate, to register with `bailiwick credential create operator`
+  bailiwick-node certs --dir certs --operator night-shift")]
     Certs(certs::Options),
-    /// Lets a platform operator in again when none can sign in, by a new credential.
+    /// Create a platform operator credential, to recover access when no operator can sign in
     #[command(
-        after_help = "Example, beside a running node:\n  bailiwick-node operator night-shift \
+        after_help = "Example, on the host of a running node:\n  bailiwick-node operator night-shift \
             --config /etc/bailiwick/node.toml --token-out night-shift.token"
     )]
     Operator(operator::Options),
-    /// Backups: from a stopped node's data, verified, restored into a new cluster
+    /// Create a backup from a stopped node, verify a backup, or restore one into a new cluster
     #[command(subcommand, arg_required_else_help = true)]
     Backup(BackupVerb),
-    /// Makes a cluster of this node alone, when most nodes are lost for good. CHANGES MAY BE LOST; without --confirm it only says which.
+    /// Form a single-node cluster after quorum is permanently lost. CHANGES MAY BE LOST; without
+    /// --confirm, only report which
     #[command(after_help = "\
-Example:
-  bailiwick-node force-new-cluster --config /etc/bailiwick/node.toml                   (says what it would do)
+Examples:
+  # Dry run: report what would happen
+  bailiwick-node force-new-cluster --config /etc/bailiwick/node.toml
+
+  # Form the new cluster
   bailiwick-node force-new-cluster --config /etc/bailiwick/node.toml --confirm prod")]
     ForceNewCluster {
         #[command(flatten)]
         target: Target,
-        /// The cluster's name: yes, all other nodes are lost.
+        /// Confirm that all other nodes are lost by giving the cluster's name
         #[arg(long, value_name = "CLUSTER")]
         confirm: Option<String>,
     },
-    /// The audit of a stopped node
+    /// Inspect the audit log of a stopped node
     #[command(subcommand, arg_required_else_help = true)]
     Audit(AuditVerb),
 }
 
 #[derive(Subcommand)]
 enum AuditVerb {
-    /// Verifies that no row of the audit was altered, removed or put in: exit code 1 and the place if one was.
+    /// Verify that no audit log entry was altered, removed or inserted; if one was, print its
+    /// position and exit with code 1
     #[command(after_help = "Example:\n  bailiwick-node audit verify --data /var/lib/bailiwick")]
     Verify {
-        /// The data folder of a node that doesn't run.
-        #[arg(long, env = "BAILIWICK_DATA")]
+        /// Data directory of a stopped node
+        #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
         data: PathBuf,
     },
 }
@@ -114,7 +129,7 @@ pub fn main() -> ExitCode {
     let filter = match tracing_subscriber::EnvFilter::try_new(&cli.log) {
         Ok(filter) => filter,
         Err(error) => {
-            eprintln!("bailiwick-node: --log `{}`: {error}", cli.log);
+            eprintln!("bailiwick-node: invalid --log filter `{}`: {error}", cli.log);
             return ExitCode::from(2);
         }
     };

@@ -31,12 +31,12 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
 /// Options of `operator`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
-    /// The id of the new credential.
+    /// ID of the new credential
     id: String,
-    /// The configuration file of the node that runs on this machine.
-    #[arg(long, env = "BAILIWICK_CONFIG")]
+    /// Configuration file of the node running on this host
+    #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
     config: PathBuf,
-    /// Writes the token to a new file that only its owner can read, instead of printing it.
+    /// Write the token to this new file (mode 0600) instead of printing it
     #[arg(long, value_name = "FILE")]
     token_out: Option<PathBuf>,
     #[command(flatten)]
@@ -50,7 +50,9 @@ pub fn run(options: &Options) -> Result<String, BoxError> {
     // The file is created first, because a token that cannot be saved is useless.
     let token_file = options.token_out.as_ref().map(|path| {
         let opened = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-        opened.map(|file| (path, file)).map_err(|error| format!("`{}`: {error}", path.display()))
+        opened
+            .map(|file| (path, file))
+            .map_err(|error| format!("cannot create `{}`: {error}", path.display()))
     });
     let token_file = token_file.transpose()?;
     let result = tokio::runtime::Builder::new_current_thread()
@@ -60,10 +62,13 @@ pub fn run(options: &Options) -> Result<String, BoxError> {
     match (token_file, result) {
         (None, token) => token,
         (Some((path, mut file)), Ok(token)) => {
-            writeln!(file, "{token}")
-                .and_then(|()| file.sync_all())
-                .map_err(|error| format!("`{}`: {error}: ask for another id", path.display()))?;
-            Ok(format!("the token of `{}` is in `{}`", options.id, path.display()))
+            writeln!(file, "{token}").and_then(|()| file.sync_all()).map_err(|error| {
+                format!(
+                    "cannot write the token to `{}`: {error}; retry with a different ID",
+                    path.display()
+                )
+            })?;
+            Ok(format!("wrote the token of credential `{}` to `{}`", options.id, path.display()))
         }
         (Some((path, _)), Err(error)) => {
             drop(std::fs::remove_file(path));
@@ -98,7 +103,8 @@ async fn request_token(config: &Config, id: &str) -> Result<String, BoxError> {
             Err(format!("{}: {}", rejection.code, rejection.message).into())
         }
         SubmitReply::Unknown { message } => Err(format!(
-            "{message}: it may have been made, but its token is lost; ask for another id"
+            "{message}: the credential may have been created, but its token is lost; retry with a \
+             different ID"
         )
         .into()),
     }

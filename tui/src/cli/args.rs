@@ -1,7 +1,8 @@
-//! The arguments of the command line, as clap parses them. Nothing here acts on them.
+//! The command-line arguments, as clap parses them. The doc comments are the `--help` text.
 //!
-//! `questions` are decisions; `changes` are changes of policy; `files` are imports and exports; `reports` are the audit and
-//! reports made from it. Each of the other modules has the subcommands of one or a few kinds of object.
+//! `questions` has the access checks, `changes` the policy changes, `files` the imports and
+//! exports, and `reports` the audit log and other reports. Each of the other modules has the
+//! subcommands for one or a few kinds of object.
 
 mod applications;
 mod assign;
@@ -44,23 +45,29 @@ pub use self::scopes::*;
 pub use self::users::*;
 use crate::parse::{parse_at, parse_duration};
 
-/// Exit codes and a first example, below the top level's help.
+/// The exit codes and an example, printed after the top-level help.
 const AFTER_HELP: &str = "\
-Without a subcommand: the console.
+Run without a subcommand to open the interactive console.
 
-Exit codes: 0 yes or done, 1 error or rejected, 2 usage, 3 denied, 4 indeterminate, 5 outcome unknown.
+Exit codes:
+  0  success, or access permitted
+  1  error, or change rejected
+  2  usage error
+  3  denied
+  4  indeterminate
+  5  outcome unknown
 
 Example:
   bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42";
 
-/// Who may call what, here: the console and the command line of a Bailiwick cluster.
+/// Manage and query the access policy of a Bailiwick cluster
 #[derive(Parser, Clone, Debug)]
 #[command(name = "bailiwick", version, about, after_help = AFTER_HELP, max_term_width = 110, subcommand_help_heading = "Commands")]
 pub struct Cli {
-    /// Flags that every subcommand takes.
+    /// The flags that every subcommand accepts.
     #[command(flatten)]
     pub common: Common,
-    /// What to do; nothing is the console.
+    /// The subcommand. Without one, the console opens.
     #[command(subcommand)]
     pub verb: Option<Verb>,
 }
@@ -82,7 +89,7 @@ impl Common {
         self.flags().into_iter().chain(org).map(|word| format!("{word} ")).collect()
     }
 
-    /// The flags that lead to the same cluster again.
+    /// The flags that select the same cluster again.
     pub fn flags(&self) -> Vec<String> {
         let nodes = Some(self.nodes.join(",")).filter(|nodes| !nodes.is_empty());
         let file = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
@@ -106,209 +113,219 @@ impl Common {
     }
 }
 
-/// Flags that every subcommand takes.
+/// The flags that every subcommand accepts.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 #[command(next_help_heading = "Common flags")]
 pub struct Common {
-    /// The organisation [default: the caller's own, or the profile's]
+    /// Organisation to operate on [default: the caller's own, or the profile's]
     #[arg(long, global = true, value_name = "ORG")]
     pub org: Option<String>,
-    /// A section of the configuration file (`~/.config/bailiwick/config.toml`): nodes, credential, organisation
+    /// Profile in `~/.config/bailiwick/config.toml` that provides the nodes, credential and
+    /// organisation
     #[arg(long, global = true, value_name = "NAME", env = "BAILIWICK_PROFILE", hide_env = true)]
     pub profile: Option<String>,
-    /// The development cluster that `bailiwick-node dev` started here
+    /// Connect to the local development cluster started by `bailiwick-node dev`
     #[arg(long, global = true)]
     pub dev: bool,
-    /// Where callers reach the nodes: HOST:PORT, several by commas
+    /// Client addresses of the nodes, as a comma-separated list of HOST:PORT
     #[arg(long, global = true, value_name = "NODES", value_delimiter = ',')]
     pub nodes: Vec<String>,
-    /// The certificate authority of the cluster, PEM
+    /// CA certificate of the cluster (PEM)
     #[arg(long, global = true, value_name = "FILE")]
     pub ca: Option<PathBuf>,
-    /// The caller's certificate, PEM
+    /// Client certificate to authenticate with (PEM)
     #[arg(long, global = true, value_name = "FILE")]
     pub certificate: Option<PathBuf>,
-    /// The key to the certificate, PEM
+    /// Private key of the client certificate (PEM)
     #[arg(long, global = true, value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// A file that holds the caller's token, instead of a certificate
+    /// Authenticate with the token in this file instead of a certificate
     #[arg(long, global = true, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long, global = true)]
     pub json: bool,
-    /// Refuse whatever would change something
+    /// Reject any command that would make a change
     #[arg(long, global = true)]
     pub read_only: bool,
-    /// Which state to read: local, max_staleness=D, at_least=RECEIPT, linearizable, at_exactly=REV [default: local]
-    #[arg(long, global = true, value_name = "AT", value_parser = parse_at)]
+    /// Consistency level for reads: local, max_staleness=DURATION, at_least=RECEIPT, linearizable
+    /// or at_exactly=REVISION [default: local]
+    #[arg(long, global = true, value_name = "LEVEL", value_parser = parse_at)]
     pub at: Option<At>,
-    /// How long to wait for an answer: 500ms, 10s, 2m
-    #[arg(long, global = true, value_name = "D", value_parser = parse_duration)]
+    /// Request timeout, such as 500ms, 10s or 2m
+    #[arg(long, global = true, value_name = "DURATION", value_parser = parse_duration)]
     pub deadline: Option<Duration>,
-    /// The id of the write, a ULID: a retry with the same id applies once
+    /// Idempotency key for a change: retries with the same ID are applied only once
     #[arg(long, global = true, value_name = "ULID")]
     pub request_id: Option<RequestId>,
-    /// Don't ask before a change of what many may do, or of the cluster's members
+    /// Skip confirmation prompts for wide-reaching changes and cluster membership changes
     #[arg(long, global = true)]
     pub yes: bool,
-    /// Why, for the audit
+    /// Reason for the change, recorded in the audit log
     #[arg(long, global = true, value_name = "TEXT")]
     pub reason: Option<String>,
 }
 
-/// What to do.
+/// The top-level subcommands.
 #[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 #[expect(clippy::large_enum_variant, reason = "one is parsed in the life of the program")]
 pub enum Verb {
-    /// Everything that can also stand after `preview`.
+    /// The subcommands that can also follow `preview` and `propose`.
     #[command(flatten)]
     Subcommand(Subcommand),
-    /// What a command would do: changes, impact and revision. Nothing is changed
+    /// Show a command's changes, impact and revision without applying it
     #[command(after_help = "Example:\n  bailiwick --dev preview default set Instore")]
     Preview {
-        /// Any command that writes.
+        /// The command to preview.
         #[command(subcommand)]
         subcommand: Box<Subcommand>,
     },
-    /// Propose a change instead of making it: it takes effect when a second person approves it
+    /// Propose a change, which takes effect once a second person approves it
     #[command(after_help = "\
 Examples:
   bailiwick --dev propose allocate --group Instore --zone north --reason 'spring pilot'
   bailiwick --dev propose --dry-run default set Instore
   bailiwick --dev propose --for 2d undo 41")]
     Propose(Propose),
-    /// The console with a tour of it: what to try, key by key, in five minutes on the demo
+    /// Open the console with a five-minute guided tour of the demo organisation
     #[command(after_help = "Example:\n  bailiwick --dev tour")]
     Tour,
-    /// A completion script for a shell
+    /// Generate a shell completion script
     #[command(
         after_help = "Example:\n  bailiwick completions bash > /etc/bash_completion.d/bailiwick"
     )]
     Completions {
-        /// The shell.
+        /// Shell to generate the script for
         shell: Shell,
     },
 }
 
-/// A question or a change.
+/// A query or a change.
 #[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum Subcommand {
-    /// May this subject do this? Exit code 0 yes, 3 no, 4 can't tell
+    /// Check whether a subject has access (exit code 0 permit, 3 deny, 4 indeterminate)
     #[command(
         after_help = "Example:\n  bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42 --json"
     )]
     Check(Question),
-    /// The same, with the chain that led to the answer, and for a no the nearest miss
+    /// Check access and explain the decision, including the nearest miss for a denial
     #[command(
         after_help = "Example:\n  bailiwick --dev explain --subject till:north-7/t1 --action DELETE --resource /v2/customers/42"
     )]
     Explain(Question),
-    /// Allocate an access group to stores, or make them inherit the default again
+    /// Allocate an access group to stores, or return them to the default group
     #[command(
         after_help = "Examples:\n  bailiwick --dev allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev allocate --clear north-7"
     )]
     Allocate(Allocate),
-    /// The access group that stores inherit when none is allocated to them
+    /// Manage the default access group, which stores without an allocation inherit
     #[command(subcommand, arg_required_else_help = true)]
     Default(DefaultVerb),
-    /// Clear the active flag: everything below it is denied at once
+    /// Suspend an object, immediately denying all access for it and everything under it
     #[command(subcommand, arg_required_else_help = true)]
     Suspend(Target),
-    /// Set the active flag again
+    /// Resume a suspended object
     #[command(subcommand, arg_required_else_help = true)]
     Resume(Target),
-    /// Organisations
+    /// Manage organisations
     #[command(subcommand, arg_required_else_help = true)]
     Org(OrgVerb),
-    /// Zones
+    /// Manage zones
     #[command(subcommand, arg_required_else_help = true)]
     Zone(PlaceVerb),
-    /// Concepts
+    /// Manage concepts
     #[command(subcommand, arg_required_else_help = true)]
     Concept(PlaceVerb),
-    /// Stores
+    /// Manage stores
     #[command(subcommand, arg_required_else_help = true)]
     Store(StoreVerb),
-    /// Tills
+    /// Manage tills
     #[command(subcommand, arg_required_else_help = true)]
     Till(TillVerb),
-    /// Resources: logical sets of endpoints
+    /// Manage resources (named sets of endpoints)
     #[command(subcommand, arg_required_else_help = true)]
     Resource(ResourceVerb),
-    /// Endpoints of the API catalogue
+    /// Manage the endpoints in the API catalogue
     #[command(subcommand, arg_required_else_help = true)]
     Endpoint(EndpointVerb),
-    /// Access groups
+    /// Manage access groups
     #[command(subcommand, arg_required_else_help = true)]
     AccessGroup(GroupVerb),
-    /// Scopes: what access controls and credentials are made of
+    /// Manage scopes, which access controls and credentials grant
     #[command(subcommand, arg_required_else_help = true)]
     Scope(ScopeVerb),
-    /// Custom entities, each with four scopes
+    /// Manage custom entities, each of which defines four scopes
     #[command(subcommand, arg_required_else_help = true)]
     Entity(EntityVerb),
-    /// Access controls: sets of scopes for user groups
+    /// Manage access controls (sets of scopes assigned to user groups)
     #[command(subcommand, arg_required_else_help = true)]
     AccessControl(ControlVerb),
-    /// User groups
+    /// Manage user groups
     #[command(subcommand, arg_required_else_help = true)]
     UserGroup(UserGroupVerb),
-    /// Users
+    /// Manage users
     #[command(subcommand, arg_required_else_help = true)]
     User(UserVerb),
-    /// Permission sets: actions on sub-modules, for users at places
+    /// Manage permission sets (actions on sub-modules, assigned to users at places)
     #[command(subcommand, arg_required_else_help = true)]
     PermissionSet(SetVerb),
-    /// Roles: privileges, for applications
+    /// Manage roles (sets of privileges assigned to applications)
     #[command(subcommand, arg_required_else_help = true)]
     Role(RoleVerb),
-    /// Applications and their keys
+    /// Manage applications and their keys
     #[command(subcommand, arg_required_else_help = true)]
     Application(ApplicationVerb),
-    /// Issuers of tokens: identity providers whose word is taken for who calls a gateway
+    /// Manage token issuers: the identity providers trusted to authenticate a gateway's callers
     #[command(subcommand, arg_required_else_help = true)]
     Issuer(IssuerVerb),
-    /// Endpoint privileges: predefined
+    /// List the predefined endpoint privileges
     #[command(subcommand, arg_required_else_help = true)]
     EndpointPrivilege(EndpointPrivilegeVerb),
-    /// A group allocated to stores for a while; what was there before comes back by itself. Needs --reason
+    /// Allocate an access group to stores temporarily, then revert automatically (requires
+    /// --reason)
     #[command(
         after_help = "Example:\n  bailiwick --dev break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
     )]
     BreakGlass(BreakGlass),
-    /// What ships to every organisation: standard sets, predefined controls and roles, scopes, modules
+    /// Manage the platform catalogue shared by all organisations: standard permission sets,
+    /// predefined access controls and roles, scopes and modules
     #[command(subcommand, arg_required_else_help = true)]
     Catalogue(CatalogueVerb),
-    /// Who may do this: every till, user and application, page by page at one revision
+    /// List the tills, users and applications that have a given access
     ///
-    /// A user who may do it only in a part of --place isn't listed: ask for that part. Without --place, the same goes for the whole organisation, except for what only reads
+    /// All pages of the result are read at one revision. A user who has access in only part of
+    /// --place is not listed; query that part instead. Without --place, the same rule applies to
+    /// the whole organisation, except for read-only access.
     #[command(
         after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north"
     )]
     WhoCan(WhoCan),
-    /// What this subject may do: endpoints, sub-modules, scopes, or nodes of the navigation
+    /// List what a subject can access: endpoints, sub-modules, scopes or navigation nodes
     #[command(
         after_help = "Examples:\n  bailiwick --dev what-can --subject application:erp\n  bailiwick --dev what-can --subject user:bob --navigation"
     )]
     WhatCan(WhatCan),
-    /// What one subject may do and another may not, or on other terms, at one revision
+    /// Compare two subjects' access, including its conditions, at one revision
     #[command(
         after_help = "Examples:\n  bailiwick --dev compare user:bob user:ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json"
     )]
     Compare(Compare),
-    /// Rows of a file, as spreadsheets write them, into the organisation: all of them, or none if one is faulty
+    /// Import a CSV or TSV file; if any row is invalid, nothing is imported
     #[command(after_help = "\
-Columns (only those marked * are needed):
+Columns (* = required):
   endpoints  method* path* resource class level name scopes all_scopes permissions open instance
-             (scopes by blanks, commas or `|`; permissions by commas or `|`)
+             Separate scopes with spaces, commas or `|`, and permissions with commas or `|`.
   zones      code* name* parent
   concepts   code* name* parent
   stores     code* name* external_ids zone concept latitude longitude time_zone language currency
   tills      store* code* name
-  allocations  store* access_group* via   (blank, or `default` under via: the store inherits the default)
-  users      email* id name userRole groupName title firstName middleName lastName mobile accessibleEntities userType audience
-             (email or id; userRole is NAME:LEVEL; entities are places such as zone:north, by `;`; places and groups are added)
+  allocations  store* access_group* via
+             If access_group is blank or via is `default`, the store inherits the default group.
+  users      email* id name userRole groupName title firstName middleName lastName mobile
+             accessibleEntities userType audience
+             Either email or id is required. userRole is NAME:LEVEL. accessibleEntities lists
+             places such as zone:north, separated by `;`. Places and groups are added to those
+             that the user already has.
 
 Examples:
   bailiwick --dev import stores stores.csv --map code=store_id --map name=address --dry-run
@@ -316,17 +333,17 @@ Examples:
   bailiwick --dev import users users.csv --map email='E-mail' --dry-run
   bailiwick --dev import endpoints --resume 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Import(Import),
-    /// Imports that were begun on this machine, and how far each is
+    /// List the import jobs started on this machine and their progress
     #[command(after_help = "Example:\n  bailiwick --dev jobs")]
     Jobs,
-    /// Put the organisation's policy as a YAML file has it; `preview apply FILE` shows what it would do
+    /// Apply a YAML policy file to the organisation (`preview apply FILE` shows the changes first)
     #[command(
         after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev preview apply acme.yaml --prune\n  bailiwick --dev apply acme.yaml\n  bailiwick --dev apply acme.yaml --expect 3f2a9c"
     )]
     Apply(Apply),
-    /// Ask what a file of tests asks, and fail if an answer isn't the one it expects
+    /// Run the access checks in a test file, and fail if any decision is unexpected
     #[command(after_help = "\
-A file of tests:
+Test file format:
   tests:
     - subject: till:north-7/t1
       action: POST
@@ -342,77 +359,77 @@ A file of tests:
 Example:
   bailiwick --dev test access.yaml")]
     Test(TestFile),
-    /// The policy as a file, and lists as CSV files
+    /// Export the policy as YAML, or lists of objects as CSV
     #[command(subcommand, arg_required_else_help = true)]
     Export(Export),
-    /// Changes as they come into force, until interrupted
+    /// Stream changes as they take effect, until interrupted
     #[command(after_help = "Example:\n  bailiwick --dev watch --json --from 100")]
     Watch(Watch),
-    /// Who changed what, when and why
+    /// Search and export the audit log
     #[command(subcommand, arg_required_else_help = true)]
     Audit(AuditVerb),
-    /// Undo an entry of the audit, if what it changed is still as it left it
+    /// Undo an audit log entry, provided that its objects have not changed since
     #[command(
         after_help = "Examples:\n  bailiwick --dev preview undo 41\n  bailiwick --dev undo 41 --reason 'wrong zone'"
     )]
     Undo {
-        /// The revision of the entry.
+        /// Revision of the audit log entry
         revision: u64,
     },
-    /// What waits for a second person: changes that were proposed
+    /// List the proposals awaiting approval
     #[command(after_help = "Example:\n  bailiwick --dev proposals --json")]
     Proposals(Listing),
-    /// One of them
+    /// Inspect a proposal
     #[command(subcommand, arg_required_else_help = true)]
     Proposal(ProposalVerb),
-    /// Do what another person proposed
+    /// Approve and apply another person's proposal
     #[command(
         after_help = "Examples:\n  bailiwick --dev preview approve 01JD3ZK5V8ABCDEFGHJKMNPQRS\n  bailiwick --dev approve 01JD3ZK5V8ABCDEFGHJKMNPQRS --expect 3f2a9c"
     )]
     Approve(Approve),
-    /// Take away what another person proposed. Needs --reason
+    /// Decline another person's proposal (requires --reason)
     #[command(
         after_help = "Example:\n  bailiwick --dev decline 01JD3ZK5V8ABCDEFGHJKMNPQRS --reason 'not before the sale'"
     )]
     Decline {
-        /// The proposal.
+        /// Proposal ID
         id: RequestId,
     },
-    /// Take away what one proposed oneself
+    /// Withdraw your own proposal
     #[command(after_help = "Example:\n  bailiwick --dev withdraw 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Withdraw {
-        /// The proposal.
+        /// Proposal ID
         id: RequestId,
     },
-    /// What differs between two revisions of the organisation, and whose access does
+    /// Show the differences between two revisions of the organisation, and whose access changed
     #[command(after_help = "Example:\n  bailiwick --dev diff 40 42")]
     Diff(Diff),
-    /// What was refused lately, as every node counts it
+    /// List recent denials, aggregated across all nodes
     #[command(after_help = "Example:\n  bailiwick --dev denies --text needs_write --follow")]
     Denies(Denies),
-    /// When grants were last used, as every node counts it: which of them nobody needs
+    /// Show when grants were last used on any node, to find unused ones
     #[command(
         after_help = "Examples:\n  bailiwick --dev usage --of user:bob\n  bailiwick --dev usage --unused 90 --json"
     )]
     Usage(Usage),
-    /// What is lawful and still most likely a mistake: in the organisation, or in a file
+    /// Find valid but probably mistaken policy in the organisation or in a file
     #[command(
         after_help = "Examples:\n  bailiwick --dev lint\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource"
     )]
     Lint(Lint),
-    /// What is derived from what was called
+    /// Suggest policy from a request log
     #[command(subcommand, arg_required_else_help = true)]
     Suggest(SuggestVerb),
-    /// The cluster itself
+    /// Show cluster status, manage members and take backups
     #[command(subcommand, arg_required_else_help = true)]
     Cluster(ClusterVerb),
-    /// What lets somebody in
+    /// Manage credentials
     #[command(subcommand, arg_required_else_help = true)]
     Credential(CredentialVerb),
-    /// Who the cluster takes the caller for
+    /// Show the identity that you are authenticated as
     #[command(after_help = "Example:\n  bailiwick --dev whoami")]
     Whoami,
-    /// Sign in with a one-time code: it becomes a credential of the user, kept in a profile of this machine
+    /// Exchange a one-time invitation code for a user credential, saved in a local profile
     #[command(
         after_help = "Examples:\n  bailiwick --nodes 10.0.0.1:7410,10.0.0.2:7410 --ca ca.pem login bw_0123 --as north\n  bailiwick --dev login - --as bob"
     )]

@@ -53,7 +53,7 @@ impl Calls {
     ) -> Result<(), BoxError> {
         let deadline = Instant::now() + timeout;
         let mut ticks = interval(Duration::from_millis(100));
-        let mut last = "no node has answered yet".to_owned();
+        let mut last = "no node has responded yet".to_owned();
         while Instant::now() < deadline {
             ticks.tick().await;
             if let Some(error) = find_exited() {
@@ -64,7 +64,7 @@ impl Calls {
                 Err(error) => last = error,
             }
         }
-        Err(format!("the cluster wasn't ready within {} s: {last}", timeout.as_secs()).into())
+        Err(format!("the cluster was not ready within {} s: {last}", timeout.as_secs()).into())
     }
 
     async fn ensure_all_fresh(&self) -> Result<(), String> {
@@ -80,7 +80,7 @@ impl Calls {
             if status.leader.is_none()
                 || status.staleness_ms.is_none_or(|s| s > status.staleness_bound_ms)
             {
-                return Err(format!("node {} isn't fresh yet", status.id));
+                return Err(format!("node {} is not up to date yet", status.id));
             }
         }
         Ok(())
@@ -98,12 +98,12 @@ impl Calls {
                 Err(error) => last = Some(error),
             }
         }
-        Err(last.map_or_else(|| "no node is known".into(), Into::into))
+        Err(last.map_or_else(|| "no node addresses are configured".into(), Into::into))
     }
 
     /// The name of an org, if the org exists.
     pub async fn org_name(&self, org: &OrgCode) -> Result<Option<String>, BoxError> {
-        let addr = self.addresses.first().ok_or("no node is known")?;
+        let addr = self.addresses.first().ok_or("no node addresses are configured")?;
         let connected = self.connect_to(addr, "browse").await?;
         let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
         match client
@@ -111,7 +111,7 @@ impl Calls {
             .await?
         {
             Ok(GetReply { item: Item::Org { org, .. }, .. }) => Ok(Some(org.name.to_string())),
-            Ok(_) => Err("the node answered with something else".into()),
+            Ok(_) => Err("unexpected reply from the node: expected an organisation".into()),
             Err(error) if error.code == ApiError::NOT_FOUND => Ok(None),
             Err(error) => Err(error.into()),
         }

@@ -34,16 +34,18 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Options of `dev`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
-    /// Folder for `dev.json` and the cluster's data [default: $XDG_STATE_HOME/bailiwick or ~/.local/state/bailiwick].
-    #[arg(long, env = "BAILIWICK_DEV_STATE")]
+    /// Directory for `dev.json` and the cluster's data [default: $XDG_STATE_HOME/bailiwick or
+    /// ~/.local/state/bailiwick]
+    #[arg(long, env = "BAILIWICK_DEV_STATE", value_name = "DIR")]
     state: Option<PathBuf>,
-    /// Throws an earlier dev cluster's data away and starts anew.
+    /// Delete the existing development cluster's data before starting
     #[arg(long)]
     fresh: bool,
-    /// First of the ports to use: nodes on +1 to +3, callers on +11 to +13, gateways on +21 to +23; the next free ones if they are taken.
-    #[arg(long, default_value_t = 7400)]
+    /// Base port: peer listeners use +1 to +3, client listeners +11 to +13 and HTTP listeners +21
+    /// to +23; a port that is in use is replaced by a free one
+    #[arg(long, value_name = "PORT", default_value_t = 7400)]
     base_port: u16,
-    /// Leaves the demo organisation out.
+    /// Do not load the demo organisation
     #[arg(long)]
     no_demo: bool,
 }
@@ -90,7 +92,8 @@ async fn run_until_signal(options: Options) -> Result<(), BoxError> {
     let lock = fs::File::create(state.join("dev.lock"))?;
     lock.try_lock().map_err(|_| {
         format!(
-            "a dev cluster is starting, or runs, in `{}`: wait for it, or end it with scripts/down",
+            "a dev cluster is already starting or running in `{}`: wait for it, or stop it with \
+             scripts/down",
             state.display()
         )
     })?;
@@ -156,18 +159,18 @@ async fn supervise(
                 let started =
                     cluster.start_missing().and_then(|()| cluster.write(dev_json, operator));
                 if let Err(error) = started {
-                    warn!(why = %error, "what is missing can't be started; the others go on");
+                    warn!(%error, "cannot restart the stopped nodes");
                 }
                 reported.clear();
             }
         }
         for (id, status) in cluster.exited() {
             if reported.insert(id) {
-                warn!(node = id, %status, "a node has ended; the others go on");
+                warn!(node = id, %status, "node exited");
             }
         }
         if reported.len() as u64 == NODES {
-            return Err("all nodes have ended: see their logs".into());
+            return Err("all nodes have exited: see their logs".into());
         }
     }
 }
@@ -177,7 +180,7 @@ fn default_state() -> Result<PathBuf, BoxError> {
         Some(dir) => PathBuf::from(dir),
         None => PathBuf::from(
             std::env::var_os("HOME")
-                .ok_or("neither XDG_STATE_HOME nor HOME is set: give --state DIR")?,
+                .ok_or("neither XDG_STATE_HOME nor HOME is set: specify --state DIR")?,
         )
         .join(".local/state"),
     };
@@ -204,7 +207,7 @@ fn refuse_if_running(dev_json: &Path) -> Result<(), BoxError> {
         return Ok(());
     }
     Err(format!(
-        "a dev cluster runs already (processes {running:?}, `{}`): use it, or end it with \
+        "a dev cluster is already running (PIDs {running:?}, `{}`): use it, or stop it with \
          scripts/down",
         dev_json.display()
     )
@@ -217,7 +220,7 @@ fn remove_if_ours(dev_json: &Path) {
         .and_then(|text| serde_json::from_slice::<DevFile>(&text).ok())
         .is_some_and(|f| f.pid == std::process::id());
     if ours && let Err(error) = fs::remove_file(dev_json) {
-        warn!(why = %error, "`{}` can't be removed", dev_json.display());
+        warn!(%error, path = %dev_json.display(), "cannot remove the state file");
     }
 }
 
@@ -273,7 +276,7 @@ fn prepare_configs(
     for ((config, file), [peer, client, web]) in configs.iter_mut().zip(&files).zip(addresses) {
         (config.peer_listen, config.client_listen, config.web_listen) = (peer, client, Some(web));
         config.initial_members = members.clone();
-        fs::write(file, toml::to_string_pretty(config)?)?;
+        fs::write(file, config.to_toml()?)?;
     }
     Ok(files.into_iter().zip(configs).collect())
 }
@@ -357,7 +360,12 @@ impl Running {
                 .stdout(Stdio::null())
                 .stderr(log)
                 .spawn()?;
-            info!(node = config.node, pid = child.id(), callers = config.client_listen, "started");
+            info!(
+                node = config.node,
+                pid = child.id(),
+                client = config.client_listen,
+                "node started"
+            );
             self.children.insert(config.node, child);
         }
         Ok(())
@@ -398,7 +406,7 @@ impl Running {
 
     fn first_exit(&mut self) -> Option<String> {
         self.exited().first().map(|(id, status)| {
-            format!("node {id} ended while starting ({status}): see dev/n{id}.log")
+            format!("node {id} exited during startup ({status}): see dev/n{id}.log")
         })
     }
 
@@ -414,7 +422,7 @@ impl Running {
         }
         for (id, child) in &mut self.children {
             if !matches!(child.try_wait(), Ok(Some(_))) {
-                warn!(node = id, "killed: it didn't stop in time");
+                warn!(node = id, "shutdown timed out; killing the node");
                 let (_killed, _waited) = (child.kill(), child.wait());
             }
         }
@@ -425,7 +433,7 @@ impl Running {
 fn terminate(pid: u32) {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
     if let Some(Err(error)) = pid.map(|pid| kill_process(pid, Signal::TERM)) {
-        warn!(?pid, why = %error, "can't be told to stop");
+        warn!(?pid, %error, "cannot send SIGTERM");
     }
 }
 

@@ -10,37 +10,38 @@ use super::Listing;
 use super::assign::Bundles;
 use crate::parse::{parse_lifetime, parse_switch};
 
-/// A key that is made here: its hash is what travels.
+/// Options for a new key. The key is generated locally, and only its hash is sent to the cluster.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyFlags {
-    /// How long the key lets in: 1d to 365d [default: like the key before it, or for ever]
-    #[arg(long, value_name = "D", value_parser = parse_lifetime)]
+    /// Time until the key expires, from 1d to 365d [default: the previous key's lifetime, or no
+    /// expiry]
+    #[arg(long = "key-ttl", alias = "key-lasts", value_name = "DURATION", value_parser = parse_lifetime)]
     pub key_lasts: Option<Duration>,
-    /// The key's id, unique in the cluster [default: made from the application's]
+    /// Key ID, unique in the cluster [default: derived from the application ID]
     #[arg(long, value_name = "ID")]
     pub key_id: Option<String>,
-    /// Write the key to this file, readable by its owner only, instead of printing it
+    /// Write the key to this file (mode 0600) instead of printing it
     #[arg(long, value_name = "FILE")]
     pub key_out: Option<PathBuf>,
 }
 
-/// Applications.
+/// Subcommands of `application`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ApplicationVerb {
-    /// Register one; its key is printed once and kept nowhere
+    /// Register an application; its key is printed once and is not stored
     #[command(
-        after_help = "Example:\n  bailiwick --dev application register erp --name ERP --role exporter --key-lasts 90d"
+        after_help = "Example:\n  bailiwick --dev application register erp --name ERP --role exporter --key-ttl 90d"
     )]
     Register {
-        /// Its internal id.
+        /// Internal ID of the application
         id: String,
-        /// Its name [default: the id]
+        /// Display name [default: the ID]
         #[arg(long)]
         name: Option<String>,
-        /// application or extension, for good
+        /// Type: application or extension; cannot be changed later
         #[arg(long = "type", value_name = "TYPE", default_value = "application")]
         kind: ApplicationType,
-        /// A role, instead of the default one; may be repeated
+        /// Role to assign instead of the default role (repeatable)
         #[arg(
             long = "role",
             value_name = "ROLE",
@@ -48,51 +49,51 @@ pub enum ApplicationVerb {
             conflicts_with = "no_roles"
         )]
         roles: Vec<String>,
-        /// No role at all, not even the default one
+        /// Assign no roles, not even the default role
         #[arg(long)]
         no_roles: bool,
-        /// A scope of its credential; may be repeated
+        /// Scope to grant to the application's credential (repeatable)
         #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',')]
         scopes: Vec<String>,
-        /// An access group of its own
+        /// Access group of the application
         #[arg(long, value_name = "GROUP")]
         group: Option<String>,
-        /// Where it came from
+        /// Origin of the application, as free text
         #[arg(long, value_name = "TEXT")]
         source: Option<String>,
-        /// It is somebody else's
+        /// Mark the application as third-party
         #[arg(long)]
         external: bool,
-        /// Without a key: `rotate-key` makes one
+        /// Do not create a key; use `rotate-key` to create one later
         #[arg(long, conflicts_with_all = ["key_lasts", "key_id", "key_out"])]
         without_key: bool,
-        /// Its first key.
+        /// Options for the first key.
         #[command(flatten)]
         key: KeyFlags,
     },
-    /// List them
+    /// List applications
     #[command(after_help = "Example:\n  bailiwick --dev application list")]
     List(Listing),
-    /// Show one with its roles
+    /// Show an application and its roles
     #[command(after_help = "Example:\n  bailiwick --dev application show erp")]
     Show {
-        /// Its id.
+        /// Application ID
         id: String,
     },
-    /// Change one; its type never changes
+    /// Edit an application; its type cannot be changed
     #[command(
         after_help = "Example:\n  bailiwick --dev application edit erp --scope order.order_read --group ''"
     )]
     Edit {
-        /// Its id.
+        /// Application ID
         id: String,
-        /// A new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// Its access group; an empty text is none
+        /// Access group of the application; an empty string means none
         #[arg(long, value_name = "GROUP")]
         group: Option<String>,
-        /// These are the scopes of its credential from now on; may be repeated
+        /// Replace the scopes of the application's credential with these (repeatable)
         #[arg(
             long = "scope",
             value_name = "SCOPE",
@@ -100,77 +101,77 @@ pub enum ApplicationVerb {
             conflicts_with = "no_scopes"
         )]
         scopes: Vec<String>,
-        /// Its credential has no scopes
+        /// Remove all scopes from the application's credential
         #[arg(long)]
         no_scopes: bool,
-        /// Where it came from; an empty text clears
+        /// Origin of the application; an empty string clears it
         #[arg(long, value_name = "TEXT")]
         source: Option<String>,
-        /// Whether it is somebody else's: on or off
+        /// Mark the application as third-party
         #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
         external: Option<bool>,
     },
-    /// Remove one with its keys; its id is never given again
+    /// Remove an application and its keys; the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview application remove erp")]
     Remove {
-        /// Its id.
+        /// Application ID
         id: String,
-        /// With all that is assigned to it
+        /// Also remove all of the application's assignments
         #[arg(long)]
         force: bool,
     },
-    /// Its roles
+    /// Manage an application's roles
     #[command(subcommand, arg_required_else_help = true)]
     Roles(ApplicationRoles),
-    /// A new key, printed once; the older ones are revoked at once, or end after an overlap
+    /// Create a new key, printed once, and revoke the older keys immediately or after --overlap
     #[command(
-        after_help = "Example:\n  bailiwick --dev application rotate-key erp --overlap 2h --key-lasts 90d"
+        after_help = "Example:\n  bailiwick --dev application rotate-key erp --overlap 2h --key-ttl 90d"
     )]
     RotateKey {
-        /// Its id.
+        /// Application ID
         id: String,
-        /// How long the older keys still let in: 30m, 2h, 7d
-        #[arg(long, value_name = "D", value_parser = parse_lifetime)]
+        /// Time for which the older keys remain valid, such as 30m, 2h or 7d
+        #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
         overlap: Option<Duration>,
-        /// The new key.
+        /// Options for the new key.
         #[command(flatten)]
         key: KeyFlags,
-        /// The new key has no end, also if the one before it had one
-        #[arg(long, conflicts_with = "key_lasts")]
+        /// Create a key that never expires, even if the previous key had an expiry
+        #[arg(long = "key-no-expiry", alias = "key-for-ever", conflicts_with = "key_lasts")]
         key_for_ever: bool,
     },
 }
 
-/// Roles of an application.
+/// Subcommands of `application roles`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ApplicationRoles {
-    /// These are its roles from now on; none denies everything
+    /// Replace an application's roles; an application without roles is denied all access
     #[command(
         after_help = "Example:\n  bailiwick --dev preview application roles set erp exporter"
     )]
     Set(Bundles),
-    /// Give it roles
+    /// Assign roles to an application
     #[command(
         after_help = "Example:\n  bailiwick --dev application roles add erp exporter --until 30d"
     )]
     Add(Bundles),
-    /// Take roles away
+    /// Remove roles from an application
     #[command(after_help = "Example:\n  bailiwick --dev application roles remove erp exporter")]
     Remove(Bundles),
 }
 
-/// Endpoint privileges.
+/// Subcommands of `endpoint-privilege`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EndpointPrivilegeVerb {
-    /// All of them
+    /// List all endpoint privileges
     #[command(after_help = "Example:\n  bailiwick --dev endpoint-privilege list")]
     List,
-    /// Always refused: endpoint privileges are predefined
+    /// Always fails, because endpoint privileges are predefined
     #[command(
         after_help = "Example:\n  bailiwick --dev endpoint-privilege create endpoint.ccadmin.getSites"
     )]
     Create {
-        /// Its id.
+        /// Endpoint privilege ID
         id: String,
     },
 }

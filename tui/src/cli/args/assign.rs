@@ -1,4 +1,4 @@
-//! Arguments for assignments: whether to set, add or remove them, at which places they apply, and when they are in force.
+//! Arguments for assignments: what is assigned, at which places, and for which period.
 
 use bailiwick_policy::place::Place;
 use clap::Args;
@@ -6,52 +6,54 @@ use clap::Args;
 use crate::parse::parse_place;
 use crate::time::{Moment, parse_ahead, parse_until};
 
-/// Where an assignment lies.
+/// The places at which an assignment applies.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Places {
-    /// Where: org, zone:CODE, concept:CODE or store:CODE, and all below; may be repeated
+    /// Place at which the assignment applies, including its descendants: org, zone:CODE,
+    /// concept:CODE or store:CODE (repeatable)
     #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
     pub places: Vec<Place>,
 }
 
-/// When an assignment is in force.
+/// The period during which an assignment is in effect.
 #[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct When {
-    /// In force from then on: a date (its start in UTC), a time as in RFC 3339, or how long from now (8h, 7d)
-    #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
+    /// Start of the assignment: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration from
+    /// now (8h, 7d)
+    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_ahead)]
     pub from: Option<Moment>,
-    /// In force until then: written as `--from`, but a date includes that day
-    #[arg(long, value_name = "TIME", value_parser = parse_until)]
+    /// Expiry of the assignment, in the same formats as --from; a date includes that whole day
+    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_until)]
     pub until: Option<Moment>,
 }
 
-/// Bundles of one holder, without places.
+/// An assignment of roles or members, which has no places.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Bundles {
-    /// Whose.
+    /// User, application or user group to change
     #[arg(value_name = "ID")]
     pub holder: String,
-    /// Which, by id or name.
+    /// Roles or members, by ID or name
     #[arg(value_name = "NAME")]
     pub bundles: Vec<String>,
-    /// When.
+    /// The period.
     #[command(flatten)]
     pub when: When,
 }
 
-/// Bundles of one holder, at places.
+/// An assignment of permission sets or access controls, at places.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Placed {
-    /// Whose.
+    /// User or user group to change
     #[arg(value_name = "ID")]
     pub holder: String,
-    /// Which, by id or name.
+    /// Permission sets or access controls, by ID or name
     #[arg(value_name = "NAME")]
     pub bundles: Vec<String>,
-    /// Where.
+    /// The places.
     #[command(flatten)]
     pub places: Places,
-    /// When.
+    /// The period.
     #[command(flatten)]
     pub when: When,
 }

@@ -6,75 +6,77 @@ use clap::{Args, Subcommand};
 use super::Listing;
 use crate::parse::parse_module_grant;
 
-/// Permission sets.
+/// Subcommands of `permission-set`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum SetVerb {
-    /// A new custom one, from scratch or from another
+    /// Create a custom permission set, from scratch or as a copy of another
     #[command(
         after_help = "Examples:\n  bailiwick --dev permission-set create 'Returns desk' --grant 'Member Care/Customer PII=V' --grant 'Member Care/Goodwill=V'\n  bailiwick --dev permission-set create 'Our explorers' --clone-of 'Membercare Explore'"
     )]
     Create {
-        /// Its name; the id is made from it.
+        /// Permission set name, from which the ID is derived
         name: String,
-        /// Free text
+        /// Description
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
-        /// What it grants on a sub-module: MODULE/SUB-MODULE=VCEDA, or =view,create; may be repeated
+        /// Grant actions on a sub-module: MODULE/SUB-MODULE=VCEDA or MODULE/SUB-MODULE=view,create
+        /// (repeatable)
         #[arg(long = "grant", value_name = "GRANT", value_parser = parse_module_grant)]
         grants: Vec<ModuleGrant>,
-        /// The set to start from: actions that aren't on offer are left out, and told
+        /// Copy this permission set; actions that custom sets cannot grant are omitted and reported
         #[arg(long, value_name = "SET")]
         clone_of: Option<String>,
     },
-    /// List them, the standard ones too
+    /// List permission sets, including the standard ones
     #[command(after_help = "Example:\n  bailiwick --dev permission-set list explore")]
     List(Listing),
-    /// Show one with what it grants
+    /// Show a permission set and its grants
     #[command(after_help = "Example:\n  bailiwick --dev permission-set show 'Membercare Explore'")]
     Show {
-        /// Its id or name.
+        /// Permission set ID or name
         set: String,
     },
-    /// Change a custom one
+    /// Edit a custom permission set
     #[command(
         after_help = "Example:\n  bailiwick --dev permission-set edit 'Returns desk' --grant 'Member Care/Goodwill=-' --description 'no goodwill'"
     )]
     Edit {
-        /// Its id or name.
+        /// Permission set ID or name
         set: String,
-        /// A new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// A new description
+        /// New description
         #[arg(long)]
         description: Option<String>,
-        /// What it grants on a sub-module: MODULE/SUB-MODULE=VCEDA, or `=-` for nothing; may be repeated
+        /// Set the actions granted on a sub-module: MODULE/SUB-MODULE=VCEDA, or `=-` for none
+        /// (repeatable)
         #[arg(long = "grant", value_name = "GRANT", value_parser = parse_module_grant)]
         grants: Vec<ModuleGrant>,
     },
-    /// Remove a custom one; with --force, from every user who has it
+    /// Remove a custom permission set
     #[command(
         after_help = "Example:\n  bailiwick --dev preview permission-set remove 'Returns desk' --force"
     )]
     Remove {
-        /// Its id or name.
+        /// Permission set ID or name
         set: String,
-        /// Although users have it
+        /// Also remove it from every user who has it
         #[arg(long)]
         force: bool,
     },
-    /// The sub-modules there are, with the actions that custom sets may grant
+    /// List the sub-modules and the actions that custom permission sets can grant on them
     #[command(after_help = "Example:\n  bailiwick --dev permission-set modules 'Member Care'")]
     Modules(Listing),
 }
 
-/// What happens to the rights of a role.
+/// A change to the privileges of a role.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct RightsEdit {
-    /// These are its rights from now on; may be repeated
+    /// Replace all privileges with these (repeatable)
     #[arg(long = "right", value_name = "PRIVILEGE", value_delimiter = ',', conflicts_with_all = ["add", "drop"])]
     pub set: Vec<String>,
-    /// Give it this right too; may be repeated
+    /// Add a privilege (repeatable)
     #[arg(
         long = "add-right",
         value_name = "PRIVILEGE",
@@ -82,67 +84,67 @@ pub struct RightsEdit {
         conflicts_with = "drop"
     )]
     pub add: Vec<String>,
-    /// Take this right away; may be repeated
+    /// Remove a privilege (repeatable)
     #[arg(long = "drop-right", value_name = "PRIVILEGE", value_delimiter = ',')]
     pub drop: Vec<String>,
 }
 
-/// Roles.
+/// Subcommands of `role`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum RoleVerb {
-    /// A new custom one: privileges and endpoint privileges, mixed
+    /// Create a custom role from any mix of privileges and endpoint privileges
     #[command(
         after_help = "Example:\n  bailiwick --dev role create exporter --name Exporter --right endpoint.ccadmin.executeExport --right endpoint.ccadmin.getExportProcess"
     )]
     Create {
-        /// Its id.
+        /// Role ID
         id: String,
-        /// Its name [default: the id]
+        /// Display name [default: the ID]
         #[arg(long)]
         name: Option<String>,
-        /// Free text
+        /// Description
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
-        /// A right of it; may be repeated
+        /// Privilege to include (repeatable)
         #[arg(long = "right", value_name = "PRIVILEGE", value_delimiter = ',')]
         rights: Vec<String>,
     },
-    /// List them, the predefined ones too
+    /// List roles, including the predefined ones
     #[command(after_help = "Example:\n  bailiwick --dev role list agent")]
     List(Listing),
-    /// Show one with its rights
+    /// Show a role and its privileges
     #[command(after_help = "Example:\n  bailiwick --dev role show exporter")]
     Show {
-        /// Its id or name.
+        /// Role ID or name
         role: String,
     },
-    /// Change a custom one
+    /// Edit a custom role
     #[command(
         after_help = "Example:\n  bailiwick --dev role edit exporter --add-right endpoint.ccadmin.abortExportProcess"
     )]
     Edit {
-        /// Its id or name.
+        /// Role ID or name
         role: String,
-        /// A new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// A new description
+        /// New description
         #[arg(long)]
         description: Option<String>,
-        /// Its rights.
+        /// The change to the privileges.
         #[command(flatten)]
         rights: RightsEdit,
     },
-    /// Remove a custom one; with --force, from everybody who has it
+    /// Remove a custom role
     #[command(after_help = "Example:\n  bailiwick --dev preview role remove exporter --force")]
     Remove {
-        /// Its id or name.
+        /// Role ID or name
         role: String,
-        /// Although it is held
+        /// Also remove it from every user and application that has it
         #[arg(long)]
         force: bool,
     },
-    /// The privileges that roles may hold
+    /// List the privileges that roles can include
     #[command(after_help = "Example:\n  bailiwick --dev role privileges export")]
     Privileges(Listing),
 }

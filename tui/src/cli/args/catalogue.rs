@@ -7,127 +7,130 @@ use super::Listing;
 use crate::parse::{MatrixCell, Narrowing, parse_cell, parse_grant, parse_narrowing, parse_switch};
 use std::path::PathBuf;
 
-/// Resources.
+/// Subcommands of `resource`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ResourceVerb {
-    /// Create one
+    /// Create a resource
     #[command(
         after_help = "Example:\n  bailiwick --dev resource create 'Gift cards' --description 'issue, redeem, balance'"
     )]
     Create {
-        /// Its name, which is its id.
+        /// Resource name, which is also its ID
         name: String,
-        /// Free text
+        /// Description
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
     },
-    /// List them; the text finds them by their endpoints too
+    /// List resources; TEXT also matches their endpoints
     #[command(after_help = "Example:\n  bailiwick --dev resource list points")]
     List(Listing),
-    /// Show one with its endpoints
+    /// Show a resource and its endpoints
     #[command(after_help = "Example:\n  bailiwick --dev resource show Points")]
     Show {
-        /// Its name.
+        /// Resource name
         name: String,
     },
-    /// Remove one without endpoints
+    /// Remove a resource that has no endpoints
     #[command(after_help = "Example:\n  bailiwick --dev resource remove 'Gift cards'")]
     Remove {
-        /// Its name.
+        /// Resource name
         name: String,
     },
 }
 
-/// What an endpoint has beside its method and path.
+/// The optional fields of an endpoint.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct EndpointFields {
-    /// The resource it belongs to; an empty text is none
+    /// Resource that the endpoint belongs to; an empty string means none
     #[arg(long, value_name = "NAME")]
     pub resource: Option<String>,
-    /// Data or Config [default: Data]
+    /// Class: Data or Config [default: Data]
     #[arg(long, value_name = "CLASS")]
     pub class: Option<Class>,
-    /// Read or Write [default: by the method]
+    /// Access level: Read or Write [default: derived from the method]
     #[arg(long, value_name = "LEVEL")]
     pub level: Option<Level>,
-    /// Its name; an empty text clears
+    /// Display name; an empty string clears it
     #[arg(long)]
     pub name: Option<String>,
-    /// Scopes any of which opens it, separated by blanks, commas or `|`; an empty text is none
+    /// Scopes that grant access (any one suffices), separated by spaces, commas or `|`; an empty
+    /// string means none
     #[arg(long, value_name = "SCOPES")]
     pub scopes: Option<String>,
-    /// All of its scopes are needed: on or off
+    /// Require all of the scopes instead of any one
     #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
     pub all_scopes: Option<bool>,
-    /// Permissions any of which opens it: MODULE/SUB-MODULE:ACTION, separated by commas or `|`; an empty text is none
+    /// Permissions that grant access (any one suffices), as MODULE/SUB-MODULE:ACTION separated by
+    /// commas or `|`; an empty string means none
     #[arg(long, value_name = "PERMISSIONS")]
     pub permissions: Option<String>,
-    /// It is for everybody: on or off
+    /// Make the endpoint open to everyone
     #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
     pub open: Option<bool>,
-    /// It is about one instance, which own scopes must be asked for: on or off [default: by its template]
+    /// Treat the endpoint as addressing a single instance, so that `own` scopes require an
+    /// ownership check [default: derived from the path template]
     #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
     pub instance: Option<bool>,
 }
 
-/// Endpoints.
+/// Subcommands of `endpoint`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EndpointVerb {
-    /// Create one
+    /// Create an endpoint
     #[command(
         after_help = "Examples:\n  bailiwick --dev endpoint create GET '/v2/gift-cards/{id}' --resource 'Gift cards'\n  bailiwick --dev endpoint create GET /v2/health --open\n  bailiwick --dev endpoint create GET '/warranty/{tenant}/claims' --scopes 'warranty.warranty_read,warranty.warranty_manage'"
     )]
     Create {
-        /// The HTTP method.
+        /// HTTP method
         method: String,
-        /// The path template.
+        /// Path template
         path: String,
-        /// The rest.
+        /// The optional fields.
         #[command(flatten)]
         fields: EndpointFields,
     },
-    /// List them; the text finds them by path, name and resource
+    /// List endpoints; TEXT matches the path, name and resource
     #[command(
         after_help = "Example:\n  bailiwick --dev endpoint list --resource Points --class config"
     )]
     List {
-        /// How much.
+        /// The filter and the row limit.
         #[command(flatten)]
         listing: Listing,
-        /// Of this resource
+        /// Filter by resource
         #[arg(long, value_name = "NAME")]
         resource: Option<String>,
-        /// Data or Config
+        /// Filter by class: Data or Config
         #[arg(long, value_name = "CLASS")]
         class: Option<Class>,
     },
-    /// Show one
+    /// Show an endpoint
     #[command(after_help = "Example:\n  bailiwick --dev endpoint show GET '/v2/customers/{id}'")]
     Show {
-        /// The HTTP method.
+        /// HTTP method
         method: String,
-        /// The path template.
+        /// Path template
         path: String,
     },
-    /// Change one
+    /// Edit an endpoint
     #[command(
         after_help = "Example:\n  bailiwick --dev endpoint edit POST /v2/customers/search --level Read"
     )]
     Edit {
-        /// The HTTP method.
+        /// HTTP method
         method: String,
-        /// The path template.
+        /// Path template
         path: String,
-        /// The rest.
+        /// The optional fields.
         #[command(flatten)]
         fields: EndpointFields,
     },
-    /// Remove one
+    /// Remove an endpoint
     #[command(after_help = "Example:\n  bailiwick --dev endpoint remove GET '/v2/gift-cards/{id}'")]
     Remove {
-        /// The HTTP method.
+        /// HTTP method
         method: String,
-        /// The path template.
+        /// Path template
         path: String,
     },
 }
@@ -135,98 +138,100 @@ pub enum EndpointVerb {
 /// Narrowed cells (AG-6).
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Narrowings {
-    /// Narrow a cell to these endpoints alone: RESOURCE[:data|:config]=METHOD /path,METHOD /path; may be repeated
+    /// Narrow a cell to only these endpoints: `RESOURCE[:data|:config]=METHOD /path,METHOD /path`
+    /// (repeatable)
     #[arg(long, value_name = "CELL=ENDPOINTS", value_parser = parse_narrowing)]
     pub only: Vec<Narrowing>,
-    /// Narrow a cell to all but these endpoints; a cell has --only or --except, never both
+    /// Narrow a cell to all endpoints except these; a cell cannot have both --only and --except
     #[arg(long, value_name = "CELL=ENDPOINTS", value_parser = parse_narrowing)]
     pub except: Vec<Narrowing>,
 }
 
-/// Access groups.
+/// Subcommands of `access-group`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum GroupVerb {
-    /// A new custom group
+    /// Create a custom access group
     #[command(
         after_help = "Example:\n  bailiwick --dev access-group create 'Kiosk' --grant Customer=R --grant 'Points=RW' --grant 'Store:config=R'\n  bailiwick --dev access-group create 'Till search' --grant Customer=R --only 'Customer:Data=GET /v2/customers/{id},POST /v2/customers/search'"
     )]
     Create {
-        /// Its name; the id is made from it.
+        /// Access group name, from which the ID is derived
         name: String,
-        /// Free text
+        /// Description
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
-        /// A cell of its matrix: RESOURCE[:data|:config]=R|W|RW; may be repeated
+        /// Grant access in one cell of the matrix: `RESOURCE[:data|:config]=R|W|RW` (repeatable)
         #[arg(long = "grant", value_name = "CELL", value_parser = parse_grant)]
         grants: Vec<Grant>,
         /// Narrowed cells.
         #[command(flatten)]
         narrowings: Narrowings,
     },
-    /// List them
+    /// List access groups
     #[command(after_help = "Example:\n  bailiwick --dev access-group list --active")]
     List {
-        /// How much.
+        /// The filter and the row limit.
         #[command(flatten)]
         listing: Listing,
-        /// Active ones
+        /// Show only active groups
         #[arg(long, conflicts_with = "inactive")]
         active: bool,
-        /// Inactive ones
+        /// Show only inactive groups
         #[arg(long)]
         inactive: bool,
     },
-    /// Show one with its matrix
+    /// Show an access group and its matrix
     #[command(after_help = "Example:\n  bailiwick --dev access-group show POS")]
     Show {
-        /// Its id or name.
+        /// Access group ID or name
         group: String,
     },
-    /// Change a custom group: in force for every store that has it
+    /// Edit a custom access group; the change applies to every store that uses it
     #[command(
         after_help = "Example:\n  bailiwick --dev preview access-group edit Kiosk --grant Points=R --grant Customer=none\n  bailiwick --dev access-group edit Kiosk --except 'Points=DELETE /v2/points/{id}' --widen Customer"
     )]
     Edit {
-        /// Its id or name.
+        /// Access group ID or name
         group: String,
-        /// A new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// A new description
+        /// New description
         #[arg(long)]
         description: Option<String>,
-        /// A cell of its matrix: RESOURCE[:data|:config]=R|W|RW|none; may be repeated
+        /// Set one cell of the matrix: `RESOURCE[:data|:config]=R|W|RW|none` (repeatable)
         #[arg(long = "grant", value_name = "CELL", value_parser = parse_grant)]
         grants: Vec<Grant>,
         /// Narrowed cells.
         #[command(flatten)]
         narrowings: Narrowings,
-        /// Take a cell's narrowing away: RESOURCE[:data|:config]; may be repeated
+        /// Remove a cell's narrowing: `RESOURCE[:data|:config]` (repeatable)
         #[arg(long, value_name = "CELL", value_parser = parse_cell)]
         widen: Vec<MatrixCell>,
     },
-    /// Take a custom group out of use: no store may have it
+    /// Deactivate a custom access group that no store or application uses
     #[command(
         after_help = "Example:\n  bailiwick --dev access-group deactivate Kiosk --reason 'season is over'"
     )]
     Deactivate {
-        /// Its id or name.
+        /// Access group ID or name
         group: String,
     },
-    /// Take a group into use again
+    /// Reactivate an access group
     #[command(after_help = "Example:\n  bailiwick --dev access-group reactivate Kiosk")]
     Reactivate {
-        /// Its id or name.
+        /// Access group ID or name
         group: String,
     },
-    /// The stores that have a group as CSV, and whether it is theirs or the default
+    /// Export the stores that use an access group as CSV, showing whether it is allocated or
+    /// inherited
     #[command(
         after_help = "Example:\n  bailiwick --dev access-group stores POS --out pos-stores.csv"
     )]
     Stores {
-        /// Its id or name.
+        /// Access group ID or name
         group: String,
-        /// The file to write [default: standard output]
+        /// Output file [default: standard output]
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
     },

@@ -9,284 +9,293 @@ use clap::{Args, Subcommand};
 use super::Listing;
 use crate::parse::parse_start;
 
-/// Which stores get which group.
+/// Arguments of `allocate`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 #[command(group(clap::ArgGroup::new("what").required(true).args(["group", "clear"])))]
 pub struct Allocate {
-    /// The access group, by id or name
+    /// Access group ID or name
     #[arg(long, value_name = "GROUP")]
     pub group: Option<String>,
-    /// No group of their own: the stores inherit the default
+    /// Remove the allocation, so that the stores inherit the default group
     #[arg(long)]
     pub clear: bool,
-    /// Stores
+    /// Store codes
     #[arg(value_name = "STORE")]
     pub targets: Vec<String>,
-    /// A store; may be repeated
+    /// Store code (repeatable)
     #[arg(long = "store", value_name = "STORE")]
     pub stores: Vec<String>,
-    /// Observe only: what the group would deny is permitted, marked `would_deny`, and fed to the deny feed
+    /// Use observe mode: requests that the group would deny are permitted, marked `would_deny` and
+    /// listed by `denies`
     #[arg(long, requires = "group")]
     pub observe: bool,
-    /// Every store of this zone and of those below it; with other conditions, all must hold
+    /// Select the stores in this zone and its descendants; a store must match all selectors
     #[arg(long, value_name = "ZONE")]
     pub zone: Option<String>,
-    /// Every store of this concept and of those below it
+    /// Select the stores in this concept and its descendants
     #[arg(long, value_name = "CONCEPT")]
     pub concept: Option<String>,
-    /// Every store whose group in force is this one, allocated or inherited
+    /// Select the stores whose effective access group is this one, allocated or inherited
     #[arg(long, value_name = "GROUP")]
     pub from_group: Option<String>,
 }
 
-/// What to do with the default.
+/// Subcommands of `default`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum DefaultVerb {
-    /// Set it
+    /// Set the default access group
     #[command(after_help = "Example:\n  bailiwick --dev default set POS")]
     Set {
-        /// The access group, by id or name.
+        /// Access group ID or name
         group: String,
-        /// Observe only: what the group would deny is permitted, marked `would_deny`, and fed to the deny feed
+        /// Use observe mode: requests that the group would deny are permitted, marked `would_deny`
+        /// and listed by `denies`
         #[arg(long)]
         observe: bool,
     },
-    /// Clear it: stores without a group of their own are denied everything
+    /// Clear the default access group; stores without an allocation are then denied all access
     #[command(after_help = "Example:\n  bailiwick --dev preview default clear")]
     Clear,
-    /// Show it
+    /// Show the default access group
     #[command(after_help = "Example:\n  bailiwick --dev default show")]
     Show,
 }
 
-/// What is suspended or resumed.
+/// The object to suspend or resume.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum Target {
-    /// An organisation
+    /// Suspend or resume an organisation
     #[command(
         after_help = "Examples:\n  bailiwick --dev preview suspend org harbour\n  bailiwick --dev resume org harbour"
     )]
     Org {
-        /// Its code.
+        /// Organisation code
         id: String,
     },
-    /// A store
+    /// Suspend or resume a store
     #[command(
         after_help = "Examples:\n  bailiwick --dev suspend store north-7 --reason 'flooded'\n  bailiwick --dev resume store north-7"
     )]
     Store {
-        /// Its code.
+        /// Store code
         id: String,
     },
-    /// A zone: all stores in it and below it are closed while it is suspended
+    /// Suspend or resume a zone; suspension closes all stores in it and its descendants
     #[command(
         after_help = "Examples:\n  bailiwick --dev preview suspend zone north\n  bailiwick --dev resume zone north"
     )]
     Zone {
-        /// Its code.
+        /// Zone code
         id: String,
     },
-    /// A concept: all stores in it and below it are closed while it is suspended
+    /// Suspend or resume a concept; suspension closes all stores in it and its descendants
     #[command(
         after_help = "Examples:\n  bailiwick --dev suspend concept outlet --reason 'recall'\n  bailiwick --dev resume concept outlet"
     )]
     Concept {
-        /// Its code.
+        /// Concept code
         id: String,
     },
-    /// A user: everything is denied to it, and its credentials let nobody in
+    /// Suspend or resume a user; a suspended user is denied all access and cannot authenticate
     #[command(
         after_help = "Examples:\n  bailiwick --dev suspend user bob --reason 'left'\n  bailiwick --dev resume user bob"
     )]
     User {
-        /// Its id.
+        /// User ID
         id: String,
     },
-    /// An application
+    /// Suspend or resume an application
     #[command(
         after_help = "Examples:\n  bailiwick --dev suspend application erp --reason 'key leaked'\n  bailiwick --dev resume application erp"
     )]
     Application {
-        /// Its id.
+        /// Application ID
         id: String,
     },
-    /// A till
+    /// Suspend or resume a till
     #[command(
         after_help = "Examples:\n  bailiwick --dev suspend till north-7/t1 --reason 'stolen'\n  bailiwick --dev resume till north-7/t1"
     )]
     Till {
-        /// STORE/TILL.
+        /// Till, as STORE/TILL
         id: String,
     },
 }
 
-/// A policy file.
+/// Arguments of `apply`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Apply {
-    /// The file, as `export org` writes it; `-` is standard input
+    /// Policy file in the format of `export org`, or `-` for standard input
     pub file: PathBuf,
-    /// What a section of the file lacks is taken away; a section that the file lacks stays as it is
+    /// Remove objects that are missing from a section of the file; sections that the file omits are
+    /// left unchanged
     #[arg(long)]
     pub prune: bool,
-    /// Only if the change and its impact are still those for which `preview apply --json` gave this `digest`
+    /// Apply only if the change and its impact still match this `digest` from
+    /// `preview apply --json`
     #[arg(long, value_name = "DIGEST")]
     pub expect: Option<String>,
 }
 
-/// A file of tests.
+/// Arguments of `test`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct TestFile {
-    /// The file: under `tests` a list of cases, each with `subject`, what is asked as in `check`, and `expect`
+    /// YAML file with a `tests` list; each case has a `subject`, a request as in `check`, and
+    /// `expect`
     pub file: PathBuf,
 }
 
-/// A stream of changes.
+/// Arguments of `watch`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Watch {
-    /// Changes after this revision, or after a receipt, which also tells if a backup was restored since [default: from now on]
-    #[arg(long, value_name = "REV", value_parser = parse_start)]
+    /// Start after this revision or receipt; a receipt also detects a restore from backup [default:
+    /// now]
+    #[arg(long, value_name = "REVISION", value_parser = parse_start)]
     pub from: Option<(Revision, Option<Receipt>)>,
-    /// End after so many changes
+    /// Exit after N changes
     #[arg(long, value_name = "N")]
     pub count: Option<u64>,
 }
 
-/// The cluster.
+/// Subcommands of `cluster`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ClusterVerb {
-    /// How every node is; exit code 1 if too few voters answer, so that nothing can be changed
+    /// Show the status of every node (exit code 1 if no quorum of voters responds)
     #[command(after_help = "Example:\n  bailiwick --dev cluster status --hashes --json")]
     Status {
-        /// Also compute the hash over each node's content
+        /// Also compute a hash of each node's state
         #[arg(long)]
         hashes: bool,
     },
-    /// Write a backup of the whole cluster to a file, with everything acknowledged so far. `bailiwick-node backup restore` takes it back
+    /// Back up the cluster to a file, including every acknowledged change; restore it with
+    /// `bailiwick-node backup restore`
     #[command(after_help = "Example:\n  bailiwick --dev cluster backup prod-monday.backup")]
     Backup {
-        /// The file; it must not be there.
+        /// Backup file to create; must not exist
         file: PathBuf,
     },
-    /// Add a node that waits for it, as a learner: it gets the log and serves checks, and has no vote
+    /// Add a running, empty node as a learner, which replicates the log and serves checks but does
+    /// not vote
     #[command(
         after_help = "Example:\n  bailiwick --dev cluster add 4 --peer 10.0.0.4:7400 --client 10.0.0.4:7410 --dry-run"
     )]
     Add {
-        /// Its id, which no node ever had.
+        /// Node ID; must never have been used in this cluster
         id: u64,
-        /// Where the other nodes reach it
+        /// Address at which other nodes reach the node
         #[arg(long, value_name = "HOST:PORT")]
         peer: String,
-        /// Where callers reach it
+        /// Address at which clients reach the node
         #[arg(long, value_name = "HOST:PORT")]
         client: String,
-        /// Whether to ask first.
+        /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
     },
-    /// Give a learner a vote, once it has caught up
+    /// Promote a learner to voter once it has caught up
     #[command(after_help = "Example:\n  bailiwick --dev cluster promote 4 --dry-run")]
     Promote {
-        /// Its id.
+        /// Node ID
         id: u64,
-        /// Whether to ask first.
+        /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
     },
-    /// Remove a node for good: its id is never used again
+    /// Remove a node permanently; its ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev cluster remove 3 --reason 'disk failed'")]
     Remove {
-        /// Its id.
+        /// Node ID
         id: u64,
-        /// Whether to ask first.
+        /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
     },
-    /// Move leadership to another voter; writes wait a moment, checks don't
+    /// Transfer leadership to another voter; changes pause briefly, but checks do not
     #[command(after_help = "Example:\n  bailiwick --dev cluster transfer --to 2 --yes")]
     Transfer {
-        /// The voter that is to lead [default: the one that lacks least of the log]
+        /// Node ID of the new leader [default: the most up-to-date voter]
         #[arg(long, value_name = "ID")]
         to: Option<u64>,
-        /// Whether to ask first.
+        /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
     },
 }
 
-/// How sure one is of a change of members.
+/// The dry run flag of membership changes.
 #[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sure {
-    /// Say what it would do; change nothing
+    /// Show what would happen without changing anything
     #[arg(long, conflicts_with = "yes")]
     pub dry_run: bool,
 }
 
-/// Credentials.
+/// Subcommands of `credential`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CredentialVerb {
-    /// Make one; its token is printed once and kept nowhere
+    /// Create a credential; its token is printed once and is not stored
     #[command(subcommand, arg_required_else_help = true)]
     Create(CredentialOf),
-    /// List those that the caller sees
+    /// List the credentials visible to you
     #[command(after_help = "Example:\n  bailiwick --dev credential list")]
     List(Listing),
-    /// One of them: whom it lets in, and until when
+    /// Show a credential, including its holder and expiry
     #[command(after_help = "Example:\n  bailiwick --dev credential show gateway-1")]
     Show {
-        /// Its id.
+        /// Credential ID
         id: String,
     },
-    /// Revoke one, for good; invitations that were made with it end too
+    /// Permanently revoke a credential and the invitations created with it
     #[command(
         after_help = "Example:\n  bailiwick --dev credential revoke gateway-1 --reason 'laptop lost'"
     )]
     Revoke {
-        /// Its id.
+        /// Credential ID
         id: String,
     },
 }
 
-/// Whom a new credential lets in.
+/// The kind of credential to create.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CredentialOf {
-    /// A platform operator: everything, in every organisation
+    /// Create a credential for a platform operator, who has full access to every organisation
     #[command(
         after_help = "Example:\n  bailiwick --dev credential create operator night-shift --label 'Night shift'\n  bailiwick --dev credential create operator ines-2030 --with-certificate certs/ines-2030.pem"
     )]
     Operator(NewCredential),
-    /// A user of the organisation: an owner, an admin or a standard user
+    /// Create a credential for a user of the organisation (owner, admin or standard)
     #[command(
         visible_alias = "user",
         after_help = "Example:\n  bailiwick --dev credential create owner ada-laptop --user ada"
     )]
     Owner {
-        /// What every credential has.
+        /// The arguments common to all kinds of credential.
         #[command(flatten)]
         new: NewCredential,
-        /// The user's id
+        /// User ID
         #[arg(long, value_name = "USER")]
         user: String,
     },
-    /// A program that asks for decisions about subjects of the organisation
+    /// Create a credential for a gateway or service that checks access for the organisation's
+    /// subjects
     #[command(
         after_help = "Example:\n  bailiwick --dev credential create enforcement-point gateway-1 --label 'Gateway, rack 1'"
     )]
     EnforcementPoint(NewCredential),
 }
 
-/// What every credential has.
+/// The arguments common to all kinds of credential.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct NewCredential {
-    /// Its id, unique in the cluster.
+    /// Credential ID, unique in the cluster
     pub id: String,
-    /// What it is for [default: the id]
+    /// Label that describes the credential's purpose [default: the ID]
     #[arg(long)]
     pub label: Option<String>,
-    /// Write the token to this file, readable by its owner only, instead of printing it
+    /// Write the token to this file (mode 0600) instead of printing it
     #[arg(long, value_name = "FILE")]
     pub token_out: Option<PathBuf>,
-    /// A certificate that the cluster's authority has signed, PEM, instead of a token
+    /// Register this certificate (PEM), signed by the cluster's CA, instead of generating a token
     #[arg(long, value_name = "FILE", conflicts_with = "token_out")]
     pub with_certificate: Option<PathBuf>,
 }

@@ -10,16 +10,17 @@ use encoding_rs::Encoding;
 
 use crate::parse::{ColumnMapping, parse_delimiter, parse_encoding, parse_map};
 
-/// How a file of rows is written.
+/// The format of a CSV or TSV file.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct LayoutFlags {
-    /// Our column is headed otherwise in the file; may be repeated
-    #[arg(long = "map", value_name = "OURS=THEIRS", value_parser = parse_map)]
+    /// Read a column from a differently named header in the file (repeatable)
+    #[arg(long = "map", value_name = "COLUMN=HEADER", value_parser = parse_map)]
     pub maps: Vec<ColumnMapping>,
-    /// What separates the columns: `,`, `;`, `|` or `tab` [default: as the header has it]
+    /// Column delimiter: `,`, `;`, `|` or `tab` [default: detected from the header]
     #[arg(long, value_name = "CHARACTER", value_parser = parse_delimiter)]
     pub delimiter: Option<u8>,
-    /// How the text is encoded, such as `windows-1252` [default: UTF-8, or as the file is marked]
+    /// Text encoding, such as `windows-1252` [default: UTF-8, unless the file has a byte order
+    /// mark]
     #[arg(long, value_name = "NAME", value_parser = parse_encoding)]
     pub encoding: Option<&'static Encoding>,
 }
@@ -32,120 +33,124 @@ impl From<&LayoutFlags> for Layout {
 
 fn kind_parser() -> impl TypedValueParser<Value = ImportKind> {
     let help = |kind| match kind {
-        ImportKind::Endpoints => "Endpoints of the API catalogue",
+        ImportKind::Endpoints => "Endpoints in the API catalogue",
         ImportKind::Zones => "Zones",
         ImportKind::Concepts => "Concepts",
         ImportKind::Stores => "Stores",
         ImportKind::Tills => "Tills",
-        ImportKind::Allocations => "Access groups of stores, a row each",
-        ImportKind::Users => "Users, and the user groups that they join",
+        ImportKind::Allocations => "Access group allocations, one row per store",
+        ImportKind::Users => "Users and their user group memberships",
     };
     let values = ImportKind::ALL.map(|kind| PossibleValue::new(kind.name()).help(help(kind)));
     PossibleValuesParser::new(values)
         .try_map(|name| ImportKind::from_name(&name).ok_or("unknown kind of file"))
 }
 
-/// An import.
+/// Arguments of `import`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Import {
-    /// What the file holds
+    /// Kind of object in the file
     #[arg(value_parser = kind_parser())]
     pub kind: ImportKind,
-    /// The file, as spreadsheets and other programs write tables of text
+    /// CSV or TSV file
     #[arg(required_unless_present = "resume")]
     pub file: Option<PathBuf>,
-    /// How it is written.
+    /// The format of the file.
     #[command(flatten)]
     pub layout: LayoutFlags,
-    /// Check every row and show what would change; change nothing
+    /// Validate every row and show the changes without applying them
     #[arg(long)]
     pub dry_run: bool,
-    /// Go on with an import that was cut short
+    /// Resume an interrupted import job
     #[arg(long, value_name = "JOB", conflicts_with_all = ["dry_run", "maps", "delimiter", "encoding", "errors"])]
     pub resume: Option<RequestId>,
-    /// Write every fault to this file too; without faults, it becomes empty
+    /// Also write all validation errors to this file; the file is emptied if there are none
     #[arg(long, value_name = "FILE")]
     pub errors: Option<PathBuf>,
     /// The SHA-256 that the file must have.
     #[arg(skip)]
     pub sha256: Option<String>,
-    /// The digest of the preview that its trial has shown.
+    /// The digest of the preview that the dry run showed.
     #[arg(skip)]
     pub expect: Option<String>,
 }
 
-/// Where a list goes.
+/// The output file and delimiter of a CSV export.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Destination {
-    /// The file to write [default: standard output]
+    /// Output file [default: standard output]
     pub file: Option<PathBuf>,
-    /// What separates the columns: `;` where decimals have a comma, or spreadsheets open all in one column [default: `,`]
+    /// Column delimiter; use `;` if your locale has a decimal comma or your spreadsheet shows a
+    /// single column [default: `,`]
     #[arg(long, value_name = "CHARACTER", value_parser = parse_delimiter)]
     pub delimiter: Option<u8>,
 }
 
-/// Exports. Whatever is written, `import` takes back, and nothing changes.
+/// Subcommands of `export`. Importing an unmodified export changes nothing.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum Export {
-    /// Stores with their access group and whether it is theirs or the default: with --group, what `access-group stores` writes
+    /// Export stores with their allocated or inherited access group; with --group, equivalent to
+    /// `access-group stores`
     #[command(after_help = "\
-Both `import stores` and `import allocations` take the file: the first reads the stores, the second their access groups.
+`import stores` reads the stores from the exported file, and `import allocations` reads their \
+access groups.
 
 Example:
   bailiwick --dev export stores --group POS pos-stores.csv")]
     Stores {
-        /// Only those with this access group in force
+        /// Filter by effective access group
         #[arg(long, value_name = "GROUP")]
         group: Option<String>,
-        /// Where it goes.
+        /// The output file and delimiter.
         #[command(flatten)]
         to: Destination,
     },
-    /// The whole policy of the organisation as a YAML file that `apply` takes
+    /// Export the organisation's policy as a YAML file for `apply` (owners and platform operators
+    /// only)
     #[command(after_help = "Example:\n  bailiwick --dev export org acme.yaml")]
     Org {
-        /// The file to write [default: standard output]
+        /// Output file [default: standard output]
         file: Option<PathBuf>,
     },
-    /// Users with their groups and places, in the columns that `import users` takes
+    /// Export users with their groups and places, in the format of `import users`
     #[command(after_help = "Example:\n  bailiwick --dev export users users.csv")]
     Users {
-        /// Where it goes.
+        /// The output file and delimiter.
         #[command(flatten)]
         to: Destination,
     },
-    /// Zones
+    /// Export zones
     #[command(after_help = "Example:\n  bailiwick --dev export zones zones.csv")]
     Zones {
-        /// Where it goes.
+        /// The output file and delimiter.
         #[command(flatten)]
         to: Destination,
     },
-    /// Concepts
+    /// Export concepts
     #[command(after_help = "Example:\n  bailiwick --dev export concepts concepts.csv")]
     Concepts {
-        /// Where it goes.
+        /// The output file and delimiter.
         #[command(flatten)]
         to: Destination,
     },
-    /// Tills
+    /// Export tills
     #[command(after_help = "Example:\n  bailiwick --dev export tills tills.csv")]
     Tills {
-        /// Where it goes.
+        /// The output file and delimiter.
         #[command(flatten)]
         to: Destination,
     },
-    /// Endpoints of the API catalogue
+    /// Export the endpoints in the API catalogue
     #[command(after_help = "Example:\n  bailiwick --dev export endpoints endpoints.csv")]
     Endpoints {
-        /// Where it goes.
+        /// The output file and delimiter.
         #[command(flatten)]
         to: Destination,
     },
 }
 
 impl Export {
-    /// The file to write; none for standard output.
+    /// The output file, or `None` for standard output.
     pub fn file(&self) -> Option<&Path> {
         match self {
             Self::Org { file } => file.as_deref(),

@@ -4,280 +4,280 @@ use clap::{Args, Subcommand};
 
 use crate::parse::parse_switch;
 
-/// How much of a list.
+/// The filter and the row limit of a list.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Listing {
-    /// Only rows whose key or name contains this
+    /// Show only rows whose key or name contains this text
     #[arg(value_name = "TEXT")]
     pub text: Option<String>,
-    /// At most so many rows [default: all]
+    /// Maximum number of rows [default: all]
     #[arg(long, value_name = "N")]
     pub limit: Option<usize>,
 }
 
-/// Organisations.
+/// Subcommands of `org`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum OrgVerb {
-    /// A new one with its first owner and the built-in access groups
+    /// Create an organisation with its first owner and the built-in access groups
     #[command(
         after_help = "Example:\n  bailiwick --dev org create harbour --name 'Harbour & Field' --owner ada --owner-name 'Ada Voss'"
     )]
     Create {
-        /// Its code.
+        /// Organisation code
         code: String,
-        /// Its name
+        /// Display name
         #[arg(long)]
         name: String,
-        /// Id of its first owner
+        /// User ID of the first owner
         #[arg(long, value_name = "USER")]
         owner: String,
-        /// Name of its first owner [default: the id]
+        /// Display name of the first owner [default: the ID]
         #[arg(long, value_name = "NAME")]
         owner_name: Option<String>,
     },
-    /// List those that the caller sees
+    /// List the organisations visible to you
     #[command(after_help = "Example:\n  bailiwick --dev org list")]
     List(Listing),
-    /// Show one
+    /// Show an organisation
     #[command(after_help = "Example:\n  bailiwick --dev org show harbour")]
     Show {
-        /// Its code.
+        /// Organisation code
         code: String,
     },
-    /// Show its switches, or set some of them
+    /// Show or change the organisation's settings
     #[command(
         after_help = "Examples:\n  bailiwick --dev org settings\n  bailiwick --dev org settings --contact 'Ada Voss, 0191 555 0100' --least-privilege-registration on\n  bailiwick --dev org settings --approval required"
     )]
     Settings {
-        /// Whom to turn to; an empty text clears
+        /// Contact details for the organisation; an empty string clears them
         #[arg(long, value_name = "TEXT")]
         contact: Option<String>,
-        /// An application registered without roles gets none: on or off
+        /// If on, an application registered without roles gets none instead of the default role
         #[arg(long, value_name = "ON|OFF", value_parser = parse_switch)]
         least_privilege_registration: Option<bool>,
-        /// A change takes effect when a second person approves it: required or off
+        /// Whether changes require a second person's approval
         #[arg(long, value_name = "required|off", value_parser = super::parse_approval)]
         approval: Option<bool>,
     },
-    /// Rename one
+    /// Rename an organisation
     #[command(
         after_help = "Example:\n  bailiwick --dev org edit harbour --name 'Harbour and Field'"
     )]
     Edit {
-        /// Its code.
+        /// Organisation code
         code: String,
-        /// Its new name
+        /// New name
         #[arg(long)]
         name: String,
     },
 }
 
-/// Zones and concepts: two trees of the same shape.
+/// Subcommands of `zone` and `concept`, which are both trees.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum PlaceVerb {
-    /// Create one
+    /// Create a zone or concept
     #[command(
         after_help = "Example:\n  bailiwick --dev zone create isles --name 'Islands' --parent north"
     )]
     Create {
-        /// Its code.
+        /// Zone or concept code
         code: String,
-        /// Its name
+        /// Display name
         #[arg(long)]
         name: String,
-        /// The one above
+        /// Code of the parent
         #[arg(long, value_name = "CODE")]
         parent: Option<String>,
     },
-    /// List them
+    /// List zones or concepts
     #[command(after_help = "Example:\n  bailiwick --dev zone list")]
     List(Listing),
-    /// Show one
+    /// Show a zone or concept
     #[command(after_help = "Example:\n  bailiwick --dev zone show north")]
     Show {
-        /// Its code.
+        /// Zone or concept code
         code: String,
     },
-    /// Change one
+    /// Edit a zone or concept
     #[command(after_help = "Example:\n  bailiwick --dev zone edit north --name 'The North'")]
     Edit {
-        /// Its code.
+        /// Zone or concept code
         code: String,
-        /// Its new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// The one above; an empty text is none
+        /// Code of the new parent; an empty string removes the parent
         #[arg(long, value_name = "CODE")]
         parent: Option<String>,
     },
-    /// Remove one without stores and without children
+    /// Remove a zone or concept that has no stores or children
     #[command(after_help = "Example:\n  bailiwick --dev zone remove isles")]
     Remove {
-        /// Its code.
+        /// Zone or concept code
         code: String,
-        /// Drop it from the assignments that name it
+        /// Also remove it from the assignments that refer to it
         #[arg(long)]
         force: bool,
     },
 }
 
-/// What a store has beside its code and name. An empty text clears.
+/// The optional fields of a store. An empty string clears a field.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
-#[command(next_help_heading = "Of the store (an empty text clears)")]
+#[command(next_help_heading = "Store fields (an empty string clears a field)")]
 pub struct StoreFields {
-    /// Its zone
+    /// Zone code
     #[arg(long, value_name = "CODE")]
     pub zone: Option<String>,
-    /// Its concept
+    /// Concept code
     #[arg(long, value_name = "CODE")]
     pub concept: Option<String>,
-    /// Ids in other systems, separated by `;`
+    /// IDs of the store in other systems, separated by `;`
     #[arg(long, value_name = "IDS")]
     pub external_ids: Option<String>,
-    /// Degrees north
+    /// Latitude in degrees north
     #[arg(long, value_name = "DEGREES", allow_hyphen_values = true)]
     pub latitude: Option<String>,
-    /// Degrees east
+    /// Longitude in degrees east
     #[arg(long, value_name = "DEGREES", allow_hyphen_values = true)]
     pub longitude: Option<String>,
-    /// IANA name of its time zone
+    /// IANA time zone name
     #[arg(long, value_name = "NAME")]
     pub time_zone: Option<String>,
-    /// BCP 47 tag of its language
+    /// BCP 47 language tag
     #[arg(long, value_name = "TAG")]
     pub language: Option<String>,
-    /// ISO 4217 code of its currency
+    /// ISO 4217 currency code
     #[arg(long, value_name = "CODE")]
     pub currency: Option<String>,
 }
 
-/// Stores.
+/// Subcommands of `store`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum StoreVerb {
-    /// Create one
+    /// Create a store
     #[command(
         after_help = "Example:\n  bailiwick --dev store create north-40 --name 'Alnwick' --zone north --concept outlet"
     )]
     Create {
-        /// Its code.
+        /// Store code
         code: String,
-        /// Its name
+        /// Display name
         #[arg(long)]
         name: String,
-        /// The rest.
+        /// The optional fields.
         #[command(flatten)]
         fields: Box<StoreFields>,
     },
-    /// List them
+    /// List stores
     #[command(after_help = "Example:\n  bailiwick --dev store list --zone north --group POS")]
     List {
-        /// How much.
+        /// The filter and the row limit.
         #[command(flatten)]
         listing: Listing,
-        /// Of this zone
+        /// Filter by zone
         #[arg(long, value_name = "CODE")]
         zone: Option<String>,
-        /// Of this concept
+        /// Filter by concept
         #[arg(long, value_name = "CODE")]
         concept: Option<String>,
-        /// With this access group in force
+        /// Filter by effective access group
         #[arg(long, value_name = "GROUP")]
         group: Option<String>,
-        /// With --group: only where it is allocated, not inherited
+        /// With --group, show only stores that have the group by allocation, not by inheritance
         #[arg(long, requires = "group")]
         explicit: bool,
-        /// Without a group of their own
+        /// Show only stores that inherit the default group
         #[arg(long, conflicts_with = "group")]
         inheriting: bool,
-        /// Active ones
+        /// Show only active stores
         #[arg(long, conflicts_with = "suspended")]
         active: bool,
-        /// Suspended ones
+        /// Show only suspended stores
         #[arg(long)]
         suspended: bool,
     },
-    /// Show one
+    /// Show a store
     #[command(after_help = "Example:\n  bailiwick --dev store show north-7")]
     Show {
-        /// Its code.
+        /// Store code
         code: String,
     },
-    /// Remove one; its code is never given again
+    /// Remove a store; its code cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview store remove north-40 --force")]
     Remove {
-        /// Its code.
+        /// Store code
         code: String,
-        /// Its tills go with it
+        /// Also remove the store's tills
         #[arg(long)]
         force: bool,
     },
-    /// Change one
+    /// Edit a store
     #[command(
         after_help = "Example:\n  bailiwick --dev store edit north-7 --zone east --concept ''"
     )]
     Edit {
-        /// Its code.
+        /// Store code
         code: String,
-        /// Its new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// The rest.
+        /// The optional fields.
         #[command(flatten)]
         fields: Box<StoreFields>,
     },
 }
 
-/// Tills.
+/// Subcommands of `till`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum TillVerb {
-    /// Create one
+    /// Create a till
     #[command(
         after_help = "Example:\n  bailiwick --dev till create north-7/t9 --name 'Garden centre'"
     )]
     Create {
-        /// STORE/TILL.
+        /// Till, as STORE/TILL
         id: String,
-        /// Its name
+        /// Display name
         #[arg(long)]
         name: Option<String>,
     },
-    /// List them
+    /// List tills
     #[command(after_help = "Example:\n  bailiwick --dev till list --store north-7")]
     List {
-        /// How much.
+        /// The filter and the row limit.
         #[command(flatten)]
         listing: Listing,
-        /// Of this store
+        /// Filter by store
         #[arg(long, value_name = "STORE")]
         store: Option<String>,
     },
-    /// Show one
+    /// Show a till
     #[command(after_help = "Example:\n  bailiwick --dev till show north-7/t1")]
     Show {
-        /// STORE/TILL.
+        /// Till, as STORE/TILL
         id: String,
     },
-    /// Move one to another store: from then on it has that store's access group
+    /// Move a till to another store, whose access group then applies to it
     #[command(after_help = "Example:\n  bailiwick --dev till move north-7/t1 --to north-8")]
     Move {
-        /// STORE/TILL.
+        /// Till, as STORE/TILL
         id: String,
-        /// The store it goes to
+        /// Code of the destination store
         #[arg(long, value_name = "STORE")]
         to: String,
     },
-    /// Remove one; its code is never given again in that store
+    /// Remove a till; its code cannot be reused in that store
     #[command(after_help = "Example:\n  bailiwick --dev till remove north-7/t9")]
     Remove {
-        /// STORE/TILL.
+        /// Till, as STORE/TILL
         id: String,
     },
-    /// Rename one; an empty name clears
+    /// Rename a till; an empty string clears the name
     #[command(after_help = "Example:\n  bailiwick --dev till edit north-7/t1 --name 'Front till'")]
     Edit {
-        /// STORE/TILL.
+        /// Till, as STORE/TILL
         id: String,
-        /// Its new name
+        /// New name
         #[arg(long)]
         name: String,
     },

@@ -8,74 +8,76 @@ use clap::{Args, Subcommand};
 use super::LayoutFlags;
 use crate::parse::parse_lifetime;
 
-/// The platform's catalogue.
+/// Subcommands of `catalogue`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CatalogueVerb {
-    /// Print it, as `apply` takes it
+    /// Print the catalogue in the format that `catalogue apply` accepts
     #[command(after_help = "Example:\n  bailiwick --dev catalogue show > catalogue.json")]
     Show,
-    /// Replace it whole, in every organisation at one revision; its version is raised by one
+    /// Replace the catalogue for all organisations at one revision, and increment its version
     #[command(
         after_help = "Examples:\n  bailiwick --dev preview catalogue apply catalogue.json\n  bailiwick --dev catalogue apply catalogue.json --reason 'new export endpoints'"
     )]
     Apply {
-        /// A file of JSON, as `show` prints it.
+        /// JSON file in the format of `catalogue show`
         file: PathBuf,
     },
-    /// Let nodes call a host for the keys of issuers of tokens, or no longer
+    /// Allow the nodes to fetch token issuers' keys (JWKS) from a host
     #[command(
         after_help = "Examples:\n  bailiwick --dev catalogue allow-host login.example.com\n  bailiwick --dev catalogue allow-host login.example.com --remove"
     )]
     AllowHost {
-        /// Its name, with a port where it isn't 443.
+        /// Host name, with a port unless it is 443
         host: String,
-        /// Nodes call it no longer
+        /// Remove the host from the allowlist
         #[arg(long)]
         remove: bool,
     },
-    /// Put the standard permission sets of a CSV or TSV file into it: those of the same name are replaced, others stay
+    /// Import standard permission sets from a CSV or TSV file, replacing sets with the same name
+    /// and keeping the others
     #[command(after_help = "\
-Columns (all are needed):  set module submodule actions
-A row without actions is a heading. What the catalogue lacks is added to it, with nothing on offer to custom sets.
+Columns (all required):  set module submodule actions
+A row without actions is treated as a heading. Unknown modules and sub-modules are added to the \
+catalogue, with no actions available to custom permission sets.
 
 Examples:
   bailiwick --dev preview catalogue import-sets sets.tsv
   bailiwick --dev catalogue import-sets sets.tsv --reason 'as published'")]
     ImportSets {
-        /// The file.
+        /// CSV or TSV file
         file: PathBuf,
-        /// How it is written.
+        /// The format of the file.
         #[command(flatten)]
         layout: LayoutFlags,
     },
 }
 
-/// An allocation that goes back by itself.
+/// Arguments of `break-glass`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct BreakGlass {
-    /// The stores
+    /// Store codes
     #[arg(value_name = "STORE", required = true)]
     pub stores: Vec<String>,
-    /// The access group, by id or name
+    /// Access group ID or name
     #[arg(long, value_name = "GROUP")]
     pub group: String,
-    /// For how long, at most a week in all: 30m, 2h, 1d
-    #[arg(long = "for", value_name = "D", value_parser = parse_lifetime)]
+    /// Time until the previous allocation is restored, such as 30m, 2h or 1d; at most 7d in total
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_lifetime)]
     pub lasts: Duration,
 }
 
-/// Signing in with a one-time code.
+/// Arguments of `login`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Login {
-    /// The code, as `user invite` printed it; `-` reads it from standard input
+    /// Invitation code from `user invite`, or `-` to read it from standard input
     pub code: String,
-    /// The profile that the new credential is kept in [default: the one of --profile, or `default`]
+    /// Profile to save the new credential in [default: the value of --profile, or `default`]
     #[arg(long = "as", value_name = "PROFILE")]
     pub save_as: Option<String>,
-    /// The credential's id, unique in the cluster [default: made up]
+    /// Credential ID, unique in the cluster [default: generated]
     #[arg(long, value_name = "ID")]
     pub id: Option<String>,
-    /// What the credential is for [default: the name of its user]
+    /// Label that describes the credential's purpose [default: the user's name]
     #[arg(long)]
     pub label: Option<String>,
 }

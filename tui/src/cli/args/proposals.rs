@@ -8,46 +8,46 @@ use clap::Args;
 use super::Subcommand;
 use crate::parse::parse_lifetime;
 
-/// A change that is proposed instead of made.
+/// Arguments of `propose`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Propose {
-    /// How long it waits, at most 30 days: 12h, 3d [default: 7d]
-    #[arg(long = "for", value_name = "D", value_parser = parse_lifetime)]
+    /// Time until the proposal expires, such as 12h or 3d; at most 30d [default: 7d]
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_lifetime)]
     pub lasts: Option<Duration>,
-    /// Show what it would do once approved; propose nothing
+    /// Show what the change would do once approved, without proposing it
     #[arg(long)]
     pub dry_run: bool,
-    /// Any command that changes something
+    /// The command to propose.
     #[command(subcommand)]
     pub subcommand: Box<Subcommand>,
 }
 
-/// A proposal that waits.
+/// Subcommands of `proposal`.
 #[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ProposalVerb {
-    /// Show one: what it would do now, whose access it changes, and the digest of that
+    /// Show a proposal's changes, impact and digest, evaluated against the current policy
     #[command(after_help = "Example:\n  bailiwick --dev proposal show 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Show {
-        /// Its id.
+        /// Proposal ID
         id: RequestId,
     },
 }
 
-/// What is approved.
+/// Arguments of `approve`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Approve {
-    /// The proposal, as `proposals` lists it
+    /// Proposal ID, as listed by `proposals`
     pub id: RequestId,
-    /// Only if its impact is still what `proposal show` gave this digest for
+    /// Approve only if the impact still matches this digest from `proposal show`
     #[arg(long, value_name = "DIGEST")]
     pub expect: Option<String>,
 }
 
-/// Whether changes wait for approval: `required` or `off`.
+/// Parses the approval setting: `required` or `off`.
 pub fn parse_approval(text: &str) -> Result<bool, String> {
     match text.trim().to_ascii_lowercase().as_str() {
         "required" => Ok(true),
         "off" => Ok(false),
-        _other => Err("it is `required` or `off`".to_owned()),
+        _other => Err("expected `required` or `off`".to_owned()),
     }
 }

@@ -1,56 +1,58 @@
-//! Arguments for questions: may a subject do something at a place, who may do it, and what may a subject do.
+//! Arguments for access queries: `check`, `explain`, `who-can`, `what-can` and `compare`.
 
 use clap::{ArgGroup, Args, ValueEnum};
 
-/// What is asked for: a call, an action on a sub-module, a scope, or an action on an entity.
+/// The access to check: an API call, an action on a sub-module, a scope, or an action on an entity.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 #[command(group(ArgGroup::new("asked").required(true).args(["resource", "module", "scope", "entity"])))]
 pub struct Asked {
-    /// The HTTP method of a call, or the same as --do
+    /// HTTP method of the request, or an action as for --do
     #[arg(long, value_name = "NAME", requires = "resource")]
     pub action: Option<String>,
-    /// A call, by its path: /path, or endpoint:/path; or what --module, --scope and --entity name, as module:…, scope:…, entity:…
+    /// Request path (/path or endpoint:/path), or module:…, scope:… or entity:… as an alternative
+    /// to --module, --scope and --entity
     #[arg(long, value_name = "TYPE:ID", requires = "action")]
     pub resource: Option<String>,
-    /// A sub-module of the back office: MODULE/SUB-MODULE
+    /// Back-office sub-module, as MODULE/SUB-MODULE
     #[arg(long, value_name = "MODULE", requires = "act")]
     pub module: Option<String>,
-    /// The use of a scope
+    /// Scope to check
     #[arg(long, value_name = "SCOPE")]
     pub scope: Option<String>,
-    /// An entity, or with `--do view` a node of the navigation
+    /// Entity to check, or a navigation node with `--do view`
     #[arg(long, value_name = "ENTITY", requires = "act")]
     pub entity: Option<String>,
-    /// What is done: to a sub-module view, create, edit, delete or approve; to an entity view, read, create or manage
+    /// Action: view, create, edit, delete or approve for a sub-module; view, read, create or manage
+    /// for an entity
     #[arg(long = "do", value_name = "NAME", id = "act", conflicts_with_all = ["action", "scope"])]
     pub act: Option<String>,
-    /// Where it is done: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Place of the action: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
 }
 
-/// Whose access to what.
+/// Arguments of `check` and `explain`.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Question {
-    /// Whose access: till:STORE/TILL, store:STORE, user:ID or application:ID
+    /// Subject to check: till:STORE/TILL, store:STORE, user:ID or application:ID
     #[arg(long, value_name = "TYPE:ID")]
     pub subject: String,
-    /// What is asked for.
+    /// The access to check.
     #[command(flatten)]
     pub asked: Asked,
-    /// It is about one instance, not about a list
+    /// Check access to a single instance instead of a list
     #[arg(long)]
     pub instance: bool,
-    /// Who created the instance: a user's id, or application:ID
+    /// Creator of the instance: a user ID or application:ID
     #[arg(long, value_name = "ID")]
     pub created_by: Option<String>,
-    /// Whom the instance is assigned to, written likewise
+    /// Assignee of the instance: a user ID or application:ID
     #[arg(long, value_name = "ID")]
     pub assigned_to: Option<String>,
-    /// As if this were done: any command that changes something, in quotes; may be repeated. Only `explain` takes it
+    /// Evaluate as if this quoted command had been applied (repeatable; `explain` only)
     #[arg(long = "if", value_name = "COMMAND")]
     pub given: Vec<String>,
-    /// The type in the body of a call about an application's registration
+    /// Application type in the request body, for requests to an application registration endpoint
     #[arg(long, value_name = "TYPE")]
     pub body_type: Option<String>,
 }
@@ -69,7 +71,7 @@ pub enum SubjectOf {
 }
 
 impl SubjectOf {
-    /// Its word in a subject.
+    /// The prefix of a subject of this kind.
     pub fn word(self) -> &'static str {
         match self {
             Self::User => "user",
@@ -80,47 +82,49 @@ impl SubjectOf {
     }
 }
 
-/// Who may do something. With a place: there, and of stores and tills those that lie in it.
+/// Arguments of `who-can`. With a place, access is evaluated there, and only the stores and tills
+/// in that place are listed.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct WhoCan {
-    /// What is asked for.
+    /// The access to check.
     #[command(flatten)]
     pub asked: Asked,
-    /// Only subjects of this kind
+    /// List only subjects of this kind
     #[arg(long, value_enum, value_name = "KIND")]
     pub kind: Option<SubjectOf>,
-    /// At most so many subjects [default: all]
+    /// Maximum number of subjects [default: all]
     #[arg(long, value_name = "N")]
     pub limit: Option<usize>,
 }
 
-/// What somebody may do.
+/// Arguments of `what-can`.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct WhatCan {
-    /// Who: till:STORE/TILL, store:STORE, user:ID or application:ID [default: the caller]
+    /// Subject: till:STORE/TILL, store:STORE, user:ID or application:ID [default: the caller]
     #[arg(long, value_name = "TYPE:ID")]
     pub subject: Option<String>,
-    /// Where it would be done: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Evaluate access at this place: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
-    /// Nodes of the navigation tree, each full or empty
+    /// List the visible navigation nodes, and whether each opens with content (full) or without
+    /// (empty)
     #[arg(long)]
     pub navigation: bool,
-    /// At most so many rows [default: all]
+    /// Maximum number of rows [default: all]
     #[arg(long, value_name = "N")]
     pub limit: Option<usize>,
 }
 
-/// What differs between two subjects.
+/// Arguments of `compare`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Compare {
-    /// The one: till:STORE/TILL, store:STORE, user:ID or application:ID
+    /// First subject: till:STORE/TILL, store:STORE, user:ID or application:ID
     #[arg(value_name = "TYPE:ID")]
     pub first: String,
-    /// The other, of the same kind or of another
+    /// Second subject, of any kind
     #[arg(value_name = "TYPE:ID")]
     pub second: String,
-    /// Where it would be done: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Evaluate access at this place: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
 }

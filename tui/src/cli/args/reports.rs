@@ -1,4 +1,4 @@
-//! Words of understanding: the audit, undo, differences, denials, the lint, a group from a log.
+//! Arguments for the audit log, diffs, denials, usage, lint and suggestions.
 
 use std::path::PathBuf;
 
@@ -7,38 +7,41 @@ use clap::{Args, Subcommand};
 use super::LayoutFlags;
 use crate::time::{Moment, parse_past, parse_past_until};
 
-/// Which entries of the audit.
+/// Filters for audit log entries.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct AuditFilter {
-    /// By this person: a user's id, name or address
+    /// Filter by user ID, name or email
     #[arg(long, value_name = "PERSON", conflicts_with = "actor")]
     pub by: Option<String>,
-    /// By this credential
+    /// Filter by credential ID
     #[arg(long, value_name = "CREDENTIAL")]
     pub actor: Option<String>,
-    /// About this object: store:CODE, till:STORE/TILL, access-group:ID, `endpoint:GET /path`, zone:, concept:, resource:, user:, credential:, org:
+    /// Filter by object: store:CODE, till:STORE/TILL, access-group:ID, `endpoint:GET /path`, or an
+    /// ID after zone:, concept:, resource:, user:, credential: or org:
     #[arg(long, value_name = "KIND:ID")]
     pub object: Option<String>,
-    /// Not before: a date (its start in UTC), a time as in RFC 3339, or how long ago (30m, 2h, 7d)
-    #[arg(long, value_name = "TIME", value_parser = parse_past)]
+    /// Start of the time range: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration ago
+    /// (30m, 2h, 7d)
+    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_past)]
     pub since: Option<Moment>,
-    /// Before: written as `--since`, but a date includes that day
-    #[arg(long, value_name = "TIME", value_parser = parse_past_until)]
+    /// End of the time range, in the same formats as --since; a timestamp is exclusive, and a date
+    /// includes that whole day
+    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_past_until)]
     pub until: Option<Moment>,
 }
 
-/// The audit.
+/// Subcommands of `audit`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum AuditVerb {
-    /// Entries, the newest first
+    /// List audit log entries, newest first
     #[command(
         after_help = "Examples:\n  bailiwick --dev audit list --object store:north-7 --since 7d\n  bailiwick --dev audit list --by ada\n  bailiwick --dev audit list --follow --json"
     )]
     List {
-        /// Which.
+        /// The filter.
         #[command(flatten)]
         filter: AuditFilter,
-        /// Only those with this in command, actor, reason or object
+        /// Filter by text in the command, actor, reason or object
         #[arg(
             long,
             value_name = "TEXT",
@@ -47,143 +50,146 @@ pub enum AuditVerb {
             conflicts_with = "follow"
         )]
         text: String,
-        /// At most so many entries [default: 50, or without end with --follow]
+        /// Maximum number of entries [default: 50, or unlimited with --follow]
         #[arg(long, value_name = "N")]
         limit: Option<usize>,
-        /// The oldest first
+        /// List the oldest entries first
         #[arg(long)]
         oldest_first: bool,
-        /// Entries as they come, from --since or from now on, until interrupted or --limit
+        /// Stream entries, starting at --since or now, until interrupted or --limit is reached
         #[arg(long, conflicts_with_all = ["oldest_first", "until"])]
         follow: bool,
     },
-    /// One entry with all that it changed
+    /// Show an audit log entry with all of its changes
     #[command(after_help = "Example:\n  bailiwick --dev audit show 41")]
     Show {
-        /// Its revision.
+        /// Revision of the entry
         revision: u64,
     },
-    /// Every entry with all that it changed to a file, the oldest first: a line of JSON each
+    /// Export audit log entries with their changes as JSON lines, oldest first
     #[command(
         after_help = "Example:\n  bailiwick --dev audit export audit.jsonl --since 2026-01-01"
     )]
     Export {
-        /// A new file; `-` is standard output.
+        /// File to create, or `-` for standard output
         file: PathBuf,
-        /// Which.
+        /// The filter.
         #[command(flatten)]
         filter: AuditFilter,
     },
 }
 
-/// Two revisions.
+/// Arguments of `diff`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Diff {
-    /// The first revision
+    /// Revision to compare from
     #[arg(value_name = "FROM")]
     pub from: u64,
-    /// The second [default: the present one]
+    /// Revision to compare to [default: the current revision]
     #[arg(value_name = "TO")]
     pub to: Option<u64>,
 }
 
-/// The deny feed.
+/// Arguments of `denies`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Denies {
-    /// Only those whose subject, method, path or reason contains this
+    /// Filter by text in the subject, method, path or reason
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     pub text: String,
-    /// Only what was refused
+    /// Show only enforced denials
     #[arg(long, conflicts_with = "observed")]
     pub denied: bool,
-    /// Only what would have been refused, were its group not observing
+    /// Show only requests that observe mode permitted and would otherwise have been denied
     #[arg(long)]
     pub observed: bool,
-    /// At most so many rows, the latest first
+    /// Maximum number of rows, newest first
     #[arg(long, value_name = "N", default_value_t = 50)]
     pub limit: usize,
-    /// Then those that come, until interrupted
+    /// Keep streaming new denials until interrupted
     #[arg(long)]
     pub follow: bool,
 }
 
-/// When grants were last used.
+/// Arguments of `usage`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Usage {
-    /// Only grants of, to or at this object: user:ID, user-group:ID, access-group:ID, permission-set:ID, role:ID, access-control:ID, application:ID, store:CODE, …
+    /// Show only grants that involve this object: user:ID, user-group:ID, access-group:ID,
+    /// permission-set:ID, role:ID, access-control:ID, application:ID, store:CODE, …
     #[arg(long, value_name = "KIND:ID")]
     pub of: Option<String>,
-    /// Only those that were not used in so many days; what was created since is marked as new
+    /// Show only grants unused for this many days (30 if no value is given); grants created in that
+    /// period are marked as new
     #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = UNUSED)]
     pub unused: Option<u32>,
-    /// At most so many grants [default: all]
+    /// Maximum number of grants [default: all]
     #[arg(long, value_name = "N")]
     pub limit: Option<usize>,
 }
 
-/// Days of `--unused` without any.
+/// The number of days for `--unused` without a value.
 const UNUSED: &str = "30";
 
-/// The lint: of the organisation, or of a file.
+/// Arguments of `lint`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Lint {
-    /// Every finding by itself: else what is said of many things is said once, with some of them
+    /// List every finding individually instead of grouping similar ones
     #[arg(long, global = true)]
     pub all: bool,
-    /// Something else than the organisation.
+    /// A file to lint instead of the organisation.
     #[command(subcommand)]
     pub what: Option<LintVerb>,
 }
 
-/// What else can be looked through.
+/// The kinds of file that can be linted.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum LintVerb {
-    /// A catalogue of endpoints in a CSV or TSV file, without any cluster
+    /// Lint a CSV or TSV file of endpoints offline
     #[command(
         after_help = "Example:\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource"
     )]
     Endpoints {
-        /// The file.
+        /// CSV or TSV file
         file: PathBuf,
-        /// How it is written.
+        /// The format of the file.
         #[command(flatten)]
         layout: LayoutFlags,
     },
-    /// Permission sets in a CSV or TSV file, without any cluster: names that lie, sub-modules that no catalogue knows
+    /// Lint a CSV or TSV file of permission sets offline, for misleading names and unknown
+    /// sub-modules
     #[command(after_help = "Example:\n  bailiwick lint permission-sets sets.tsv")]
     PermissionSets {
-        /// The file; columns set, module, submodule, actions.
+        /// CSV or TSV file with the columns set, module, submodule and actions
         file: PathBuf,
-        /// How it is written.
+        /// The format of the file.
         #[command(flatten)]
         layout: LayoutFlags,
     },
 }
 
-/// Suggestions.
+/// Subcommands of `suggest`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum SuggestVerb {
-    /// The smallest access group under which every call of a log would have passed
+    /// Suggest the smallest access group that permits every request in a log
     #[command(after_help = "\
-Columns (only those marked * are needed):  method* path* count
+Columns (* = required):  method* path* count
 
 Examples:
   bailiwick --dev suggest access-group --log calls.csv --map path=request_path --narrow
   bailiwick --dev preview suggest access-group --log calls.csv --name Kiosk --create")]
     AccessGroup {
-        /// The file that says what was called
+        /// Request log (CSV or TSV)
         #[arg(long, value_name = "FILE")]
         log: PathBuf,
-        /// How it is written.
+        /// The format of the file.
         #[command(flatten)]
         layout: LayoutFlags,
-        /// The name of the group
+        /// Name of the access group
         #[arg(long, value_name = "NAME", required_if_eq("create", "true"))]
         name: Option<String>,
-        /// Narrow each cell to the endpoints that were called
+        /// Narrow each cell to the endpoints that appear in the log
         #[arg(long)]
         narrow: bool,
-        /// Create it
+        /// Create the suggested access group
         #[arg(long)]
         create: bool,
     },

@@ -6,76 +6,77 @@ use clap::{Args, Subcommand};
 use super::Listing;
 use crate::parse::parse_audience;
 
-/// Scopes.
+/// Subcommands of `scope`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ScopeVerb {
-    /// Define one: nobody's access changes until it is assigned
+    /// Create a scope; it grants nothing until it is assigned
     #[command(
         after_help = "Example:\n  bailiwick --dev scope create orders.approve --description 'approve large orders'"
     )]
     Create {
-        /// Its name, which is its id.
+        /// Scope name, which is also its ID
         id: String,
-        /// Free text
+        /// Description
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
-        /// It reaches only what its holder created or is assigned to
+        /// Limit the scope to instances that its holder created or is assigned to
         #[arg(long)]
         own: bool,
     },
-    /// List them: the platform's, the organisation's, and those that entities bring
+    /// List the scopes defined by the platform, the organisation and its custom entities
     #[command(after_help = "Example:\n  bailiwick --dev scope list order")]
     List(Listing),
-    /// Show one
+    /// Show a scope
     #[command(after_help = "Example:\n  bailiwick --dev scope show orders.approve")]
     Show {
-        /// Its name.
+        /// Scope name
         id: String,
     },
-    /// Remove one that the organisation defined
+    /// Remove a scope that the organisation defined
     #[command(after_help = "Example:\n  bailiwick --dev scope remove orders.approve")]
     Remove {
-        /// Its name.
+        /// Scope name
         id: String,
     },
 }
 
-/// Custom entities.
+/// Subcommands of `entity`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EntityVerb {
-    /// Create one: it brings four scopes (read and manage, of all instances or one's own) and a node of the navigation
+    /// Create a custom entity, with a navigation node and four scopes (read and manage, for all or
+    /// own instances)
     #[command(after_help = "Example:\n  bailiwick --dev entity create warranty --name Warranties")]
     Create {
-        /// Its id, part of its scopes.
+        /// Entity ID, which becomes part of its scope names
         id: String,
-        /// Its name [default: the id]
+        /// Display name [default: the ID]
         #[arg(long)]
         name: Option<String>,
     },
-    /// List them
+    /// List custom entities
     #[command(after_help = "Example:\n  bailiwick --dev entity list")]
     List(Listing),
-    /// Show one with its scopes
+    /// Show a custom entity and its scopes
     #[command(after_help = "Example:\n  bailiwick --dev entity show warranty")]
     Show {
-        /// Its id.
+        /// Entity ID
         id: String,
     },
-    /// Remove one
+    /// Remove a custom entity
     #[command(after_help = "Example:\n  bailiwick --dev entity remove warranty")]
     Remove {
-        /// Its id.
+        /// Entity ID
         id: String,
     },
 }
 
-/// What happens to the scopes of an access control.
+/// A change to the scopes of an access control.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct ScopesEdit {
-    /// These are its scopes from now on; may be repeated
+    /// Replace all scopes with these (repeatable)
     #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',', conflicts_with_all = ["add", "drop"])]
     pub set: Vec<String>,
-    /// Give it this scope too; may be repeated
+    /// Add a scope (repeatable)
     #[arg(
         long = "add-scope",
         value_name = "SCOPE",
@@ -83,65 +84,66 @@ pub struct ScopesEdit {
         conflicts_with = "drop"
     )]
     pub add: Vec<String>,
-    /// Take this scope away; may be repeated
+    /// Remove a scope (repeatable)
     #[arg(long = "drop-scope", value_name = "SCOPE", value_delimiter = ',')]
     pub drop: Vec<String>,
 }
 
-/// Access controls.
+/// Subcommands of `access-control`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ControlVerb {
-    /// A new one: a named set of scopes, for user groups
+    /// Create an access control: a named set of scopes to assign to user groups
     #[command(
         after_help = "Example:\n  bailiwick --dev access-control create 'Warranty desk' --scope warranty.warranty_manage --scope product.product_read"
     )]
     Create {
-        /// Its name; the id is made from it.
+        /// Access control name, from which the ID is derived
         name: String,
-        /// Free text
+        /// Description
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
-        /// Only for groups of this audience, for good: employee or customer
+        /// Restrict the access control to user groups of this audience (employee or customer);
+        /// cannot be changed later
         #[arg(long, value_name = "AUDIENCE", value_parser = parse_audience)]
         audience: Option<Audience>,
-        /// A scope of it; may be repeated
+        /// Scope to include (repeatable)
         #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',', required = true)]
         scopes: Vec<String>,
     },
-    /// List them, the predefined ones too
+    /// List access controls, including the predefined ones
     #[command(after_help = "Example:\n  bailiwick --dev access-control list order")]
     List(Listing),
-    /// Show one with its scopes
+    /// Show an access control and its scopes
     #[command(after_help = "Example:\n  bailiwick --dev access-control show 'Warranty desk'")]
     Show {
-        /// Its id or name.
+        /// Access control ID or name
         control: String,
     },
-    /// Change one: in force for every group that has it
+    /// Edit an access control; the change applies to every user group that has it
     #[command(
         after_help = "Examples:\n  bailiwick --dev access-control edit 'Warranty desk' --add-scope category.category_read\n  bailiwick --dev preview access-control edit 'Warranty desk' --scope warranty.warranty_read"
     )]
     Edit {
-        /// Its id or name.
+        /// Access control ID or name
         control: String,
-        /// A new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// A new description
+        /// New description
         #[arg(long)]
         description: Option<String>,
-        /// Its scopes.
+        /// The change to the scopes.
         #[command(flatten)]
         scopes: ScopesEdit,
     },
-    /// Remove one; with --force, from every group that has it
+    /// Remove an access control
     #[command(
         after_help = "Example:\n  bailiwick --dev preview access-control remove 'Warranty desk' --force"
     )]
     Remove {
-        /// Its id or name.
+        /// Access control ID or name
         control: String,
-        /// Detach it everywhere
+        /// Also remove it from every user group that has it
         #[arg(long)]
         force: bool,
     },

@@ -1,4 +1,4 @@
-//! Arguments for users: who they are, and what is assigned to each.
+//! Arguments for users and their assignments.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,20 +11,22 @@ use super::Listing;
 use super::assign::{Bundles, Placed};
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_user_type};
 
-/// What a user has beside its id, name and type. An empty text clears.
+/// The optional fields of a user. An empty string clears a field.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
-#[command(next_help_heading = "Of the user (an empty text clears)")]
+#[command(next_help_heading = "User fields (an empty string clears a field)")]
 pub struct UserFields {
-    /// Its address, unique in the organisation
-    #[arg(long, value_name = "ADDRESS")]
+    /// Email, unique in the organisation
+    #[arg(long, value_name = "EMAIL")]
     pub email: Option<String>,
-    /// Where it may act at all: org, zone:CODE, concept:CODE or store:CODE; may be repeated
+    /// Place to which the user's access is limited: org, zone:CODE, concept:CODE or store:CODE
+    /// (repeatable)
     #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place, conflicts_with = "no_place")]
     pub places: Vec<Place>,
-    /// It may act nowhere
+    /// Give the user no places, so that they cannot act anywhere
     #[arg(long)]
     pub no_place: bool,
-    /// What it is called, and the kind of place its assignments may lie at: NAME:org|zone|concept|store
+    /// Job title, and the kind of place at which the user can have assignments:
+    /// NAME:org|zone|concept|store
     #[arg(long, value_name = "NAME:LEVEL")]
     pub designation: Option<String>,
     /// Title
@@ -39,123 +41,124 @@ pub struct UserFields {
     /// Last name
     #[arg(long, value_name = "NAME")]
     pub last: Option<String>,
-    /// A telephone number
+    /// Mobile phone number
     #[arg(long, value_name = "NUMBER")]
     pub mobile: Option<String>,
 }
 
-/// Users.
+/// Subcommands of `user`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum UserVerb {
-    /// Create one
+    /// Create a user
     #[command(
         after_help = "Example:\n  bailiwick --dev user create bob --name 'Bob Hale' --email bob@harbour.example --place zone:north"
     )]
     Create {
-        /// Its id.
+        /// User ID
         id: String,
-        /// Its name [default: the id]
+        /// Display name [default: the ID]
         #[arg(long)]
         name: Option<String>,
-        /// standard, admin or owner [default: standard]
+        /// User type: standard, admin or owner [default: standard]
         #[arg(long = "type", value_name = "TYPE", value_parser = parse_user_type)]
         user_type: Option<UserType>,
-        /// employee or customer, for good [default: employee]
+        /// Audience: employee or customer; cannot be changed later [default: employee]
         #[arg(long, value_name = "AUDIENCE", value_parser = parse_audience)]
         audience: Option<Audience>,
-        /// The rest.
+        /// The optional fields.
         #[command(flatten)]
         fields: Box<UserFields>,
     },
-    /// List them
+    /// List users
     #[command(after_help = "Example:\n  bailiwick --dev user list hale")]
     List(Listing),
-    /// Show one with its groups, permission sets and roles
+    /// Show a user with their groups, permission sets and roles
     #[command(after_help = "Example:\n  bailiwick --dev user show bob")]
     Show {
-        /// Its id.
+        /// User ID
         id: String,
     },
-    /// Change one
+    /// Edit a user
     #[command(
         after_help = "Example:\n  bailiwick --dev user edit bob --type admin --place zone:north,zone:east"
     )]
     Edit {
-        /// Its id.
+        /// User ID
         id: String,
-        /// A new name
+        /// New name
         #[arg(long)]
         name: Option<String>,
-        /// standard, admin or owner
+        /// User type: standard, admin or owner
         #[arg(long = "type", value_name = "TYPE", value_parser = parse_user_type)]
         user_type: Option<UserType>,
-        /// The rest.
+        /// The optional fields.
         #[command(flatten)]
         fields: Box<UserFields>,
     },
-    /// Remove one; its id is never given again
+    /// Remove a user; the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview user remove bob")]
     Remove {
-        /// Its id.
+        /// User ID
         id: String,
-        /// With all that is assigned to it
+        /// Also remove all of the user's assignments
         #[arg(long)]
         force: bool,
     },
-    /// Its permission sets, each at places
+    /// Manage a user's permission sets and the places at which they apply
     #[command(subcommand, arg_required_else_help = true)]
     Sets(SetsVerb),
-    /// Its internal roles
+    /// Manage a user's internal roles
     #[command(subcommand, arg_required_else_help = true)]
     Roles(RolesVerb),
-    /// The scopes that it holds, and by which group and access control
+    /// List a user's scopes, with the user group and access control that grant each one
     #[command(after_help = "Example:\n  bailiwick --dev user scopes bob")]
     Scopes {
-        /// Its id.
+        /// User ID
         id: String,
     },
-    /// Make a one-time code with which it signs in by `login`; printed once and kept nowhere
-    #[command(after_help = "Example:\n  bailiwick --dev user invite bob --lasts 3d")]
+    /// Create a one-time code with which a user signs in using `login`; the code is printed once
+    /// and is not stored
+    #[command(after_help = "Example:\n  bailiwick --dev user invite bob --ttl 3d")]
     Invite {
-        /// Its id.
+        /// User ID
         id: String,
-        /// How long the code can be used: 2h, 7d
-        #[arg(long, value_name = "D", default_value = "7d", value_parser = parse_lifetime)]
+        /// Time until the code expires, such as 2h or 7d
+        #[arg(long = "ttl", alias = "lasts", value_name = "DURATION", default_value = "7d", value_parser = parse_lifetime)]
         lasts: Duration,
-        /// Write the code to this file, readable by its owner only, instead of printing it
+        /// Write the code to this file (mode 0600) instead of printing it
         #[arg(long, value_name = "FILE")]
         code_out: Option<PathBuf>,
     },
 }
 
-/// Permission sets of a user.
+/// Subcommands of `user sets`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum SetsVerb {
-    /// These are its permission sets from now on
+    /// Replace a user's permission sets
     #[command(
         after_help = "Example:\n  bailiwick --dev preview user sets set bob 'Membercare Explore' --place zone:north"
     )]
     Set(Placed),
-    /// Give it permission sets, each at these places
+    /// Assign permission sets to a user at the given places
     #[command(
         after_help = "Example:\n  bailiwick --dev user sets add bob 'MemberCare Create' --place store:north-7 --until 2026-12-31"
     )]
     Add(Placed),
-    /// Take permission sets away: at these places, or without --place everywhere
+    /// Remove permission sets from a user at the given places, or everywhere if --place is omitted
     #[command(after_help = "Example:\n  bailiwick --dev user sets remove bob 'MemberCare Create'")]
     Remove(Placed),
 }
 
-/// Internal roles of a user.
+/// Subcommands of `user roles`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum RolesVerb {
-    /// These are its roles from now on
+    /// Replace a user's roles
     #[command(after_help = "Example:\n  bailiwick --dev preview user roles set bob 'CS Agent'")]
     Set(Bundles),
-    /// Give it roles
+    /// Assign roles to a user
     #[command(after_help = "Example:\n  bailiwick --dev user roles add bob 'CS Agent' --until 30d")]
     Add(Bundles),
-    /// Take roles away
+    /// Remove roles from a user
     #[command(after_help = "Example:\n  bailiwick --dev user roles remove bob 'CS Agent'")]
     Remove(Bundles),
 }

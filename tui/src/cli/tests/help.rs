@@ -1,4 +1,4 @@
-//! What `--help` says, word for word, and that every subcommand has an example.
+//! Tests of the `--help` text, its examples, and the aliases of renamed flags.
 
 use clap::{Command, CommandFactory};
 
@@ -17,7 +17,28 @@ fn words_are_consistent() {
     Cli::command().debug_assert();
 }
 
-/// A path such as `zone create` to each command that has none below it.
+#[test]
+fn released_flag_names_are_hidden_aliases() {
+    let parse = |line: &str| <Cli as clap::Parser>::try_parse_from(shell(line));
+    for (command, name, alias, value) in [
+        ("application register erp", "--key-ttl", "--key-lasts", "90d"),
+        ("application rotate-key erp", "--key-ttl", "--key-lasts", "90d"),
+        ("application rotate-key erp", "--key-no-expiry", "--key-for-ever", ""),
+        ("user invite bob", "--ttl", "--lasts", "3d"),
+    ] {
+        let verb =
+            |flags: &str| parse(&format!("bailiwick {command} {flags}")).expect("valid").verb;
+        let expected = verb(&format!("{name} {value}"));
+        assert_eq!(verb(&format!("{alias} {value}")), expected, "{alias}");
+        assert_ne!(verb(""), expected, "{name} has no effect");
+        let help = parse(&format!("bailiwick {command} --help")).expect_err("help").to_string();
+        assert!(help.contains(name) && !help.contains(alias), "{help}");
+    }
+    let conflict = parse("bailiwick application rotate-key erp --key-lasts 9d --key-no-expiry");
+    assert_eq!(conflict.expect_err("rejected").kind(), clap::error::ErrorKind::ArgumentConflict);
+}
+
+/// Collects the path, such as `zone create`, and the examples of each leaf command.
 fn leaves(command: &Command, path: &str, found: &mut Vec<(String, String)>) {
     let mut below = command.get_subcommands().peekable();
     if below.peek().is_none() {
