@@ -1,5 +1,5 @@
-//! `scripts/bench hostile`: measures the checks and changes of one org, in turns without and beside another org that floods the
-//! nodes.
+//! `scripts/bench hostile`: measures one organisation's checks and changes, in interleaved runs
+//! with and without another organisation flooding the nodes.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -16,42 +16,46 @@ use clap::Parser;
 use futures::StreamExt;
 use futures::future::join_all;
 
-/// Checks and changes of one org, without and beside a credential of another org that floods every node.
+/// Measure one organisation's checks and changes, with and without another organisation's
+/// credential flooding every node
 #[derive(Parser)]
 #[command(name = "bench_hostile")]
 struct Options {
-    /// Nodes
+    /// Number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: u64,
-    /// Seconds of each measurement. That of a flood begins with the flood's first answer
+    /// Duration of each measurement in seconds; under a flood, it starts at the flood's first
+    /// response
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=600))]
     seconds: u32,
-    /// Pairs of measurements. Each flood has a new credential
+    /// Number of measurement pairs; each flood uses a new credential
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
     pairs: u32,
-    /// Checks a second of the measured org, on each node
+    /// Checks per second that the measured organisation sends to each node
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     checks: u32,
-    /// Changes a second of the measured org
+    /// Changes per second that the measured organisation submits
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(0..=100))]
     changes: u32,
-    /// The kinds of calls in the flood [default: all]
+    /// Kinds of request in the flood [default: all]
     #[arg(long, value_delimiter = ',')]
     attacks: Vec<Attack>,
-    /// Give the measured callers a real-time priority, as if they had a machine of their own. Needs root
+    /// Run the measured clients at real-time priority, to approximate a dedicated machine (requires
+    /// root)
     #[arg(long)]
     callers_first: bool,
-    /// The node's program [default: `bailiwick-node` beside this one]: another version can be measured in turns
+    /// Node binary, for comparing versions [default: `bailiwick-node` in the directory of this
+    /// binary]
     #[arg(long)]
     node: Option<PathBuf>,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     json: bool,
 }
 
 /// The names of the figures of one measurement, each of which is a time.
 const FIGURES: [&str; 5] =
-    ["check p50", "check p99", "check p99.9", "change p99", "nodes' processor time in a second"];
+    ["check p50", "check p99", "check p99.9", "change p99", "node CPU time per second"];
 type Figures = [Duration; FIGURES.len()];
 
 #[tokio::main]
@@ -85,7 +89,7 @@ async fn run(options: Options) -> Result<(), String> {
             .status();
         set.is_ok_and(|status| status.success())
             .then_some(())
-            .ok_or("--callers-first needs root, and `chrt` of util-linux")?;
+            .ok_or("--callers-first requires root and `chrt` from util-linux")?;
     }
     let attacks = if options.attacks.is_empty() { Attack::all() } else { &options.attacks };
     let cluster = Cluster::start(settings).await;
@@ -102,7 +106,7 @@ async fn run(options: Options) -> Result<(), String> {
     let (mut pairs, mut calls, mut refused) = (Vec::new(), 0, 0);
     for pair in 1..=options.pairs {
         let hostile = flood::owner(&cluster, HOSTILE).await;
-        // Not counted: connections are made, and what the last flood has left is worked off.
+        // Warm-up: opens connections and drains the previous flood's backlog.
         measure(3).await;
         let alone = measure(options.seconds).await;
         let flood = Flood::start(&program, &cluster, &cluster.addresses(), &hostile, attacks).await;
@@ -110,7 +114,7 @@ async fn run(options: Options) -> Result<(), String> {
         let counts = flood.end().await;
         (calls, refused) = (calls + counts.0, refused + counts.1);
         eprintln!(
-            "pair {pair}: {} {} µs alone, {} µs beside the flood",
+            "pair {pair}: {} {} µs alone, {} µs under the flood",
             FIGURES[1],
             alone[1].as_micros(),
             beside[1].as_micros()
@@ -136,17 +140,15 @@ async fn run(options: Options) -> Result<(), String> {
             "{:<34} {:>9} {:>9} {:>6}\n",
             format!("medians of {} pairs, µs", options.pairs),
             "alone",
-            "beside",
-            "×"
+            "flooded",
+            "ratio"
         );
         let rows: String = rows
             .map(|(name, alone, beside)| {
                 format!("{name:<34} {alone:>9} {beside:>9} {:>6.2}\n", beside as f64 / alone as f64)
             })
             .collect();
-        format!(
-            "{head}{rows}{calls} calls of the floods were answered, {refused} of them by `overloaded`"
-        )
+        format!("{head}{rows}flood requests: {calls} answered, {refused} of them with `overloaded`")
     };
     writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string())
 }
@@ -183,8 +185,8 @@ async fn measure(
     [p50, p99, p999, percentile(&mut changes, 99.0), (used() - before) / seconds]
 }
 
-/// Begins so many calls a second, whether those before have ended or not: a node that stands still delays all that come meanwhile.
-/// Returns how long each took.
+/// Starts calls at a fixed rate, whether or not earlier calls have finished, so that a stalled node
+/// delays every call that arrives during the stall. Returns the latency of each call.
 async fn at_a_rate(per_second: u32, seconds: u32, call: impl AsyncFn(u32) -> ()) -> Vec<Duration> {
     let first = tokio::time::Instant::now();
     let due = futures::stream::iter(0..per_second * seconds).then(async |number| {

@@ -1,5 +1,6 @@
-//! `scripts/bench http`: measures how many questions of gateways one node answers, by HTTP and by gRPC. It compares that with an
-//! nginx that answers 200 to everything. All use TLS, and are asked in turns by the same program (`h2load`).
+//! `scripts/bench http`: measures one node's throughput of gateway requests over HTTP and gRPC. The
+//! baseline is an nginx that returns 200 for every request. Both use TLS, and `h2load` drives them
+//! in interleaved runs.
 
 use std::fmt::Write as _;
 use std::io::Write;
@@ -12,23 +13,24 @@ use bailiwick_tests::bench::idle;
 use bailiwick_tests::harness::{Asked, BOUND, Cluster, Gateway, Settings, ports, seed, until};
 use clap::Parser;
 
-/// Questions of gateways, beside a web server that answers without looking.
+/// Measure the throughput of gateway requests, compared with an nginx that always returns 200
 #[derive(Parser)]
 #[command(name = "bench_http")]
 struct Options {
-    /// Seconds for which each is measured, each round
+    /// Duration of each measurement in seconds
     #[arg(long, default_value_t = 3)]
     seconds: u64,
-    /// Rounds; the median counts
+    /// Number of rounds; the median is reported
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// Instead of throughput, measure latency beside this many idle, unauthenticated connections
+    /// Measure latency with this many idle, unauthenticated connections open, instead of throughput
     #[arg(long, value_name = "COUNT")]
     idle: Option<usize>,
-    /// The node's binary [default: `bailiwick-node` beside this one], to compare two versions
+    /// Node binary, for comparing versions [default: `bailiwick-node` in the directory of this
+    /// binary]
     #[arg(long)]
     node: Option<PathBuf>,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     json: bool,
 }
@@ -101,22 +103,23 @@ fn load(connections: usize, seconds: u64, more: &[String], address: &str) -> Res
         ])
         .args(more)
         .arg(address);
-    let run =
-        command.output().map_err(|why| format!("h2load, of Debian's nghttp2-client: {why}"))?;
+    let run = command
+        .output()
+        .map_err(|why| format!("cannot run h2load (Debian package nghttp2-client): {why}"))?;
     let text = String::from_utf8_lossy(&run.stdout).into_owned();
     let line = |begins: &str| {
         text.lines()
             .find(|line| line.starts_with(begins))
-            .ok_or_else(|| format!("h2load says: {text}"))
+            .ok_or_else(|| format!("unexpected h2load output: {text}"))
     };
     if !line("status codes:")?.contains(" 0 3xx, 0 4xx, 0 5xx") {
-        return Err(format!("not all were answered by 200: {text}"));
+        return Err(format!("some responses were not 200: {text}"));
     }
     let rate = line("finished in")?
         .split(", ")
         .nth(1)
         .and_then(|rate| rate.strip_suffix(" req/s")?.parse().ok());
-    rate.ok_or_else(|| format!("h2load says: {text}"))
+    rate.ok_or_else(|| format!("unexpected h2load output: {text}"))
 }
 
 fn median(mut rates: Vec<f64>) -> f64 {

@@ -13,23 +13,25 @@ use bailiwick_rpc::api::{At, CheckRequest, PreviewRequest, encode_command};
 use bailiwick_tests::harness::{Cluster, Settings, seed, until};
 use clap::Parser;
 
-/// A large organisation on three nodes of this machine.
+/// Measure import time, memory, changes and restart time for a large organisation on three local
+/// nodes
 #[derive(Parser)]
 #[command(name = "bench_size")]
 struct Options {
-    /// Stores, each with one till
+    /// Number of stores, each with one till
     #[arg(long, default_value_t = 1_000_000)]
     stores: usize,
-    /// How often the default is changed and previewed
+    /// Number of times to preview and change the default access group
     #[arg(long, default_value_t = 20)]
     rounds: usize,
-    /// The folder of `bailiwick-node` and `bailiwick` [default: this program's]
+    /// Directory that contains `bailiwick-node` and `bailiwick` [default: the directory of this
+    /// binary]
     #[arg(long)]
     programs: Option<PathBuf>,
-    /// The folder below which the nodes' data lies [default: the system's for temporary files]
+    /// Parent directory for the nodes' data [default: the system's temporary directory]
     #[arg(long)]
     data: Option<PathBuf>,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     json: bool,
 }
@@ -80,18 +82,14 @@ async fn run(options: Options) -> Result<(), String> {
     let most =
         grown.iter().zip(&before).map(|(now, was)| now.saturating_sub(*was)).max().unwrap_or(0);
     figures.push((
-        "resident, the largest node",
+        "RSS, largest node",
         grown.iter().copied().max().unwrap_or(0) as f64 / 1048576.0,
         "MiB",
     ));
     tokio::time::sleep(SETTLED_AFTER).await;
     let settled = resident(&cluster).await.into_iter().max().unwrap_or(0);
-    figures.push((
-        "resident two minutes later, the largest node",
-        settled as f64 / 1048576.0,
-        "MiB",
-    ));
-    figures.push(("resident per store and till", most as f64 / options.stores as f64, "bytes"));
+    figures.push(("RSS after two minutes, largest node", settled as f64 / 1048576.0, "MiB"));
+    figures.push(("RSS per store and till", most as f64 / options.stores as f64, "bytes"));
 
     let (mut previews, mut changes) = (Vec::new(), Vec::new());
     for round in 0..options.rounds {
@@ -108,7 +106,7 @@ async fn run(options: Options) -> Result<(), String> {
         // All imported stores inherit the default, so the preview must count them.
         if reply.impact.stores + 1 < options.stores as u64 || reply.changes_total != 1 {
             return Err(format!(
-                "the preview names {} stores and {} changes",
+                "unexpected preview: {} stores and {} changes",
                 reply.impact.stores, reply.changes_total
             ));
         }
@@ -149,9 +147,9 @@ async fn run(options: Options) -> Result<(), String> {
         }
     })
     .await;
-    figures.push(("a node's restart, until it answers", began.elapsed().as_secs_f64(), "s"));
+    figures.push(("node restart, until it serves checks", began.elapsed().as_secs_f64(), "s"));
     figures.push((
-        "resident after the restart",
+        "RSS after restart",
         resident(&cluster).await.last().copied().unwrap_or(0) as f64 / 1048576.0,
         "MiB",
     ));

@@ -1,5 +1,5 @@
-//! `scripts/bench wire`: measures checks over the wire, asked of one node of three: one in a call, and a thousand in a
-//! call.
+//! `scripts/bench wire`: measures checks sent over the network to one node of three, singly and in
+//! batches of 1,000.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -11,20 +11,21 @@ use bailiwick_tests::harness::stats::percentile;
 use bailiwick_tests::harness::{CallFailed, Cluster, Settings, check_of, seed};
 use clap::Parser;
 
-/// Checks over the wire, by one caller that waits for each answer.
+/// Measure checks over the network from one client that waits for each response
 #[derive(Parser)]
 #[command(name = "bench_wire")]
 struct Options {
-    /// Seconds for which each kind is measured
+    /// Duration of each measurement in seconds
     #[arg(long, default_value_t = 5)]
     seconds: u64,
-    /// Stores, with a till each, that are asked about
+    /// Number of stores to check, each with one till
     #[arg(long, default_value_t = 4_000)]
     stores: usize,
-    /// The node's program [default: `bailiwick-node` beside this one]: another version can be measured in turns
+    /// Node binary, for comparing versions [default: `bailiwick-node` in the directory of this
+    /// binary]
     #[arg(long)]
     node: Option<PathBuf>,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     json: bool,
 }
@@ -68,7 +69,7 @@ async fn run(options: Options) -> Result<(), String> {
         serde_json::json!({ "check_p50_us": p50, "check_p99_us": p99, "decisions_per_s": per_second, "node_ns_per_decision": processor }).to_string()
     } else {
         format!(
-            "a check alone: p50 {p50:.0} µs, p99 {p99:.0} µs\n{MANY} in a call: {per_second:.0} decisions/s, {processor:.0} ns of the node's processor time for each"
+            "single check: p50 {p50:.0} µs, p99 {p99:.0} µs\nbatch of {MANY}: {per_second:.0} decisions/s, {processor:.0} ns of node CPU time per decision"
         )
     };
     writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string())

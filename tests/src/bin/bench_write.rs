@@ -11,29 +11,30 @@ use bailiwick_tests::bench::{Report, disk, load, recovery, visible};
 use bailiwick_tests::harness::{CallFailed, Cluster, Settings, seed};
 use clap::Parser;
 
-/// Synced, replicated writes on three nodes of this machine.
+/// Measure synced, replicated writes on three local nodes
 #[derive(Parser)]
 #[command(name = "bench_write")]
 struct Options {
-    /// How many clients, one load after the other
+    /// Numbers of concurrent clients, comma-separated; each is measured in a separate run
     #[arg(long, value_delimiter = ',', default_value = "1,64,256")]
     clients: Vec<usize>,
-    /// Seconds for which each load is measured
+    /// Duration of each run in seconds
     #[arg(long, default_value_t = 5)]
     seconds: u64,
-    /// Stores that are allocated to
+    /// Number of stores to allocate access groups to
     #[arg(long, default_value_t = 4_000)]
     stores: usize,
-    /// The node's program [default: `bailiwick-node` beside this one]
+    /// Node binary, for comparing versions [default: `bailiwick-node` in the directory of this
+    /// binary]
     #[arg(long)]
     node: Option<PathBuf>,
-    /// The folder below which the nodes' data lies [default: the system's for temporary files]
+    /// Parent directory for the nodes' data [default: the system's temporary directory]
     #[arg(long)]
     data: Option<PathBuf>,
-    /// Afterwards, put three nodes of etcd under the same loads
+    /// Also run the same loads against a three-node etcd cluster
     #[arg(long)]
     etcd: bool,
-    /// Print JSON
+    /// Print output as JSON
     #[arg(long)]
     json: bool,
 }
@@ -57,7 +58,8 @@ async fn run(options: Options) -> Result<(), String> {
     let node_program = options.node.unwrap_or(beside);
     if !node_program.is_file() {
         return Err(format!(
-            "`{}` is not there: build it with `cargo build --release -p bailiwick-node`, or name it by --node",
+            "`{}` not found: build it with `cargo build --release -p bailiwick-node`, or specify \
+             --node",
             node_program.display()
         ));
     }
@@ -73,7 +75,7 @@ async fn run(options: Options) -> Result<(), String> {
 
     let cluster = Cluster::start(settings).await;
     let fsync = disk::measure(cluster.folder())
-        .map_err(|why| format!("the disk can't be measured: {why}"))?;
+        .map_err(|why| format!("cannot measure fsync latency: {why}"))?;
     let revision = seed::retailer(&cluster.node(1).caller, ORG, options.stores).await;
     cluster.reached(revision).await;
     let leader = cluster.leader().await;
@@ -86,7 +88,7 @@ async fn run(options: Options) -> Result<(), String> {
     cluster.equal().await;
     if cluster.leader().await != leader {
         eprintln!(
-            "bench_write: the leader changed on the way: these figures have an election in them"
+            "bench_write: the leader changed during the run, so the results include an election"
         );
     }
 

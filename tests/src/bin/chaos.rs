@@ -7,20 +7,21 @@ use bailiwick_tests::chaos::{Plan, run, unsupported};
 use bailiwick_tests::harness::{Settings, Story};
 use clap::Parser;
 
-/// Breaks a cluster under load for a while; fails at the first answer, change or pause that isn't as docs/operations/reliability.md promises.
+/// Inject faults into a cluster under load, and fail on the first decision, change or pause that
+/// violates the guarantees in docs/operations/reliability.md
 #[derive(Parser)]
 #[command(
     name = "chaos",
     after_help = "Example:\n  scripts/chaos --seconds 600 --seed 7 --nodes 5"
 )]
 struct Options {
-    /// How long faults go on
+    /// Duration of fault injection in seconds
     #[arg(long, default_value_t = 60)]
     seconds: u64,
-    /// The same seed draws the same faults
+    /// Random seed; the same seed injects the same faults
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Nodes of the cluster
+    /// Number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=7))]
     nodes: u64,
 }
@@ -41,7 +42,7 @@ async fn main() -> ExitCode {
     );
     let judged = tokio::select! {
         judged = run(Plan { lasts: Duration::from_secs(seconds), seed, nodes }, settings, &story) => judged,
-        // What the run has made goes with it: processes, networks, disks.
+        // Dropping the run cleans up its processes, networks and disks.
         _ = tokio::signal::ctrl_c() => return ExitCode::FAILURE,
     };
     println!("seed {seed}, {nodes} nodes, {seconds} s: {judged:?}");

@@ -1,5 +1,5 @@
-//! Runs the programs of a release against today's, or records its fixtures. `scripts/compat` builds
-//! the programs and calls this.
+//! Tests a release's binaries against the current ones, or records its fixtures. `scripts/compat`
+//! builds the binaries and runs this.
 
 use std::path::{Path, PathBuf};
 
@@ -8,14 +8,15 @@ use bailiwick_tests::compat::{
 };
 use clap::Parser;
 
+/// Test compatibility with a release, or record the release's fixtures
 #[derive(Parser)]
 struct Options {
-    /// The released commit, as named in tests/compat.
+    /// Released commit, as named in tests/compat
     commit: String,
-    /// The directory with the release's programs.
+    /// Directory that contains the release's binaries
     #[arg(long)]
     old: PathBuf,
-    /// The directory with today's programs.
+    /// Directory that contains the current binaries
     #[arg(long, required_unless_present = "record")]
     new: Option<PathBuf>,
     /// Record the release's fixtures instead of testing.
@@ -55,7 +56,7 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
     let programs = Programs { node: old.node.clone(), cli: new.cli.clone() };
     release.assert_compatible(&commands::observe(release, &programs).await);
 
-    stage("data that the old node writes now, opened by a new node");
+    stage("data freshly written by an old node, opened by a new node");
     let scratch = tempfile::tempdir().expect("a temporary directory");
     copy_directory(&release.directory, scratch.path());
     let fresh = Release { directory: scratch.path().to_owned(), ..release.clone() };
@@ -74,5 +75,5 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
 
 fn copy_directory(from: &Path, to: &Path) {
     let copied = std::process::Command::new("cp").arg("-rT").args([from, to]).status();
-    assert!(copied.is_ok_and(|status| status.success()), "`{}` can't be copied", from.display());
+    assert!(copied.is_ok_and(|status| status.success()), "cannot copy `{}`", from.display());
 }

@@ -1,5 +1,5 @@
-//! `scripts/year`: runs a year of a retailer on three node processes of this machine, and compares it with the same
-//! year in memory.
+//! `scripts/year`: simulates a year of a retailer's changes on three local node processes, and
+//! compares the result with the same changes applied in memory.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -12,36 +12,38 @@ use bailiwick_tests::year::retailer::{ORG, Size};
 use clap::Parser;
 use serde_json::{Value, json};
 
-/// Builds a retailer, makes random lawful changes, and judges: every step is in the audit; undone in reverse, the content hash
-/// is the first again; exported, wiped and applied, it is the same.
+/// Build a retailer, apply random valid changes, and verify that the audit log has every change,
+/// that undoing them all restores the initial content hash, and that export, wipe and apply
+/// reproduces the final hash
 #[derive(Parser)]
 #[command(
     name = "year",
     after_help = "Example:\n  scripts/year --changes 1000 --stores stores.csv --map code=store_id --map name=address"
 )]
 struct Options {
-    /// Changes, one after the other
+    /// Number of sequential changes
     #[arg(long, default_value_t = 10_000)]
     changes: usize,
-    /// Stores, tills, users, applications, and bundles of four kinds
+    /// Numbers of stores, tills, users, applications and bundles (of four kinds)
     #[arg(long, value_parser = options::size, default_value = "5000,20000,3000,200,300", value_name = "S,T,U,A,B")]
     size: Size,
-    /// A CSV file with codes and names of stores; more are made up if it has too few [default: all are]
+    /// CSV file of store codes and names; any further stores are generated [default: generate all]
     #[arg(long, value_name = "FILE")]
     stores: Option<PathBuf>,
-    /// A column of that file for `code` or `name`
-    #[arg(long = "map", value_parser = options::mapping, value_name = "OURS=THEIRS", requires = "stores")]
+    /// Read `code` or `name` from a differently named header in that file
+    #[arg(long = "map", value_parser = options::mapping, value_name = "COLUMN=HEADER", requires = "stores")]
     maps: Vec<(String, String)>,
-    /// The same seed is the same year
+    /// Random seed; the same seed produces the same changes
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// The folder of `bailiwick-node` and `bailiwick` [default: this program's]
+    /// Directory that contains `bailiwick-node` and `bailiwick` [default: the directory of this
+    /// binary]
     #[arg(long)]
     programs: Option<PathBuf>,
-    /// The folder below which the nodes' data lies [default: the system's for temporary files]
+    /// Parent directory for the nodes' data [default: the system's temporary directory]
     #[arg(long)]
     data: Option<PathBuf>,
-    /// Print JSON, a line for each part
+    /// Print one line of JSON per phase
     #[arg(long)]
     json: bool,
 }
@@ -71,7 +73,7 @@ async fn run(options: Options) -> Result<(), String> {
     let cluster = Cluster::start(settings).await;
     let began = Instant::now();
     let (mut lived, commands) = Lived::build(&cluster, options.size, &listed, options.seed).await?;
-    let first = lived.agreed("as the year begins").await;
+    let first = lived.agreed("before the changes").await;
     told(
         "build",
         began,
@@ -80,7 +82,7 @@ async fn run(options: Options) -> Result<(), String> {
 
     let began = Instant::now();
     let refused = lived.live(options.changes).await?;
-    let last = lived.agreed("as the year ends").await;
+    let last = lived.agreed("after the changes").await;
     told(
         "changes",
         began,
@@ -106,9 +108,9 @@ async fn run(options: Options) -> Result<(), String> {
 
     let began = Instant::now();
     let undone = lived.undo().await?;
-    let back = lived.agreed("with all of it undone").await;
+    let back = lived.agreed("after undoing all changes").await;
     if back != first {
-        return Err(format!("undone, the content is {back}, and it was {first}"));
+        return Err(format!("content hash after undo is {back}, expected {first}"));
     }
     told("undo", began, json!({"undone": undone.undone, "content": back}))?;
     for ((command, why), times) in &undone.refused {
@@ -119,7 +121,7 @@ async fn run(options: Options) -> Result<(), String> {
     let anew = made_anew(&cluster, &file).await?;
     if anew != last {
         return Err(format!(
-            "exported, wiped and applied, the content is {anew}, and it was {last}"
+            "content hash after export, wipe and apply is {anew}, expected {last}"
         ));
     }
     told("wipe and apply", began, json!({"content": anew}))
