@@ -21,8 +21,8 @@ pub fn raise_open_file_limit() {
 pub(crate) fn open_file_alarm() -> Option<String> {
     let allowed = getrlimit(Resource::Nofile).current.filter(|limit| *limit < OPEN_FILES_NEEDED)?;
     Some(format!(
-        "the limit on open files is {allowed}, and the node can need {OPEN_FILES_NEEDED}: raise it \
-         (`LimitNOFILE=` in the service unit, or `ulimit -Hn`)"
+        "the limit on open files is {allowed}, but the node may need {OPEN_FILES_NEEDED}: raise \
+         it (`LimitNOFILE=` in the service unit, or `ulimit -Hn`)"
     ))
 }
 

@@ -176,10 +176,10 @@ impl fmt::Display for CallFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotConnected(error) => error.fmt(f),
-            Self::Busy => f.write_str("the node has too much to do"),
+            Self::Busy => f.write_str("the node is overloaded"),
             Self::Unsendable(cause) | Self::Garbled(cause) => f.write_str(cause),
-            Self::Lost(cause) => write!(f, "the connection broke: {cause}"),
-            Self::Late => f.write_str("no answer in time"),
+            Self::Lost(cause) => write!(f, "connection lost: {cause}"),
+            Self::Late => f.write_str("request timed out"),
         }
     }
 }
@@ -195,7 +195,7 @@ impl Client {
         }
         if config.nodes.is_empty() {
             return Err(ClientError::Setup(
-                "no node is configured: name at least one as `host:port`".to_owned(),
+                "no nodes are configured: specify at least one as `host:port`".to_owned(),
             ));
         }
         for addr in &config.nodes {
@@ -329,7 +329,11 @@ impl Client {
                 Ok(Ok(answer)) if satisfies(&answer) => {
                     // Others are asked first from now on.
                     passed_over.into_iter().for_each(|place| {
-                        self.inner.failed(place, false, "it can't tell now".to_owned())
+                        self.inner.failed(
+                            place,
+                            false,
+                            "the node could not serve the request".to_owned(),
+                        )
                     });
                     return Ok(answer);
                 }

@@ -76,11 +76,20 @@ pub enum DevError {
 impl fmt::Display for DevError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoHome => f.write_str("neither `XDG_STATE_HOME` nor `HOME` is set, so there is no place to look for a development cluster"),
+            Self::NoHome => f.write_str(
+                "cannot locate the development cluster: neither `XDG_STATE_HOME` nor `HOME` is set",
+            ),
             Self::NotRunning(path) => {
-                write!(f, "no development cluster: `{}` is not there; start one with `bailiwick-node dev`", path.display())
+                write!(
+                    f,
+                    "no development cluster found (`{}` does not exist): start one with \
+                     `bailiwick-node dev`",
+                    path.display()
+                )
             }
-            Self::File { path, cause } => write!(f, "`{}`: {cause}; start the development cluster again", path.display()),
+            Self::File { path, cause } => {
+                write!(f, "`{}`: {cause}; restart the development cluster", path.display())
+            }
         }
     }
 }

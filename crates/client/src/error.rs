@@ -29,8 +29,10 @@ impl fmt::Display for ClientError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Api(error) => error.fmt(f),
-            Self::NoNode { tried } => write!(f, "no node answered in time: {}", together(tried)),
-            Self::Refused { tried } => write!(f, "every node refuses us: {}", together(tried)),
+            Self::NoNode { tried } => write!(f, "no node responded in time: {}", together(tried)),
+            Self::Refused { tried } => {
+                write!(f, "every node refused the connection: {}", together(tried))
+            }
             Self::Message(cause) | Self::Setup(cause) => f.write_str(cause),
         }
     }
@@ -79,7 +81,8 @@ mod tests {
                 .to_vec();
         assert_eq!(
             ClientError::Refused { tried }.to_string(),
-            "every node refuses us: `a:1`, `c:1` refused: gone; `b:1`: no route; never tried"
+            "every node refused the connection: `a:1`, `c:1` refused: gone; `b:1`: no route; \
+             never tried"
         );
     }
 }

@@ -127,7 +127,7 @@ impl<S: Service> Live<S> {
             let result = dispatch.await;
             ended.store(false, Ordering::Release);
             if let Err(error) = result {
-                debug!(service = S::NAME, error, "connection broken");
+                debug!(service = S::NAME, error, "connection lost");
             }
         });
         Self { stub, hello, alive }

@@ -113,10 +113,20 @@ pub enum ProfileError {
 impl fmt::Display for ProfileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoHome => f.write_str("neither `XDG_CONFIG_HOME` nor `HOME` is set, so there is no place to look for profiles"),
+            Self::NoHome => f.write_str(
+                "cannot locate the profiles: neither `XDG_CONFIG_HOME` nor `HOME` is set",
+            ),
             Self::File { path, cause } => write!(f, "`{}`: {}", path.display(), cause.trim_end()),
-            Self::Unknown { name, known } if known.is_empty() => write!(f, "no profile `{name}`: none is configured, and `bailiwick --nodes HOST:PORT --ca ca.pem login CODE --as {name}` makes one"),
-            Self::Unknown { name, known } => write!(f, "no profile `{name}`: there are {}", known.join(", ")),
+            Self::Unknown { name, known } if known.is_empty() => write!(
+                f,
+                "profile `{name}` not found: no profiles are configured; create one with \
+                 `bailiwick --nodes HOST:PORT --ca ca.pem login CODE --as {name}`"
+            ),
+            Self::Unknown { name, known } => write!(
+                f,
+                "profile `{name}` not found: the configured profiles are {}",
+                known.join(", ")
+            ),
             Self::Profile { name, cause } => write!(f, "profile `{name}`: {cause}"),
         }
     }
@@ -148,7 +158,7 @@ impl Profiles {
                 .matches('\n')
                 .count();
             let remedy = if error.message().ends_with("expected `profile` or `console`") {
-                ": a profile's section is `[profile.NAME]`"
+                ": define each profile in a `[profile.NAME]` section"
             } else {
                 ""
             };
@@ -178,7 +188,7 @@ impl Profiles {
         if profile.nodes.is_empty() {
             return Err(ProfileError::Profile {
                 name: name.to_owned(),
-                cause: "`nodes` is empty: name at least one as `host:port`".to_owned(),
+                cause: "`nodes` is empty: specify at least one node as `host:port`".to_owned(),
             });
         }
         Ok(ClientConfig::new(profile.nodes.clone(), profile.ca.clone(), credential))
@@ -203,10 +213,10 @@ impl Profile {
             (None, None, None) => {
                 Err("no credential: set `certificate` and `key`, or `token_file`".to_owned())
             }
-            (Some(_), None, _) => Err("`certificate` is set and `key` isn't".to_owned()),
-            (None, Some(_), _) => Err("`key` is set and `certificate` isn't".to_owned()),
+            (Some(_), None, _) => Err("`certificate` is set but `key` is missing".to_owned()),
+            (None, Some(_), _) => Err("`key` is set but `certificate` is missing".to_owned()),
             (Some(_), Some(_), Some(_)) => {
-                Err("both a certificate and `token_file` are set: keep one".to_owned())
+                Err("both `certificate` and `token_file` are set: remove one of them".to_owned())
             }
         }
     }
@@ -265,9 +275,7 @@ mod tests {
         // One line, as everything is that the console and scripts show.
         assert!(!told.contains('\n'), "{told}");
         let (_folder, profiles) = read("[north]\nnodes = []");
-        assert!(
-            profiles.unwrap_err().to_string().ends_with("a profile's section is `[profile.NAME]`")
-        );
+        assert!(profiles.unwrap_err().to_string().ends_with("in a `[profile.NAME]` section"));
     }
 
     #[test]
@@ -278,7 +286,7 @@ mod tests {
         let profiles = profiles.unwrap();
         assert_eq!(
             profiles.client_config("west").unwrap_err().to_string(),
-            "no profile `west`: there are north, south"
+            "profile `west` not found: the configured profiles are north, south"
         );
         assert!(
             profiles

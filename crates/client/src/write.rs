@@ -100,7 +100,7 @@ impl Write {
             maybe: false,
             asking: false,
             conflict: None,
-            last: NotMade::NotSent("no node was asked".to_owned()),
+            last: NotMade::NotSent("the request was not sent to any node".to_owned()),
         }
     }
 
@@ -130,7 +130,7 @@ impl Write {
                 None => self.send(),
             },
             Heard::Outcome(OutcomeReply::Expired) => {
-                self.unknown("its outcome is no longer kept: look at what it was to change")
+                self.unknown("the outcome has expired: check whether the change was applied")
             }
             Heard::Error(error) => self.refused(error),
             Heard::NotSent(cause) => {
@@ -144,7 +144,7 @@ impl Write {
                 self.ask()
             }
             Heard::TimeIsUp if self.maybe => {
-                let message = format!("no outcome was had in time: {}", self.last_words());
+                let message = format!("timed out waiting for the outcome: {}", self.last_words());
                 self.unknown(&message)
             }
             Heard::TimeIsUp => Next::NotMade(self.last.clone()),
@@ -193,7 +193,7 @@ impl Write {
             // This copy was refused, but an earlier one may have been proposed. Its outcome can still be asked for, unless it
             // is that question which was refused.
             (false, false) if self.asking => {
-                let message = format!("its outcome may not be asked for: {}", self.last_words());
+                let message = format!("cannot query the outcome: {}", self.last_words());
                 self.unknown(&message)
             }
             (false, false) => self.ask(),

@@ -86,10 +86,10 @@ impl From<ReadError> for Error {
             )),
             ReadError::Indeterminate(Reason::Compacted) => Self::Other(ApiError::new(
                 ApiError::COMPACTED,
-                "that revision is no longer held: request a later one",
+                "the requested revision has been compacted: request a later one",
             )),
             ReadError::Indeterminate(reason) => Self::Unavailable(format!(
-                "{reason}: this node's state is too stale, or no leader can be reached"
+                "{reason}: this node's state is too stale, or the leader is unreachable"
             )),
         }
     }
@@ -102,10 +102,14 @@ pub enum NotReady {
     #[error("{0}")]
     Corrupt(Arc<String>),
     /// The state exceeds the staleness bound.
-    #[error("the state is {} ms old, and {} ms are allowed", .staleness.as_millis(), .bound.as_millis())]
+    #[error(
+        "the state is stale ({} ms old, the staleness bound is {} ms)",
+        .staleness.as_millis(),
+        .bound.as_millis()
+    )]
     Stale { staleness: Duration, bound: Duration },
     /// No read barrier has succeeded since the process started.
-    #[error("no leader has been reached yet")]
+    #[error("this node has not contacted a leader since it started")]
     NoLeader,
 }
 
@@ -174,12 +178,12 @@ impl Reader {
         // Released clients recognise these errors by the prefix "receipt ".
         let invalid = |reason: &str| Error::BadRequest(format!("receipt `{receipt}`: {reason}"));
         let (cluster, incarnation, revision) = receipt.parts().ok_or_else(|| {
-            invalid("expected CLUSTER.INCARNATION.REVISION, as a write returns it")
+            invalid("invalid format: expected CLUSTER.INCARNATION.REVISION, as returned by a write")
         })?;
         match &self.latest().state.cluster {
-            Some(own) if *own.id != *cluster => Err(invalid("it is from another cluster").into()),
+            Some(own) if *own.id != *cluster => Err(invalid("issued by another cluster").into()),
             Some(own) if own.incarnation != incarnation => {
-                Err(invalid("it is from before a backup was restored").into())
+                Err(invalid("issued before the cluster was restored").into())
             }
             Some(_) => Ok(revision),
             None => Err(ReadError::Indeterminate(Reason::StateUnavailable)),

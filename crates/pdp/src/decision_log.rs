@@ -187,7 +187,7 @@ fn write(
         if let Err(error) = &result {
             dropped.fetch_add(lines.len() as u64, Ordering::Relaxed);
             if last_write_ok {
-                warn!(file = %file.display(), why = %error, "decisions can't be logged");
+                warn!(file = %file.display(), %error, "cannot write the decision log");
             }
         }
         last_write_ok = result.is_ok();
@@ -199,8 +199,8 @@ fn write(
         if was_accepting && !is_accepting {
             warn!(
                 file = %file.display(),
-                "no decisions are logged while the disk is nearly full: remove old files of this \
-                 log"
+                "decision log paused because the disk is nearly full: delete old decision log \
+                 files"
             );
         }
     }

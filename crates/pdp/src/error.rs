@@ -46,12 +46,16 @@ impl Error {
 
     /// The error for an organisation that does not exist or that the caller may not see.
     pub fn org_not_found(org: impl std::fmt::Display) -> Self {
-        Self::NotFound(format!("org_unknown: there is no org `{org}`"))
+        Self::NotFound(format!("org_unknown: organisation `{org}` not found"))
     }
 
     /// The error for an operator's request that names no organisation.
     pub fn org_required() -> Self {
-        Self::BadRequest("name the org: this credential spans all".to_owned())
+        Self::BadRequest(
+            "an organisation is required: this credential is not limited to one, so the request \
+             must specify it"
+                .to_owned(),
+        )
     }
 }
 

@@ -256,14 +256,14 @@ impl Pdp {
     fn authenticate_self_check(&self, call: &Call<'_>) -> Result<Principal, Refusal> {
         if call.gateway != CallerIdentity::default() {
             return Err(Refusal::gateway(
-                "this route is for callers that check themselves: a gateway must use another \
-                 route, such as `/authorize/request`",
+                "this route is for callers that check their own access: a gateway must use \
+                 another route, such as `/authorize/request`",
             ));
         }
         let key = bearer_token(call.authorization).filter(|token| !jwt::is_jwt(token));
         let key = key.ok_or_else(|| {
             Refusal::caller_unknown(
-                "this route needs the caller's own Bailiwick key in `Authorization`",
+                "this route requires the caller's own Bailiwick key in the `Authorization` header",
             )
         })?;
         let principal = self
@@ -334,8 +334,8 @@ impl Pdp {
             (None, Some(subject)) => Ok(subject.to_owned()),
             (None, None) => {
                 let unknown = Refusal::caller_unknown(
-                    "the call has no certificate or bearer token that identifies its caller, and \
-                     the gateway names no subject",
+                    "cannot identify the caller: the request has no certificate or bearer token \
+                     that identifies it, and the gateway sent no subject",
                 );
                 // A stale node may not know a new certificate yet.
                 Err(match certificate_error {
@@ -389,10 +389,10 @@ fn veto(reply: &CheckReply) -> Option<&'static str> {
 fn explain_veto(request: &CheckRequest, reply: &CheckReply) -> String {
     let subject = &request.subject;
     match reply.places.len() {
-        0 => format!("no store is in the places where `{subject}` may do this"),
+        0 => format!("`{subject}` is allowed to do this only in places that contain no stores"),
         places => format!(
-            "`{subject}` may do this only at {places} places, too many for a header: make the API \
-             call the check itself"
+            "`{subject}` is allowed to do this only in {places} places, too many to list in a \
+             header: have the upstream service call the check API itself"
         ),
     }
 }

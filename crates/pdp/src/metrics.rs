@@ -100,7 +100,7 @@ impl Pdp {
         registry.register("decisions", "Checks answered by this node, by reason", decisions);
         registry.register(
             "check_seconds",
-            "Time spent on single checks",
+            "Latency of single checks",
             metrics.check_latency.clone(),
         );
 
@@ -127,7 +127,7 @@ impl Pdp {
         let gauges = [
             (
                 "ready",
-                "1 if checks are answered within the staleness bound",
+                "1 if this node is ready to answer checks within the staleness bound, otherwise 0",
                 u64::from(self.reader().readiness().is_ok()),
             ),
             (
@@ -135,10 +135,14 @@ impl Pdp {
                 "Open connections on the HTTP listener",
                 listener.open.load(Ordering::Relaxed),
             ),
-            ("issuer_key_sets", "Key sets that are fetched from identity providers", key_sets),
+            (
+                "issuer_key_sets",
+                "Issuer key sets (JWKS) that this node fetches from identity providers",
+                key_sets,
+            ),
             (
                 "issuer_key_sets_failed",
-                "Key sets whose last fetch failed or gave no usable key",
+                "Issuer key sets whose last fetch failed or returned no usable key",
                 key_sets_failed,
             ),
         ];

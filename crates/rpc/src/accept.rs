@@ -178,7 +178,7 @@ impl Drop for GaugeGuard<'_> {
 
 fn log_panic(finished: Result<(), JoinError>) {
     if let Err(error) = finished {
-        error!(%error, "the task of a connection panicked");
+        error!(%error, "connection task panicked");
     }
 }
 

@@ -47,7 +47,7 @@ pub enum CertError {
     #[error("{0}")]
     Authority(String),
     /// The library could not make it.
-    #[error("while making a certificate: {0}")]
+    #[error("cannot create the certificate: {0}")]
     Make(rcgen::Error),
     /// A file could not be read or written.
     #[error("`{}`: {source}", .path.display())]
@@ -131,18 +131,21 @@ impl Authority {
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, CertError> {
         let bad = |told: &str| CertError::Authority(told.to_owned());
         let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes())
-            .map_err(|_| bad("the authority's certificate is no PEM"))?;
-        let (_, parsed) = X509Certificate::from_der(&der)
-            .map_err(|_| bad("the authority's certificate can't be read"))?;
+            .map_err(|_| bad("the CA certificate is not in PEM format"))?;
+        let (_, parsed) =
+            X509Certificate::from_der(&der).map_err(|_| bad("cannot parse the CA certificate"))?;
         let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
         let cluster = name
             .and_then(|name| name.strip_prefix(AUTHORITY_NAME))
             .filter(|cluster| check_cluster(cluster).is_ok())
-            .ok_or_else(|| bad("the certificate is no authority that `bailiwick` made: issue certificates where it was made"))?;
+            .ok_or_else(|| {
+                bad("this CA was not created by Bailiwick: issue certificates with the tool that \
+                    created it")
+            })?;
         let key = KeyPair::from_pem(key_pem)
-            .map_err(|_| bad("the authority's key is no PKCS 8 in PEM"))?;
+            .map_err(|_| bad("the CA key is not a PKCS #8 key in PEM format"))?;
         if parsed.public_key().subject_public_key.data.as_ref() != key.public_key_raw() {
-            return Err(bad("the authority's key is not the one of its certificate"));
+            return Err(bad("the CA key does not match the CA certificate"));
         }
         let issuer = Issuer::new(authority_params(cluster), key);
         Ok(Self {
@@ -220,7 +223,7 @@ impl Authority {
             || !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-'))
         {
             let told = format!(
-                "`{}` is no operator's name: 1 to 50 letters, digits, `.`, `_` and `-`",
+                "invalid operator name `{}`: use 1 to 50 letters, digits, `.`, `_` or `-`",
                 name.escape_debug()
             );
             return Err(CertError::Name(told));
@@ -278,7 +281,7 @@ fn lasting(time: Duration) -> (SystemTime, SystemTime) {
 fn ia5(text: &str) -> Result<Ia5String, CertError> {
     Ia5String::try_from(text).map_err(|_| {
         CertError::Name(format!(
-            "`{}` can't stand in a certificate: it isn't ASCII",
+            "invalid name `{}`: names in a certificate must be ASCII",
             text.escape_debug()
         ))
     })

@@ -39,8 +39,8 @@ pub const NO_ROOM: io::ErrorKind = io::ErrorKind::ConnectionAborted;
 pub enum CodecError {
     /// The message is larger than a frame may be.
     #[error(
-        "the message has {bytes} bytes, a frame holds at most {FRAME_BYTES_MAX}: ask for less at \
-         once"
+        "message too large ({bytes} bytes, the limit is {FRAME_BYTES_MAX}): send or request less \
+         data per call"
     )]
     TooLarge {
         /// Its size in bytes.
@@ -48,14 +48,15 @@ pub enum CodecError {
     },
     /// Others that wait to be read take all the room that there is for messages.
     #[error(
-        "messages that wait to be read take all the room: send fewer at once, and read the answers"
+        "the message buffer is full: send fewer concurrent requests, and read the pending \
+         responses"
     )]
     NoRoom,
     /// The message can't be written as MessagePack.
-    #[error("the message could not be written: {0}")]
+    #[error("cannot encode the message: {0}")]
     Write(String),
     /// The bytes are no such message.
-    #[error("the message could not be understood: {0}")]
+    #[error("cannot decode the message: {0}")]
     Read(String),
 }
 
@@ -275,7 +276,7 @@ impl<Resp: DeserializeOwned> tokio_serde::Deserializer<Response<Resp>> for Clien
             let head: AnswerHead = decode(bytes).map_err(|_| error.clone())?;
             let told = ServerError::new(
                 io::ErrorKind::InvalidData,
-                format!("the node's answer is of another version: {error}"),
+                format!("the node's response is from an incompatible version: {error}"),
             );
             Ok(Response { request_id: head.request_id, message: Err(told) })
         })
@@ -386,7 +387,7 @@ mod tests {
         };
         let read: Response<()> = decode(&encode_response(&large, COMPRESSING).unwrap()).unwrap();
         assert_eq!(read.request_id, 5);
-        assert!(read.message.unwrap_err().detail.contains("at most 8388608"));
+        assert!(read.message.unwrap_err().detail.contains("the limit is 8388608"));
     }
 
     fn answer<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<Response<T>> {
@@ -410,7 +411,7 @@ mod tests {
         let bomb = compress(&vec![0; 10 * FRAME_BYTES_MAX]).unwrap();
         assert!(bomb.len() < FRAME_BYTES_MAX / 10);
         let refused = answer::<()>(&bomb).unwrap_err().to_string();
-        assert!(refused.contains("at most 8388608"), "{refused}");
+        assert!(refused.contains("the limit is 8388608"), "{refused}");
         answer::<()>(&[COMPRESSED, 1, 2, 3]).unwrap_err();
     }
 
@@ -419,7 +420,7 @@ mod tests {
         let bytes = encode(&Response { request_id: 5, message: Ok("new") }).unwrap();
         let read: Response<u8> = answer(&bytes).unwrap();
         assert_eq!(read.request_id, 5);
-        assert!(read.message.unwrap_err().detail.contains("another version"));
+        assert!(read.message.unwrap_err().detail.contains("incompatible version"));
     }
 
     #[test]

@@ -24,11 +24,11 @@ use crate::transport::SecureIo;
 pub type ClientTransport<Req, Resp> =
     tarpc::serde_transport::Transport<SecureIo, Response<Resp>, ClientMessage<Req>, ClientCodec>;
 
-/// Why there is no connection.
+/// Why a connection failed. Each message starts with the address, so that clients can group them.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     /// Nobody answers there, or not in time: try another node.
-    #[error("`{addr}` can't be reached: {source}")]
+    #[error("`{addr}` unreachable: {source}")]
     Unreachable {
         /// Where.
         addr: String,
@@ -36,7 +36,7 @@ pub enum ConnectError {
         source: io::Error,
     },
     /// One side doesn't believe the other: trying again won't help.
-    #[error("no trust between us and `{addr}`: {cause}")]
+    #[error("`{addr}` failed the TLS handshake: {cause}")]
     Tls {
         /// Where.
         addr: String,
@@ -52,7 +52,7 @@ pub enum ConnectError {
         refusal: Refusal,
     },
     /// What answers there isn't a node, or breaks off in the middle.
-    #[error("`{addr}` doesn't answer as a node does: {cause}")]
+    #[error("`{addr}` did not respond as a Bailiwick node: {cause}")]
     Protocol {
         /// Where.
         addr: String,
@@ -112,15 +112,15 @@ pub async fn connect(
 ) -> Result<Connected, ConnectError> {
     let unreachable = |source| ConnectError::Unreachable { addr: addr.to_owned(), source };
     let late = |what: &str| {
-        unreachable(io::Error::new(io::ErrorKind::TimedOut, format!("{what} in time")))
+        unreachable(io::Error::new(io::ErrorKind::TimedOut, format!("{what} timed out")))
     };
 
     let io = timeout(CONNECT_TIMEOUT, net.connect(addr))
         .await
-        .map_err(|_| late("no connection"))?
+        .map_err(|_| late("connection"))?
         .map_err(unreachable)?;
     let handshake = TlsConnector::from(tls).connect(name, io);
-    let io = timeout(HANDSHAKE_TIMEOUT, handshake).await.map_err(|_| late("no TLS handshake"))?;
+    let io = timeout(HANDSHAKE_TIMEOUT, handshake).await.map_err(|_| late("TLS handshake"))?;
     let mut io = TlsStream::from(io.map_err(|source| broken(addr, source))?);
 
     let exchange = async {
@@ -128,7 +128,7 @@ pub async fn connect(
         preface::receive::<ServerHello>(&mut io).await
     };
     let answer =
-        timeout(PREFACE_TIMEOUT, exchange).await.map_err(|_| late("no answer to the preface"))?;
+        timeout(PREFACE_TIMEOUT, exchange).await.map_err(|_| late("protocol handshake"))?;
     match answer.map_err(|source| broken(addr, source))? {
         ServerHello::Accepted(theirs)
             if theirs.magic == MAGIC && PROTOCOLS.contains(&theirs.protocol) =>
@@ -140,7 +140,7 @@ pub async fn connect(
         }
         ServerHello::Accepted(hello) => Err(ConnectError::Protocol {
             addr: addr.to_owned(),
-            cause: format!("it wants to speak protocol {}", hello.protocol),
+            cause: format!("the server selected unsupported protocol version {}", hello.protocol),
         }),
         ServerHello::Refused(refusal) => {
             Err(ConnectError::Refused { addr: addr.to_owned(), refusal })

@@ -68,15 +68,17 @@ impl PeerIdentity {
     /// Reads it off a certificate. A certificate that names two nodes names none.
     pub fn of_certificate(der: &[u8]) -> Result<Self, Refusal> {
         let refuse = |told: &str| Refusal::new(RefusalCode::CLUSTER, told);
-        let names = dns_names(der).map_err(|_| refuse("the certificate can't be read"))?;
+        let names = dns_names(der).map_err(|_| refuse("cannot parse the certificate"))?;
         let mut nodes = names.iter().filter_map(|name| parse_node_name(name));
         match (nodes.next(), nodes.next()) {
             (Some(node), None) => Ok(node),
-            (Some(_), Some(_)) => {
-                Err(refuse("the certificate names more than one node: issue one for each"))
-            }
+            (Some(_), Some(_)) => Err(refuse(
+                "the certificate names more than one node: issue a separate certificate for each \
+                 node",
+            )),
             (None, _) => Err(refuse(
-                "the certificate names no node: it needs a DNS name such as `n3.<cluster>.bailiwick.internal`",
+                "not a node certificate: it needs a DNS name such as \
+                 `n3.<cluster>.bailiwick.internal`",
             )),
         }
     }
@@ -87,12 +89,13 @@ impl PeerIdentity {
         cluster: &str,
     ) -> Result<Self, Refusal> {
         let der = certificates.and_then(<[_]>::first).ok_or_else(|| {
-            Refusal::new(RefusalCode::CLUSTER, "nodes speak to each other with certificates only")
+            Refusal::new(RefusalCode::CLUSTER, "the peer listener requires a node certificate")
         })?;
         let peer = Self::of_certificate(der)?;
         if !peer.cluster.eq_ignore_ascii_case(cluster) {
             let told = format!(
-                "this node is of cluster `{cluster}`, the certificate of `{}`",
+                "cluster mismatch: this node belongs to `{cluster}`, but the certificate is for \
+                 `{}`",
                 peer.cluster
             );
             return Err(Refusal::new(RefusalCode::CLUSTER, told));
@@ -113,8 +116,8 @@ pub fn node_dns_name(node: u64, cluster: &str) -> String {
 
 /// Why a text is no name for a cluster.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("`{}` is no cluster name: lower-case letters, digits and inner `-`, at most \
-     {CLUSTER_BYTES_MAX}", .0.escape_debug())]
+#[error("invalid cluster name `{}`: use at most {CLUSTER_BYTES_MAX} lower-case letters, digits \
+    and `-`, with no `-` at the start or end", .0.escape_debug())]
 pub struct BadCluster(pub String);
 
 /// A cluster's name is a label of a DNS name, in lower case.

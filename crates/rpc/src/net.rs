@@ -57,7 +57,10 @@ const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 pub async fn dial(addr: &str) -> io::Result<TcpStream> {
     let mut left = lookup_host(addr).await?;
     let (mut tries, mut next) = (FuturesUnordered::new(), left.next());
-    let mut failed = io::Error::new(io::ErrorKind::NotFound, format!("`{addr}` has no address"));
+    let mut failed = io::Error::new(
+        io::ErrorKind::NotFound,
+        format!("`{addr}` does not resolve to an IP address"),
+    );
     loop {
         tries.extend(next.take().map(TcpStream::connect));
         tokio::select! {

@@ -102,7 +102,7 @@ impl ClientHello {
         if self.magic != MAGIC {
             return Err(Refusal::new(
                 RefusalCode::PREFACE,
-                "this is a Bailiwick node's RPC port, and the first frame was no preface",
+                "invalid protocol handshake: this is the RPC port of a Bailiwick node",
             ));
         }
         let newest = self.protocol_max.min(*PROTOCOLS.end());
@@ -112,7 +112,8 @@ impl ClientHello {
             return Err(Refusal::new(
                 RefusalCode::PROTOCOL,
                 format!(
-                    "the node speaks protocols {} to {}, the client {} to {}: upgrade the {older}",
+                    "incompatible protocol versions (the node supports {} to {}, the client {} to \
+                     {}): upgrade the {older}",
                     ours.start(),
                     ours.end(),
                     theirs.start(),
@@ -130,13 +131,12 @@ pub(crate) fn check_rules(service: &str, theirs: u32) -> Result<(), Refusal> {
     if service != PEER_SERVICE || theirs == RULES {
         return Ok(());
     }
-    let remedy = "run one version on all nodes. If only one differs, install that of the others there; to change the version of all, stop all \
-                  cleanly with the one before, then start all with the new one";
+    let remedy = "run the same version on all nodes. If only one node differs, install the \
+        version of the other nodes on it. To upgrade the cluster, stop all nodes cleanly on the \
+        previous version, then start them all on the new version";
     Err(Refusal::new(
         RefusalCode::RULES,
-        format!(
-            "this node applies entries by rules {RULES}, the other by rules {theirs}: {remedy}"
-        ),
+        format!("rules version mismatch (this node has {RULES}, the peer has {theirs}): {remedy}"),
     ))
 }
 
@@ -195,7 +195,7 @@ impl Refusal {
         Self {
             code: RefusalCode::SERVICE,
             message: format!(
-                "no service `{}` on this port: there are {}",
+                "unknown service `{}`: this port serves {}",
                 shown(asked),
                 known.join(", ")
             ),
@@ -279,7 +279,7 @@ pub(crate) async fn receive<T: serde::de::DeserializeOwned>(
     let length = usize::try_from(io.read_u32().await?).map_err(io::Error::other)?;
     if length > PREFACE_BYTES_MAX {
         let told = format!(
-            "the first frame claims {length} bytes, a preface has at most {PREFACE_BYTES_MAX}"
+            "protocol handshake too large ({length} bytes, the limit is {PREFACE_BYTES_MAX})"
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, told));
     }
@@ -320,7 +320,7 @@ mod tests {
         for rules in [0, RULES + 1] {
             let refusal = ClientHello { rules, ..peer.clone() }.agree().unwrap_err();
             assert_eq!(refusal.code, RefusalCode::RULES);
-            assert!(refusal.message.contains("stop all cleanly"), "{refusal}");
+            assert!(refusal.message.contains("stop all nodes cleanly"), "{refusal}");
         }
         assert_eq!(
             ClientHello { rules: 0, ..ClientHello::new("check", "test") }.agree(),

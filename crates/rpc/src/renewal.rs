@@ -160,15 +160,19 @@ fn judge(material: &Material, peers: &PeerTls, node: u64, at: UnixTime) -> Resul
         };
         match error {
             rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. }) => {
-                Unfit::Time(material.unfit("it has ended, or its authority has"))
+                Unfit::Time(material.unfit("the certificate or its CA has expired"))
             }
             rustls::Error::InvalidCertificate(NotValidYet | NotValidYetContext { .. }) => {
-                Unfit::Time(material.unfit("it isn't valid yet, or this machine's clock is behind"))
+                Unfit::Time(
+                    material.unfit(
+                        "the certificate is not valid yet, or this machine's clock is behind",
+                    ),
+                )
             }
             // Authorities of one name are told apart by what they sign.
-            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
-                Unfit::Always(material.unfit("no authority that this node believes has signed it"))
-            }
+            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => Unfit::Always(
+                material.unfit("the certificate is not signed by a CA that this node trusts"),
+            ),
             other => Unfit::Always(material.unfit(other.to_string())),
         }
     })
@@ -230,7 +234,7 @@ impl Expiry {
         let first = certificates.iter().map(|der| term(der)).min().flatten();
         let (at_s, from_s) = first.ok_or_else(|| TlsError::File {
             path: file.to_owned(),
-            cause: "a certificate can't be read".to_owned(),
+            cause: "cannot parse a certificate in this file".to_owned(),
         })?;
         Ok(Self { file: file.to_owned(), from_s, at_s })
     }
@@ -261,14 +265,14 @@ impl Expiry {
     pub fn notice(&self, now: SystemTime) -> Option<String> {
         let (file, day) = (self.file.display(), self.day());
         let Some(left) = self.at_s.checked_sub(seconds(now)) else {
-            return Some(format!("`{file}` ended on {day}"));
+            return Some(format!("`{file}` expired on {day}"));
         };
         let days = match left / (24 * 3600) {
             0 => "within a day".to_owned(),
             1 => "in 1 day".to_owned(),
             days => format!("in {days} days"),
         };
-        (left < NOTICE.as_secs()).then(|| format!("`{file}` ends {days}, on {day}"))
+        (left < NOTICE.as_secs()).then(|| format!("`{file}` expires {days}, on {day}"))
     }
 }
 
@@ -301,19 +305,19 @@ mod tests {
         assert_eq!(expiry.notice(before(30)), None);
         assert_eq!(
             expiry.notice(before(29)).as_deref(),
-            Some("`n1.pem` ends in 29 days, on 2027-01-01")
+            Some("`n1.pem` expires in 29 days, on 2027-01-01")
         );
         assert_eq!(
             expiry.notice(before(1)).as_deref(),
-            Some("`n1.pem` ends in 1 day, on 2027-01-01")
+            Some("`n1.pem` expires in 1 day, on 2027-01-01")
         );
         assert_eq!(
             expiry.notice(before(0)).as_deref(),
-            Some("`n1.pem` ends within a day, on 2027-01-01")
+            Some("`n1.pem` expires within a day, on 2027-01-01")
         );
         assert_eq!(
             expiry.notice(before(0) + Duration::from_secs(1)).as_deref(),
-            Some("`n1.pem` ended on 2027-01-01")
+            Some("`n1.pem` expired on 2027-01-01")
         );
     }
 }

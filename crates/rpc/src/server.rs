@@ -156,7 +156,13 @@ impl<I> Connection<I> {
         let readable = requests
             .take_while(|request| {
                 if let Err(error) = request {
-                    debug!(service = hello.service, from, %error, cause = source_of(error), "connection broken");
+                    debug!(
+                        service = hello.service,
+                        from,
+                        %error,
+                        cause = source_of(error),
+                        "connection lost"
+                    );
                 }
                 ready(request.is_ok())
             })
@@ -175,7 +181,11 @@ impl<I> Connection<I> {
         };
         tokio::select! {
             () = work => {}
-            () = over => debug!(service = hello.service, from, "connection cut: requests outlived the grace of a stop"),
+            () = over => debug!(
+                service = hello.service,
+                from,
+                "connection closed: shutdown grace period expired"
+            ),
         }
     }
 }
@@ -235,7 +245,7 @@ where
     async fn serve(self: Arc<Self>, accept::Accepted { io, from, pending }: accept::Accepted) {
         let greeted = tokio::select! {
             greeted = self.greet(io, from.clone()) => greeted,
-            () = self.stop.cancelled() => Err(io::Error::other("the node is stopping")),
+            () = self.stop.cancelled() => Err(io::Error::other("the node is shutting down")),
         };
         drop(pending);
         let (connection, admitted, place) = match greeted {
@@ -243,13 +253,19 @@ where
             Ok(None) => return,
             Err(error) => {
                 count(&self.stats.failed_total);
-                debug!(from, %error, "connection failed before it was let in");
+                debug!(from, %error, "connection handshake failed");
                 return;
             }
         };
         count(&self.stats.accepted_total);
         let _open = GaugeGuard::new(&self.stats.connections);
-        debug!(service = connection.hello.service, client = connection.hello.client_name(), from, who = ?connection.who, "connection let in");
+        debug!(
+            service = connection.hello.service,
+            client = connection.hello.client_name(),
+            from,
+            who = ?connection.who,
+            "connection accepted"
+        );
         self.handler.serve(connection, admitted).await;
 
         drop(place);
@@ -265,11 +281,11 @@ where
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(io);
         let handshaken = timeout(self.limits.handshake_timeout, handshake)
             .await
-            .map_err(|_| late("no TLS handshake in time"))?;
+            .map_err(|_| late("TLS handshake timed out"))?;
         let io = TlsStream::from(handshaken?);
         timeout(self.limits.preface_timeout, self.preface(io, from))
             .await
-            .map_err(|_| late("no preface in time"))?
+            .map_err(|_| late("protocol handshake timed out"))?
     }
 
     async fn preface(
@@ -319,7 +335,7 @@ where
         let admitted = self.handler.admit(hello, &who)?;
         let place = self.connections.clone().try_acquire_owned().map_err(|_| {
             let told = format!(
-                "the node's {} connections are taken: try another node",
+                "the node has reached its limit of {} connections: try another node",
                 self.limits.connections_max
             );
             Refusal::new(RefusalCode::BUSY, told)

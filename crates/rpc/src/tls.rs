@@ -160,7 +160,7 @@ fn peer_configs(material: &Material, cluster: &str, node: u64) -> Result<PeerCon
         .map_err(|refusal| material.unfit(refusal.message))?;
     if named.node != node || named.cluster != cluster {
         return Err(material.unfit(format!(
-            "it names `{}`, this node is `{}`",
+            "the certificate is for `{}`, but this node is `{}`",
             named.dns_name(),
             node_dns_name(node, cluster)
         )));
@@ -265,7 +265,7 @@ pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'stat
     let bad = |cause: String| TlsError::File { path: file.to_owned(), cause };
     let chain = read_certificates(file)?;
     let Some((own, between)) = chain.split_first() else {
-        return Err(bad("no certificate in it".to_owned()));
+        return Err(bad("the file contains no certificate".to_owned()));
     };
     let roots = Arc::new(roots_of(ca, read_certificates(ca)?)?);
     let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider())
@@ -274,7 +274,8 @@ pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'stat
     match verifier.verify_client_cert(own, between, UnixTime::now()) {
         Ok(_verified) => Ok(own.clone()),
         Err(error) => Err(bad(format!(
-            "it would let nobody in, judged by the authorities in `{}` ({error}): `bailiwick-node certs --dir DIR --operator NAME` makes one that does",
+            "the certificate fails verification against the CAs in `{}` ({error}): create a valid \
+             one with `bailiwick-node certs --dir DIR --operator NAME`",
             ca.display()
         ))),
     }
@@ -284,8 +285,9 @@ pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'stat
 pub fn server_name_of(addr: &str) -> Result<ServerName<'static>, TlsError> {
     let host = addr.rsplit_once(':').map_or(addr, |(host, _)| host);
     let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
-    ServerName::try_from(host.to_owned())
-        .map_err(|_| TlsError::Setup(format!("`{}` is no host and port", addr.escape_debug())))
+    ServerName::try_from(host.to_owned()).map_err(|_| {
+        TlsError::Setup(format!("invalid address `{}`: expected HOST:PORT", addr.escape_debug()))
+    })
 }
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
@@ -323,7 +325,7 @@ impl Material {
     }
 
     pub(crate) fn own(&self) -> Result<&CertificateDer<'static>, TlsError> {
-        self.chain.first().ok_or_else(|| self.unfit("no certificate in it"))
+        self.chain.first().ok_or_else(|| self.unfit("the file contains no certificate"))
     }
 
     /// The node's certificate can't be used.
@@ -335,7 +337,10 @@ impl Material {
     fn unpaired(&self, error: &rustls::Error) -> TlsError {
         let cause = match error {
             rustls::Error::InconsistentKeys(_) => {
-                format!("it is not the key of `{}`", self.files.own.certificate.display())
+                format!(
+                    "the key does not match the certificate `{}`",
+                    self.files.own.certificate.display()
+                )
             }
             other => other.to_string(),
         };
@@ -351,7 +356,7 @@ pub(crate) fn roots_of(
     for certificate in certificates {
         roots.add(certificate).map_err(|e| TlsError::File {
             path: path.to_owned(),
-            cause: format!("a CA certificate can't be used: {e}"),
+            cause: format!("invalid CA certificate: {e}"),
         })?;
     }
     Ok(roots)
@@ -364,7 +369,9 @@ pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Tl
         CertificateDer::pem_file_iter(path).map_err(|e| bad(e.to_string()))?.collect();
     let found = found.map_err(|e| bad(e.to_string()))?;
     if found.is_empty() {
-        return Err(bad("no certificate in it: a PEM section `CERTIFICATE` is wanted".to_owned()));
+        return Err(bad(
+            "the file contains no certificate: expected a PEM `CERTIFICATE` section".to_owned()
+        ));
     }
     Ok(found)
 }

@@ -14,7 +14,7 @@ pub struct Token(String);
 
 /// Why a text can't be an access token. The text itself is not repeated.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("an access token has 1 to {TOKEN_BYTES_MAX} visible ASCII characters and nothing else")]
+#[error("invalid access token: expected 1 to {TOKEN_BYTES_MAX} visible ASCII characters")]
 pub struct BadToken;
 
 /// What generated tokens begin with. Scanners of repositories find those that got away by it, and gateways keep them from the APIs.

@@ -201,7 +201,7 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
             match incoming {
                 Incoming::Message(message) => return Poll::Ready(Some(Ok(message))),
                 Incoming::Unreadable { request_id, error } => {
-                    tracing::debug!(request_id, %error, "request refused unread");
+                    tracing::debug!(request_id, %error, "rejected an undecodable request");
                     self.refusals.push_back(encode(&refusal(request_id, &error))?);
                 }
             }
@@ -308,7 +308,7 @@ impl Idle {
             if due <= Instant::now() {
                 return Poll::Ready(io::Error::new(
                     io::ErrorKind::TimedOut,
-                    "nothing has moved on the connection for too long",
+                    "connection timed out: no data was sent or received",
                 ));
             }
             self.timer.as_mut().reset(due);

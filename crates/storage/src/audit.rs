@@ -172,7 +172,11 @@ impl AuditReader {
             }
             let key = keys::audit::key(revision);
             let value = engine.get(Space::Audit, &key)?.ok_or_else(|| {
-                Fault::new(FaultKind::Missing, "audit", format_args!("row {revision} is missing"))
+                Fault::new(
+                    FaultKind::Missing,
+                    "audit",
+                    format_args!("the entry for revision {revision} is missing"),
+                )
             })?;
             Ok(keys::audit::decode(&key, &value)?.row)
         }))
@@ -222,7 +226,10 @@ impl AuditReader {
         if head != view.state.history {
             return Err(Fault::corrupt(
                 "audit",
-                format_args!("the chain does not end in the head of revision {}", view.revision),
+                format_args!(
+                    "the hash chain does not match the head recorded at revision {}",
+                    view.revision
+                ),
             ));
         }
         Ok(ChainVerdict { rows, from, head })
@@ -309,7 +316,7 @@ impl AuditReader {
 
     fn floor_head(&self, engine: &dyn Engine) -> Result<(Revision, Head), Fault> {
         let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
-            Fault::new(FaultKind::Missing, engine.place(), "the state's watermark is missing")
+            Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
         })?;
         Ok(watermark::decode(&value)?.audit_floor)
     }
@@ -321,7 +328,7 @@ pub(crate) fn link(head: &Head, key: &[u8], value: &[u8]) -> Result<Head, Fault>
     if !keys::audit::follows(head, value)? {
         return Err(Fault::corrupt(
             "audit",
-            format_args!("the chain is broken before revision {}", chained.row.revision),
+            format_args!("the hash chain is broken before revision {}", chained.row.revision),
         ));
     }
     Ok(chained.head)

@@ -117,7 +117,8 @@ pub(crate) fn spare(folder: &Path, bytes: u64) -> io::Result<()> {
     match disk_free(folder) {
         Ok(space) if !space.spares(bytes) => {
             let told = format!(
-                "{} MiB more don't fit beside what the log and the state need: {} MiB are free",
+                "not enough disk space to write {} MiB and keep the reserve for the Raft log and \
+                 the state: {} MiB free",
                 bytes.div_ceil(1 << 20),
                 space.free_bytes >> 20
             );

@@ -48,25 +48,30 @@ impl FaultKind {
     pub fn remedy(self) -> &'static str {
         match self {
             Self::Corrupt | Self::Missing => {
-                "don't start this node again on this folder; remove it from the cluster and let it rejoin under a new node id with an empty folder"
+                "do not restart this node on this data directory: remove it from the cluster, \
+                 then add it under a new node ID with an empty data directory"
             }
             Self::Stranger => {
-                "point the node at its own data folder, or correct its id and cluster in the config"
+                "point the node at its own data directory, or correct the node ID and cluster \
+                 name in its configuration"
             }
-            Self::Newer => "start a version of the node at least as new as the one that wrote this",
+            Self::Newer => {
+                "run a version of the node at least as new as the one that wrote this data"
+            }
             Self::Rules => {
                 "upgrade in two steps: 1. start all nodes with the previous version and stop them \
                  cleanly; 2. start all nodes with this version. Delete nothing: this node may be \
-                 the only one with the latest changes. If the cluster already has a leader on this \
-                 version (`bailiwick cluster status`), remove this node instead and add it under a \
-                 new id with an empty data directory"
+                 the only one with the latest changes. If the cluster already has a leader on \
+                 this version (`bailiwick cluster status`), remove this node instead and add it \
+                 under a new ID with an empty data directory"
             }
             Self::Full => {
-                "make room on the device, then restart the node; the database is closed until then"
+                "free some disk space, then restart the node; the database stays closed until the \
+                 restart"
             }
-            Self::Io => "look at the device and the system's log, then restart the node",
-            Self::Stopped => "see the earlier fault in the log; restart the node",
-            Self::Misuse => "this is a defect of the program; keep the log and report it",
+            Self::Io => "check the disk and the system log, then restart the node",
+            Self::Stopped => "see the earlier error in the log, then restart the node",
+            Self::Misuse => "this is a bug: keep the log and report it",
         }
     }
 }

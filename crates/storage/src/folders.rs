@@ -141,13 +141,16 @@ impl Folders {
             },
         };
         if record.inode != inode && !moved {
-            let told = "this data folder was copied or moved. From an older copy a node forgets what it acknowledged: remove the node, and add it \
-                        under an id that was never used. If the folder was moved whole after its node had stopped, start once with --moved";
+            let told = "this data directory was copied or moved. An older copy lacks writes that \
+                the node has acknowledged: remove the node, and add it under an unused node ID. \
+                If the whole directory was moved while the node was stopped, start once with \
+                --moved";
             return Err(Fault::new(FaultKind::Stranger, folder.display().to_string(), told));
         }
         if record.refused && !moved {
-            let told = "another node has refused this data folder: it is an older copy, from which a node forgets what it acknowledged. Start on the \
-                        folder that the node had; or remove the node, and add it under an id that was never used";
+            let told = "another node has refused this data directory: it is an older copy that \
+                lacks writes that this node has acknowledged. Start the node on its original data \
+                directory, or remove it and add it under an unused node ID";
             return Err(Fault::new(FaultKind::Stranger, folder.display().to_string(), told));
         }
         (record.inode, record.refused) = (inode, false);
@@ -240,8 +243,8 @@ impl Folders {
         let Some(mut theirs) = Folder::parse(told) else { return Ok(()) };
         let mut record = self.record.lock();
         let what = match record.known(node, own) {
-            Some(known) if known.id != theirs.id => "another data folder than it had",
-            Some(known) if !theirs.goes_on_from(known) => "an older copy of its data folder",
+            Some(known) if known.id != theirs.id => "a different data directory than before",
+            Some(known) if !theirs.goes_on_from(known) => "an older copy of its data directory",
             Some(known) if known.starts == theirs.starts => return Ok(()),
             Some(_) | None => {
                 theirs.numbers = theirs.numbers.pop().into_iter().collect();
@@ -255,8 +258,9 @@ impl Folders {
             }
         };
         Err(format!(
-            "node {node} runs on {what}, and has forgotten what it acknowledged: start it on the folder that it had, or remove it \
-             (`bailiwick cluster remove {node}`) and add a new one under an id that was never used"
+            "node {node} is running on {what}, and has lost writes that it acknowledged: start it \
+             on its original data directory, or remove it (`bailiwick cluster remove {node}`) and \
+             add it under an unused node ID"
         ))
     }
 }
@@ -287,7 +291,7 @@ mod tests {
             assert!(
                 us.meet(2, started(empty.path()).own(), (1, 1))
                     .unwrap_err()
-                    .contains("another data folder")
+                    .contains("a different data directory")
             );
             assert_eq!(us.meet(2, &second, (1, 1)), Ok(()), "the one that it had");
             assert_eq!(us.meet(3, &first, (1, 1)), Ok(()), "another node");
@@ -391,10 +395,10 @@ mod tests {
         assert_eq!(us.meet(3, new.own(), (0, 0)), Ok(()));
         assert_eq!(us.meet(4, old.own(), (0, 7)), Ok(()));
         assert_eq!(us.meet(4, new.own(), (9, 0)), Ok(()));
-        assert!(us.meet(3, old.own(), (9, 0)).unwrap_err().contains("another data folder"));
+        assert!(us.meet(3, old.own(), (9, 0)).unwrap_err().contains("a different data directory"));
         // When a cluster begins, no node has a state.
         assert_eq!(us.meet(2, old.own(), (0, 0)), Ok(()));
-        assert!(us.meet(2, new.own(), (9, 9)).unwrap_err().contains("another data folder"));
+        assert!(us.meet(2, new.own(), (9, 9)).unwrap_err().contains("a different data directory"));
     }
 
     #[test]

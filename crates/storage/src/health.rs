@@ -55,7 +55,7 @@ impl Health {
             }
         });
         if first {
-            tracing::error!(%fault, "storage stopped");
+            tracing::error!(error = %fault, "storage failed");
         }
     }
 }

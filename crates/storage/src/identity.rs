@@ -70,7 +70,8 @@ impl Identity {
         let found: Self = strict::from_slice(place, payload)?;
         if found.format > FORMAT_VERSION {
             let cause =
-                format_args!("format {} where {FORMAT_VERSION} is known", found.format).to_string();
+                format_args!("unsupported format {} (supported: {FORMAT_VERSION})", found.format)
+                    .to_string();
             return Err(Fault::new(FaultKind::Newer, place, cause));
         }
         Ok(found)
@@ -85,7 +86,8 @@ impl Identity {
             FaultKind::Stranger,
             folder.join(FILE).display().to_string(),
             format_args!(
-                "this folder belongs to node {} of cluster `{}`, and not to node {} of cluster `{}`",
+                "this data directory belongs to node {} of cluster `{}`, not to node {} of \
+                 cluster `{}`",
                 self.node, self.cluster, expected.node, expected.cluster
             ),
         ))

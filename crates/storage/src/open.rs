@@ -316,7 +316,7 @@ fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Ope
         Fault::new(
             FaultKind::Missing,
             folder.join("state").display().to_string(),
-            "no generation of the state is there",
+            "the state database is missing",
         )
     })?;
     // At the same time: after a crash, everybody waits for the first node that is back.
@@ -339,7 +339,7 @@ fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Ope
         tracing::warn!(
             place = fault.place,
             cause = fault.cause,
-            "a snapshot that is damaged or unreadable is left out: the state has all that was in it"
+            "ignoring a corrupt or unreadable snapshot: the state already contains its data"
         );
     }
     log::check_rules(&*engine, loaded.mark.applied)?;
@@ -430,7 +430,7 @@ fn check_ends(log: &LogShared, mark: &Watermark, folder: &Path) -> Result<(), Fa
         return fault(
             "state",
             format!(
-                "it ends at {}, but the log before {} was purged",
+                "the state ends at {}, but the log was purged up to {}",
                 text(mark.applied),
                 text(purged)
             ),
@@ -486,7 +486,10 @@ mod rocks {
                     return Err(Fault::new(
                         FaultKind::Missing,
                         folder.join(FILE).display().to_string(),
-                        format_args!("the identity file is missing beside `{}`", part.display()),
+                        format_args!(
+                            "the identity file is missing, but `{}` contains data",
+                            part.display()
+                        ),
                     ));
                 }
             }

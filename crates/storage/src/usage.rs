@@ -89,7 +89,10 @@ impl UsageStore {
             | FaultKind::Stopped
             | FaultKind::Misuse => {
                 if folder.exists() {
-                    tracing::warn!(%fault, "when grants were last used can't be read: it is counted anew from now on");
+                    tracing::warn!(
+                        error = %fault,
+                        "cannot read the grant usage data: resetting it"
+                    );
                 }
                 begin_anew(&folder)
                     .and_then(|()| RocksEngine::create(&folder, Database::Usage))
@@ -97,7 +100,11 @@ impl UsageStore {
             }
         };
         let (store, read) = anew.unwrap_or_else(|fault| {
-            tracing::warn!(%fault, "when grants are used is counted anew, and kept in memory until it can be written");
+            tracing::warn!(
+                error = %fault,
+                "cannot store grant usage data: resetting it and keeping it in memory until it can \
+                 be written"
+            );
             (Self { engine: None, folder: None }, Self::memory(now).1)
         });
         (Self { folder: Some(folder), ..store }, read)

@@ -37,7 +37,7 @@ impl Driver {
                     .spawn(move || drop(tx.send(work())))
                     .map_err(|e| Fault::io(name, &e))?;
                 rx.await.map_err(|_gone| {
-                    Fault::new(FaultKind::Stopped, name, "the thread ended without an answer")
+                    Fault::new(FaultKind::Stopped, name, "the thread exited without a response")
                 })?
             }
         }
@@ -125,7 +125,7 @@ impl<S: Step> Worker<S> {
                     && handle.thread().id() != std::thread::current().id()
                     && handle.join().is_err()
                 {
-                    tracing::error!(thread = S::NAME, "ended by a panic");
+                    tracing::error!(thread = S::NAME, "thread panicked");
                 }
             }
         }
@@ -139,7 +139,7 @@ impl<S: Step> Drop for Worker<S> {
 }
 
 fn stopped<S: Step>() -> Fault {
-    Fault::new(FaultKind::Stopped, S::NAME, "it has been closed")
+    Fault::new(FaultKind::Stopped, S::NAME, "the thread has been stopped")
 }
 
 fn inline<S: Step>(step: &Mutex<Option<S>>, request: S::Request) -> Result<(), Fault> {

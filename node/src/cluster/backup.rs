@@ -86,7 +86,10 @@ impl Backups {
             let gone = || {
                 ApiError::new(
                     ApiError::BACKUP_GONE,
-                    format!("node {} no longer has this backup: begin another", self.consensus.id),
+                    format!(
+                        "node {} no longer has this backup: start a new backup",
+                        self.consensus.id
+                    ),
                 )
             };
             return self.read_chunk(self.find(&request.id).ok_or_else(gone)?, request.offset).await;
@@ -139,8 +142,8 @@ impl Backups {
             return Ok(());
         };
         let message = format!(
-            "only {free} are free on node {}, too little to write a backup: give it a larger disk, \
-             or ask another node",
+            "not enough disk space for a backup (only {free} free on node {}): free some space, \
+             or take the backup from another node",
             self.consensus.id
         );
         Err(ApiError::new(ApiError::DISK_FULL, message))

@@ -65,7 +65,7 @@ async fn initialize(cluster: &Cluster) {
         if !ids.any(|id| id == config.node) {
             info!(
                 node = config.node,
-                "not a member of the cluster yet: {} adds this node",
+                "waiting to join the cluster: add this node with {}",
                 config.add_command()
             );
         }
@@ -74,8 +74,8 @@ async fn initialize(cluster: &Cluster) {
     if let Some(other) = existing {
         error!(
             node = config.node,
-            "the cluster was formed before, says node {other}, but this node has no log: its data \
-             was lost. Remove it, and add it under an ID that was never used"
+            "node {other} reports that the cluster already exists, but this node has no Raft log, \
+             so its data was lost: remove it and add it under an unused node ID"
         );
         return;
     }
@@ -88,7 +88,7 @@ async fn initialize(cluster: &Cluster) {
         .collect();
     match cluster.consensus.raft.initialize(members).await {
         Ok(()) => info!(cluster = config.cluster, "cluster formed"),
-        Err(error) => warn!(%error, "this node did not form the cluster"),
+        Err(error) => warn!(%error, "cannot bootstrap the cluster"),
     }
 }
 
@@ -123,9 +123,9 @@ async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
         .propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT)
         .await
     {
-        Proposed::Applied { outcome, .. } => info!(?outcome, "first entry"),
+        Proposed::Applied { outcome, .. } => info!(?outcome, "cluster initialised"),
         Proposed::NotLeader => {}
-        Proposed::Unknown(reason) => warn!(reason, "first entry"),
+        Proposed::Unknown(reason) => warn!(reason, "outcome of cluster initialisation unknown"),
     }
 }
 

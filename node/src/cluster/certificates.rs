@@ -27,18 +27,18 @@ pub async fn reload(tls: Arc<NodeTls>, mut hangup: Signal) {
         let (previous_error, reading) = (tls.fault(), tls.clone());
         match tokio::task::spawn_blocking(move || reading.renew()).await {
             Ok(Ok(true)) => {
-                info!(until = tls.expiry().day(), "new connections use the new certificate");
+                info!(until = tls.expiry().day(), "certificate reloaded");
                 reminded = None;
             }
             Ok(Ok(false)) if is_signalled => {
-                info!(until = tls.expiry().day(), "the certificate has not changed")
+                info!(until = tls.expiry().day(), "certificate unchanged")
             }
             Ok(Ok(false)) => {}
             Ok(Err(_)) if !is_signalled && previous_error == tls.fault() => {}
             Ok(Err(reason)) => {
-                error!(why = %reason, "the new certificate can't be used: the old one stays in use")
+                error!(error = %reason, "cannot load the new certificate, keeping the old one")
             }
-            Err(error) => error!(ended = %error, "certificates could not be read"),
+            Err(error) => error!(%error, "certificate reload task failed"),
         }
         if reminded.is_none_or(|at| at.elapsed() >= REMINDER_INTERVAL) {
             for warning in expiry_warnings(&tls, SystemTime::now()) {
@@ -52,7 +52,7 @@ pub async fn reload(tls: Arc<NodeTls>, mut hangup: Signal) {
 /// The alarms for the node's certificate and its CA.
 pub fn alarms(tls: &NodeTls) -> impl Iterator<Item = String> {
     let fault = tls.fault().map(|reason| {
-        format!("the new certificate can't be used, and the old one stays in use: {reason}")
+        format!("cannot load the new certificate, so the old one remains in use: {reason}")
     });
     fault.into_iter().chain(expiry_warnings(tls, SystemTime::now()))
 }
@@ -63,14 +63,14 @@ fn expiry_warnings(tls: &NodeTls, now: SystemTime) -> impl Iterator<Item = Strin
         (tls.peers().node(), |expiry: Expiry| expiry.notice(now).filter(|_| expiry.is_late(now)));
     let own = soon(tls.expiry()).map(|notice| {
         format!(
-            "the certificate {notice}: `bailiwick-node certs --dir DIR --renew --node {node}` \
-             makes another; put in its place, it is taken without a restart"
+            "the certificate {notice}: renew it with `bailiwick-node certs --dir DIR --renew \
+             --node {node}` and replace the file; the node reloads it without a restart"
         )
     });
     let authority = tls.authority_expiry().and_then(soon).map(|notice| {
         format!(
-            "the authority {notice}: `bailiwick-node certs --dir DIR --renew-authority` makes it \
-             last longer; copy ca.pem to every node and caller, and restart the gateways"
+            "the CA certificate {notice}: renew it with `bailiwick-node certs --dir DIR \
+             --renew-ca`, copy ca.pem to every node and client, and restart the gateways"
         )
     });
     own.into_iter().chain(authority)
@@ -98,9 +98,9 @@ mod tests {
         assert_eq!(expiry_warnings(&tls, ca_expiry - 40 * DAY).count(), 0);
         let warnings: Vec<String> = expiry_warnings(&tls, ca_expiry - 10 * DAY - DAY / 2).collect();
         assert!(
-            matches!(&warnings[..], [one] if one.starts_with("the authority")
-                && one.contains("ca.pem` ends in 10 days")
-                && one.contains("--renew-authority")),
+            matches!(&warnings[..], [one] if one.starts_with("the CA certificate")
+                && one.contains("ca.pem` expires in 10 days")
+                && one.contains("--renew-ca")),
             "{warnings:?}"
         );
     }

@@ -91,7 +91,8 @@ impl MajorityClock {
                 };
                 (skew_ms > SKEW_MAX_MS).then(|| {
                     format!(
-                        "the clock of node {node} is {} s {direction} a majority's: set it",
+                        "clock skew: the clock of node {node} is {} s {direction} the majority of \
+                         nodes; synchronise it",
                         skew_ms / 1_000
                     )
                 })
@@ -108,8 +109,9 @@ impl MajorityClock {
         let minutes = ahead.div_ceil(60_000);
         (ahead > AHEAD_ALARM_MS).then(|| {
             format!(
-                "time limits are judged by a clock that is {minutes} min ahead, since most nodes' \
-                 clocks were: what ends by then has ended, so give it a later end"
+                "the cluster clock is {minutes} min ahead, because the clocks of most nodes were \
+                 set ahead: anything due to expire in that period has already expired, so extend \
+                 it if it is still needed"
             )
         })
     }
@@ -334,7 +336,8 @@ mod tests {
         assert_eq!(clock.clamp(Tick(51_000)), Some(Tick(51_000)));
         assert_eq!(
             clock.alarms().collect::<Vec<_>>(),
-            ["the clock of node 3 is 172800 s ahead of a majority's: set it"]
+            ["clock skew: the clock of node 3 is 172800 s ahead of the majority of nodes; \
+                synchronise it"]
         );
     }
 
@@ -345,6 +348,6 @@ mod tests {
         clock.record(Reading { at: Timestamp::now(), reached: Tick(50_000), clocks: Vec::new() });
         assert_eq!([0, 52_000, 110_000].map(|at| clock.limits_alarm(Tick(at))), [None, None, None]);
         let alarm = clock.limits_alarm(Tick(50_000 + 7_200_000)).expect("an alarm");
-        assert!(alarm.contains("120 min ahead") && alarm.contains("a later end"), "{alarm}");
+        assert!(alarm.contains("120 min ahead") && alarm.contains("extend it"), "{alarm}");
     }
 }

@@ -145,7 +145,7 @@ impl Consensus {
             if metrics.changed().await.is_err() {
                 let fatal = self.metrics().running_state.err();
                 return fatal
-                    .map_or_else(|| "no reason was given".to_owned(), |fatal| fatal.to_string());
+                    .map_or_else(|| "unknown reason".to_owned(), |fatal| fatal.to_string());
             }
         }
     }
@@ -179,7 +179,7 @@ impl Consensus {
     pub async fn propose(&self, payload: Payload, wait: Duration, permit: Permit) -> Proposed {
         match timeout(wait, self.proposals.propose(payload, permit)).await {
             Ok(proposed) => {
-                proposed.unwrap_or_else(|| Proposed::Unknown("raft has stopped".to_owned()))
+                proposed.unwrap_or_else(|| Proposed::Unknown("Raft has stopped".to_owned()))
             }
             Err(_) => Proposed::Unknown(format!(
                 "no quorum within {} s: query the outcome by the request ID",
@@ -304,7 +304,7 @@ fn to_proposed(written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> P
         Ok(Ok(written)) => match written.response {
             Reply::Applied { outcome, cost_bytes, .. } => Proposed::Applied { outcome, cost_bytes },
             Reply::Blank { .. } | Reply::Membership { .. } => {
-                Proposed::Unknown("the entry was applied as something else".to_owned())
+                Proposed::Unknown("the log entry was not applied as a command".to_owned())
             }
         },
         Ok(Err(ClientWriteError::ForwardToLeader(_))) => Proposed::NotLeader,

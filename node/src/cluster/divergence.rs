@@ -91,6 +91,11 @@ fn evaluate(
     }
 }
 
+/// The alarm for a divergence, given the reason that the data directory records.
+fn alarm(reason: &str) -> Arc<String> {
+    Arc::new(format!("state diverged: {reason}"))
+}
+
 /// Detects whether this node's state has diverged from the other nodes'.
 pub struct Divergence {
     consensus: Consensus,
@@ -111,7 +116,7 @@ impl Divergence {
         audit: AuditReader,
         membership: Arc<Membership>,
     ) -> Self {
-        let corruption = consensus.peers.folders().wrong().map(Arc::new).into();
+        let corruption = consensus.peers.folders().wrong().as_deref().map(alarm).into();
         Self {
             consensus,
             views,
@@ -142,7 +147,7 @@ impl Divergence {
             ticks.tick().await;
             if self.corruption().is_some() {
                 // A leader with a wrong state would report wrong outcomes.
-                self.membership.step_down("its state has diverged").await;
+                self.membership.step_down("the state has diverged").await;
             }
             if Instant::now() >= next && self.views.load().state.cluster.is_some() {
                 let is_conclusive = self.compare_histories().await;
@@ -211,8 +216,9 @@ impl Divergence {
             Verdict::Inconclusive => {}
             Verdict::Differ(nodes) => {
                 let message = format!(
-                    "at revision {} node {} and nodes {nodes:?} have different histories, and too \
-                     few answer to tell whose state is wrong: start the others",
+                    "state divergence at revision {}: node {} and nodes {nodes:?} have different \
+                     histories, and too few nodes are reachable to determine which is correct; \
+                     start the other nodes",
                     own.revision, self.consensus.id
                 );
                 warn!(head = hex::encode(own.head), "{message}");
@@ -226,7 +232,7 @@ impl Divergence {
                      {id}`), and add a new node under an id that was never used",
                     own.revision
                 );
-                error!(head = hex::encode(own.head), "{message}");
+                error!(head = hex::encode(own.head), "{}", alarm(&message));
                 self.set_corruption(Some(message)).await;
             }
         }
@@ -235,12 +241,12 @@ impl Divergence {
 
     /// Records why this node's state is corrupt, or that it is not, in memory and on disk.
     async fn set_corruption(&self, reason: Option<String>) {
-        self.corruption.store(reason.clone().map(Arc::new));
+        self.corruption.store(reason.as_deref().map(alarm));
         let peers = self.consensus.peers.clone();
         let writing =
             tokio::task::spawn_blocking(move || peers.folders().set_wrong(reason.as_deref()));
         if let Ok(Err(fault)) = writing.await {
-            warn!(%fault, "cannot record whether the state has diverged");
+            warn!(error = %fault, "cannot record whether the state has diverged");
         }
     }
 }

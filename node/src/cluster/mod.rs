@@ -212,15 +212,15 @@ impl Cluster {
         let health = self.storage.health();
         tokio::select! {
             reason = self.consensus.stopped() => {
-                error!(reason, "raft has stopped: exiting");
-                format!("raft has stopped: {reason}").into()
+                error!(reason, "Raft has stopped: exiting");
+                format!("Raft has stopped: {reason}").into()
             }
             reason = self.consensus.peers.refused_as_outdated() => {
                 error!(reason, "this node has lost data that it acknowledged: exiting");
                 self.record_refusal(reason).await
             }
             fault = health.failed() => {
-                error!(%fault, "the storage has failed: exiting");
+                error!(error = %fault, "storage failed: exiting");
                 fault.to_string().into()
             }
         }
@@ -248,7 +248,7 @@ impl Cluster {
     /// Stops Raft.
     pub async fn stop_raft(&self) {
         if let Err(error) = self.consensus.raft.shutdown().await {
-            error!(%error, "raft did not stop cleanly");
+            error!(%error, "Raft did not stop cleanly");
         }
     }
 
@@ -256,13 +256,14 @@ impl Cluster {
     pub async fn apply_committed(&self) {
         match timeout(APPLY_WAIT, self.storage.applied_all()).await {
             Ok(Ok(())) if self.has_unapplied_entries() => warn!(
-                "the log ends with uncommitted entries: if another version refuses it, start this \
-                 version again first"
+                "the Raft log has uncommitted entries: if another version refuses to start, run \
+                 this version again first"
             ),
             Ok(Ok(())) => {}
-            Ok(Err(fault)) => error!(%fault, "some committed entries were not applied"),
+            Ok(Err(fault)) => error!(error = %fault, "some committed entries were not applied"),
             Err(_) => error!(
-                "some committed entries were not applied: start this version again before another"
+                "some committed entries were not applied: run this version again before changing \
+                 versions"
             ),
         }
     }
@@ -289,8 +290,8 @@ impl Cluster {
         // An empty directory is not a copy. After a restore, the refusing node is the outdated one.
         if self.views.load().state.cluster.is_none() {
             return format!(
-                "{reason}. If a backup was restored, stop the old nodes first, and start this one \
-                 again"
+                "{reason}. If a backup was restored, stop the old nodes first, then restart this \
+                 node"
             )
             .into();
         }
@@ -298,7 +299,7 @@ impl Cluster {
         if let Ok(Err(fault)) = tokio::task::spawn_blocking(move || peers.folders().refused()).await
         {
             error!(
-                %fault,
+                error = %fault,
                 "cannot record the refusal: the node will try to join at its next start"
             );
         }

@@ -67,8 +67,9 @@ impl Handler<PeerIdentity> for PeerApi {
         ensure_same_incarnation(own, who.node, hello.incarnation)?;
         if self.clones.lock().get(&who.node) == Some(&hello.folder) {
             let message = format!(
-                "node {} runs already, and this is a copy of its disk: end it, and delete the \
-                 copy. A new node starts on an empty data folder, under an id that was never used",
+                "node {} is already running, and this process runs on a copy of its disk: stop it \
+                 and delete the copy. A new node needs an empty data directory and an unused node \
+                 ID",
                 who.node
             );
             return Err(Refusal::new(RefusalCode::FORGOT, message));
@@ -112,9 +113,9 @@ fn ensure_same_incarnation(ours: u64, node: u64, theirs: u64) -> Result<(), Refu
         return Ok(());
     }
     let message = format!(
-        "node {node} is of incarnation {theirs} of the cluster, and this one of {ours}: the \
-         cluster was restored in between. End the nodes that are left over, and start none of them \
-         on its old data again"
+        "cluster incarnation mismatch (node {node} has {theirs}, this node has {ours}): the \
+         cluster was restored. Stop the nodes of the older incarnation, and never restart them on \
+         their old data"
     );
     Err(Refusal::new(RefusalCode::CLUSTER, message))
 }
@@ -156,7 +157,7 @@ impl PeerConnection {
                     node = self.from,
                     at = known.peer,
                     copy = from,
-                    "a copy of the node's disk was started beside it, and is refused: end it"
+                    "refused a duplicate node running on a copied disk: stop the copy"
                 );
                 clones.lock().insert(self.from, hello.folder.clone());
                 return false;
@@ -175,7 +176,7 @@ impl PeerConnection {
         let named = vote.leader_id.node_id;
         if named != self.from {
             return Err(malformed(format!(
-                "node {} sent what only node {named} may say",
+                "node {} sent a message with the vote of node {named}",
                 self.from
             )));
         }
@@ -196,7 +197,7 @@ impl PeerConnection {
             } else {
                 ChangeResult::Again {
                     begun: false,
-                    why: "leadership moved while the change was on its way".to_owned(),
+                    why: "leadership moved while the change was being forwarded".to_owned(),
                 }
             }
         });

@@ -51,10 +51,10 @@ pub enum PeerError {
     #[error("{0}")]
     Connect(Arc<ConnectError>),
     /// The request was sent, but no reply arrived in time.
-    #[error("no answer in time")]
+    #[error("request timed out")]
     Timeout,
     /// The connection broke. The request may have been sent.
-    #[error("connection broken: {0}")]
+    #[error("connection lost: {0}")]
     Broken(String),
     /// The peer returned an error.
     #[error("{0}")]
@@ -211,7 +211,7 @@ impl Peers {
         let peers = self.clone();
         let flushing = tokio::task::spawn_blocking(move || peers.folders().flush());
         if let Ok(Ok(Err(fault))) = tokio::time::timeout(FLUSH_WAIT, flushing).await {
-            warn!(%fault, "cannot record the data directory of a peer");
+            warn!(error = %fault, "cannot record the data directory of a peer");
         }
     }
 
@@ -261,7 +261,7 @@ impl Peers {
             Ok(link) => link.map_err(PeerError::Connect)?,
             Err(_) => {
                 let source =
-                    std::io::Error::new(std::io::ErrorKind::TimedOut, "no connection in time");
+                    std::io::Error::new(std::io::ErrorKind::TimedOut, "connection timed out");
                 return Err(PeerError::Connect(Arc::new(unreachable(addr.to_owned(), source))));
             }
         };
@@ -351,7 +351,7 @@ impl Peers {
             // but its sender could not know that.
             timeouts.store(TIMEOUTS_MAX, Ordering::Relaxed);
             if let Err(error) = result {
-                debug!(node, addr, %error, "connection broken");
+                debug!(node, addr, %error, "connection lost");
             }
         });
         Ok(link)

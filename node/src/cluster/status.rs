@@ -117,7 +117,9 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
 fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Vec<String> {
     let mut alarms = Vec::new();
     if !cluster.reader.is_fresh() {
-        alarms.push("state staler than the bound: checks answer indeterminate".to_owned());
+        alarms.push(
+            "the state is older than the staleness bound: checks return indeterminate".to_owned(),
+        );
     }
     if space.is_none_or(|space| space.near_full()) {
         let free = space.map_or_else(|| "0 MiB".to_owned(), |space| space.free());
@@ -125,7 +127,7 @@ fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Ve
     }
     if let Some(fault) = cluster.storage.snapshot_trouble() {
         alarms.push(format!(
-            "no new snapshot: {}: {}: check the disk; the node retries automatically",
+            "snapshot failed: {}: {}; check the disk (the node retries automatically)",
             fault.place, fault.cause
         ));
     }
@@ -141,7 +143,8 @@ fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Ve
         alarms.extend(quorum_alarm(&state));
         if cluster.consensus.metrics().membership_config.membership().get_joint_config().len() > 1 {
             alarms.push(
-                "a change of members is in progress: both the old and the new voters must agree"
+                "a membership change is in progress: writes need a quorum of both the old and the \
+                 new voters"
                     .to_owned(),
             );
         }
@@ -182,8 +185,8 @@ fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
             )
         })
         .collect();
-    let message = "if this node lost its data, it would form a second cluster: in its \
-                   configuration, add to `initial_members`, and restart it";
+    let message = "this node would bootstrap a second cluster if it lost its data: add these \
+        entries to `initial_members` in its configuration, then restart it";
     Some(format!("{message}: {}", entries.join(", ")))
 }
 

@@ -79,15 +79,15 @@ impl DiskWatch {
         if let Some(time) = self.stall_duration() {
             let (time, limit) = (time.as_secs(), (POLL_INTERVAL * ABORT_POLLS).as_secs());
             return Some(format!(
-                "the disk of node {node} has not answered for {time} s: see to the disk; the node \
-                 ends after {limit} s"
+                "the disk of node {node} has not responded for {time} s: check the disk; the node \
+                 exits after {limit} s"
             ));
         }
         let sync_ms = self.sync_ms.load(Ordering::Relaxed);
         let message = || {
             format!(
-                "the disk of node {node} is slow, a sync takes {sync_ms} ms: see to the disk; if \
-                 the node leads, `bailiwick cluster transfer` has another lead"
+                "the disk of node {node} is slow (a sync takes {sync_ms} ms): check the disk; if \
+                 the node is the leader, move leadership with `bailiwick cluster transfer`"
             )
         };
         (sync_ms > SLOW_SYNC_MS).then(message)
@@ -174,16 +174,16 @@ fn monitor_disk(
         {
             let cluster = cluster.clone();
             runtime.spawn(async move {
-                cluster.membership.step_down("the disk does not respond").await
+                cluster.membership.step_down("the disk is not responding").await
             });
         }
         let abort_polls = if stopping > 0 { SHUTDOWN_ABORT_POLLS } else { ABORT_POLLS };
         let reason = match (stalled_polls >= abort_polls, stopping >= SHUTDOWN_POLLS_MAX) {
-            (true, _) => "its disk doesn't answer",
-            (false, true) => "it did not stop in time",
+            (true, _) => "the disk is not responding",
+            (false, true) => "shutdown timed out",
             (false, false) => continue,
         };
-        error!(node = cluster.config.node, why = reason, "this node ends as it is");
+        error!(node = cluster.config.node, reason, "aborting without a clean shutdown");
         stops.iter().for_each(CancellationToken::cancel);
         std::thread::sleep(CLOSE_WAIT);
         std::process::abort();
@@ -211,7 +211,7 @@ mod tests {
         watch.record_stall(STALL_POLLS);
         let alarm = watch.alarm(2).expect("an alarm");
         assert!(
-            alarm.contains("the disk of node 2 has not answered for 1 s: see to the disk"),
+            alarm.contains("the disk of node 2 has not responded for 1 s: check the disk"),
             "{alarm}"
         );
     }
@@ -225,6 +225,6 @@ mod tests {
         }
         watch.record_syncs(60, 60 * 900_000);
         let alarm = watch.alarm(2).expect("an alarm");
-        assert!(alarm.contains("the disk of node 2 is slow, a sync takes 900 ms"), "{alarm}");
+        assert!(alarm.contains("the disk of node 2 is slow (a sync takes 900 ms)"), "{alarm}");
     }
 }

@@ -15,7 +15,7 @@ const APPEND_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// A message between nodes cannot be encoded or decoded.
 #[derive(Debug, thiserror::Error)]
-#[error("malformed message between nodes: {0}")]
+#[error("malformed peer message: {0}")]
 pub struct WireError(String);
 
 impl From<WireError> for PeerFault {

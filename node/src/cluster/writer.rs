@@ -72,13 +72,13 @@ impl Writer {
         }
         let wait = write.deadline.saturating_duration_since(Instant::now());
         if wait.is_zero() {
-            return Err(retry_later("this node is too busy"));
+            return Err(retry_later("this node is overloaded"));
         }
         let proposed = tokio::select! {
             proposed = self.consensus.propose(payload, wait, write.permit) => proposed,
             // The other nodes may still apply the entry.
             () = self.disk_watch.wait_for_stall() => Proposed::Unknown(
-                "the leader's disk does not respond: query the outcome by the request ID"
+                "the leader's disk is not responding: query the outcome by the request ID"
                     .to_owned(),
             ),
         };
@@ -122,9 +122,11 @@ impl Writer {
             }
             Ok(Err(fault)) => unknown(fault.to_string()),
             Err(error) if error.nothing_proposed() => {
-                Err(retry_later(&format!("leader {leader} cannot be reached: {error}")))
+                Err(retry_later(&format!("the leader (node {leader}) is unreachable: {error}")))
             }
-            Err(error) => unknown(format!("forwarded to node {leader}: {error}")),
+            Err(error) => {
+                unknown(format!("forwarding the change to node {leader} failed: {error}"))
+            }
         }
     }
 
@@ -156,7 +158,7 @@ impl Writer {
             .clock
             .timestamp()
             .await
-            .ok_or_else(|| retry_later("the clocks of a majority cannot be read"))?;
+            .ok_or_else(|| retry_later("cannot read the clocks of a quorum"))?;
         let bytes_max = if write.is_from_org && !is_undo(&command) {
             ORG_ENTRY_BYTES_MAX
         } else {
@@ -204,8 +206,8 @@ impl Writer {
             Some((node, (room, free))) if room < needed => Err(ApiError::new(
                 ApiError::DISK_FULL,
                 format!(
-                    "only {free} are free on node {node}: give it a larger disk, or remove \
-                     something from it"
+                    "not enough disk space (only {free} free on node {node}): free some space or \
+                     enlarge the disk"
                 ),
             )),
             Some(_) | None => Ok(()),
@@ -241,8 +243,8 @@ fn validate_entry(payload: Payload, bytes_max: usize) -> Result<Payload, ApiErro
     let bytes = payload.bytes().len();
     let message = if bytes > bytes_max {
         format!(
-            "the change takes {bytes} bytes in the log, and the limit is {bytes_max}: make it in \
-             parts"
+            "the change is too large ({bytes} bytes in the Raft log, the limit is {bytes_max}): \
+             split it into smaller changes"
         )
     } else if let Err(fault) = decode_envelope(&payload) {
         format!("the change cannot be stored: {fault}")

@@ -39,8 +39,8 @@ pub(super) fn read(file: &Path) -> Result<(State, String), BoxError> {
     let mut source = HashingReader { source, hash: Sha256::new() };
     let state = snapshot::state_of("", &mut source).map_err(|fault| {
         let message = format!(
-            "this program can't restore it: it is damaged, no backup, or from a newer version, \
-             whose program verifies it ({})",
+            "cannot read the backup ({}): the file is corrupt, is not a backup, or was written by \
+             a newer version and must be verified with that version",
             fault.cause
         );
         at(file, message)
@@ -59,7 +59,7 @@ pub(super) fn describe(state: &State) -> String {
 /// Validates a whole backup and returns a summary of its contents.
 pub fn verify(file: &Path) -> Result<String, BoxError> {
     let (state, sha256) = read(file)?;
-    Ok(format!("{}: the backup is whole\nsha256 {sha256}", describe(&state)))
+    Ok(format!("{}: the backup is valid\nsha256 {sha256}", describe(&state)))
 }
 
 /// Writes a backup from a stopped node's data.
@@ -67,7 +67,7 @@ pub async fn create(file: &Path, data: &Path) -> Result<String, BoxError> {
     if file.exists() {
         return Err(at(
             file,
-            "it is there already, and backups are never overwritten: name another file",
+            "the file already exists, and backups are never overwritten: choose another file name",
         ));
     }
     super::refuse_diverged(data)?;
@@ -93,8 +93,9 @@ pub async fn create(file: &Path, data: &Path) -> Result<String, BoxError> {
         0 => summary,
         _ => format!(
             "{summary}\n\
-             Its log goes on for {unapplied} more, which may have been acknowledged: they aren't \
-             in the backup. Another node may know, and `force-new-cluster` keeps them"
+             The backup does not include the unapplied entries in this node's Raft log \
+             ({unapplied}), which may have been acknowledged. Another node may have applied them, \
+             and `force-new-cluster` keeps them"
         ),
     })
 }

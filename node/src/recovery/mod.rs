@@ -28,8 +28,9 @@ use crate::error::BoxError;
 pub fn fingerprint_of(pem: &Path) -> Result<[u8; 32], BoxError> {
     let certificates =
         read_certificates(pem).map_err(|error| format!("first operator's certificate: {error}"))?;
-    let first =
-        certificates.first().ok_or_else(|| format!("`{}` holds no certificate", pem.display()))?;
+    let first = certificates
+        .first()
+        .ok_or_else(|| format!("`{}` contains no certificate", pem.display()))?;
     Ok(fingerprint(first))
 }
 
@@ -37,8 +38,8 @@ pub fn fingerprint_of(pem: &Path) -> Result<[u8; 32], BoxError> {
 fn refuse_diverged(data: &Path) -> Result<(), BoxError> {
     let Some(reason) = Folders::wrong_in(data)? else { return Ok(()) };
     Err(format!(
-        "the state in `{}` is wrong: use another remaining node, or a backup. The node had found: \
-         {reason}",
+        "the state in `{}` has diverged from the cluster's: use another surviving node or a \
+         backup. The node reported: {reason}",
         data.display()
     )
     .into())

@@ -10,7 +10,7 @@ use super::at;
 use crate::error::BoxError;
 
 /// The suggested fix for an error that is caused by running as the wrong user.
-pub const RUN_AS_OWNER: &str = "run this as the user that the node runs as";
+pub const RUN_AS_OWNER: &str = "run this command as the user that the node runs as";
 
 /// Fails if this process is root and `path`, or else its nearest existing parent, is not root's.
 pub fn ensure_same_owner(path: &Path) -> Result<(), BoxError> {
@@ -27,8 +27,8 @@ fn check(path: &Path, user: Uid, owner_of: impl Fn(&Path) -> Option<u32>) -> Res
         Some((path, owner)) if owner != 0 && user.is_root() => Err(at(
             path,
             format!(
-                "this belongs to user {owner}, and new files would belong to root: \
-                 {RUN_AS_OWNER}; if that is root, make root the owner of the directory"
+                "owned by user {owner}, but new files would be owned by root: {RUN_AS_OWNER}; if \
+                 that is root, make root the owner of the directory"
             ),
         )),
         Some(_) | None => Ok(()),

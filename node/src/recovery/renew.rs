@@ -97,8 +97,8 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
         .is_none_or(|cluster| cluster.incarnation < incarnation)
     {
         return Err(
-            "the new incarnation was not taken in: this is a defect of the program; keep the data \
-             folder, and report it"
+            "the new incarnation was not applied: this is a bug; keep the data directory and \
+             report it"
                 .into(),
         );
     }

@@ -33,8 +33,8 @@ pub fn refuse_unfinished(data: &Path) -> Result<(), BoxError> {
         ensure_no_node_data(data)?;
         return Err(at(
             data,
-            "a backup was restored into this folder and did not come to its end: run \
-             `bailiwick-node backup restore` again",
+            "a restore into this directory was interrupted: run `bailiwick-node backup restore` \
+             again",
         ));
     }
     Ok(())
@@ -44,8 +44,9 @@ pub fn refuse_unfinished(data: &Path) -> Result<(), BoxError> {
 /// moved here after the interrupted restore.
 fn ensure_no_node_data(data: &Path) -> Result<(), BoxError> {
     if RUNTIME_PARTS.iter().any(|part| data.join(part).exists()) {
-        let message = "this is left of a restoration that did not come to its end, beside the \
-            data of a node: delete it, and start the node";
+        let message = "this directory is left over from an interrupted restore, and the data \
+            directory already contains a node's data: delete the leftover directory, then start \
+            the node";
         return Err(at(&data.join(STAGING_DIR), message));
     }
     Ok(())
@@ -69,7 +70,7 @@ pub async fn restore(
             return Err(at(
                 file,
                 format!(
-                    "this is a backup of cluster `{}`, and the configuration is of cluster `{}`",
+                    "this is a backup of cluster `{}`, but the configuration is for cluster `{}`",
                     cluster.id, config.cluster
                 ),
             ));
@@ -77,8 +78,7 @@ pub async fn restore(
         None => {
             return Err(at(
                 file,
-                "this is the backup of a cluster that has no first entry yet: there is nothing to \
-                 restore",
+                "nothing to restore: the backup was taken before the cluster was initialised",
             ));
         }
     }
@@ -115,9 +115,9 @@ pub async fn restore(
     let next = if others.is_empty() {
         "start this node".to_owned()
     } else {
-        format!("start this node, and {} on empty data folders", others.join(" and "))
+        format!("start this node, then {} with empty data directories", others.join(" and "))
     };
-    Ok(format!("the backup: {backup}\nrestored:   {restored}\nnext: {next}"))
+    Ok(format!("backup:   {backup}\nrestored: {restored}\nnext: {next}"))
 }
 
 /// Fails unless this node is the one that forms the cluster. On any other node, the restored state
@@ -127,8 +127,8 @@ fn ensure_first_node(config: &Config) -> Result<(), BoxError> {
         Some(lowest) if lowest == config.node => Ok(()),
         Some(lowest) => {
             let message = format!(
-                "restore on node {lowest}, which has the least id of `initial_members` and forms \
-                 the cluster; node {} starts on an empty data folder",
+                "run the restore on node {lowest}, which has the lowest ID in `initial_members` \
+                 and bootstraps the cluster; start node {} with an empty data directory",
                 config.node
             );
             Err(message.into())
@@ -151,8 +151,8 @@ fn prepare_directory(data: &Path) -> Result<(), BoxError> {
     {
         Some(part) => Err(at(
             &part,
-            "there is data of a node already, and a backup is restored into an empty folder: move \
-             it away, or name another by --data",
+            "the data directory already contains a node's data, and a restore needs an empty one: \
+             move the data away, or choose another directory with --data",
         )),
         None => Ok(()),
     }
@@ -232,10 +232,9 @@ mod tests {
         }
         for result in [refuse_unfinished(data), prepare_directory(data)] {
             assert!(
-                result
-                    .unwrap_err()
-                    .to_string()
-                    .contains("restoring`: this is left of a restoration")
+                result.unwrap_err().to_string().contains(
+                    "restoring`: this directory is left over from an interrupted restore"
+                )
             );
         }
         for part in [STAGING_DIR, "raft", "folders"] {

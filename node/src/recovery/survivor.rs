@@ -34,11 +34,7 @@ pub async fn force(
     catch_up(&mut opened, identity.node).await?;
     let view = opened.views.load();
     let Some(cluster) = &view.state.cluster else {
-        return Err(format!(
-            "node {} has no state of the cluster: there is nothing to go on from",
-            identity.node
-        )
-        .into());
+        return Err(format!("node {} has no cluster state to recover from", identity.node).into());
     };
     let members = view.membership.membership();
     let others: Vec<u64> =
@@ -62,14 +58,14 @@ pub async fn force(
         Folders::forget(&config.data)?;
         opened.storage.close();
         return Ok(format!(
-            "node {} is the only member of the cluster already: start it",
+            "node {} is already the only member of the cluster: start it",
             identity.node
         ));
     }
     if confirm != Some(identity.cluster.as_str()) {
         opened.storage.close();
         return Err(format!(
-            "{warning}\n\nNothing was changed. If all this is so, add `--confirm {}`",
+            "{warning}\n\nNothing was changed. To proceed, add `--confirm {}`",
             identity.cluster
         )
         .into());
@@ -122,20 +118,19 @@ fn format_warning(
     let retired_note = match ids.as_slice() {
         [] => String::new(),
         ids => format!(
-            "- Nodes {} must never run again on their old data: end them, and delete it. Their \
-             ids are never used again.\n",
+            "- Stop nodes {} and delete their data: they must never run on it again. Their IDs \
+             cannot be reused.\n",
             ids.join(", ")
         ),
     };
     format!(
-        "This makes a new cluster `{cluster}` of node {node} alone. Do it only if most nodes are \
-         lost for good.\n\
-         - Node {node} has revision {revision}, last changed {} ago. Changes that it never got \
-         are LOST, also those that were acknowledged.\n\
-         - Its log ends at {log_end} (term and place). If another node is left too, compare, and \
-         go on from the one whose log ends latest: the higher term, or in the same term the \
-         higher place.\n\
-         {retired_note}- Receipts from before are refused.",
+        "This creates a new cluster `{cluster}` with node {node} as its only member. Use it only \
+         if a majority of the nodes is permanently lost.\n\
+         - Node {node} is at revision {revision}, last changed {} ago. Changes that it did not \
+         receive are LOST, even if they were acknowledged.\n\
+         - Its Raft log ends at {log_end} (term and index). If several nodes survive, use the one \
+         with the most recent log: the highest term, then the highest index.\n\
+         {retired_note}- Existing receipts become invalid.",
         counted(minutes, "minute")
     )
 }

@@ -20,18 +20,18 @@ pub fn verify(data: &Path) -> Result<String, BoxError> {
     let verdict = audit.verify();
     let last = views.load().revision;
     storage.close();
-    let verdict =
-        verdict.map_err(|fault| format!("the audit of `{path}` is not whole: {fault}"))?;
+    let verdict = verdict
+        .map_err(|fault| format!("the audit log in `{path}` failed verification: {fault}"))?;
     let owner = format!("node {} of cluster `{}`", identity.node, identity.cluster);
     let rows = counted(verdict.rows, "row");
     Ok(if verdict.rows == 0 {
         format!(
-            "{owner}: {rows}: the audit is empty at revision {last}, head {}",
+            "{owner}: {rows}: the audit log is empty at revision {last}, head {}",
             hex::encode(verdict.head)
         )
     } else {
         format!(
-            "{owner}: {rows}, revisions {} to {last}, head {}: the chain is whole",
+            "{owner}: {rows}, revisions {} to {last}, head {}: the hash chain is intact",
             verdict.from.max(Revision(1)),
             hex::encode(verdict.head)
         )
@@ -42,7 +42,7 @@ pub fn verify(data: &Path) -> Result<String, BoxError> {
 pub fn open_stopped(data: &Path) -> Result<(Identity, Opened<RocksEngine>), BoxError> {
     // The identity is read first, because opening the storage would create a missing directory.
     let identity = Identity::read(data)?.ok_or_else(|| {
-        format!("`{}` is no data folder of a node: it has no file `identity`", data.display())
+        format!("`{}` is not a node's data directory: it has no `identity` file", data.display())
     })?;
     // Opening writes files even if nothing changes. The owner is taken from the identity file,
     // because the directory itself may belong to root, as a mount point does.
@@ -60,8 +60,11 @@ fn explain_open_error(data: &Path, fault: &Fault) -> BoxError {
     }
     // RocksDB locks this file for as long as a process has the directory open.
     if text.contains("/LOCK:") {
-        return format!("a node runs on `{}`: stop it first, or take another node", data.display())
-            .into();
+        return format!(
+            "`{}` is in use by a running node: stop the node first, or use another node",
+            data.display()
+        )
+        .into();
     }
     text.into()
 }
@@ -78,7 +81,7 @@ mod tests {
     fn a_directory_without_an_identity_is_rejected_and_left_empty() {
         let dir = tempfile::tempdir().unwrap();
         let message = verify(dir.path()).unwrap_err().to_string();
-        assert!(message.contains("no data folder"), "{message}");
+        assert!(message.contains("not a node's data directory"), "{message}");
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
     }
 
@@ -88,7 +91,7 @@ mod tests {
         let data = dir.path().join("data");
         let opened = Storage::open(&data, &expected()).unwrap();
         let message = verify(&data).unwrap_err().to_string();
-        assert!(message.contains("a node runs on"), "{message}");
+        assert!(message.contains("in use by a running node"), "{message}");
         opened.storage.close();
         drop(opened);
         let message = verify(&data).unwrap();

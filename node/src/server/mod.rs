@@ -255,7 +255,10 @@ impl Data {
         });
         let mut data = opening.await??;
         if data.opened.log.has_other_rules()? {
-            info!("the log was written under other rules: replacing it with a snapshot");
+            info!(
+                "the Raft log was written under another rules version: replacing it with a \
+                 snapshot"
+            );
             recovery::replace_log(&mut data.opened).await?;
         }
         info!(node = config.node, revision = %data.opened.views.load().revision, "recovered");

@@ -40,19 +40,19 @@ impl Access {
         match (self, kind) {
             (Self::Any, _) | (_, CredentialKind::Operator) => Ok(()),
             (Self::Operator(action), _) => {
-                forbidden(&format!("only a platform operator may {action}"))
+                forbidden(&format!("only a platform operator can {action}"))
             }
             (Self::Status { hashes: true }, _) => {
-                forbidden("only a platform operator may have the state hashed")
+                forbidden("only a platform operator can request state hashes")
             }
             (_, CredentialKind::User { .. })
             | (Self::Subject, CredentialKind::Application { .. })
             | (Self::Metrics, CredentialKind::EnforcementPoint { .. }) => Ok(()),
             (_, CredentialKind::EnforcementPoint { .. }) => {
-                forbidden("an enforcement point may only check")
+                forbidden("an enforcement point credential can only be used for checks")
             }
             (_, CredentialKind::Application { .. }) => {
-                forbidden("an application may only ask who it is, what it holds and what it may do")
+                forbidden("an application can only query its own identity, entitlements and access")
             }
             (_, CredentialKind::Invitation { .. }) => Err(invitation_forbidden()),
         }
@@ -185,7 +185,8 @@ impl Context {
             return Ok(org);
         }
         Err(Error::Forbidden(format!(
-            "this request covers `{org}` as a whole: only its owners and platform operators may make it"
+            "this request covers all of organisation `{org}`: only its owners and platform \
+             operators can make it"
         )))
     }
 }

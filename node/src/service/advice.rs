@@ -28,7 +28,7 @@ pub(super) async fn suggest(cx: Context, request: SuggestRequest) -> Result<Sugg
     let SuggestRequest { org, calls, narrow } = request;
     if calls.len() > SUGGEST_CALLS_MAX {
         return Err(Error::BadRequest(format!(
-            "{} different calls: one request has at most {SUGGEST_CALLS_MAX}",
+            "too many distinct calls in one request ({}, the limit is {SUGGEST_CALLS_MAX})",
             calls.len()
         )));
     }

@@ -47,8 +47,7 @@ pub(super) async fn list(cx: Context, query: ListQuery, at: At) -> Result<ListRe
 
 pub(super) async fn get(cx: Context, id: ObjectId, at: At) -> Result<GetReply, Error> {
     let (read, viewer) = cx.read_with_viewer(&at).await?;
-    // Released clients recognise this error by the words "there is no".
     let item = query::item(&read.view.state, &viewer, &id)
-        .ok_or_else(|| Error::NotFound(format!("there is no `{id}`")))?;
+        .ok_or_else(|| Error::NotFound(format!("`{id}` not found")))?;
     Ok(GetReply { item, revision: read.view.revision, staleness_ms: read.staleness_ms() })
 }

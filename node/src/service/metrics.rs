@@ -69,7 +69,7 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     let gauges = [
         (
             "staleness_seconds",
-            "Upper bound for the staleness of answers",
+            "Upper bound on the staleness of this node's state",
             status.staleness_ms.map_or(f64::INFINITY, |ms| ms as f64 / 1e3),
         ),
         (
@@ -81,7 +81,7 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
         ("raft_term", "Current Raft term", status.term as f64),
         (
             "raft_leader",
-            "1 if this node is the leader",
+            "1 if this node is the leader, otherwise 0",
             f64::from(status.leader == Some(status.id)),
         ),
         ("raft_last_log_index", "Index of the last log entry", status.last_log as f64),
@@ -110,7 +110,7 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
         ),
         (
             "alarms",
-            "Active alarms, as `bailiwick cluster status` lists them",
+            "Number of active alarms, as listed by `bailiwick cluster status`",
             status.alarms.len() as f64,
         ),
     ];
@@ -120,15 +120,15 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     let counters = [
         (
             "leader_changes",
-            "Changes of the leader, including its loss",
+            "Leader changes seen by this node, including loss of the leader",
             counts.leader_changes as f64,
         ),
         ("log_syncs", "Completed syncs of the Raft log", counts.log_syncs as f64),
         ("log_sync_seconds", "Total time spent syncing the Raft log", seconds(counts.log_sync_us)),
-        ("writes", "Changes answered by this node", status.writes as f64),
+        ("writes", "Write requests answered by this node", status.writes as f64),
         (
             "write_seconds",
-            "Total time spent on those changes",
+            "Total time spent on write requests",
             seconds(service.writes.total_us.get()),
         ),
     ];

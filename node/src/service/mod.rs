@@ -388,7 +388,7 @@ impl Service {
         caller: &CallerIdentity,
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, Error> {
-        let cx = self.admit(caller, Access::Operator("change the cluster's members"), 0).await?;
+        let cx = self.admit(caller, Access::Operator("change the cluster membership"), 0).await?;
         Ok(self.0.cluster.change_members(&cx.viewer().credential, request).await?)
     }
 
@@ -398,7 +398,7 @@ impl Service {
         caller: &CallerIdentity,
         request: BackupRequest,
     ) -> Result<BackupReply, Error> {
-        let action = "take a backup: it holds every organisation";
+        let action = "take a backup, because it contains every organisation";
         let _cx = self.admit(caller, Access::Operator(action), 0).await?;
         Ok(self.0.cluster.backup(request).await?)
     }

@@ -63,7 +63,7 @@ impl PeerRequests for Service {
                 _ => {
                     return Err(PeerFault::new(
                         PeerFaultCode::MALFORMED,
-                        format!("this node knows no topic `{topic}`"),
+                        format!("unknown peer request topic `{topic}`"),
                     ));
                 }
             };
@@ -106,7 +106,7 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
     let actor = operators
         .find_map(|credential| Viewer::of_credential(&view.state, &credential.id))
         .ok_or_else(|| {
-            Error::BadRequest("this node knows no valid operator credential".to_owned())
+            Error::BadRequest("this node has no valid operator credential in its state".to_owned())
         })?;
     let secret = Secret::TokenHash(request.token_hash);
     let command = Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };

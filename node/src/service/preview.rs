@@ -22,7 +22,7 @@ pub(super) async fn preview(cx: Context, request: PreviewRequest) -> Result<Prev
     let count = request.commands.len();
     if count > PREVIEW_COMMANDS_MAX {
         return Err(Error::BadRequest(format!(
-            "{count} commands: one preview has at most {PREVIEW_COMMANDS_MAX}"
+            "too many commands in one preview ({count}, the limit is {PREVIEW_COMMANDS_MAX})"
         )));
     }
     let view = cx.read(&request.at_least.clone().map_or(At::Local, At::AtLeast)).await?.view;

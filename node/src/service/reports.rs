@@ -32,7 +32,9 @@ impl Cursor {
             .split_once('.')
             .and_then(|(revision, after)| Some((revision.parse().ok()?, after)));
         let (revision, after) = parts.ok_or_else(|| {
-            Error::BadRequest(format!("cursor `{text}`: give it as the page before had it"))
+            Error::BadRequest(format!(
+                "invalid cursor `{text}`: pass the cursor from the previous page unchanged"
+            ))
         })?;
         Ok(Self { revision: Revision(revision), after: after.to_owned() })
     }
@@ -45,7 +47,7 @@ impl Cursor {
     fn offset(&self) -> Result<usize, Error> {
         self.after.parse().map_err(|_| {
             Error::BadRequest(format!(
-                "cursor `{}.{}`: give it as the page before had it",
+                "invalid cursor `{}.{}`: pass the cursor from the previous page unchanged",
                 self.revision, self.after
             ))
         })
@@ -104,7 +106,7 @@ fn resolve_subject(viewer: &Viewer, requested: &str) -> Result<String, Error> {
         CredentialKind::Operator
         | CredentialKind::EnforcementPoint { .. }
         | CredentialKind::Invitation { .. } => Err(Error::BadRequest(
-            "name the subject: this credential belongs to neither a user nor an application"
+            "a subject is required: this credential belongs to neither a user nor an application"
                 .to_owned(),
         )),
     }
@@ -123,7 +125,7 @@ fn parse_kind(text: &str) -> Result<SubjectKind, Error> {
     let found = SubjectKind::ALL.into_iter().find(|kind| kind_name(*kind) == text);
     found.ok_or_else(|| {
         Error::BadRequest(format!(
-            "`{text}` is no kind of subject: it is user, application, store or till"
+            "invalid subject kind `{text}`: expected user, application, store or till"
         ))
     })
 }
@@ -195,7 +197,7 @@ fn resolve_org_and_subject(
         Subject::User(_) | Subject::Application(_) => true,
     });
     if !exists || !viewer.may_check(&view.state, org.as_str(), parsed, None) {
-        return Err(Error::NotFound(format!("subject_unknown: there is no `{text}`")));
+        return Err(Error::NotFound(format!("subject_unknown: `{text}` not found")));
     }
     Ok((org, text))
 }
@@ -347,7 +349,9 @@ pub(super) async fn holdings(
         resolve_org_and_subject(&cx, request.org.clone(), &request.subject, &read.view)?;
     let parsed = Subject::parse(&subject).map_err(Error::BadRequest)?;
     let held = whoami(&read.view.state, &org, parsed).ok_or_else(|| {
-        Error::BadRequest(format!("`{subject}` holds nothing by itself: users and applications do"))
+        Error::BadRequest(format!(
+            "`{subject}` has no entitlements of its own: specify a user or an application"
+        ))
     })?;
     Ok(HoldingsReply { held, staleness_ms: read.staleness_ms() })
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bailiwick_pdp::admission::{Limit, Quotas, Tenant, Work};
-use bailiwick_policy::command::{Command, NewKey};
+use bailiwick_policy::command::{Command, ConceptRow, Field, NewKey, PutMode, ZoneRow};
 use bailiwick_policy::object::{ApplicationType, Secret};
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::query::List;
@@ -356,18 +356,42 @@ async fn an_older_client_may_not_replace_the_catalogue() {
     assert!(fixture.service.submit(&fixture.operator, request, options()).await.is_ok());
 }
 
+/// The released console stops sending its receipt after an error with this prefix.
 #[tokio::test]
-async fn messages_keep_the_fragments_that_released_clients_match() {
+async fn receipt_errors_keep_the_prefix_that_released_clients_match() {
     let fixture = Fixture::new(QUOTAS).await;
-    let (service, operator) = (&fixture.service, &fixture.operator);
-    for receipt in ["nonsense", "other.1.1", "c1.999.1"] {
-        let error = service
-            .list(operator, users(), At::AtLeast(Receipt(receipt.to_owned())))
-            .await
-            .unwrap_err();
-        assert!(ApiError::from(error).message.starts_with("receipt "), "{receipt}");
+    for (receipt, reason) in
+        [("nonsense", "invalid format"), ("other.1.1", "another cluster"), ("c1.999.1", "restored")]
+    {
+        let at = At::AtLeast(Receipt(receipt.to_owned()));
+        let error = fixture.service.list(&fixture.operator, users(), at).await.unwrap_err();
+        let message = ApiError::from(error).message;
+        assert!(message.starts_with("receipt ") && message.contains(reason), "{message}");
     }
-    let missing = ObjectId::Org("missing".parse().unwrap());
-    let error = service.get(operator, missing, At::Local, deadline()).await.unwrap_err();
-    assert!(ApiError::from(error).message.starts_with("there is no"));
+}
+
+/// A released `import` ignores a `parent` error with these words if the parent is in the file.
+#[tokio::test]
+async fn missing_parent_errors_keep_the_words_that_released_clients_match() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let (name, mode) = (Some("Child".parse().unwrap()), PutMode::Import);
+    let zone = ZoneRow {
+        code: "child".parse().unwrap(),
+        name: name.clone(),
+        parent: Field::To("missing".parse().unwrap()),
+    };
+    let concept = ConceptRow {
+        code: "child".parse().unwrap(),
+        name,
+        parent: Field::To("missing".parse().unwrap()),
+    };
+    for command in [
+        Command::PutZones { org: acme(), mode, rows: vec![zone] },
+        Command::PutConcepts { org: acme(), mode, rows: vec![concept] },
+    ] {
+        let command = encode_command(&command).unwrap();
+        let (_, errors) = fixture.service.validate_rows(&fixture.operator, command).await.unwrap();
+        let [error] = &errors[..] else { panic!("expected one error: {errors:?}") };
+        assert!(error.column == "parent" && error.cause.contains("there is no"), "{error:?}");
+    }
 }

@@ -50,7 +50,7 @@ pub(super) async fn submit(
 ) -> Result<SubmitReply, Error> {
     // The sender may already have asked for the outcome, and heard that nothing was applied.
     if options.deadline <= Instant::now() {
-        return Err(retry_later("the change arrived after its deadline, and nothing was done"));
+        return Err(retry_later("the change arrived after its deadline and was not applied"));
     }
     // An older client sends the whole catalogue without the parts that it does not know.
     if cx.viewer().org().is_none()
@@ -58,8 +58,8 @@ pub(super) async fn submit(
         && matches!(decode_command(&request.command), Ok(Command::SetPlatform { .. }))
     {
         return Err(Error::BadRequest(
-            "this client is older than the node, and would remove the parts of the platform's \
-             catalogue that it does not know: update it"
+            "this client is older than the node, and would remove the parts of the platform \
+             catalogue that it does not support: upgrade the client"
                 .to_owned(),
         ));
     }
@@ -72,7 +72,7 @@ pub(super) async fn submit(
     let reply = match task.await {
         Ok(reply) => reply?,
         Err(error) => {
-            SubmitReply::Unknown { message: format!("the task of the change was aborted: {error}") }
+            SubmitReply::Unknown { message: format!("the write task was aborted: {error}") }
         }
     };
     if !matches!(reply, SubmitReply::Unknown { .. }) {
@@ -195,7 +195,8 @@ fn validate(request: &SubmitRequest) -> Result<(), Error> {
     }
     if request.reads.len() > READS_MAX {
         return Err(Error::BadRequest(format!(
-            "the change depends on {} objects, and the limit is {READS_MAX}: make it in parts",
+            "the change depends on too many objects ({}, the limit is {READS_MAX}): split it into \
+             smaller changes",
             request.reads.len()
         )));
     }
@@ -217,8 +218,7 @@ fn to_reply(service: &Inner, outcome: &Outcome) -> SubmitReply {
 fn preview_outdated() -> SubmitReply {
     SubmitReply::Rejected(RejectionBody {
         code: RejectionCode::Conflict.as_str().to_owned(),
-        message: "the change or its impact is no longer what was previewed: preview it again"
-            .to_owned(),
+        message: "the change or its impact differs from the preview: preview it again".to_owned(),
         ..RejectionBody::default()
     })
 }
@@ -245,7 +245,12 @@ impl DeniedWriteLog {
         if matches!(code, Forbidden | OwnerOnly | DelegationExceedsOwn | SelfApproval)
             && self.should_log(tenant.org)
         {
-            warn!(credential = %tenant.credential, command, %code, "a change was refused for lack of rights");
+            warn!(
+                credential = %tenant.credential,
+                command,
+                %code,
+                "change rejected: permission denied"
+            );
         }
     }
 

@@ -102,7 +102,7 @@ impl<'a> Round<'a> {
         let tried = tried.map(|(addr, trouble)| match trouble {
             Some(cause) if cause.contains(addr.as_str()) => cause.clone(),
             Some(cause) => format!("`{addr}`: {cause}"),
-            None => format!("`{addr}` was not asked"),
+            None => format!("`{addr}`: not tried"),
         });
         let tried = tried.collect();
         match machine.failover.pick(self.inner.now_ms(), Purpose::Read, &self.tried) {

@@ -165,7 +165,10 @@ async fn what_cannot_be_known_is_unknown_with_its_id() {
     let change = Change { timeout: Some(Duration::from_secs(1)), ..change(id) };
     match within("time is kept", client.submit(change)).await.unwrap() {
         WriteOutcome::Unknown { request_id, message } => {
-            assert!(request_id == id && message.contains("no outcome"), "{message}")
+            assert!(
+                request_id == id && message.contains("timed out waiting for the outcome"),
+                "{message}"
+            )
         }
         other => panic!("{other:?}"),
     }

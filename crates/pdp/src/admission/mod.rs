@@ -140,7 +140,8 @@ impl Limit {
 /// A request was rejected because it exceeded a quota.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error(
-    "this credential or its org exceeded its quota on this node ({}): nothing was done; {}",
+    "this credential or its organisation exceeded its quota on this node ({}): the request was \
+     not processed; {}",
     .limit.as_str(),
     self.remedy()
 )]
@@ -267,7 +268,7 @@ impl Admission {
             // Such a batch would never be admitted, so the caller must not retry it.
             Ok(_) | Err(_) => Err(Error::BadRequest(format!(
                 "a batch of {count} checks exceeds this credential's limit of {rate} per second: \
-                 split the batch, or raise `shares.checks_per_s` on the node"
+                 split the batch, or raise `quotas.checks_per_s` on the node"
             ))),
         }
     }
@@ -319,8 +320,8 @@ impl Admission {
     pub fn alarm(&self) -> Option<String> {
         let is_recent = self.last_rejection.lock().is_some_and(|at| at.elapsed() < REPORT_INTERVAL);
         is_recent.then(|| {
-            "an org exceeded its quota and requests were rejected: the node's log names the \
-             credential, and `[shares]` in the node's configuration sets the quotas"
+            "an organisation exceeded its quota and requests were rejected: see the node's log \
+             for the credential, and `[quotas]` in the node's configuration for the limits"
                 .to_owned()
         })
     }
@@ -419,8 +420,8 @@ impl Pdp {
                 Err(self.admission().reject(tenant, Limit::Concurrency, QUEUE_WAIT_MAX).into())
             }
             None => Err(Error::Unavailable(
-                "earlier requests are waiting for a majority of the nodes: retry, and keep the \
-                 request ID of a change"
+                "earlier requests are waiting for a quorum: retry, with the same request ID if \
+                 this is a change"
                     .to_owned(),
             )),
         }

@@ -74,12 +74,12 @@ impl Set {
                 self.keys = Some(keys);
                 problem
             }
-            Err(error) => Some(format!("{error}; the last good ones stay in use")),
+            Err(error) => Some(format!("{error}; the last valid keys remain in use")),
         };
         if let Some(error) = &problem
             && self.problem != problem
         {
-            warn!(%url, why = error, "an issuer gives no keys that can be used");
+            warn!(%url, error, "cannot refresh issuer keys");
         }
         self.problem = problem;
         self.keys != before
@@ -93,16 +93,19 @@ type Fetched = Result<(Arc<[PublicKey]>, Option<String>), String>;
 /// Parses a JSON Web Key Set.
 fn parse_key_set(text: &[u8]) -> Fetched {
     let set: KeySet = serde_json::from_slice(text)
-        .map_err(|error| format!("it sends no JSON Web Key Set: {error}"))?;
+        .map_err(|error| format!("the response is not a JSON Web Key Set: {error}"))?;
     let (keys, unusable) = set.read();
     if keys.len() > KEYS_MAX {
-        return Err(format!("it sends {} keys: at most {KEYS_MAX} are looked at", keys.len()));
+        return Err(format!(
+            "the key set has too many keys ({}, the limit is {KEYS_MAX})",
+            keys.len()
+        ));
     }
     // A key that the issuer has withdrawn is dropped, even if nodes cannot use its replacement.
     let problem = unusable
         .first()
         .filter(|_| keys.is_empty())
-        .map(|error| format!("none of its keys can be used: {error}"));
+        .map(|error| format!("the key set has no usable key: {error}"));
     Ok((keys.into(), problem))
 }
 
@@ -206,7 +209,7 @@ impl KeySets {
         let fetched = self.fetch(url).await;
         let changed = self.sets.write().get_mut(url).is_some_and(|set| set.store(url, fetched));
         if changed {
-            info!(%url, "the keys of an issuer have changed");
+            info!(%url, "issuer keys changed");
         }
         self.fetches.send_modify(|count| *count += 1);
         changed
@@ -229,13 +232,13 @@ impl KeySets {
         let request = client.get(url).header(ACCEPT, "application/json, application/jwk-set+json");
         let mut response = request.send().await.map_err(|error| format_chain(&error))?;
         if response.status() != 200 {
-            return Err(format!("it responds with status {}", response.status()));
+            return Err(format!("the server responded with status {}", response.status()));
         }
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|error| format_chain(&error))? {
             body.extend_from_slice(&chunk);
             if body.len() > SET_BYTES_MAX {
-                return Err(format!("its response is longer than {SET_BYTES_MAX} bytes"));
+                return Err(format!("the response is larger than {SET_BYTES_MAX} bytes"));
             }
         }
         parse_key_set(&body)
@@ -315,7 +318,7 @@ impl Pdp {
                             in_flight.remove(&url);
                         }
                         Err(error) => {
-                            warn!(%error, "fetching the keys of an issuer was aborted");
+                            warn!(%error, "issuer key fetch aborted");
                             // The URL is unknown, and fetching another one twice is harmless.
                             in_flight.clear();
                         }

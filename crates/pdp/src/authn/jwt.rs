@@ -86,12 +86,15 @@ impl Pdp {
             Ok(()) => Refusal::credential(reason),
             // The issuer, its keys or the user may have changed on other nodes.
             Err(stale) => Refusal::state_unavailable(format!(
-                "{reason}, as far as this node knows, but {stale}"
+                "{reason} (this node may be out of date: {stale})"
             )),
         };
         let view = self.reader().latest();
-        let org =
-            view.state.orgs.get(org).ok_or_else(|| refuse("the org was removed".to_owned()))?;
+        let org = view
+            .state
+            .orgs
+            .get(org)
+            .ok_or_else(|| refuse("the organisation was removed".to_owned()))?;
         let (issuer, header) = find_issuer(org, token).map_err(refuse)?;
         let verify_with =
             |keys: &[PublicKey]| verify_claims(issuer, &header, keys, (token, self.reader().now()));
@@ -100,7 +103,7 @@ impl Pdp {
             KeySource::Url(url) => {
                 if !host_of(url).is_ok_and(|host| view.state.platform.allows_host(host)) {
                     return Err(refuse(format!(
-                        "the keys of issuer `{}` are on a host that is not allowed",
+                        "the key set URL of issuer `{}` is not on an allowed host",
                         issuer.id
                     )));
                 }
@@ -148,17 +151,16 @@ impl Header {
 fn find_issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header), String> {
     if token.len() > TOKEN_BYTES_MAX {
         return Err(format!(
-            "the token has {} bytes: {TOKEN_BYTES_MAX} are looked at",
+            "token too large ({} bytes, the limit is {TOKEN_BYTES_MAX})",
             token.len()
         ));
     }
-    let header = jsonwebtoken::decode_header(token)
-        .map_err(|error| format!("the token can't be read: {error}"))?;
+    let header =
+        jsonwebtoken::decode_header(token).map_err(|error| format!("malformed token: {error}"))?;
     let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token)
-        .map_err(|error| format!("the token can't be read: {error}"))?;
+        .map_err(|error| format!("malformed token: {error}"))?;
     check_purpose(header.typ.as_deref(), &claims)?;
-    let name =
-        claims.get("iss").and_then(Value::as_str).ok_or("the token doesn't say who made it")?;
+    let name = claims.get("iss").and_then(Value::as_str).ok_or("the token has no `iss` claim")?;
     let is_for = |audience: &str| match claims.get("aud") {
         Some(Value::String(one)) => one == audience,
         Some(Value::Array(several)) => several.iter().any(|one| one.as_str() == Some(audience)),
@@ -166,7 +168,7 @@ fn find_issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header
     };
     let mut known = org.issuers().iter().filter(|issuer| *issuer.issuer == *name).peekable();
     if known.peek().is_none() {
-        return Err("the org believes no issuer of this name".to_owned());
+        return Err("the organisation does not trust the token's issuer (`iss`)".to_owned());
     }
     let mut matching =
         known.filter(|issuer| issuer.audiences.iter().any(|audience| is_for(audience)));
@@ -174,20 +176,22 @@ fn find_issuer<'a>(org: &'a OrgState, token: &str) -> Result<(&'a Issuer, Header
         (Some(one), None) => one,
         (None, _) => {
             return Err(
-                "the token is meant for others: its audience isn't one of the issuer's here"
+                "the token's audience (`aud`) does not match any audience configured for its \
+                 issuer"
                     .to_owned(),
             );
         }
         (Some(_), Some(_)) => {
             return Err(
-                "the token is meant for two issuers here, so it could name two callers".to_owned()
+                "ambiguous token: its `iss` and `aud` match more than one configured issuer"
+                    .to_owned(),
             );
         }
     };
     let alg = format!("{:?}", header.alg);
     let algorithm = issuer.algorithms.iter().find(|allowed| allowed.as_str() == alg);
-    let algorithm =
-        *algorithm.ok_or_else(|| format!("issuer `{}` doesn't sign by {alg}", issuer.id))?;
+    let algorithm = *algorithm
+        .ok_or_else(|| format!("algorithm {alg} is not allowed for issuer `{}`", issuer.id))?;
     Ok((issuer, Header { algorithm, key: header.kid }))
 }
 
@@ -199,14 +203,14 @@ fn check_purpose(kind: Option<&str>, claims: &Claims) -> Result<(), String> {
     // A security event token, such as a logout token, need not have a `typ` (RFC 8417).
     if OTHER_TYPES.contains(&kind) || claims.get("events").is_some_and(Value::is_object) {
         return Err(
-            "this is no access token: its `typ` or its `events` say that it has another purpose"
+            "not an access token: its `typ` header or `events` claim indicates another token type"
                 .to_owned(),
         );
     }
     if claims.contains_key("cnf") {
         return Err(
-            "the token is bound to a key or certificate of its holder (`cnf`), which nodes can't \
-             check: have the issuer give tokens without it"
+            "sender-constrained tokens (`cnf` claim) are not supported: configure the issuer to \
+             issue tokens without `cnf`"
                 .to_owned(),
         );
     }
@@ -220,14 +224,16 @@ fn check_time(claims: &Claims, leeway_s: u32, now: Tick) -> Result<(), String> {
     let timestamp = |claim: &str| {
         claims
             .get(claim)
-            .map(|at| at.as_f64().ok_or_else(|| format!("the token's `{claim}` is no time")))
+            .map(|at| {
+                at.as_f64().ok_or_else(|| format!("the token's `{claim}` claim is not a timestamp"))
+            })
             .transpose()
     };
     if timestamp("exp")?.is_none_or(|expires_s| expires_s + leeway_s <= now_s) {
         return Err("the token has expired".to_owned());
     }
     if timestamp("nbf")?.is_some_and(|not_before_s| not_before_s - leeway_s > now_s) {
-        return Err("the token isn't valid yet".to_owned());
+        return Err("the token is not valid yet".to_owned());
     }
     Ok(())
 }
@@ -244,8 +250,7 @@ fn verify_claims(
     validation.set_issuer(&[&*issuer.issuer]);
     validation.set_audience(&issuer.audiences);
     validation.set_required_spec_claims(&["exp", "iss", "aud"]);
-    let mut reason =
-        format!("issuer `{}` has no key that the token could be signed with", issuer.id);
+    let mut reason = format!("issuer `{}` has no key that matches the token", issuer.id);
     for key in keys.iter().filter(|key| header.matches_key(key) && key.signs_for(&issuer.issuer)) {
         let decoded = decoding_key(key)
             .and_then(|key| jsonwebtoken::decode::<Claims>(token, &key, &validation));
@@ -256,9 +261,9 @@ fn verify_claims(
             Err(error) => {
                 reason = match error.kind() {
                     ErrorKind::InvalidSignature => {
-                        format!("issuer `{}` has not signed the token", issuer.id)
+                        format!("invalid token signature for issuer `{}`", issuer.id)
                     }
-                    _other => format!("the token isn't believed: {error}"),
+                    _other => format!("invalid token: {error}"),
                 };
             }
         }
@@ -334,42 +339,42 @@ fn resolve_subject(
 ) -> Result<String, String> {
     let text = |claim: &str| match claims.get(claim) {
         Some(Value::String(text)) if !text.is_empty() => Ok(text.as_str()),
-        Some(_) | None => {
-            Err(format!("the token has no text as `{claim}`, which is to say who calls"))
-        }
+        Some(_) | None => Err(format!(
+            "the token's `{claim}` claim, which identifies the caller, is missing, empty or not a \
+             string"
+        )),
     };
     // Such an issuer can no longer be configured, but one may already be stored.
     if let Some(claim) = subject.self_described_claim() {
         return Err(format!(
-            "people choose their `{claim}` themselves: have the issuer's tokens name the caller \
-             by another claim"
+            "users can set the `{claim}` claim themselves: configure the issuer to identify \
+             callers by another claim"
         ));
     }
     match subject {
         TokenSubject::User(claim) => {
             let user = text(claim)?;
             if is_denied(claims, &format!("{claim}_verified")) {
-                return Err(format!("the issuer has not verified the token's `{claim}`"));
+                return Err(format!("the issuer has not verified the token's `{claim}` claim"));
             }
             if !user.contains('@') {
                 // An issuer may accept any text as an address, which must not pass for a user ID.
                 if is_email_claim(claim) {
-                    return Err(format!("the token's `{claim}` is not an e-mail address"));
+                    return Err(format!("the token's `{claim}` claim is not an email address"));
                 }
                 return Ok(format!("user:{user}"));
             }
             if subject.is_chosen() && text("email") != Ok(user) {
                 return Err(format!(
-                    "`{claim}` looks like an e-mail address, and need not be the caller's: have \
-                     the issuer's `--user` name `email`"
+                    "the `{claim}` claim looks like an email address, but may not be the \
+                     caller's: configure the issuer with `--user email`"
                 ));
             }
             // An unverified address is whatever its user typed in.
             if is_denied(claims, "email_verified") || is_denied(claims, ENTRA_EMAIL_VERIFIED) {
-                return Err("the issuer has not verified the e-mail address".to_owned());
+                return Err("the issuer has not verified the email address".to_owned());
             }
-            let id =
-                org.user_with_email(user).ok_or("no user has the e-mail address of the token")?;
+            let id = org.user_with_email(user).ok_or("no user has the token's email address")?;
             Ok(format!("user:{id}"))
         }
         TokenSubject::Till { store, till } => Ok(format!("till:{}/{}", text(store)?, text(till)?)),
@@ -377,8 +382,9 @@ fn resolve_subject(
             let application = text(claim)?;
             if CLIENT_CLAIMS.contains(&&**claim) && !is_application_token(claims, application) {
                 return Err(format!(
-                    "`{claim}` also names the application through which a person signed in, and \
-                     nothing shows that this token is the application's own"
+                    "cannot verify that the token belongs to the application itself: the \
+                     `{claim}` claim also appears in the tokens of users who sign in through the \
+                     application"
                 ));
             }
             Ok(format!("application:{application}"))

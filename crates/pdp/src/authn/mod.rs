@@ -52,7 +52,8 @@ impl Pdp {
                 Error::Unauthenticated(explain_failure(&view.state, identity))
             } else {
                 Error::Unavailable(
-                    "this node's state is too stale to know the credential: try another node"
+                    "cannot authenticate the credential because this node's state is stale: try \
+                     another node"
                         .to_owned(),
                 )
             });
@@ -106,8 +107,8 @@ impl Pdp {
         }
         viewer.at(&self.reader().latest().state, &view.state).map(Cow::Owned).ok_or_else(|| {
             Error::Forbidden(format!(
-                "your rights have changed since revision {}: query the current revision, or ask \
-                 an owner to run this query",
+                "your permissions have changed since revision {}: query the current revision, or \
+                 ask an owner to run this query",
                 view.revision
             ))
         })
@@ -136,7 +137,9 @@ impl Pdp {
 
 /// The error for an invitation code that is used for anything but signing in.
 pub fn invitation_forbidden() -> Error {
-    Error::Forbidden("an invitation can only be redeemed for a credential of its user".to_owned())
+    Error::Forbidden(
+        "an invitation code can only be used to sign in with `bailiwick login`".to_owned(),
+    )
 }
 
 fn secrets(identity: &CallerIdentity) -> impl Iterator<Item = Secret> {
@@ -150,13 +153,15 @@ fn explain_failure(state: &State, identity: &CallerIdentity) -> String {
         .find_map(|secret| state.credential_with(&secret).filter(|found| !found.revoked).cloned());
     match known {
         Some(credential) => explain_inactive(state, &credential),
-        None if identity.token_hash.is_none() => "no credential has this certificate: register it \
-            with `credential create … --with-certificate FILE`"
-            .to_owned(),
-        None => "this certificate or token is not a valid credential: it was revoked or used up, \
-            has expired, or belongs to another cluster; ask for a new code (`user invite`) and \
-            `login` with it. If someone else may have used your code, have your credentials \
-            revoked first"
+        None if identity.token_hash.is_none() => {
+            "this certificate is not registered as a credential: register it with `credential \
+             create … --with-certificate FILE`"
+                .to_owned()
+        }
+        None => "this certificate or token is not a valid credential: it was revoked or already \
+            used, has expired, or belongs to another cluster. Ask for a new invitation code \
+            (`user invite`) and `login` with it. If someone else may have used your code, have \
+            your credentials revoked first"
             .to_owned(),
     }
 }
@@ -177,7 +182,7 @@ fn explain_inactive(state: &State, credential: &Credential) -> String {
             format!("credential `{id}`: user `{user}` is suspended or was removed")
         }
         CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => {
-            format!("credential `{id}`: its org was removed")
+            format!("credential `{id}`: its organisation was removed")
         }
     }
 }

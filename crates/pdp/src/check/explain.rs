@@ -105,7 +105,7 @@ fn apply_given(
     }
     if count > PREVIEW_COMMANDS_MAX {
         return Err(Error::BadRequest(format!(
-            "{count} commands: one request has at most {PREVIEW_COMMANDS_MAX}"
+            "too many commands in one request ({count}, the limit is {PREVIEW_COMMANDS_MAX})"
         )));
     }
     let commands =

@@ -192,8 +192,8 @@ impl Pdp {
             places_listed += places.len();
             if places_listed > PLACES_MAX {
                 return Err(Error::BadRequest(format!(
-                    "the permits up to check {index} list more than {PLACES_MAX} places: send a \
-                     smaller batch"
+                    "response too large: the results up to check {index} list more than \
+                     {PLACES_MAX} places; send a smaller batch"
                 )));
             }
             if !places.is_empty() {
@@ -252,12 +252,13 @@ fn validate_batch(request: &CheckManyRequest) -> Result<(), Error> {
     let (checks, contexts) = (request.checks.len(), request.contexts.len());
     if checks > CHECKS_MAX {
         return Err(Error::BadRequest(format!(
-            "{checks} checks: one call has at most {CHECKS_MAX}"
+            "too many checks in one batch ({checks}, the limit is {CHECKS_MAX})"
         )));
     }
     if contexts != 0 && contexts != checks {
         return Err(Error::BadRequest(format!(
-            "{contexts} contexts for {checks} checks: send none, or one for each check"
+            "the batch has {contexts} contexts for {checks} checks: send either none, or one per \
+             check"
         )));
     }
     Ok(())

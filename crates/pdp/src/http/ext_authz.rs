@@ -127,7 +127,8 @@ fn extra_headers_to_strip(http: &HttpRequest) -> Vec<String> {
 /// Extracts the call from Envoy's attributes.
 fn parse_call(gateway: CallerIdentity, attributes: &AttributeContext) -> Result<Call<'_>, Refusal> {
     let http = attributes.request.as_ref().and_then(|request| request.http.as_ref());
-    let http = http.ok_or_else(|| Refusal::malformed("the question is about no HTTP request"))?;
+    let http =
+        http.ok_or_else(|| Refusal::malformed("the check request has no HTTP request attributes"))?;
     let certificate = attributes
         .source
         .as_ref()
@@ -168,7 +169,7 @@ fn authorization(http: &HttpRequest) -> Result<Option<&str>, Refusal> {
             Ok(Some(one))
         }
         (None, _) => Ok(None),
-        (Some(_), _) => Err(Refusal::malformed(format!("header `{AUTHORIZATION}` stands twice"))),
+        (Some(_), _) => Err(Refusal::malformed(format!("duplicate header `{AUTHORIZATION}`"))),
     }
 }
 

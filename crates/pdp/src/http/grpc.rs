@@ -43,19 +43,19 @@ pub fn is_grpc<B>(request: &Request<B>) -> bool {
 pub async fn read_message<M: Message + Default>(body: Body, bytes_max: usize) -> Result<M, Failed> {
     let mut bytes = axum::body::to_bytes(body, bytes_max)
         .await
-        .map_err(|_| (Code::ResourceExhausted, "the question is too long, or broke off"))?;
+        .map_err(|_| (Code::ResourceExhausted, "the request is too large or incomplete"))?;
 
     if bytes.len() < PREFIX_BYTES {
-        return Err((Code::InvalidArgument, "there is no question"));
+        return Err((Code::InvalidArgument, "the request contains no message"));
     }
     let (is_compressed, length) = (bytes.get_u8() != 0, bytes.get_u32());
     if is_compressed {
-        return Err((Code::Unimplemented, "questions are not to be compressed"));
+        return Err((Code::Unimplemented, "compressed requests are not supported"));
     }
     if usize::try_from(length).ok() != Some(bytes.len()) {
-        return Err((Code::InvalidArgument, "the question has another length than it says"));
+        return Err((Code::InvalidArgument, "the message length does not match its prefix"));
     }
-    M::decode(bytes).map_err(|_| (Code::InvalidArgument, "the question can't be read"))
+    M::decode(bytes).map_err(|_| (Code::InvalidArgument, "cannot decode the request"))
 }
 
 /// Encodes a message with its prefix.

@@ -34,12 +34,12 @@ pub fn single<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>,
         (Some(value), None) => {
             let text = value.to_str().map_err(|_| {
                 Refusal::malformed(format!(
-                    "header `{name}` has characters that aren't visible ASCII"
+                    "header `{name}` must contain only visible ASCII characters"
                 ))
             })?;
             Ok(Some(text).filter(|text| !text.is_empty()))
         }
-        (Some(_), Some(_)) => Err(Refusal::malformed(format!("header `{name}` stands twice"))),
+        (Some(_), Some(_)) => Err(Refusal::malformed(format!("duplicate header `{name}`"))),
     }
 }
 
@@ -49,7 +49,7 @@ pub fn single<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>,
 pub fn gateway_key(headers: &HeaderMap) -> Result<Option<&str>, Refusal> {
     match single(headers, KEY)? {
         None if headers.contains_key(KEY) => {
-            Err(Refusal::gateway("the gateway's key is blank: look at its settings"))
+            Err(Refusal::gateway("the gateway's key is empty: check the gateway's configuration"))
         }
         key => Ok(key),
     }
@@ -60,7 +60,8 @@ pub fn gateway_key(headers: &HeaderMap) -> Result<Option<&str>, Refusal> {
 pub fn parse_certificate(text: &str) -> Result<[u8; 32], Refusal> {
     let invalid = || {
         Refusal::malformed(
-            "the caller's certificate is neither PEM, percent-encoded, nor its SHA-256 in hex",
+            "invalid caller certificate: expected percent-encoded PEM or a SHA-256 fingerprint in \
+             hex",
         )
     };
     if text.len() == 64 {

@@ -158,7 +158,7 @@ pub enum OutcomeReply {
 /// A command as it travels.
 pub fn encode_command(command: &Command) -> Result<ByteBuf, ApiError> {
     rmp_serde::to_vec_named(command).map(ByteBuf::from).map_err(|error| {
-        ApiError::new(ApiError::BAD_REQUEST, format!("the command can't be encoded: {error}"))
+        ApiError::new(ApiError::BAD_REQUEST, format!("cannot encode the command: {error}"))
     })
 }
 
@@ -179,11 +179,12 @@ pub fn decode_command(bytes: &[u8]) -> Result<Command, ApiError> {
         (Ok::<Command, _>(_), Some(field)) => Err(ApiError::new(
             ApiError::BAD_REQUEST,
             format!(
-                "this node doesn't know field `{field}` of the command: ask a newer node, or use an older client"
+                "unknown field `{field}` in the command: this node is older than the client; use \
+                 a newer node or an older client"
             ),
         )),
         (Err(error), _) => {
-            Err(ApiError::new(ApiError::BAD_REQUEST, format!("the command can't be read: {error}")))
+            Err(ApiError::new(ApiError::BAD_REQUEST, format!("cannot decode the command: {error}")))
         }
     }
 }

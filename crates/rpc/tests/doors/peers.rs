@@ -75,7 +75,7 @@ async fn an_operator_is_no_node_and_nobody_comes_without_a_certificate() {
     .await
     {
         Err(ConnectError::Refused { refusal, .. }) => {
-            assert!(refusal.message.contains("names no node"), "{refusal}")
+            assert!(refusal.message.contains("not a node certificate"), "{refusal}")
         }
         other => panic!("{other:?}"),
     }
@@ -93,7 +93,7 @@ async fn a_nodes_own_certificate_must_be_its_own() {
     let told = PeerTls::load(&pki.node(3), "demo", 2).unwrap_err().to_string();
     assert!(
         told.contains(
-            "it names `n3.demo.bailiwick.internal`, this node is `n2.demo.bailiwick.internal`"
+            "is for `n3.demo.bailiwick.internal`, but this node is `n2.demo.bailiwick.internal`"
         ),
         "{told}"
     );

@@ -77,19 +77,19 @@ async fn wrong_files_change_nothing_and_are_told() {
     let now = SystemTime::now();
 
     fs::write(&files.own.certificate, "rubbish").unwrap();
-    refused(&tls, "a PEM section `CERTIFICATE` is wanted");
+    refused(&tls, "expected a PEM `CERTIFICATE` section");
     // The new certificate is there, its key isn't yet.
     let next = issued(&pki, now - DAY, now + 90 * DAY);
     fs::write(&files.own.certificate, &next.certificate_pem).unwrap();
-    refused(&tls, "n1.key`: it is not the key of");
+    refused(&tls, "n1.key`: the key does not match the certificate");
     pki.keep(&issued(&pki, now - 2 * DAY, now - DAY), "n1");
-    refused(&tls, "it has ended");
+    refused(&tls, "has expired");
     pki.keep(&issued(&pki, now + DAY, now + 2 * DAY), "n1");
-    refused(&tls, "it isn't valid yet");
+    refused(&tls, "is not valid yet");
     pki.keep(&pki.authority.issue_node(2, &["127.0.0.1"]).unwrap(), "n1");
-    refused(&tls, "it names `n2.demo.bailiwick.internal`");
+    refused(&tls, "is for `n2.demo.bailiwick.internal`");
     pki.keep(&other.authority.issue_node(1, &["127.0.0.1"]).unwrap(), "n1");
-    refused(&tls, "no authority that this node believes has signed it");
+    refused(&tls, "not signed by a CA that this node trusts");
     call_door(&door, &pki.ca(), None, toy()).await.unwrap();
 
     pki.keep(&next, "n1");
@@ -113,7 +113,7 @@ async fn a_link_that_is_turned_to_another_folder_counts() {
         key: link.join("tls.key"),
     };
     let tls = load(&NodeFiles { ca: pki.ca(), own });
-    assert!(tls.expiry().notice(now).is_some_and(|told| told.contains("ends in ")));
+    assert!(tls.expiry().notice(now).is_some_and(|told| told.contains("expires in ")));
     std::os::unix::fs::symlink("second", &turned).unwrap();
     fs::rename(&turned, &link).unwrap();
     assert!(tls.renew().unwrap());
@@ -126,7 +126,7 @@ async fn a_node_starts_with_a_certificate_that_has_ended_and_takes_the_next() {
     let now = SystemTime::now();
     let own = pki.keep(&issued(&pki, now - 2 * DAY, now - DAY), "n1");
     let tls = load(&NodeFiles { ca: pki.ca(), own });
-    assert!(tls.expiry().notice(now).is_some_and(|told| told.contains("n1.pem` ended on ")));
+    assert!(tls.expiry().notice(now).is_some_and(|told| told.contains("n1.pem` expired on ")));
     let door = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
     assert!(call_door(&door, &pki.ca(), None, toy()).await.is_err());
     pki.keep(&issued(&pki, now - DAY, now + 90 * DAY), "n1");

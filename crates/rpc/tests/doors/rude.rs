@@ -110,7 +110,7 @@ async fn an_unknown_method_fails_its_own_call_only() {
     }
     for _ in 1..200 {
         let answer = receive(&mut io).await.unwrap();
-        assert!(String::from_utf8_lossy(&answer).contains("could not be understood"));
+        assert!(String::from_utf8_lossy(&answer).contains("cannot decode the message"));
     }
     send(&mut io, &pack(&request(200, Method::Echo { text: "still here" }))).await;
     assert!(String::from_utf8_lossy(&receive(&mut io).await.unwrap()).contains("still here"));
@@ -136,7 +136,7 @@ async fn messages_too_large_fail_their_own_calls_either_way() {
     let sent = client.measure(soon(), vec![0; FRAME_BYTES_MAX + 1].into()).await.unwrap_err();
     assert!(format!("{sent:?}").contains("TooLarge"), "{sent:?}");
     let answered = client.sized(soon(), FRAME_BYTES_MAX).await.unwrap_err();
-    assert!(format!("{answered:?}").contains("at most 8388608"), "{answered:?}");
+    assert!(format!("{answered:?}").contains("the limit is 8388608"), "{answered:?}");
     assert_eq!(
         client.sized(soon(), FRAME_BYTES_MAX - 1000).await.unwrap().len(),
         FRAME_BYTES_MAX - 1000
@@ -163,7 +163,7 @@ async fn answers_that_nobody_reads_have_so_much_room_together() {
     let client =
         client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
     let refused = client.sized(soon(), BYTES).await.unwrap_err();
-    assert!(format!("{refused:?}").contains("take all the room"), "{refused:?}");
+    assert!(format!("{refused:?}").contains("buffer is full"), "{refused:?}");
     assert_eq!(client.sized(soon(), 1_000).await.unwrap().len(), 1_000);
     for (mut io, length) in unread {
         io.read_exact(&mut vec![0; length as usize]).await.unwrap();

@@ -11,7 +11,7 @@ use crate::types::Payload;
 /// The version of envelopes written here, and the newest that is read.
 pub const ENVELOPE_VERSION: u16 = 1;
 
-const PLACE: &str = "log entry's envelope";
+const PLACE: &str = "log entry envelope";
 
 /// Encodes an envelope; from here on its bytes are shared, not made again.
 pub fn encode_envelope(envelope: &Envelope) -> Payload {
@@ -26,14 +26,14 @@ pub fn encode_envelope(envelope: &Envelope) -> Payload {
 /// the same, or stop.
 pub fn decode_envelope(payload: &Payload) -> Result<Envelope, Fault> {
     let Some((&version, body)) = payload.0.split_first_chunk::<2>() else {
-        return Err(Fault::corrupt(PLACE, "it has no version"));
+        return Err(Fault::corrupt(PLACE, "the version is missing"));
     };
     match u16::from_be_bytes(version) {
         ENVELOPE_VERSION => strict::from_slice(PLACE, body),
         other => Err(Fault::new(
             FaultKind::Newer,
             PLACE,
-            format_args!("version {other} where {ENVELOPE_VERSION} is known"),
+            format_args!("unsupported version {other} (supported: {ENVELOPE_VERSION})"),
         )),
     }
 }

@@ -27,10 +27,7 @@ pub(crate) fn unwrap<'a>(
     let Some((&[format, v0, v1, c0, c1, c2, c3], payload)) =
         bytes.split_first_chunk::<HEAD_BYTES>()
     else {
-        return Err(Fault::corrupt(
-            place,
-            format_args!("{} bytes are too few for a frame", bytes.len()),
-        ));
+        return Err(Fault::corrupt(place, format_args!("truncated frame ({} bytes)", bytes.len())));
     };
     let version = u16::from_be_bytes([v0, v1]);
     let stored = u32::from_be_bytes([c0, c1, c2, c3]);
@@ -38,21 +35,21 @@ pub(crate) fn unwrap<'a>(
     if stored != found {
         return Err(Fault::corrupt(
             place,
-            format_args!("checksum {found:08x} where {stored:08x} was written"),
+            format_args!("checksum mismatch (computed {found:08x}, stored {stored:08x})"),
         ));
     }
     if format != FORMAT {
         return Err(Fault::new(
             FaultKind::Newer,
             place,
-            format_args!("format {format} where {FORMAT} is known"),
+            format_args!("unsupported format {format} (supported: {FORMAT})"),
         ));
     }
     if version == 0 || version > newest {
         return Err(Fault::new(
             FaultKind::Newer,
             place,
-            format_args!("version {version} where 1 to {newest} are known"),
+            format_args!("unsupported version {version} (supported: 1 to {newest})"),
         ));
     }
     Ok((version, payload))
@@ -93,6 +90,6 @@ mod tests {
     fn a_newer_version_is_told_from_damage() {
         let fault = unwrap("here", 1, &wrap(2, b"x")).unwrap_err();
         assert_eq!(fault.kind, FaultKind::Newer);
-        assert!(fault.to_string().contains("here: version 2"), "{fault}");
+        assert!(fault.to_string().contains("here: unsupported version 2"), "{fault}");
     }
 }

@@ -26,17 +26,13 @@ pub(crate) fn from_slice<T: DeserializeOwned>(place: &str, bytes: &[u8]) -> Resu
     })
     .map_err(|e| Fault::corrupt(place, e))?;
     if let Some(field) = ignored {
-        return Err(Fault::new(
-            FaultKind::Newer,
-            place,
-            format_args!("field `{field}` is unknown here"),
-        ));
+        return Err(Fault::new(FaultKind::Newer, place, format_args!("unknown field `{field}`")));
     }
     let read = decoder.position();
     if read != bytes.len() as u64 {
         return Err(Fault::corrupt(
             place,
-            format_args!("{} bytes where {read} were expected", bytes.len()),
+            format_args!("trailing data (found {} bytes, expected {read})", bytes.len()),
         ));
     }
     Ok(value)

@@ -50,7 +50,11 @@ impl Drop for Folder {
             && let Err(error) = std::fs::remove_dir_all(&self.path)
         {
             // Swept again at the next start.
-            tracing::warn!(path = %self.path.display(), %error, "a replaced generation could not be removed");
+            tracing::warn!(
+                path = %self.path.display(),
+                %error,
+                "cannot remove an old state generation"
+            );
         }
     }
 }
@@ -62,7 +66,7 @@ impl RocksEngine {
             return Err(Fault::new(
                 FaultKind::Missing,
                 path.join("CURRENT").display().to_string(),
-                "the database's file is missing",
+                "the database file is missing",
             ));
         }
         // Earlier versions let every user of the machine read some folders. Only the owner of a folder can change that.
@@ -87,7 +91,10 @@ impl RocksEngine {
                     && fault.kind == FaultKind::Corrupt
                     && write_ahead::is_only_torn(path).unwrap_or(false) =>
             {
-                tracing::warn!(path = %path.display(), "a loss of power has torn the last write, which was confirmed to nobody: it is left out");
+                tracing::warn!(
+                    path = %path.display(),
+                    "discarded an unacknowledged write torn by a power failure"
+                );
                 Self::open_in(path, which, new, DBRecoveryMode::PointInTime)
             }
             opened => opened,
@@ -131,7 +138,7 @@ impl RocksEngine {
             Fault::new(
                 FaultKind::Missing,
                 self.place(),
-                format_args!("no key space `{}`", space.name()),
+                format_args!("column family `{}` is missing", space.name()),
             )
         })
     }

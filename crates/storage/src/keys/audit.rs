@@ -34,8 +34,9 @@ pub(crate) fn key(revision: Revision) -> [u8; 8] {
 
 /// The revision of a key.
 pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
-    let bytes =
-        key.try_into().map_err(|_length| Fault::corrupt(PLACE, "a key is not a revision"))?;
+    let bytes = key
+        .try_into()
+        .map_err(|_length| Fault::corrupt(PLACE, "invalid key: expected a revision"))?;
     Ok(Revision(u64::from_be_bytes(bytes)))
 }
 
@@ -56,7 +57,7 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Chained, Fault> {
     if self::key(row.revision) != key {
         return Err(Fault::corrupt(
             PLACE,
-            format_args!("row {} lies under another revision", row.revision),
+            format_args!("the entry for revision {} is stored under the wrong key", row.revision),
         ));
     }
     Ok(Chained { head, row, value: value.to_vec() })
@@ -72,7 +73,7 @@ fn open(value: &[u8]) -> Result<(u16, Head, &[u8]), Fault> {
     let (version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let (head, body) = payload
         .split_first_chunk::<32>()
-        .ok_or_else(|| Fault::corrupt(PLACE, "a row is too short for the head of the chain"))?;
+        .ok_or_else(|| Fault::corrupt(PLACE, "truncated entry: the chain hash is missing"))?;
     Ok((version, *head, body))
 }
 

@@ -68,7 +68,7 @@ impl AuditSubject {
 pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
     let (_subject, revision) = key
         .split_last_chunk::<8>()
-        .ok_or_else(|| Fault::corrupt("audit-index", "a key is too short"))?;
+        .ok_or_else(|| Fault::corrupt("audit-index", "invalid key: too short"))?;
     Ok(Revision(u64::from_be_bytes(*revision)))
 }
 

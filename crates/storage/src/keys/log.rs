@@ -18,7 +18,7 @@ pub(crate) fn value(entry: &Entry) -> Vec<u8> {
 pub(crate) fn judge(key: &[u8], value: &[u8]) -> Result<u64, Fault> {
     codec::judge_entry(value)?;
     let index = key.try_into().map_err(|_length| {
-        Fault::corrupt("log entry", format_args!("a key has {} bytes", key.len()))
+        Fault::corrupt("log entry", format_args!("invalid key length ({} bytes)", key.len()))
     })?;
     Ok(u64::from_be_bytes(index))
 }
@@ -29,7 +29,7 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Entry, Fault> {
     if key != self::key(entry.log_id.index) {
         return Err(Fault::corrupt(
             "log entry",
-            format_args!("entry {} lies under another index", entry.log_id.index),
+            format_args!("entry {} is stored under the wrong index", entry.log_id.index),
         ));
     }
     Ok(entry)

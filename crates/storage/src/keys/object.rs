@@ -147,12 +147,14 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Object, Fault> {
         PLATFORM => Object::Platform(read(payload)?),
         CLOCK => Object::Clock(read(payload)?),
         PROPOSAL => Object::Proposal(read(payload)?),
-        unknown => return Err(Fault::corrupt(PLACE, format_args!("kind {unknown} is unknown"))),
+        unknown => {
+            return Err(Fault::corrupt(PLACE, format_args!("unknown object kind {unknown}")));
+        }
     };
     if self::key(&object.id()) != key {
         return Err(Fault::corrupt(
             PLACE,
-            format_args!("`{}` lies under another key", object.id()),
+            format_args!("`{}` is stored under the wrong key", object.id()),
         ));
     }
     Ok(object)

@@ -22,8 +22,9 @@ pub(crate) fn value(recorded: &Recorded) -> Vec<u8> {
 
 /// The request and the outcome of a row.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<(RequestId, Recorded), Fault> {
-    let id =
-        key.try_into().map_err(|_length| Fault::corrupt(PLACE, "a key is not a request id"))?;
+    let id = key
+        .try_into()
+        .map_err(|_length| Fault::corrupt(PLACE, "invalid key: expected a request ID"))?;
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     Ok((RequestId(u128::from_be_bytes(id)), strict::from_slice(PLACE, payload)?))
 }

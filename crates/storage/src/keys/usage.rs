@@ -29,10 +29,10 @@ pub(crate) fn value(mark: UsageMark) -> Vec<u8> {
 /// The org, the grant and the mark of a row.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<(String, String, UsageMark), Fault> {
     let text = std::str::from_utf8(key)
-        .map_err(|why| Fault::corrupt(PLACE, format_args!("a key is no text: {why}")))?;
-    let (org, grant) = text
-        .split_once('\0')
-        .ok_or_else(|| Fault::corrupt(PLACE, "a key has no zero between org and grant"))?;
+        .map_err(|why| Fault::corrupt(PLACE, format_args!("invalid key: {why}")))?;
+    let (org, grant) = text.split_once('\0').ok_or_else(|| {
+        Fault::corrupt(PLACE, "invalid key: no separator between the organisation and the grant")
+    })?;
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let [a, b, c, d, e, f, g, h] = payload else { return Err(length(payload, 8)) };
     let mark = UsageMark {
@@ -42,7 +42,10 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<(String, String, UsageM
     if mark.first > mark.last {
         return Err(Fault::corrupt(
             PLACE,
-            format_args!("a grant was used first at {} and last at {}", mark.first, mark.last),
+            format_args!(
+                "a grant's first use ({}) is later than its last use ({})",
+                mark.first, mark.last
+            ),
         ));
     }
     Ok((org.to_owned(), grant.to_owned(), mark))
@@ -64,7 +67,10 @@ pub(crate) fn decode_window(value: &[u8]) -> Result<UsageWindow, Fault> {
 }
 
 fn length(payload: &[u8], wanted: usize) -> Fault {
-    Fault::corrupt(PLACE, format_args!("{} bytes where {wanted} were expected", payload.len()))
+    Fault::corrupt(
+        PLACE,
+        format_args!("invalid length (found {} bytes, expected {wanted})", payload.len()),
+    )
 }
 
 #[cfg(test)]

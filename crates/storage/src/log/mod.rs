@@ -67,7 +67,7 @@ pub(crate) fn perhaps_newer<E: Engine>(engine: &E, fault: Fault) -> Fault {
 
 /// Returns the rules by which the commands of a log were applied.
 fn rules<E: Engine>(engine: &E) -> Result<u32, Fault> {
-    let place = format!("{} mark `rules`", engine.place());
+    let place = format!("{} marker `rules`", engine.place());
     let written = engine
         .get(Space::Marks, keys::rules::KEY)?
         .map(|value| keys::rules::decode(&place, &value))
@@ -82,7 +82,7 @@ pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Resu
     if written == RULES {
         return Ok(());
     }
-    let place = format!("{} mark `rules`", engine.place());
+    let place = format!("{} marker `rules`", engine.place());
     let mut left = 0u64;
     let from = applied.map_or(0, |id| id.index.saturating_add(1));
     engine.scan(Space::Log, &keys::log::key(from), keys::END, Order::Up, &mut |key, value| {
@@ -91,7 +91,11 @@ pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Resu
         Ok(Visit::On)
     })?;
     if left > 0 {
-        let cause = format_args!("{left} of its commands wait to be applied by rules {written}, and this version has rules {RULES}").to_string();
+        let cause = format_args!(
+            "unapplied log entries ({left}) need rules version {written}, but this program has \
+             rules version {RULES}"
+        )
+        .to_string();
         return Err(Fault::new(FaultKind::Rules, place, cause));
     }
     Ok(())
@@ -101,11 +105,11 @@ pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Resu
 /// wanted, but for the last.
 pub(crate) fn load<E: Engine>(engine: &E) -> Result<LogShared, Fault> {
     let mark = |key: &'static [u8], name: &str| match engine.get(Space::Marks, key)? {
-        Some(value) => keys::mark::decode(&format!("{} mark `{name}`", engine.place()), &value),
+        Some(value) => keys::mark::decode(&format!("{} marker `{name}`", engine.place()), &value),
         None => Err(Fault::new(
             FaultKind::Missing,
-            format!("{} mark `{name}`", engine.place()),
-            "the log's mark is missing",
+            format!("{} marker `{name}`", engine.place()),
+            "the log marker is missing",
         )),
     };
     let committed = mark(keys::mark::COMMITTED, "committed")?;
@@ -164,7 +168,7 @@ impl<E: Engine> LogStore<E> {
         self.core.writer.send(request(done)).await?;
         rx.await.map_err(|_gone| {
             self.core.health.fault().unwrap_or_else(|| {
-                Fault::new(FaultKind::Stopped, "log writer", "it ended before it answered")
+                Fault::new(FaultKind::Stopped, "log writer", "the thread exited without a response")
             })
         })?
     }
@@ -226,7 +230,7 @@ impl<E: Engine> Core<E> {
                 {
                     return Err(Fault::corrupt(
                         "log",
-                        format_args!("entry {next} is missing before {}", entry.log_id.index),
+                        format_args!("entry {next} is missing before entry {}", entry.log_id.index),
                     ));
                 }
                 next = entry.log_id.index + 1;
@@ -237,7 +241,7 @@ impl<E: Engine> Core<E> {
         if next != disk_to && self.shared.first() < disk_to {
             return Err(Fault::corrupt(
                 "log",
-                format_args!("entry {next} is missing before {disk_to}"),
+                format_args!("entry {next} is missing before entry {disk_to}"),
             ));
         }
         entries.append(&mut tail);

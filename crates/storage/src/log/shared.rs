@@ -120,10 +120,10 @@ impl LogShared {
     pub(crate) fn load(&self, index: u64, bytes: u64) -> Result<(), String> {
         let mut inner = self.inner();
         if index != inner.next() {
-            let purged = inner.purged.map_or("none was purged".to_owned(), |purged| {
-                format!("those up to {} were purged", purged.index)
+            let purged = inner.purged.map_or("no entries were purged".to_owned(), |purged| {
+                format!("entries up to {} were purged", purged.index)
             });
-            return Err(format!("entry {index} where {} comes next, and {purged}", inner.next()));
+            return Err(format!("found entry {index}, expected entry {} ({purged})", inner.next()));
         }
         let logged = inner.logged_before(u64::MAX);
         inner.ends.push_back(logged + bytes);
@@ -134,7 +134,7 @@ impl LogShared {
     pub(crate) fn loaded(&self, last: LogId) -> Result<(), String> {
         let mut inner = self.inner();
         if inner.purged.is_some_and(|purged| purged > last) {
-            return Err(format!("entry {last} is older than the one before it"));
+            return Err(format!("entry {last} is older than the previous entry"));
         }
         inner.last = Some(last);
         Ok(())
@@ -325,10 +325,14 @@ impl Inner {
     fn check(&self, entry: &Entry) -> Result<(), String> {
         let begins = self.ends.is_empty() && self.purged.is_none();
         if !begins && entry.log_id.index != self.next() {
-            return Err(format!("entry {} where {} comes next", entry.log_id.index, self.next()));
+            return Err(format!(
+                "found entry {}, expected entry {}",
+                entry.log_id.index,
+                self.next()
+            ));
         }
         if self.last.is_some_and(|last| last > entry.log_id) {
-            return Err(format!("entry {} is older than the one before it", entry.log_id));
+            return Err(format!("entry {} is older than the previous entry", entry.log_id));
         }
         Ok(())
     }

@@ -251,7 +251,8 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
     })?;
     if (objects, requests) != (head.objects, head.requests) {
         let cause = format_args!(
-            "{objects} objects and {requests} requests where {} and {} were written",
+            "record count mismatch (found {objects} objects and {requests} requests, expected {} \
+             and {})",
             head.objects, head.requests
         )
         .to_string();
@@ -267,10 +268,7 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
         ..state
     };
     if content_hash(&state).as_slice() != head.content.as_slice() {
-        return Err(Fault::corrupt(
-            place,
-            "the content hash of what was read is not the one that was written",
-        ));
+        return Err(Fault::corrupt(place, "content hash mismatch"));
     }
     Ok(Contents { state, summary })
 }
@@ -286,7 +284,7 @@ fn scan_state(
     let corrupt = |cause: &str| Fault::corrupt(place, cause);
     let (kind, payload, _) = blocks.next()?;
     if kind != HEAD {
-        return Err(corrupt("it does not begin with its head"));
+        return Err(corrupt("the snapshot header is missing"));
     }
     let head: HeadRecord = strict::from_slice(place, &payload)?;
     let mark = watermark::decode(&head.watermark)?;
@@ -299,9 +297,9 @@ fn scan_state(
             OBJECTS | REQUESTS if kind >= last_kind => records.take(kind, &payload, on_record)?,
             DIGEST if payload.as_slice() == digest_before.as_slice() => break digest_before,
             DIGEST => {
-                return Err(corrupt("the digest of what was read is not the one that was written"));
+                return Err(corrupt("digest mismatch"));
             }
-            _other => return Err(corrupt("a block is out of its order")),
+            _other => return Err(corrupt("a block is out of order")),
         }
         last_kind = kind;
     };
@@ -320,14 +318,14 @@ fn scan(
 
     let (kind, payload, _) = blocks.next()?;
     if kind != AUDIT_HEAD {
-        return Err(corrupt("the audit does not begin with its head"));
+        return Err(corrupt("the audit log header is missing"));
     }
     let audit_head: AuditHeadRecord = strict::from_slice(place, &payload)?;
     let mut chain: [u8; 32] = audit_head
         .head
         .as_slice()
         .try_into()
-        .map_err(|_length| corrupt("the audit's first head is too short"))?;
+        .map_err(|_length| corrupt("the initial hash of the audit log is truncated"))?;
     summary.mark.audit_floor = (audit_head.floor, chain);
     let mut records = Records { place, kind: AUDIT_HEAD, bytes: Vec::new() };
     let mut rows = 0u64;
@@ -342,16 +340,16 @@ fn scan(
             END => {
                 let end: EndRecord = strict::from_slice(place, &payload)?;
                 if end.audit_rows != rows {
-                    return Err(corrupt("audit rows are missing"));
+                    return Err(corrupt("audit log entries are missing"));
                 }
                 break;
             }
-            _other => return Err(corrupt("a block is out of its order")),
+            _other => return Err(corrupt("a block is out of order")),
         }
     }
     records.end()?;
     if chain != summary.mark.history {
-        return Err(corrupt("the audit does not end in the head that the state names"));
+        return Err(corrupt("the hash chain of the audit log does not match the state"));
     }
     blocks.at_end()?;
     Ok((summary, head))
@@ -375,15 +373,16 @@ impl<'a, R: Read> Blocks<'a, R> {
         let opening: [u8; 11] = blocks.exact()?;
         blocks.hashed(&opening);
         let Some((magic, [format, v0, v1])) = opening.split_first_chunk::<8>() else {
-            return Err(Fault::corrupt(place, "it is too short"));
+            return Err(Fault::corrupt(place, "the file is truncated"));
         };
         if magic != MAGIC {
-            return Err(Fault::corrupt(place, "it is no snapshot"));
+            return Err(Fault::corrupt(place, "not a snapshot file"));
         }
         let version = u16::from_be_bytes([*v0, *v1]);
         if *format != FORMAT || !(1..=VERSION).contains(&version) {
             let cause = format_args!(
-                "format {format}, version {version} where {FORMAT}, up to {VERSION} are known"
+                "unsupported format {format}, version {version} (supported: format {FORMAT}, up \
+                 to version {VERSION})"
             )
             .to_string();
             return Err(Fault::new(FaultKind::Newer, place, cause));
@@ -397,7 +396,10 @@ impl<'a, R: Read> Blocks<'a, R> {
         let [kind, l0, l1, l2, l3, c0, c1, c2, c3] = head;
         let length = u32::from_be_bytes([l0, l1, l2, l3]);
         if length > BLOCK_BYTES_MAX {
-            return Err(Fault::corrupt(self.place, format_args!("a block of {length} bytes")));
+            return Err(Fault::corrupt(
+                self.place,
+                format_args!("block too large ({length} bytes)"),
+            ));
         }
         let mut payload = Vec::new();
         let source = &mut self.source;
@@ -406,10 +408,13 @@ impl<'a, R: Read> Blocks<'a, R> {
             .read_to_end(&mut payload)
             .map_err(|e| Fault::io(self.place, &e))?;
         if payload.len() != length as usize {
-            return Err(Fault::corrupt(self.place, "it ends in the middle of a block"));
+            return Err(Fault::corrupt(
+                self.place,
+                "the file is truncated in the middle of a block",
+            ));
         }
         if checksum(kind, length, &payload) != u32::from_be_bytes([c0, c1, c2, c3]) {
-            return Err(Fault::corrupt(self.place, "the checksum of a block is wrong"));
+            return Err(Fault::corrupt(self.place, "block checksum mismatch"));
         }
         let digest =
             self.hash.take_if(|_| kind == DIGEST).map_or([0; 32], |hash| hash.finalize().into());
@@ -428,7 +433,9 @@ impl<'a, R: Read> Blocks<'a, R> {
         let mut more = [0u8; 1];
         match self.source.read(&mut more) {
             Ok(0) => Ok(()),
-            Ok(_) => Err(Fault::corrupt(self.place, "something follows its end")),
+            Ok(_) => {
+                Err(Fault::corrupt(self.place, "unexpected data after the end of the snapshot"))
+            }
             Err(e) => Err(Fault::io(self.place, &e)),
         }
     }
@@ -436,7 +443,9 @@ impl<'a, R: Read> Blocks<'a, R> {
     fn exact<const N: usize>(&mut self) -> Result<[u8; N], Fault> {
         let mut bytes = [0; N];
         self.source.read_exact(&mut bytes).map_err(|e| match e.kind() {
-            std::io::ErrorKind::UnexpectedEof => Fault::corrupt(self.place, "it ends too early"),
+            std::io::ErrorKind::UnexpectedEof => {
+                Fault::corrupt(self.place, "the file is truncated")
+            }
             _other => Fault::io(self.place, &e),
         })?;
         Ok(bytes)
@@ -476,7 +485,7 @@ impl Records<'_> {
         if self.bytes.is_empty() {
             Ok(())
         } else {
-            Err(Fault::corrupt(self.place, "a record is cut short"))
+            Err(Fault::corrupt(self.place, "a record is truncated"))
         }
     }
 }

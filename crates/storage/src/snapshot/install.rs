@@ -38,7 +38,11 @@ pub(crate) async fn install<E: Engine>(
     let replaced = Box::new(Replaced { engine, mark: installed.mark.clone() });
     shared.persister.send(Request::Replace(replaced, tx)).await?;
     rx.await.map_err(|_gone| {
-        Fault::new(FaultKind::Stopped, "state persister", "it ended during an installation")
+        Fault::new(
+            FaultKind::Stopped,
+            "state persister",
+            "the thread exited while a snapshot was being installed",
+        )
     })?;
     Ok(installed)
 }
@@ -85,12 +89,15 @@ fn fill<E: Engine>(
     })?;
     let mut mark = contents.summary.mark;
     if contents.summary.digest != file.digest() {
-        return Err(Fault::corrupt(place, "its digest has changed since it was received"));
+        return Err(Fault::corrupt(
+            place,
+            "the snapshot's digest has changed since it was received",
+        ));
     }
     if mark.applied != meta.last_log_id || mark.membership != meta.last_membership {
         return Err(Fault::corrupt(
             place,
-            "its last entry or membership is not the one it was announced with",
+            "the snapshot's last entry or membership does not match its metadata",
         ));
     }
     for object in contents.state.objects() {

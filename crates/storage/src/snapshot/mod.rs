@@ -236,7 +236,7 @@ impl SnapshotStore {
 
     /// Notes that a snapshot couldn't be written or received, and will be tried again.
     pub(crate) fn note(&self, fault: &Fault) {
-        tracing::warn!(place = fault.place, cause = fault.cause, "no snapshot: it is tried again");
+        tracing::warn!(place = fault.place, cause = fault.cause, "snapshot failed, will retry");
         *self.trouble.lock() = Some((Instant::now(), fault.clone()));
     }
 
@@ -293,7 +293,7 @@ impl SnapshotStore {
             return Err(Fault::new(
                 FaultKind::Corrupt,
                 temporary.0.display().to_string(),
-                "the copy is not the original",
+                "the copy does not match the original",
             ));
         }
         Ok(SnapshotFile { _temporary: Some(Arc::new(temporary)), ..copied })
@@ -322,7 +322,7 @@ fn remove(path: &Path) {
         && error.kind() != std::io::ErrorKind::NotFound
     {
         // Removed at the next start.
-        tracing::warn!(path = %path.display(), %error, "a snapshot that nobody needs could not be removed");
+        tracing::warn!(path = %path.display(), %error, "cannot remove an obsolete snapshot");
     }
 }
 

@@ -52,7 +52,7 @@ impl Receiving {
             return Err(Fault::new(
                 FaultKind::Misuse,
                 self.place(),
-                format_args!("a chunk at byte {offset} where {} comes next", self.len),
+                format_args!("received a chunk at offset {offset}, expected offset {}", self.len),
             ));
         }
         self.spare(chunk.len() as u64)?;

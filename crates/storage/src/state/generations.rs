@@ -45,7 +45,7 @@ impl Home<MemoryEngine> for MemoryHome {
             Some(engine) if engine.is_retired() => Err(Fault::new(
                 FaultKind::Missing,
                 "memory",
-                "the generation that the pointer names is missing",
+                "the current state generation is missing",
             )),
             current => Ok(current),
         }
@@ -94,7 +94,7 @@ mod folder {
             let (_version, payload) = frame::unwrap(&place, VERSION, &bytes)?;
             let number = payload
                 .try_into()
-                .map_err(|_length| Fault::corrupt(&place, "it is not a number"))?;
+                .map_err(|_length| Fault::corrupt(&place, "invalid generation number"))?;
             Ok(Some(u64::from_be_bytes(number)))
         }
 
@@ -119,7 +119,7 @@ mod folder {
                 return Err(Fault::new(
                     FaultKind::Missing,
                     path.display().to_string(),
-                    "the generation that the pointer names is missing",
+                    "the current state generation is missing",
                 ));
             }
             self.sweep(generation)?;

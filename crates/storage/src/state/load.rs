@@ -22,7 +22,7 @@ pub(crate) fn load<E: Engine>(engine: &E) -> Result<Loaded, Fault> {
     let place =
         |fault: Fault| Fault { place: format!("{} {}", engine.place(), fault.place), ..fault };
     let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
-        Fault::new(FaultKind::Missing, engine.place(), "the state's watermark is missing")
+        Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
     })?;
     let mark = watermark::decode(&value).map_err(place)?;
     let mut state = begin(&mark);
@@ -59,7 +59,7 @@ fn check_content<E: Engine>(engine: &E, mark: &Watermark, state: &State) -> Resu
     if Some(applied) == mark.applied && content_hash(state) != content {
         return Err(Fault::corrupt(
             "objects",
-            "the content hash is not the one with which the state was closed",
+            "the content hash does not match the one recorded at shutdown",
         ));
     }
     Ok(())
@@ -81,7 +81,7 @@ fn check_audit_end<E: Engine>(engine: &E, mark: &Watermark) -> Result<(), Fault>
     if head != mark.history {
         return Err(Fault::corrupt(
             "audit",
-            "the last row does not make the head that the watermark names",
+            "the hash of the last entry does not match the state watermark",
         ));
     }
     Ok(())

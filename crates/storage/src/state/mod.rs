@@ -145,7 +145,10 @@ impl Work {
             return Err(Fault::new(
                 FaultKind::Misuse,
                 "state machine",
-                format_args!("entry {} comes after {applied} has been applied", entry.log_id.index),
+                format_args!(
+                    "entry {} is out of order: entry {applied} has already been applied",
+                    entry.log_id.index
+                ),
             ));
         }
         self.applied = Some(entry.log_id);
@@ -219,7 +222,7 @@ impl<E: Engine> StateMachine<E> {
         let (tx, rx) = oneshot::channel();
         self.work.send(request(tx)).await?;
         rx.await.map_err(|_gone| {
-            Fault::new(FaultKind::Stopped, Work::NAME, "the thread ended without an answer")
+            Fault::new(FaultKind::Stopped, Work::NAME, "the thread exited without a response")
         })
     }
 

@@ -111,7 +111,7 @@ async fn an_entry_that_is_not_understood_halts_the_node() {
         .unwrap();
 
     let error = apply(&mut store, vec![entry]).await.unwrap_err();
-    assert!(error.to_string().contains("applying entry 2: version 9"), "{error}");
+    assert!(error.to_string().contains("applying entry 2: unsupported version 9"), "{error}");
     assert_eq!(store.storage.health().fault().unwrap().kind, FaultKind::Newer);
     assert_eq!(view(&store).applied_index(), Some(1), "nothing of the batch is seen");
 }
@@ -125,7 +125,7 @@ async fn one_entry_is_not_applied_twice() {
             .await
             .unwrap_err()
             .to_string()
-            .contains("has been applied")
+            .contains("has already been applied")
     );
 }
 

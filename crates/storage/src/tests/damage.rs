@@ -37,7 +37,7 @@ async fn a_flipped_byte_in_any_row_is_refused_and_named() {
             let fault = refused(&disk);
             assert_eq!(fault.kind, FaultKind::Corrupt, "{fault}");
             assert!(fault.to_string().contains(named), "{space:?} {byte}: {fault}");
-            assert!(fault.to_string().contains("rejoin under a new node id"), "{fault}");
+            assert!(fault.to_string().contains("add it under a new node ID"), "{fault}");
         }
     }
 }
@@ -88,7 +88,7 @@ async fn a_hole_in_the_log_is_refused() {
     let mut batch = Batch::default();
     batch.delete(Space::Log, keys::log::key(3));
     disk.raft().write(batch, true).unwrap();
-    assert!(refused(&disk).to_string().contains("entry 4 where 3 comes next"));
+    assert!(refused(&disk).to_string().contains("found entry 4, expected entry 3"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

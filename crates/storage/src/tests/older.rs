@@ -176,7 +176,7 @@ async fn a_command_that_waits_to_be_applied_by_other_rules_is_refused_with_what_
     assert_eq!(fault.kind, FaultKind::Rules);
     let told = fault.to_string();
     assert!(
-        told.contains("1 of its commands wait")
+        told.contains("unapplied log entries (1) need")
             && told
                 .starts_with("upgrade in two steps: 1. start all nodes with the previous version"),
         "{told}"

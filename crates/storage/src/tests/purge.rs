@@ -94,5 +94,5 @@ async fn a_hole_is_refused() {
     let refused = RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(5)])
         .await
         .unwrap_err();
-    assert!(refused.to_string().contains("entry 5 where 3 comes next"), "{refused}");
+    assert!(refused.to_string().contains("found entry 5, expected entry 3"), "{refused}");
 }

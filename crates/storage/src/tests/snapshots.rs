@@ -171,7 +171,13 @@ async fn a_snapshot_with_another_last_entry_than_announced_is_refused() {
     let (_disk, mut to) = memory();
     snapshot.meta.last_log_id = Some(log_id(1, 1, 8));
     let file = send(&snapshot.snapshot, &to.storage, |_, chunk| chunk).unwrap();
-    assert!(install(&mut to, &snapshot, file).await.unwrap_err().to_string().contains("announced"));
+    assert!(
+        install(&mut to, &snapshot, file)
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("does not match its metadata")
+    );
     assert_eq!(view(&to).applied_index(), None);
 }
 

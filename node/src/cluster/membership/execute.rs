@@ -73,7 +73,7 @@ fn ensure_operator(kind: &CredentialKind) -> Result<(), ApiError> {
         | CredentialKind::Application { .. }
         | CredentialKind::Invitation { .. } => Err(ApiError::new(
             ApiError::FORBIDDEN,
-            "only a platform operator may change the cluster's members",
+            "only a platform operator can change the cluster membership",
         )),
     }
 }
@@ -88,7 +88,7 @@ impl Membership {
         // tarpc drops a handler when its caller disconnects, but a spawned task keeps running.
         let task = tokio::spawn(async move { self.change_members_as(&credential, &request).await });
         task.await.unwrap_or_else(|error| {
-            Err(outcome_unknown(&format!("the task that made the change ended: {error}")))
+            Err(outcome_unknown(&format!("the membership change task failed: {error}")))
         })
     }
 
@@ -158,7 +158,7 @@ impl Membership {
         };
         retry(
             !fault.nothing_proposed(),
-            format!("node {leader}, which leads, didn't answer: {fault}"),
+            format!("the leader (node {leader}) did not respond: {fault}"),
         )
     }
 
@@ -171,13 +171,13 @@ impl Membership {
     ) -> ChangeResult {
         let viewer = Viewer::of_credential(&self.views.load().state, credential);
         let authorized = viewer
-            .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not in force"))
+            .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not valid"))
             .and_then(|v| ensure_operator(&v.kind));
         if let Err(error) = authorized {
             return ChangeResult::Refused(error);
         }
         let Ok(_changing) = timeout_at(deadline, self.changing.lock()).await else {
-            return retry(false, "another change of members is under way");
+            return retry(false, "another membership change is in progress");
         };
         match self.plan_and_execute(credential, request, deadline).await {
             Ok(reply) => ChangeResult::Done(Box::new(reply)),
@@ -200,7 +200,7 @@ impl Membership {
         if !request.dry_run {
             self.execute_plan(&planned, at, credential, request, deadline).await?;
             if changed {
-                info!(change = ?request.change, by = %credential, "members changed");
+                info!(change = ?request.change, by = %credential, "membership changed");
             }
         }
         let Plan { node, before, after, lines, .. } = planned;
@@ -230,7 +230,7 @@ impl Membership {
             }
             Step::Correct(node) => {
                 self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await?;
-                Err(retry(true, format!("node {id} is to be added at {node}")))
+                Err(retry(true, format!("node {id} has yet to be added at its new address {node}")))
             }
             Step::Promote => {
                 self.change(ChangeMembers::AddVoterIds(only), false, at, deadline).await
@@ -247,7 +247,10 @@ impl Membership {
             }
             Step::RemoveLeader { to } => {
                 let leader = self.transfer_leadership(*to).await?;
-                Err(retry(false, format!("node {leader} leads now, and is to remove node {id}")))
+                Err(retry(
+                    false,
+                    format!("leadership moved to node {leader}, which has yet to remove node {id}"),
+                ))
             }
             Step::Transfer => {
                 let leader = self.transfer_leadership(id).await?;
@@ -324,7 +327,8 @@ fn millis(time: Duration) -> u64 {
 
 fn outcome_unknown(reason: &str) -> ApiError {
     let message = format!(
-        "{reason}: `bailiwick cluster status` shows the members; asking for the same again is safe"
+        "{reason}: check the members with `bailiwick cluster status`; it is safe to retry the \
+         command"
     );
     ApiError::new(ApiError::OUTCOME_UNKNOWN, message)
 }

@@ -79,12 +79,12 @@ impl Membership {
                 None
             }
             Role::Waiting => Some(format!(
-                "this node is no member of the cluster yet: {} adds it",
+                "this node is not a member of the cluster yet: add it with {}",
                 self.config.add_command()
             )),
             Role::Removed => Some(
-                "this node was removed from the cluster: end it and delete its data folder; its id \
-                 is never used again"
+                "this node was removed from the cluster: stop it and delete its data directory; \
+                 its node ID cannot be reused"
                     .to_owned(),
             ),
         }
@@ -98,7 +98,7 @@ impl Membership {
         let error = || {
             PeerFault::new(
                 PeerFaultCode::NOT_MEMBER,
-                format!("node {node} is no member of the cluster"),
+                format!("node {node} is not a member of the cluster"),
             )
         };
         self.check_removal(node).or_else(|| unknown().then(error))

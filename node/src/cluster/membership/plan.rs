@@ -90,13 +90,13 @@ impl MembershipState {
         match (self.is_reachable(node), self.last_contact_ms.get(&node), self.lag.get(&node)) {
             (true, _, Some(lag)) if *lag <= LAG_MAX => None,
             (true, _, Some(lag)) => {
-                Some(format!("lacks {lag} entries of the log, and may lack {LAG_MAX}"))
+                Some(format!("is {lag} log entries behind (the limit is {LAG_MAX})"))
             }
-            (true, _, None) => Some("has not said yet how much of the log it has".to_owned()),
+            (true, _, None) => Some("has not reported its replication progress yet".to_owned()),
             (false, Some(ms), _) => {
-                Some(format!("was last heard {}.{} s ago", ms / 1_000, ms % 1_000 / 100))
+                Some(format!("last responded {}.{} s ago", ms / 1_000, ms % 1_000 / 100))
             }
-            (false, None, _) => Some("was not heard yet".to_owned()),
+            (false, None, _) => Some("has not responded yet".to_owned()),
         }
     }
 
@@ -124,7 +124,7 @@ impl MembershipState {
         let verb = if unreachable.len() == 1 { "is" } else { "are" };
         (!unreachable.is_empty()).then(|| {
             format!(
-                "{} {verb} not heard now, which counts among the failures",
+                "{} {verb} currently unreachable, which counts towards the tolerated failures",
                 unreachable.join(" and ")
             )
         })
@@ -141,8 +141,8 @@ impl MembershipState {
             .map(|id| quorum_text::node(*id))
             .collect();
         let message = format!(
-            "{reachable} of the {} were heard within a second, {} must agree: start {} first, or \
-             remove what is gone for good",
+            "no quorum: {reachable} of the {} responded within a second, and the quorum is {}; \
+             start {} first, or remove any node that is permanently lost",
             quorum_text::voters(voters.len()),
             majority(voters.len()),
             unreachable.join(" and "),
@@ -161,7 +161,8 @@ impl MembershipState {
             return Ok(());
         }
         let message = format!(
-            "nothing could be changed afterwards, since {}: wait until one has caught up",
+            "the cluster could not commit writes after this change, because {}: wait for a node \
+             to catch up",
             lagging.join(" and ")
         );
         Err(ApiError::new(ApiError::VOTER_BEHIND, message))
@@ -178,13 +179,14 @@ impl MembershipState {
     fn not_a_member(&self, id: u64) -> ApiError {
         if self.retired.contains(&id) {
             let message = format!(
-                "node {id} was removed, and ids are never used again: give the new node another"
+                "node {id} was removed, and node IDs cannot be reused: give the new node a \
+                 different ID"
             );
             return ApiError::new(ApiError::NODE_RETIRED, message);
         }
         let message = format!(
-            "no member is node {id}: `bailiwick cluster add {id} --peer HOST:PORT --client \
-             HOST:PORT` adds it"
+            "node {id} is not a member of the cluster: add it with `bailiwick cluster add {id} \
+             --peer HOST:PORT --client HOST:PORT`"
         );
         ApiError::new(ApiError::NODE_UNKNOWN, message)
     }
@@ -229,7 +231,7 @@ fn unchanged(state: &MembershipState, node: u64, line: String) -> Plan {
 
 fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiError> {
     if id == 0 {
-        return Err(ApiError::new(ApiError::BAD_REQUEST, "ids of nodes start at 1"));
+        return Err(ApiError::new(ApiError::BAD_REQUEST, "invalid node ID 0: node IDs start at 1"));
     }
     if state.retired.contains(&id) {
         return Err(state.not_a_member(id));
@@ -248,14 +250,14 @@ fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiErro
             return Ok(unchanged(
                 state,
                 id,
-                format!("node {id} is a learner at {} already: nothing to change", node.peer),
+                format!("node {id} is already a learner at {}: nothing to change", node.peer),
             ));
         }
         // A learner that never responded has received nothing, and its address may be a mistake.
         if role == "voter" || state.has_ever_responded(id) {
             let message = format!(
-                "node {id} is a {role} at {known} already: give the new node another id, or remove \
-                 this one for good"
+                "node {id} is already a {role} at {known}: give the new node a different ID, or \
+                 remove the existing node permanently"
             );
             return Err(ApiError::new(ApiError::NODE_KNOWN, message));
         }
@@ -268,22 +270,28 @@ fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiErro
     };
     for address in [&node.peer, &node.client] {
         if let Some((other, _)) = taken(address) {
-            let message =
-                format!("`{address}` is node {other}'s: each node has addresses of its own");
+            let message = format!(
+                "address `{address}` is already used by node {other}: each node needs its own \
+                 addresses"
+            );
             return Err(ApiError::new(ApiError::ADDRESS_TAKEN, message));
         }
     }
     if node.peer == node.client {
-        let message = format!("`{}` can't serve nodes and callers both: give two ports", node.peer);
+        let message = format!(
+            "the peer and client addresses are both `{}`: use two different ports",
+            node.peer
+        );
         return Err(ApiError::new(ApiError::ADDRESS_TAKEN, message));
     }
     state.ensure_quorum(&state.voters)?;
     let mut lines = vec![
         format!(
-            "{}, as before: node {id} gets the log and serves checks, and has no vote",
+            "{} (unchanged): node {id} joins as a learner, which replicates the log and serves \
+             checks but does not vote",
             quorum_text::quorum(state.voters.len())
         ),
-        format!("`bailiwick cluster promote {id}` gives it one, once it has caught up"),
+        format!("once it has caught up, make it a voter with `bailiwick cluster promote {id}`"),
     ];
     let after = sets_of(
         &state.voters,
@@ -293,7 +301,7 @@ fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiErro
         None => Step::Add(node),
         Some(known) => {
             lines.push(format!(
-                "it was not heard yet at {known}, and is looked for at {node} from now on"
+                "the node never responded at {known}, so its address changes to {node}"
             ));
             Step::Correct(node)
         }
@@ -309,12 +317,12 @@ fn promote(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
         return Ok(unchanged(
             state,
             id,
-            format!("node {id} is a voter already: nothing to change"),
+            format!("node {id} is already a voter: nothing to change"),
         ));
     }
     if let Some(reason) = state.lag_reason(id) {
         let message = format!(
-            "node {id} {reason}: see that it runs, wait until it has caught up, and ask again"
+            "node {id} {reason}: check that it is running, wait for it to catch up, and retry"
         );
         return Err(ApiError::new(ApiError::LEARNER_BEHIND, message));
     }
@@ -329,14 +337,14 @@ fn promote(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
 fn remove(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
     if !state.nodes.contains_key(&id) {
         return if state.retired.contains(&id) {
-            Ok(unchanged(state, id, format!("node {id} was removed already: nothing to change")))
+            Ok(unchanged(state, id, format!("node {id} was already removed: nothing to change")))
         } else {
             Err(state.not_a_member(id))
         };
     }
     let after: BTreeSet<u64> = state.voters.iter().copied().filter(|voter| *voter != id).collect();
     if after.is_empty() {
-        let message = format!("node {id} is the only voter: promote another first");
+        let message = format!("node {id} is the only voter: promote another node first");
         return Err(ApiError::new(ApiError::LAST_VOTER, message));
     }
     state.ensure_joint_quorum(&after)?;
@@ -345,18 +353,22 @@ fn remove(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
     let (step, mut lines) = if after.len() == state.voters.len() {
         (
             Step::RemoveLearner,
-            vec![format!("{}, as before: node {id} had no vote", quorum_text::quorum(after.len()))],
+            vec![format!(
+                "{} (unchanged): node {id} is not a voter",
+                quorum_text::quorum(after.len())
+            )],
         )
     } else if id == state.leader {
         let to = state.successor().ok_or_else(|| no_successor(state))?;
-        let mut lines = vec![format!("node {id} leads: leadership moves to node {to} first")];
+        let mut lines =
+            vec![format!("node {id} is the leader: leadership moves to node {to} first")];
         lines.extend(quorum_text::effect(state.voters.len(), after.len()));
         (Step::RemoveLeader { to }, lines)
     } else {
         (Step::RemoveVoter, quorum_text::effect(state.voters.len(), after.len()))
     };
     lines.extend(state.unreachable_warning(&after));
-    lines.push(format!("node {id} stops answering checks; its id is never used again"));
+    lines.push(format!("node {id} stops serving checks, and its ID cannot be reused"));
     Ok(Plan { step, node: id, before: state.sets(), after: sets, lines })
 }
 
@@ -364,42 +376,49 @@ fn no_successor(state: &MembershipState) -> ApiError {
     let message = state.describe_lagging(&state.voters).join("; ");
     ApiError::new(
         ApiError::VOTER_BEHIND,
-        format!("no other voter can lead now: {message}: wait until one has caught up"),
+        format!("no other voter can become the leader ({message}): wait for one to catch up"),
     )
 }
 
 fn transfer(state: &MembershipState, to: Option<u64>) -> Result<Plan, ApiError> {
     let to = match to {
         Some(to) if to == state.leader => {
-            return Ok(unchanged(state, to, format!("node {to} leads already: nothing to change")));
+            return Ok(unchanged(
+                state,
+                to,
+                format!("node {to} is already the leader: nothing to change"),
+            ));
         }
         Some(to) if state.voters.contains(&to) => match state.lag_reason(to) {
             None => to,
             Some(reason) => {
-                let message = format!(
-                    "node {to} {reason}: wait until it has caught up, or name another voter"
-                );
+                let message =
+                    format!("node {to} {reason}: wait for it to catch up, or choose another voter");
                 return Err(ApiError::new(ApiError::VOTER_BEHIND, message));
             }
         },
         Some(to) if state.nodes.contains_key(&to) => {
             let message = format!(
-                "node {to} is a learner, and only voters lead: `bailiwick cluster promote {to}` \
-                 first"
+                "node {to} is a learner, and only a voter can be the leader: run `bailiwick \
+                 cluster promote {to}` first"
             );
             return Err(ApiError::new(ApiError::NOT_VOTER, message));
         }
         Some(to) => return Err(state.not_a_member(to)),
         None if state.voters.len() < 2 => {
-            let message = format!("node {} is the only voter: promote another first", state.leader);
+            let message =
+                format!("node {} is the only voter: promote another node first", state.leader);
             return Err(ApiError::new(ApiError::LAST_VOTER, message));
         }
         None => state.successor().ok_or_else(|| no_successor(state))?,
     };
     state.ensure_quorum(&state.voters)?;
     let lines = vec![
-        format!("leadership: node {} → node {to}; writes wait for it, checks don't", state.leader),
-        format!("{}, as before", quorum_text::quorum(state.voters.len())),
+        format!(
+            "leadership: node {} → node {to}; writes pause during the transfer, checks continue",
+            state.leader
+        ),
+        format!("{} (unchanged)", quorum_text::quorum(state.voters.len())),
     ];
     Ok(Plan { step: Step::Transfer, node: to, before: state.sets(), after: state.sets(), lines })
 }

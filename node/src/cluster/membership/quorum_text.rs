@@ -14,7 +14,7 @@ pub(super) fn voters(count: usize) -> String {
 
 fn failures(count: usize) -> String {
     match count {
-        0 => "no failure".to_owned(),
+        0 => "no failures".to_owned(),
         1 => "1 failure".to_owned(),
         more => format!("{more} failures"),
     }
@@ -25,22 +25,23 @@ fn tolerated(count: usize) -> usize {
     count.saturating_sub(majority(count))
 }
 
-/// `3 voters, 2 must agree`.
+/// `3 voters, quorum 2`.
 pub(super) fn quorum(count: usize) -> String {
-    format!("{}, {} must agree", voters(count), majority(count))
+    format!("{}, quorum {}", voters(count), majority(count))
 }
 
 /// Describes how a change in the number of voters affects the quorum.
 pub(super) fn effect(before: usize, after: usize) -> Vec<String> {
     let (old, new) = (tolerated(before), tolerated(after));
     let tolerates = match old == new {
-        true => format!("tolerates {} as before", failures(new)),
-        false => format!("tolerates {}, {} before", failures(new), failures(old)),
+        true => format!("tolerates {} (unchanged)", failures(new)),
+        false => format!("tolerates {} (previously {})", failures(new), failures(old)),
     };
     let mut lines = vec![format!("{} → {}; {tolerates}", quorum(before), quorum(after))];
     if after.is_multiple_of(2) {
         lines.push(format!(
-            "an even number bears no more than one fewer: {after} voters tolerate {}, as {} would",
+            "an even number of voters adds no fault tolerance: {after} voters tolerate {}, the \
+             same as {}",
             failures(new),
             after - 1
         ));
@@ -56,10 +57,13 @@ pub fn quorum_line(count: usize, unreachable: usize) -> String {
         (0, ..) => String::new(),
         (_, 0, _) => format!("{quorum}; tolerates {}", failures(tolerated(count))),
         (_, _, Some(remaining)) => {
-            format!("{quorum}, {unreachable} not answering; tolerates {} now", failures(remaining))
+            format!("{quorum}, {unreachable} unreachable; tolerates {} now", failures(remaining))
         }
         (_, _, None) => {
-            format!("{quorum}, {unreachable} not answering: no changes until enough are back")
+            format!(
+                "{quorum}, {unreachable} unreachable: writes are unavailable until quorum is \
+                 restored"
+            )
         }
     }
 }
@@ -75,10 +79,10 @@ pub fn quorum_alarm(state: &MembershipState) -> Option<String> {
     let reachable = count - unreachable.len();
     let names: Vec<String> = unreachable.iter().map(|id| node(*id)).collect();
     let summary =
-        format!("{} of {} not heard ({})", unreachable.len(), voters(count), names.join(", "));
+        format!("{} of {} unreachable ({})", unreachable.len(), voters(count), names.join(", "));
     Some(match reachable.checked_sub(majority(count)) {
-        None => format!("quorum lost: {summary}: writes wait until one is back"),
-        Some(0) => format!("quorum at risk: {summary}: one more and writes stop"),
+        None => format!("quorum lost: {summary}; writes are unavailable until quorum is restored"),
+        Some(0) => format!("quorum at risk: {summary}; one more failure will stop writes"),
         Some(_) => summary,
     })
 }

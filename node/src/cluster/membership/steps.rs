@@ -42,7 +42,10 @@ impl Membership {
         {
             return Ok(());
         }
-        info!(membership = %metrics.membership_config, "ending an unfinished change of members");
+        info!(
+            membership = %metrics.membership_config,
+            "completing an unfinished membership change"
+        );
         self.change(
             ChangeMembers::AddVoterIds(BTreeSet::new()),
             false,
@@ -69,9 +72,9 @@ impl Membership {
         let error = match result {
             Ok(Ok(_)) => return Ok(()),
             Ok(Err(error)) => error,
-            Err(_) => return Err(retry(true, "no quorum has agreed in time")),
+            Err(_) => return Err(retry(true, "timed out waiting for a quorum")),
         };
-        warn!(%error, "members not changed");
+        warn!(%error, "membership change failed");
         Err(match error {
             RaftError::APIError(ClientWriteError::ChangeMembershipError(cause)) => match cause {
                 ChangeMembershipError::InProgress(_)
@@ -108,7 +111,7 @@ impl Membership {
             .clock
             .timestamp()
             .await
-            .ok_or_else(|| retry(false, "a majority's clocks can't be asked"))?;
+            .ok_or_else(|| retry(false, "cannot read the clocks of a quorum"))?;
         let (command, actor) =
             (Command::RetireNode { node: id }, Actor::Credential(credential.clone()));
         let wait = deadline.saturating_duration_since(Instant::now());
@@ -142,14 +145,14 @@ impl Membership {
             }
             Ok(_) => {
                 let message = format!(
-                    "node {id} at {} has a log already: start it with an empty data folder, under \
-                     an id that was never used",
+                    "node {id} at {} already has a Raft log: start it with an empty data \
+                     directory and an unused node ID",
                     node.peer
                 );
                 Err(reject(ApiError::NODE_NOT_EMPTY, message))
             }
             Err(reason) => Ok(Some(format!(
-                "it doesn't answer yet ({reason}): it gets the log as soon as it does"
+                "the node is not reachable yet ({reason}): replication starts as soon as it is"
             ))),
         }
     }
@@ -161,7 +164,11 @@ impl Membership {
         let to = match plan(&state, &MemberChange::Transfer { to: None }) {
             Ok(planned) => planned.node,
             Err(error) => {
-                return warn!(reason, %error, "this node should not lead, but no other can");
+                return warn!(
+                    reason,
+                    %error,
+                    "cannot step down: no other voter can become the leader"
+                );
             }
         };
         warn!(node = self.config.node, to, reason, "transferring leadership");
@@ -177,7 +184,7 @@ impl Membership {
         if let Some(to) = successor
             && self.transfer_leadership(to).await.is_err()
         {
-            warn!(to, "leadership was not handed over: the others elect a leader");
+            warn!(to, "leadership transfer failed: the other nodes will hold an election");
         }
     }
 

@@ -47,8 +47,8 @@ fn a_node_joins_as_a_learner_without_changing_the_quorum() {
     assert_eq!(
         plan.lines.first().map(String::as_str),
         Some(
-            "3 voters, 2 must agree, as before: node 4 gets the log and serves checks, and has no \
-             vote"
+            "3 voters, quorum 2 (unchanged): node 4 joins as a learner, which replicates the log \
+             and serves checks but does not vote"
         )
     );
 }
@@ -56,29 +56,44 @@ fn a_node_joins_as_a_learner_without_changing_the_quorum() {
 #[test]
 fn ids_and_addresses_must_be_valid_and_unique() {
     let three = cluster(&[1, 2, 3], &[]);
-    assert_rejected(&three, add(9), "node_retired", "give the new node another");
-    assert_rejected(&three, add(2), "node_known", "another id");
+    assert_rejected(&three, add(9), "node_retired", "give the new node a different ID");
+    assert_rejected(&three, add(2), "node_known", "a different ID");
     assert_rejected(&three, add(0), "bad_request", "start at 1");
     let at = |peer: &str, client: &str| MemberChange::Add {
         id: 4,
         peer: peer.into(),
         client: client.into(),
     };
-    assert_rejected(&three, at("10.0.0.2:7400", "10.0.0.4:7410"), "address_taken", "node 2's");
-    assert_rejected(&three, at("10.0.0.4:7400", "10.0.0.3:7400"), "address_taken", "node 3's");
-    assert_rejected(&three, at("10.0.0.4:7400", "10.0.0.4:7400"), "address_taken", "two ports");
+    assert_rejected(
+        &three,
+        at("10.0.0.2:7400", "10.0.0.4:7410"),
+        "address_taken",
+        "used by node 2",
+    );
+    assert_rejected(
+        &three,
+        at("10.0.0.4:7400", "10.0.0.3:7400"),
+        "address_taken",
+        "used by node 3",
+    );
+    assert_rejected(
+        &three,
+        at("10.0.0.4:7400", "10.0.0.4:7400"),
+        "address_taken",
+        "two different ports",
+    );
     assert_rejected(&three, at("10.0.0.4", "10.0.0.4:7410"), "bad_request", "HOST:PORT");
     assert_rejected(
         &three,
         at("localhost:7400", "10.0.0.4:7410"),
         "bad_request",
-        "another machine to each",
+        "is a loopback address",
     );
     assert_rejected(
         &three,
         at("10.0.0.4:7400", "0.0.0.0:7410"),
         "bad_request",
-        "where a node listens",
+        "is a wildcard address",
     );
 }
 
@@ -99,8 +114,8 @@ fn a_moved_member_frees_its_old_address_and_holds_its_new_one() {
         client: format!("{host}:7410"),
     };
     assert_eq!(expect_plan(&state, at("10.0.0.2")).step, Step::Add(node(2)));
-    assert_rejected(&state, at("10.0.0.22"), "address_taken", "node 2's");
-    assert_rejected(&state, at("10.0.0.3"), "address_taken", "node 3's");
+    assert_rejected(&state, at("10.0.0.22"), "address_taken", "used by node 2");
+    assert_rejected(&state, at("10.0.0.3"), "address_taken", "used by node 3");
 }
 
 #[test]
@@ -134,10 +149,10 @@ fn a_learner_that_never_responded_can_change_its_address() {
     assert_eq!(plan.step, Step::Correct(PeerNode { peer: "10.0.0.4:7401".into(), ..node(4) }));
     assert_eq!(plan.before, plan.after);
     assert!(
-        plan.lines.iter().any(|line| line.contains("not heard yet at 10.0.0.4:7400")),
+        plan.lines.iter().any(|line| line.contains("never responded at 10.0.0.4:7400")),
         "{plan:?}"
     );
-    assert_rejected(&state, at("10.0.0.2:7400"), "address_taken", "node 2's");
+    assert_rejected(&state, at("10.0.0.2:7400"), "address_taken", "used by node 2");
     assert_rejected(
         &state,
         MemberChange::Add { id: 2, peer: "10.0.0.22:7400".into(), client: node(2).client },
@@ -157,8 +172,9 @@ fn a_learner_is_promoted_once_reachable_and_caught_up() {
     assert_eq!(
         plan.lines,
         [
-            "3 voters, 2 must agree → 4 voters, 3 must agree; tolerates 1 failure as before",
-            "an even number bears no more than one fewer: 4 voters tolerate 1 failure, as 3 would",
+            "3 voters, quorum 2 → 4 voters, quorum 3; tolerates 1 failure (unchanged)",
+            "an even number of voters adds no fault tolerance: 4 voters tolerate 1 failure, the \
+             same as 3",
         ]
     );
     state.lag.insert(4, LAG_MAX + 1);
@@ -166,7 +182,7 @@ fn a_learner_is_promoted_once_reachable_and_caught_up() {
         &state,
         MemberChange::Promote { id: 4 },
         "learner_behind",
-        "lacks 5001 entries",
+        "is 5001 log entries behind",
     );
     state.lag.insert(4, LAG_MAX);
     state.last_contact_ms.insert(4, 2_300);
@@ -174,24 +190,29 @@ fn a_learner_is_promoted_once_reachable_and_caught_up() {
         &state,
         MemberChange::Promote { id: 4 },
         "learner_behind",
-        "last heard 2.3 s ago",
+        "last responded 2.3 s ago",
     );
     state.last_contact_ms.remove(&4);
-    assert_rejected(&state, MemberChange::Promote { id: 4 }, "learner_behind", "not heard yet");
+    assert_rejected(
+        &state,
+        MemberChange::Promote { id: 4 },
+        "learner_behind",
+        "has not responded yet",
+    );
     assert_rejected(
         &state,
         MemberChange::Promote { id: 7 },
         "node_unknown",
         "bailiwick cluster add 7",
     );
-    assert_rejected(&state, MemberChange::Promote { id: 9 }, "node_retired", "another");
+    assert_rejected(&state, MemberChange::Promote { id: 9 }, "node_retired", "a different ID");
 }
 
 #[test]
 fn a_learner_being_removed_cannot_be_promoted() {
     let mut state = cluster(&[1, 2, 3], &[4]);
     state.retired.insert(4);
-    assert_rejected(&state, MemberChange::Promote { id: 4 }, "node_retired", "never used again");
+    assert_rejected(&state, MemberChange::Promote { id: 4 }, "node_retired", "cannot be reused");
     assert_eq!(expect_plan(&state, MemberChange::Remove { id: 4 }).step, Step::RemoveLearner);
 }
 
@@ -205,7 +226,7 @@ fn a_majority_must_be_reachable_before_and_after_a_change() {
     assert_eq!(promoted.step, Step::Promote);
     assert_eq!(
         promoted.lines.last().map(String::as_str),
-        Some("node 3 is not heard now, which counts among the failures")
+        Some("node 3 is currently unreachable, which counts towards the tolerated failures")
     );
     // A reachable voter cannot be removed: only one of the remaining two would be reachable.
     assert_rejected(&state, MemberChange::Remove { id: 2 }, "quorum_at_risk", "start node 3 first");
@@ -232,7 +253,7 @@ fn a_voter_cannot_be_removed_while_the_others_lag() {
         &state,
         MemberChange::Remove { id: 3 },
         "voter_behind",
-        "node 2 lacks 5001 entries",
+        "node 2 is 5001 log entries behind",
     );
     assert_eq!(expect_plan(&state, MemberChange::Remove { id: 2 }).step, Step::RemoveVoter);
     assert_eq!(expect_plan(&state, MemberChange::Promote { id: 4 }).step, Step::Promote);
@@ -244,12 +265,17 @@ fn a_voter_cannot_be_removed_while_the_others_lag() {
 #[test]
 fn the_last_voter_cannot_be_removed() {
     let state = cluster(&[1], &[4]);
-    assert_rejected(&state, MemberChange::Remove { id: 1 }, "last_voter", "promote another first");
+    assert_rejected(
+        &state,
+        MemberChange::Remove { id: 1 },
+        "last_voter",
+        "promote another node first",
+    );
     assert_rejected(
         &state,
         MemberChange::Transfer { to: None },
         "last_voter",
-        "promote another first",
+        "promote another node first",
     );
     assert_eq!(expect_plan(&state, MemberChange::Promote { id: 4 }).after.voters, [1, 4]);
 }
@@ -262,8 +288,8 @@ fn removing_the_leader_first_transfers_to_the_most_caught_up_voter() {
     assert_eq!((plan.step, plan.after.voters), (Step::RemoveLeader { to: 3 }, vec![2, 3]));
     assert!(
         plan.lines.contains(
-            &"3 voters, 2 must agree → 2 voters, 2 must agree; tolerates no failure, 1 \
-             failure before"
+            &"3 voters, quorum 2 → 2 voters, quorum 2; tolerates no failures (previously \
+             1 failure)"
                 .to_owned()
         ),
         "{:?}",
@@ -275,7 +301,7 @@ fn removing_the_leader_first_transfers_to_the_most_caught_up_voter() {
         &state,
         MemberChange::Remove { id: 1 },
         "voter_behind",
-        "node 3 has not said yet",
+        "node 3 has not reported",
     );
 }
 
@@ -303,26 +329,20 @@ fn leadership_transfers_only_to_caught_up_voters() {
         &state,
         MemberChange::Transfer { to: Some(2) },
         "voter_behind",
-        "last heard 5.0 s ago",
+        "last responded 5.0 s ago",
     );
 }
 
 #[test]
 fn quorum_descriptions_and_alarms() {
     assert_eq!(quorum_line(0, 0), "");
-    assert_eq!(quorum_line(1, 0), "1 voter, 1 must agree; tolerates no failure");
-    assert_eq!(quorum_line(5, 0), "5 voters, 3 must agree; tolerates 2 failures");
-    assert_eq!(
-        quorum_line(5, 1),
-        "5 voters, 3 must agree, 1 not answering; tolerates 1 failure now"
-    );
-    assert_eq!(
-        quorum_line(3, 1),
-        "3 voters, 2 must agree, 1 not answering; tolerates no failure now"
-    );
+    assert_eq!(quorum_line(1, 0), "1 voter, quorum 1; tolerates no failures");
+    assert_eq!(quorum_line(5, 0), "5 voters, quorum 3; tolerates 2 failures");
+    assert_eq!(quorum_line(5, 1), "5 voters, quorum 3, 1 unreachable; tolerates 1 failure now");
+    assert_eq!(quorum_line(3, 1), "3 voters, quorum 2, 1 unreachable; tolerates no failures now");
     assert_eq!(
         quorum_line(3, 2),
-        "3 voters, 2 must agree, 2 not answering: no changes until enough are back"
+        "3 voters, quorum 2, 2 unreachable: writes are unavailable until quorum is restored"
     );
     let alarm = |voters: &[u64], silent: &[u64]| {
         let mut state = cluster(voters, &[]);
@@ -332,11 +352,12 @@ fn quorum_descriptions_and_alarms() {
     assert_eq!(alarm(&[1, 2, 3], &[]), "");
     assert_eq!(
         alarm(&[1, 2, 3], &[3]),
-        "quorum at risk: 1 of 3 voters not heard (node 3): one more and writes stop"
+        "quorum at risk: 1 of 3 voters unreachable (node 3); one more failure will stop writes"
     );
-    assert_eq!(alarm(&[1, 2, 3, 4, 5], &[3]), "1 of 5 voters not heard (node 3)");
+    assert_eq!(alarm(&[1, 2, 3, 4, 5], &[3]), "1 of 5 voters unreachable (node 3)");
     assert_eq!(
         alarm(&[1, 2, 3], &[2, 3]),
-        "quorum lost: 2 of 3 voters not heard (node 2, node 3): writes wait until one is back"
+        "quorum lost: 2 of 3 voters unreachable (node 2, node 3); writes are unavailable until \
+         quorum is restored"
     );
 }

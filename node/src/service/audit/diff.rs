@@ -36,8 +36,8 @@ pub(in crate::service) async fn diff(
     let entries = high.0 - low.0;
     if entries > DIFF_ENTRIES_MAX {
         return Err(Error::BadRequest(format!(
-            "{entries} entries lie between {low} and {high}: at most {DIFF_ENTRIES_MAX} can be \
-             compared"
+            "too many audit log entries between revisions {low} and {high} ({entries}, the limit \
+             is {DIFF_ENTRIES_MAX}): choose a smaller range"
         )));
     }
     wait_for_revision(&cx, high).await?;
@@ -159,9 +159,9 @@ fn changes_between(
         merge_changes(std::iter::once(row), org, &mut changes);
         if changes.len() > DIFF_OBJECTS_MAX || read > DIFF_ENTRIES_MAX {
             let message = format!(
-                "too much of `{org}` changed between {low} and {high}, at most {DIFF_OBJECTS_MAX} \
-                 objects can be compared: name revisions that lie closer together, or have `audit \
-                 export` write all changes to a file"
+                "too many changes in `{org}` between revisions {low} and {high} (the limit is \
+                 {DIFF_OBJECTS_MAX} objects): choose a smaller range, or write all changes to a \
+                 file with `audit export`"
             );
             return Ok(Err(Error::BadRequest(message)));
         }
@@ -192,7 +192,7 @@ mod tests {
         assert_eq!(between(half, all).unwrap().len(), 60);
         let error = between(before, all).unwrap_err();
         assert!(matches!(error, Error::BadRequest(_)), "{error:?}");
-        assert!(error.to_string().contains("closer together"), "{error:?}");
+        assert!(error.to_string().contains("choose a smaller range"), "{error:?}");
     }
 
     #[test]

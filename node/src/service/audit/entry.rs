@@ -36,7 +36,8 @@ pub(in crate::service) async fn inverse(cx: Context, of: Revision) -> Result<Byt
     let (row, is_complete) = visible_row(&cx, of).await?;
     if !is_complete {
         return Err(Error::Forbidden(format!(
-            "entry {of} can only be undone as a whole, and you see a part of it: ask an owner"
+            "cannot undo audit log entry {of}: you can see only part of it; ask an owner to undo \
+             it"
         )));
     }
     let command = match plan::inverse(&row) {
@@ -48,7 +49,8 @@ pub(in crate::service) async fn inverse(cx: Context, of: Revision) -> Result<Byt
     let bytes = encode_command(&command)?;
     if bytes.len() > UNDO_BYTES_MAX {
         return Err(Error::BadRequest(format!(
-            "entry {of} is too large to be undone at once ({} bytes): revert its changes in parts",
+            "audit log entry {of} is too large to undo ({} bytes): revert its changes in smaller \
+             steps",
             bytes.len()
         )));
     }
@@ -72,9 +74,11 @@ async fn visible_row(cx: &Context, revision: Revision) -> Result<(AuditRow, bool
         }
         None if revision < floor && revision > Revision(0) => Err(Error::Other(ApiError::new(
             ApiError::COMPACTED,
-            format!("entry {revision} is no longer held: the first that is kept is {floor}"),
+            format!(
+                "audit log entry {revision} has been pruned: the oldest retained entry is {floor}"
+            ),
         ))),
-        None => Err(Error::NotFound(format!("there is no entry {revision}"))),
+        None => Err(Error::NotFound(format!("audit log entry {revision} not found"))),
     }
 }
 

@@ -108,7 +108,7 @@ async fn wait_for_revision(cx: &Context, revision: Revision) -> Result<(), Error
         return Ok(());
     }
     Err(Error::NotFound(format!(
-        "there is no revision {revision} yet: the current one is {newest}"
+        "revision {revision} does not exist yet: the current revision is {newest}"
     )))
 }
 

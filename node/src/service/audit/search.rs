@@ -189,15 +189,17 @@ fn resolve_actors(
 ) -> Result<Vec<Actor>, Error> {
     let Some(user) = text.strip_prefix("user:") else {
         let id = text.parse::<CredentialId>().map_err(|error| {
-            Error::BadRequest(format!("the actor is a credential's id: {error}"))
+            Error::BadRequest(format!(
+                "invalid actor: expected a credential ID or `user:ID`: {error}"
+            ))
         })?;
         return Ok(vec![Actor::Credential(id)]);
     };
     let credentials = credentials_of(state, org, user);
     if credentials.is_empty() && org.is_none_or(|org| viewer.sees_all(state, org.as_str())) {
         let message = format!(
-            "no user `{user}` had a way in: `user list` shows who there is, the id finds whoever \
-             was removed, and `actor` takes a credential of anybody"
+            "no credentials found for user `{user}`: see `user list`; specify a removed user by \
+             ID, or set `actor` to a credential ID"
         );
         return Err(Error::NotFound(message));
     }

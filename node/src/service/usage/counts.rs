@@ -132,15 +132,15 @@ impl Counts {
                 self.changed.clear();
                 self.window_changed = false;
                 if std::mem::take(&mut self.failing) {
-                    info!("when grants are used is written again");
+                    info!("writing grant usage data resumed");
                 }
             }
             Err(fault) => {
                 if !std::mem::replace(&mut self.failing, true) {
                     warn!(
-                        %fault,
-                        "when grants are used can't be written: it is kept in memory, and tried \
-                         again each minute"
+                        error = %fault,
+                        "cannot write grant usage data: keeping it in memory and retrying every \
+                         minute"
                     );
                 }
             }

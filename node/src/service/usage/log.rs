@@ -63,7 +63,7 @@ impl UsageLog {
             self.pdp.usage().reset_filter(&self.views.policy());
             while self.collect().await > 0 {}
             if let Err(error) = self.with_counts(Self::prune).await {
-                warn!(%error, "cannot prune the marks of removed grants");
+                warn!(%error, "cannot prune the usage data of removed grants");
             }
         }
     }
