@@ -48,7 +48,7 @@ pub fn ask(
         _ => QueryKey::Words,
     };
     if model.asked.contains_key(&key) {
-        let text = "the command before is still being asked about: wait for its answer";
+        let text = "the previous command is still running: wait for it to finish";
         return match form {
             Some(form) => Form { error: Some(text.to_owned()), ..*form }.reopen(model),
             None => model.notify(Tone::Warn, text),
@@ -122,7 +122,7 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
             is_busy,
         ),
         Err(error) if error == cancelled() => {
-            model.notify(Tone::Plain, "no longer waited for: nothing was staged");
+            model.notify(Tone::Plain, "cancelled: nothing was staged");
             if let Some(form) = asked.form.filter(|_| model.overlay.is_none()) {
                 form.reopen(model);
             }
@@ -135,7 +135,7 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
                 if let Some(form) = form {
                     form.keep(model);
                 }
-                let refused = if error.is_temporary() { "" } else { " refused" };
+                let refused = if error.is_temporary() { "" } else { " rejected" };
                 model.notify(
                     Tone::Bad,
                     format!(
@@ -243,11 +243,12 @@ pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<
 /// Splits a line into arguments as a shell does, without a leading `bailiwick`, and without the flags that lead to the cluster that the
 /// console is connected to.
 pub fn parsed(line: &str, flags: &[String]) -> Result<Vec<String>, String> {
-    let words = shell_words::split(line).map_err(|_| "a quote isn't closed".to_owned())?;
+    let words =
+        shell_words::split(line).map_err(|_| "the command has an unclosed quote".to_owned())?;
     let words = words.strip_prefix(&["bailiwick".to_owned()]).unwrap_or(&words);
     let words = words.strip_prefix(flags).unwrap_or(words);
     if words.is_empty() {
-        Err("some words are needed, such as `user list`".to_owned())
+        Err("enter a command, such as `user list`".to_owned())
     } else {
         Ok(words.to_vec())
     }

@@ -109,7 +109,8 @@ pub enum Effect {
 #[derive(Clone, PartialEq, Debug)]
 #[expect(
     clippy::large_enum_variant,
-    reason = "few are on their way at a time, and the large one is an answer that somebody waits for"
+    reason = "few are on their way at a time, and the large one is an answer that somebody waits \
+        for"
 )]
 pub enum Msg {
     /// The time: milliseconds of a monotonic clock, and milliseconds of the wall clock since 1970.

@@ -14,7 +14,8 @@ use super::places::is_within;
 use super::query::QueryKey;
 
 /// The columns of a filter for stores, with their possible values.
-pub const STORE_COLUMNS: &str = "zone:CODE concept:CODE (each with all below it) group:ID|NAME (=ID explicit only, inherited) status:active|suspended";
+pub const STORE_COLUMNS: &str = "zone:CODE concept:CODE (both include descendants) group:ID|NAME \
+    (=ID explicit only, inherited) status:active|suspended";
 
 /// Splits a filter into the values of its columns and free text. `columns` names the columns that exist, as in `zone:CODE
 /// status:…`. A column without a value is an error: a blank behind the colon must not widen the filter.
@@ -33,10 +34,10 @@ pub fn split<'a>(
         match word.split_once(':') {
             None => words.push(word),
             Some((column, _)) if !known(column) => {
-                return Err(format!("`{column}:` is no column here: {columns}"));
+                return Err(format!("unknown filter column `{column}:`; use {columns}"));
             }
             Some((column, "")) => {
-                return Err(format!("`{column}:` has no value right behind it: {columns}"));
+                return Err(format!("missing value after `{column}:`; use {columns}"));
             }
             Some((column, value)) => _ = found.insert(column, value),
         }
@@ -53,7 +54,7 @@ pub fn parse_stores(text: &str) -> Result<(List, String), String> {
     let group = columns.get("group").map(|group| match group.strip_prefix('=') {
         None if *group == "inherited" => Ok(GroupFilter::Inheriting),
         None => id(group).map(GroupFilter::Effective),
-        Some("") => Err("`=` wants the id of a group behind it".to_owned()),
+        Some("") => Err("missing group ID after `=`".to_owned()),
         Some(explicit) => id(explicit).map(GroupFilter::Explicit),
     });
     Ok((List::Stores { zone, concept, group: group.transpose()?, active, below: true }, text))
@@ -103,7 +104,7 @@ pub fn status(word: &str, opposite: &str) -> Result<bool, String> {
     let found = words.into_iter().find(|(name, _)| name.starts_with(word));
     found
         .map(|(_, active)| active)
-        .ok_or_else(|| format!("`{word}` is no status: it is `active` or `{opposite}`"))
+        .ok_or_else(|| format!("invalid status `{word}`: expected `active` or `{opposite}`"))
 }
 
 /// Replaces the value of a column in the text of a filter, or removes the column.

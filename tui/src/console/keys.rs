@@ -34,6 +34,18 @@ const NAMED: [&str; 15] = [
     "end",
 ];
 
+/// Alternative action names that `[console.keys]` accepts, each with the action that it names.
+const ALIASES: [(&str, &str); 8] = [
+    ("believe", "trust-issuer"),
+    ("disbelieve", "remove-issuer"),
+    ("beside", "compare-matrix"),
+    ("edit-question", "edit-request"),
+    ("go-denies", "go-denials"),
+    ("sheet", "matrix"),
+    ("stage-remedy", "stage-fix"),
+    ("words", "command"),
+];
+
 /// The name of a key, as bindings and the configuration write it: `ctrl-l`, `pgdn`, `a`, `A`. Shift is in the character.
 pub fn name_of(key: &KeyEvent) -> String {
     let name = match key.code {
@@ -52,7 +64,9 @@ fn check_name(name: &str) -> Result<(), String> {
     if is_key {
         Ok(())
     } else {
-        Err(format!("`{name}` is no key: write `a`, `A`, `ctrl-a`, `enter`, `pgdn` or the like"))
+        Err(format!(
+            "invalid key `{name}`: use a name such as `a`, `A`, `ctrl-a`, `enter` or `pgdn`"
+        ))
     }
 }
 
@@ -163,7 +177,7 @@ impl Binding {
         let administers = model.who.as_ref().and_then(|who| who.administers) != Some(false);
         match self.writes {
             true if model.read_only => Err("read-only"),
-            true if !administers => Err("you hold no right to change anything"),
+            true if !administers => Err("you have no permission to make changes"),
             _ => (self.can)(model),
         }
     }
@@ -175,7 +189,12 @@ impl Binding {
             // Esc on the home screen and the end of the history need no message.
             Err(_) if self.moves => {}
             Err(reason) => {
-                model.notify(Tone::Warn, format!("{}: {reason}", self.name.replace('-', " ")))
+                let action = if self.label.is_empty() {
+                    self.name.replace('-', " ")
+                } else {
+                    self.label.to_lowercase()
+                };
+                model.notify(Tone::Warn, format!("{action}: {reason}"))
             }
         }
     }
@@ -185,8 +204,8 @@ impl Binding {
 static FILTER: Binding = Binding::new(
     "filter",
     "/",
-    "filter",
-    "filter; a column is named as in `zone:north`",
+    "Filter",
+    "Filter the list by text or by column, as in `zone:north`",
     |model, _| {
         model.is_filtering = true;
         model.filters.entry(model.view).or_default().select();
@@ -196,73 +215,207 @@ static FILTER: Binding = Binding::new(
 
 /// The keys that work everywhere, unless a screen binds the same key.
 pub static EVERYWHERE: &[Binding] = &[
-    Binding::new("pending", "p", "pending", "preview, confirm or discard what is staged", |model, _| go(model, View::Pending)).rowless(),
-    Binding::lead("palette", ": ctrl-p /", "go", "palette: screens, commands, groups and stores by name", |model, _| {
-        model.overlay = Some(Overlay::Palette { input: Default::default(), cursor: 0 });
-    }),
-    Binding::new("help", "?", "help", "these keys", |model, _| model.overlay = Some(Overlay::Help { scroll: 0 })).rowless(),
-    Binding::lead("back", "esc", "back", "close, clear the filter, go up; stops waiting for a slow answer", back)
-        .when(|model| if model.view == View::Pulse && !is_waiting(model) { Err("this is home") } else { Ok(()) }),
-    Binding::lead("go-pulse", "1", "", "Pulse", |model, _| open_digit(model, "1")),
-    Binding::lead("go-groups", "2", "", "Access groups; again: the tree of places, resources", |model, _| open_digit(model, "2")),
-    Binding::lead("go-allocate", "3", "", "Allocate; again: stores, tills, zones, concepts", |model, _| open_digit(model, "3")),
-    Binding::lead("go-users", "4", "", "Users; again: user groups, applications, credentials", |model, _| open_digit(model, "4")),
-    Binding::lead("go-bundles", "5", "", "Permission sets; again: access controls, roles, scopes, entities", |model, _| open_digit(model, "5")),
-    Binding::lead("go-explain", "6", "", "Explain; again: answers", |model, _| open_digit(model, "6")),
-    Binding::lead("go-denies", "7", "", "Denies: calls that were refused, as they come", |model, _| open_digit(model, "7")),
-    Binding::lead("go-cluster", "8", "", "Cluster; again: organisations", |model, _| open_digit(model, "8")),
-    Binding::lead("go-audit", "9", "", "Audit: who changed what, and undo", |model, _| open_digit(model, "9")),
-    Binding::lead("go-proposals", "0", "", "Proposals; again: jobs", |model, _| open_digit(model, "0")),
-    Binding::new("sheet", "g", "", "the sheet of the access group in force for what the cursor is on", |model, _| matrix::open_in_force(model)),
-    Binding::new("explain", "x", "", "why what the cursor is on may or may not do something", |model, _| explain::open(model, View::Explain)),
-    Binding::new("who-can", "w", "", "who can do what the cursor is on, or something there", |model, _| answers::who_can(model)),
-    Binding::new("what-can", "W", "", "what the user, application, store or till can do", |model, _| answers::what_can(model)),
-    Binding::new("compare", "c", "", "what one subject may do and another may not", |model, _| answers::compare(model)),
-    Binding::new("words", "!", "", "any question or change in the words of the command line", |model, _| answers::any(model)).rowless(),
-    Binding::change("undo", "z", "", "undo the last change made from here: its inverse is staged and previewed; once more takes that back", |model, _| {
-        audit::undo(model, model.last_commit.clone());
+    Binding::new(
+        "pending",
+        "p",
+        "Pending",
+        "Preview, apply or discard pending changes",
+        |model, _| go(model, View::Pending),
+    )
+    .rowless(),
+    Binding::lead(
+        "palette",
+        ": ctrl-p /",
+        "Search",
+        "Search for a screen, action, group, store or user",
+        |model, _| {
+            model.overlay = Some(Overlay::Palette { input: Default::default(), cursor: 0 });
+        },
+    ),
+    Binding::new("help", "?", "Help", "Show this help", |model, _| {
+        model.overlay = Some(Overlay::Help { scroll: 0 })
     })
-    .when(|model| model.last_commit.as_ref().map(|_| ()).ok_or("nothing from here to undo: 9 undoes any change")),
-    Binding::lead("last-view", "-", "", "the view before this one", |model, _| go(model, model.last_view.unwrap_or_default()))
-        .when(|model| model.last_view.map(|_| ()).ok_or("no view before this one")),
-    Binding::lead("history-back", "[", "", "back in the history of views", |model, _| travel(model, model.history_at.saturating_sub(1)))
-        .when(|model| if model.history_at == 0 { Err("no history") } else { Ok(()) }),
-    Binding::lead("history-forward", "]", "", "forward in the history of views", |model, _| travel(model, model.history_at + 1))
-        .when(|model| if model.history_at + 1 >= model.history.len() { Err("no history") } else { Ok(()) }),
-    Binding::new("up", "up k", "", "up", |model, _| step(model, -1)).moves(),
-    Binding::new("down", "down j", "", "down", |model, _| step(model, 1)).moves(),
-    Binding::lead("left", "left h", "", "left", |model, _| (model.view.screen().sideways)(model, false)),
-    Binding::lead("right", "right l", "", "right", |model, _| (model.view.screen().sideways)(model, true)),
-    Binding::new("page-up", "pgup ctrl-b", "", "a page up", |model, _| step(model, -(model.list_rows() as isize))).moves(),
-    Binding::new("page-down", "pgdn ctrl-f", "", "a page down", |model, _| step(model, model.list_rows() as isize)).moves(),
-    Binding::new("first", "home", "", "first row", |model, _| edge(model, true)).moves(),
-    Binding::new("last", "end G", "", "last row", |model, _| edge(model, false)).moves(),
-    Binding::lead("next-pane", "tab", "", "next pane or tab", |model, _| next_pane(model, true)),
-    Binding::lead("previous-pane", "backtab", "", "pane or tab before", |model, _| next_pane(model, false)),
-    Binding::new("sort", "s", "", "sort by the next column", |model, _| sort_next(model, false)).when(can_sort),
-    Binding::new("sort-backwards", "S", "", "sort the other way round", |model, _| sort_next(model, true)).when(can_sort),
-    Binding::new("copy", "y", "", "copy the id under the cursor; in the help: the command line for this view", |model, fx| {
-        if let Some(text) = (model.view.screen().copied)(model) {
-            model.notify(Tone::Plain, format!("sent to the terminal's clipboard: {text}"));
-            fx.push(Effect::Copy(text));
+    .rowless(),
+    Binding::lead(
+        "back",
+        "esc",
+        "Back",
+        "Go back, clear the filter or cancel a slow request",
+        back,
+    )
+    .when(|model| {
+        if model.view == View::Pulse && !is_waiting(model) {
+            Err("already on the home screen")
+        } else {
+            Ok(())
         }
     }),
-    Binding::new("dump", "D", "", "write the screen to a file", |_, fx| fx.push(Effect::Dump)).rowless(),
-    Binding::new("refresh", "R", "", "ask again", |model, _| {
+    Binding::lead("go-pulse", "1", "", "Pulse (home)", |model, _| open_digit(model, "1")),
+    Binding::lead("go-groups", "2", "", "Access groups (repeat: Places, Resources)", |model, _| {
+        open_digit(model, "2")
+    }),
+    Binding::lead(
+        "go-allocate",
+        "3",
+        "",
+        "Allocate (repeat: Stores, Tills, Zones, Concepts)",
+        |model, _| open_digit(model, "3"),
+    ),
+    Binding::lead(
+        "go-users",
+        "4",
+        "",
+        "Users (repeat: User groups, Applications, Credentials)",
+        |model, _| open_digit(model, "4"),
+    ),
+    Binding::lead(
+        "go-bundles",
+        "5",
+        "",
+        "Permission sets (repeat: Controls, Roles, Scopes, Entities)",
+        |model, _| open_digit(model, "5"),
+    ),
+    Binding::lead("go-explain", "6", "", "Explain (repeat: Results)", |model, _| {
+        open_digit(model, "6")
+    }),
+    Binding::lead("go-denials", "7", "", "Denials: recently denied requests", |model, _| {
+        open_digit(model, "7")
+    }),
+    Binding::lead("go-cluster", "8", "", "Cluster (repeat: Organisations)", |model, _| {
+        open_digit(model, "8")
+    }),
+    Binding::lead("go-audit", "9", "", "Audit log: review and undo changes", |model, _| {
+        open_digit(model, "9")
+    }),
+    Binding::lead("go-proposals", "0", "", "Proposals (repeat: Jobs)", |model, _| {
+        open_digit(model, "0")
+    }),
+    Binding::new(
+        "matrix",
+        "g",
+        "",
+        "Open the matrix of the selection's effective access group",
+        |model, _| matrix::open_in_force(model),
+    ),
+    Binding::new("explain", "x", "", "Explain why a request is permitted or denied", |model, _| {
+        explain::open(model, View::Explain)
+    }),
+    Binding::new(
+        "who-can",
+        "w",
+        "",
+        "List who can access the selected endpoint, scope or place",
+        |model, _| answers::who_can(model),
+    ),
+    Binding::new("what-can", "W", "", "List what the selected subject can do", |model, _| {
+        answers::what_can(model)
+    }),
+    Binding::new("compare", "c", "", "Compare the access of two subjects", |model, _| {
+        answers::compare(model)
+    }),
+    Binding::new("command", "!", "", "Run a bailiwick command", |model, _| answers::any(model))
+        .rowless(),
+    Binding::change(
+        "undo",
+        "z",
+        "",
+        "Undo this session's last change, with a preview",
+        |model, _| {
+            audit::undo(model, model.last_commit.clone());
+        },
+    )
+    .when(|model| {
+        model.last_commit.as_ref().map(|_| ()).ok_or("no change to undo; press 9 for the audit log")
+    }),
+    Binding::lead("last-view", "-", "", "Switch to the previous screen", |model, _| {
+        go(model, model.last_view.unwrap_or_default())
+    })
+    .when(|model| model.last_view.map(|_| ()).ok_or("no previous screen")),
+    Binding::lead("history-back", "[", "", "Go back in the screen history", |model, _| {
+        travel(model, model.history_at.saturating_sub(1))
+    })
+    .when(|model| if model.history_at == 0 { Err("no history") } else { Ok(()) }),
+    Binding::lead("history-forward", "]", "", "Go forward in the screen history", |model, _| {
+        travel(model, model.history_at + 1)
+    })
+    .when(|model| {
+        if model.history_at + 1 >= model.history.len() { Err("no history") } else { Ok(()) }
+    }),
+    Binding::new("up", "up k", "", "Move up", |model, _| step(model, -1)).moves(),
+    Binding::new("down", "down j", "", "Move down", |model, _| step(model, 1)).moves(),
+    Binding::lead("left", "left h", "", "Move left", |model, _| {
+        (model.view.screen().sideways)(model, false)
+    }),
+    Binding::lead("right", "right l", "", "Move right", |model, _| {
+        (model.view.screen().sideways)(model, true)
+    }),
+    Binding::new("page-up", "pgup ctrl-b", "", "Page up", |model, _| {
+        step(model, -(model.list_rows() as isize))
+    })
+    .moves(),
+    Binding::new("page-down", "pgdn ctrl-f", "", "Page down", |model, _| {
+        step(model, model.list_rows() as isize)
+    })
+    .moves(),
+    Binding::new("first", "home", "", "Go to the first row", |model, _| edge(model, true)).moves(),
+    Binding::new("last", "end G", "", "Go to the last row", |model, _| edge(model, false)).moves(),
+    Binding::lead("next-pane", "tab", "", "Next pane or tab", |model, _| next_pane(model, true)),
+    Binding::lead("previous-pane", "backtab", "", "Previous pane or tab", |model, _| {
+        next_pane(model, false)
+    }),
+    Binding::new("sort", "s", "", "Sort by the next column", |model, _| sort_next(model, false))
+        .when(can_sort),
+    Binding::new("sort-backwards", "S", "", "Reverse the sort order", |model, _| {
+        sort_next(model, true)
+    })
+    .when(can_sort),
+    Binding::new(
+        "copy",
+        "y",
+        "",
+        "Copy the selected ID (in Help: the equivalent command)",
+        |model, fx| {
+            if let Some(text) = (model.view.screen().copied)(model) {
+                model.notify(Tone::Plain, format!("copied to the clipboard: {text}"));
+                fx.push(Effect::Copy(text));
+            }
+        },
+    ),
+    Binding::new("dump", "D", "", "Save the screen to a file", |_, fx| fx.push(Effect::Dump))
+        .rowless(),
+    Binding::new("refresh", "R", "", "Refresh", |model, _| {
         model.requests.restart();
         preview_again(model);
     })
     .rowless(),
-    Binding::new("freeze", "F", "", "freeze the screen, or follow changes again", |model, _| {
+    Binding::new("freeze", "F", "", "Freeze or resume live updates", |model, _| {
         model.frozen = !model.frozen;
         // The next change mustn't come in on the watch that is under way.
         model.requests.forget(QueryKey::Watch);
-        model.notify(Tone::Plain, if model.frozen { "frozen: changes aren't followed" } else { "changes are followed again" });
+        model.notify(
+            Tone::Plain,
+            if model.frozen { "live updates are frozen" } else { "live updates resumed" },
+        );
     })
     .rowless(),
-    Binding::new("redraw", "ctrl-l", "", "draw the screen anew", |_, fx| fx.push(Effect::Redraw)).rowless(),
-    Binding::new("suspend-console", "ctrl-z", "", "back to the shell until `fg`", |_, fx| fx.push(Effect::Suspend)).rowless(),
-    Binding::new("quit", "q ctrl-c", "", "quit; asks first if anything is staged", ask_to_quit).rowless(),
+    Binding::new("redraw", "ctrl-l", "", "Redraw the screen", |_, fx| fx.push(Effect::Redraw))
+        .rowless(),
+    Binding::new(
+        "suspend-console",
+        "ctrl-z",
+        "",
+        "Suspend the console (resume it with `fg`)",
+        |_, fx| fx.push(Effect::Suspend),
+    )
+    .rowless(),
+    Binding::new(
+        "quit",
+        "q ctrl-c",
+        "",
+        "Quit (asks for confirmation if changes are pending)",
+        ask_to_quit,
+    )
+    .rowless(),
 ];
 
 /// All key bindings, with the changes from the configuration.
@@ -289,6 +442,10 @@ impl Keymap {
         let mut map = Self::default();
         for (name, keys) in changes {
             keys.split_whitespace().try_for_each(check_name)?;
+            let name = ALIASES
+                .iter()
+                .find(|(alias, _)| alias == name)
+                .map_or(name.as_str(), |(_, action)| action);
             let mut named = map.rows.iter_mut().filter(|(_, row, _)| row.name == name).peekable();
             if named.peek().is_none() {
                 let all: BTreeSet<String> = map
@@ -297,7 +454,7 @@ impl Keymap {
                     .map(|(_, row, _)| format!("{} ({})", row.name, row.keys))
                     .collect();
                 return Err(format!(
-                    "`{name}` is no action: there are {}",
+                    "unknown action `{name}`: expected one of {}",
                     Vec::from_iter(all).join(", ")
                 ));
             }
@@ -315,14 +472,15 @@ impl Keymap {
         for (view, key, name) in all {
             if let Some(other) = taken.insert((view, key), name).filter(|other| *other != name) {
                 let place =
-                    view.map_or("everywhere".to_owned(), |view| format!("in {}", view.title()));
+                    view.map_or("on all screens".to_owned(), |view| format!("in {}", view.title()));
                 return Err(format!(
-                    "`{key}` is both `{other}` and `{name}` {place}: give one of them another key"
+                    "key `{key}` is bound to both `{other}` and `{name}` {place}: rebind one of \
+                     them"
                 ));
             }
         }
         let quits = self.rows.iter().any(|(_, row, keys)| row.name == "quit" && !keys.is_empty());
-        if quits { Ok(()) } else { Err("`quit` has no key: give it one".to_owned()) }
+        if quits { Ok(()) } else { Err("`quit` must be bound to a key".to_owned()) }
     }
 
     pub fn binding(&self, view: View, key: &str) -> Option<&'static Binding> {
@@ -397,6 +555,16 @@ mod tests {
     }
 
     #[test]
+    fn an_alias_remaps_its_action() {
+        for (alias, action) in ALIASES {
+            let changes = BTreeMap::from([(alias.to_owned(), "ctrl-y".to_owned())]);
+            let map = Keymap::remapped(&changes).expect("the alias is accepted");
+            let remapped = map.rows.iter().find(|(.., keys)| keys == "ctrl-y");
+            assert_eq!(remapped.map(|(_, row, _)| row.name), Some(action));
+        }
+    }
+
+    #[test]
     fn the_configuration_remaps_by_name() {
         let remapped = |name: &str, keys: &str| {
             Keymap::remapped(&BTreeMap::from([(name.to_owned(), keys.to_owned())]))
@@ -406,7 +574,7 @@ mod tests {
         assert_eq!((name("M"), name("space")), (Some("mark"), None));
         let unknown = remapped("fly", "m").err().unwrap_or_default();
         assert!(
-            unknown.starts_with("`fly` is no action: there are ")
+            unknown.starts_with("unknown action `fly`: expected one of ")
                 && unknown.contains(", suspend-or-resume (A), "),
             "{unknown}"
         );
@@ -414,7 +582,7 @@ mod tests {
         let wrong = remapped("mark", "a").err();
         assert_eq!(
             wrong.as_deref(),
-            Some("`a` is both `mark` and `allocate` in Allocate: give one of them another key")
+            Some("key `a` is bound to both `mark` and `allocate` in Allocate: rebind one of them")
         );
         assert!(remapped("quit", "").is_err());
     }

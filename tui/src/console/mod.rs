@@ -15,6 +15,7 @@ mod model;
 mod navigation;
 mod places;
 mod query;
+mod reasons;
 mod runtime;
 mod screen;
 mod screens;

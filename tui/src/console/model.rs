@@ -212,7 +212,7 @@ impl Model {
         if self.sees_all() {
             empty
         } else {
-            ("none that you may see", "! whoami says what you hold")
+            ("No items are visible to you", "Press ! and run `whoami` to list your permissions.")
         }
     }
 

@@ -74,8 +74,8 @@ pub fn edge(model: &mut Model, first: bool) {
 pub fn can_sort(model: &Model) -> Result<(), &'static str> {
     match list_with_keys(model).and_then(|key| model.lists.get(&key)) {
         Some(list) if list.is_whole() && !list.rows.is_empty() => Ok(()),
-        Some(_) => Err("too long to be sorted: filter it first"),
-        None => Err("no list here"),
+        Some(_) => Err("the list is too long to sort; filter it first"),
+        None => Err("this pane has no sortable list"),
     }
 }
 

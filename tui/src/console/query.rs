@@ -369,7 +369,7 @@ fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
 
 /// The error of a read that Esc gave up.
 pub fn cancelled() -> CallError {
-    CallError::new("cancelled", "no longer waited for; R asks again")
+    CallError::new("cancelled", "the request was cancelled; press R to retry")
 }
 
 /// Handles the answer to the query of a list: a page of rows, or an error.

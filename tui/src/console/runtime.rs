@@ -235,11 +235,11 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                     self.model.masked = false;
                     match self.host.dump(&screen) {
                         Ok(path) => {
-                            self.model.notify(Tone::Good, format!("the screen is in {path}"))
+                            self.model.notify(Tone::Good, format!("screen saved to {path}"))
                         }
-                        Err(why) => self
-                            .model
-                            .notify(Tone::Bad, format!("the screen was not written: {why}")),
+                        Err(why) => {
+                            self.model.notify(Tone::Bad, format!("cannot save the screen: {why}"))
+                        }
                     }
                 }
                 Effect::Redraw => self.redraw()?,
@@ -323,6 +323,8 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Denies(request) => api.denies(request).await.map(Response::Denies),
         Read::Lint(org) => api.lint(org).await.map(Response::Lint),
         // Command lines are answered on a thread of their own.
-        Read::Answer(_) => Err(CallError::Refused("words are answered elsewhere".to_owned())),
+        Read::Answer(_) => Err(CallError::Refused(
+            "internal error: a command was sent as a read request".to_owned(),
+        )),
     }
 }

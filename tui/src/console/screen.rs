@@ -189,7 +189,7 @@ pub const BLANK: Screen = Screen {
     new: |_| {},
     edit: |_| {},
     list: |text| Ok((List::Orgs, text.to_owned())),
-    empty: ("there is none", "n creates one"),
+    empty: ("No items", "Press n to create one."),
     fields: &[],
     tabs: &[],
 };

@@ -34,7 +34,7 @@ pub fn need_terminal() -> Result<(), CliError> {
         return Ok(());
     }
     Err(CliError::Local(
-        "the console needs a terminal: run it in one, or use a subcommand (`bailiwick --help`)"
+        "the console requires a terminal: for scripts, use a subcommand (see `bailiwick --help`)"
             .to_owned(),
     ))
 }
@@ -57,7 +57,7 @@ pub async fn start<A: Api>(
     give_back();
     // Standard output is a terminal. Standard error may be a file, which must not get a secret.
     left_open(&model).iter().for_each(|line| println!("bailiwick: {line}"));
-    ended.map_err(|error| CliError::Local(format!("the terminal can't be used: {error}")))
+    ended.map_err(|error| CliError::Local(format!("cannot use the terminal: {error}")))
 }
 
 async fn run_in_terminal<A: Api>(api: A, model: &mut Model) -> std::io::Result<()> {
@@ -137,9 +137,9 @@ pub fn left_open(model: &Model) -> Vec<String> {
         .collect();
     for staged in &model.stage.edits {
         if let Some(id) = staged.phase.request() {
-            told.push(format!("outcome unknown of request {id}: {}", staged.title()));
+            told.push(format!("the outcome of request {id} is unknown: {}", staged.title()));
             told.extend(staged.secret.as_ref().map(|(what, token)| {
-                format!("if it came into force, the {what}: {}", token.reveal())
+                format!("if the change was applied, the {what}: {}", token.reveal())
             }));
         }
     }
@@ -175,7 +175,8 @@ mod tests {
             ("[console]\ncolour = 1", "line 2: unknown field `colour`, expected `theme` or `keys`"),
             (
                 "[console.keys]\ndump = \"q\"",
-                "[console.keys]: `q` is both `dump` and `quit` everywhere: give one of them another key",
+                "[console.keys]: key `q` is bound to both `dump` and `quit` on all screens: \
+                 rebind one of them",
             ),
         ] {
             assert_eq!(read(wrong), Err(format!("`{}`: {told}", file.display())));

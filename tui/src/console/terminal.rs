@@ -90,7 +90,7 @@ impl Host for SystemHost {
 
     fn suspend(&mut self) -> Result<(), &'static str> {
         if !is_job() {
-            return Err("not suspended: no shell would resume this console");
+            return Err("cannot suspend: the console was not started by a shell with job control");
         }
         give_back();
         // If only this process stopped, a script that started it would go on waiting, and the shell with it. Not by SIGTSTP, which the

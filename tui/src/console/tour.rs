@@ -16,49 +16,50 @@ type Step = (&'static str, fn(&Model) -> bool);
 
 const STEPS: &[Step] = &[
     (
-        "This is home: what needs a look, and what has changed. Press 2 for the access groups, which say what stores and their tills may call.",
+        "The home screen shows issues and recent changes. Press 2 to list the access groups.",
         |model| model.view == View::Groups,
     ),
     (
-        "Each group grants levels on resources. Go to one of your own with the arrows (Kiosk, say) and press enter to see what it grants.",
+        "An access group defines what a store can call. Select a custom group (Kiosk) and press \
+         enter.",
         |model| model.view == View::Matrix,
     ),
     (
-        "A cell is set like one of a spreadsheet: go to one and press space. Nothing is sent yet.",
+        "Select a cell and press space to change its level. Edits stay pending until you apply \
+         them.",
         |model| !model.stage.edits.is_empty(),
     ),
+    ("Press p to preview who would gain or lose access.", |model| model.view == View::Pending),
     (
-        "Press p: the cluster says whose access this would change, before anybody is touched.",
-        |model| model.view == View::Pending,
-    ),
-    (
-        "enter would confirm it, and ask more the more it costs. For now press d to discard it.",
+        "To apply a change, press enter and confirm. For this tour, press d to discard it.",
         |model| model.stage.edits.is_empty(),
     ),
     (
-        "Press 3 for the stores. / filters them (zone:north), space marks, a allocates a group to all that are marked.",
+        "Press 3 to list stores. There, / filters (zone:north), space marks and a allocates a \
+         group.",
         |model| model.view == View::Allocate,
     ),
     (
-        "Why may a till call something, or not? Press x, and ask: till:north-7/t1, POST, /v2/customers.",
+        "To explain a decision, press x and enter till:north-7/t1, POST and /v2/customers.",
         |model| explain::reply(model).is_some(),
     ),
     (
-        "Press 4 for the users, and 4 again for user groups, applications and credentials. 5 has permission sets, access controls and roles.",
+        "Press 4 for users (again for groups, applications, credentials). 5 has permission sets \
+         and roles.",
         |model| model.view == View::Users,
     ),
     (
-        "enter shows what is known of one; tab goes on to what they may do, what they use, and their history. Then press 9.",
+        "Press enter for a user's details and tab for access, usage and history. Then press 9.",
         |model| model.view == View::Audit,
     ),
     (
-        "Everything that was changed, by whom and why; z undoes any of it, with the same preview. Press ? for the keys of a screen.",
+        "The audit log lists every change, and z undoes most of them. Press ? to list a screen's \
+         keys.",
         |model| matches!(model.overlay, Some(Overlay::Help { .. })),
     ),
-    (
-        ": finds any screen, group, store, user or action by its name; ! takes any command of the command line. That was the tour: esc, then 1 leads home.",
-        |model| model.view == View::Pulse && model.overlay.is_none(),
-    ),
+    ("Use : to search and ! to run any command. To finish the tour, press esc, then 1.", |model| {
+        model.view == View::Pulse && model.overlay.is_none()
+    }),
 ];
 
 /// Goes on to the next step if the present one is done.

@@ -54,7 +54,7 @@ pub fn update(model: &mut Model, msg: Msg) -> Effects {
                     model.receipt = None;
                 }
                 if result.is_err() && awaited(model) == Some(ticket.key) {
-                    drop_typeahead(model, "didn't come");
+                    drop_typeahead(model, "failed to load");
                 }
                 on_response(model, ticket.key, &read, result);
             }
@@ -115,7 +115,7 @@ fn on_health(model: &mut Model, health: Health) {
         .node
         .is_some_and(|node| health.node != Some(node) && health.down.contains(&node));
     if let Some(node) = health.node.filter(|_| health.connected && is_lost) {
-        model.notify(Tone::Plain, format!("node {node} answers now; nothing was lost"));
+        model.notify(Tone::Plain, format!("reconnected to node {node}"));
     }
     model.health = health;
 }
@@ -265,7 +265,7 @@ fn waits(model: &mut Model, key: &KeyEvent, binding: Option<&Binding>) -> bool {
 /// Drops the keys and pastes that waited, with a message, so that they can't hit anything later.
 fn drop_typeahead(model: &mut Model, why: &str) {
     if !std::mem::take(&mut model.typeahead).is_empty() {
-        model.notify(Tone::Warn, format!("what was typed ahead was dropped: the list {why}"));
+        model.notify(Tone::Warn, format!("buffered keys were discarded: the list {why}"));
     }
 }
 
@@ -281,8 +281,8 @@ fn release(model: &mut Model, fx: &mut Effects) {
         || list_with_keys(model).is_some_and(|key| model.load(key) != Load::Ready);
     match is_expected(model) {
         true if !is_late(model) => return,
-        true => return drop_typeahead(model, "is too long in coming"),
-        false if failed => return drop_typeahead(model, "didn't come"),
+        true => return drop_typeahead(model, "is loading too slowly"),
+        false if failed => return drop_typeahead(model, "failed to load"),
         false => {}
     }
     for event in std::mem::take(&mut model.typeahead) {
@@ -319,7 +319,7 @@ fn on_paste(model: &mut Model, text: &str) {
     if !fits {
         model.notify(
             Tone::Warn,
-            format!("nothing was pasted: a line takes {LINE_CHARS_MAX} characters"),
+            format!("cannot paste: a field is limited to {LINE_CHARS_MAX} characters"),
         );
     }
 }

@@ -23,8 +23,8 @@ pub static SCREEN: Screen = Screen {
         Binding::new(
             "open",
             "enter",
-            "open",
-            "open the matrix of the group; on a store: its tills",
+            "Open",
+            "Open the group's matrix, or the selected store's tills",
             |model, _| match record(model).cloned() {
                 _ if matches!(model.item(), Some(Item::Store { .. })) => *pane_mut(model) += 1,
                 Some(group) => matrix::open_item(model, &group),
@@ -39,30 +39,30 @@ pub static SCREEN: Screen = Screen {
         Binding::change(
             "suspend-or-resume",
             "A",
-            "(de)activate",
-            "deactivate or reactivate the group; on a store or a till: suspend or resume it",
+            "(De)activate",
+            "Deactivate or reactivate a group; suspend or resume a store",
             SUSPEND.run,
         )
         .when(|model| SUSPEND.availability(model)),
         Binding::new(
             "export",
             "X",
-            "download",
-            "write the group's stores to a CSV file, which `import` takes back",
+            "Export",
+            "Export the group's stores to a CSV file",
             |model, _| export_stores(model),
         )
         .when(has_record),
         OBSERVE,
-        Binding::change("clear-default", "C", "", "leave the org without a default", |model, _| {
+        Binding::change("clear-default", "C", "", "Clear the default access group", |model, _| {
             stage_default(model, None, false)
         })
-        .when(|model| model.default_group().map(|_| ()).ok_or("there is no default"))
+        .when(|model| model.default_group().map(|_| ()).ok_or("no default group is set"))
         .rowless(),
         Binding::new(
             "filter-status",
             "t",
-            "status",
-            "show all, active or inactive groups",
+            "Status",
+            "Show all, active or inactive groups",
             |model, _| {
                 let text = model.filter_text(model.view).to_owned();
                 let next = if text.contains("status:active") {
@@ -77,7 +77,7 @@ pub static SCREEN: Screen = Screen {
     ],
     noun: "access-group",
     list: |text| only(List::Groups { active: None }, text),
-    empty: ("no access groups", "n creates one"),
+    empty: ("No access groups", "Press n to create one."),
     fields: &[
         field("name", 16, 34, 0),
         own(text("status", 8, 10, 3), status),
@@ -131,7 +131,7 @@ pub static SCREEN: Screen = Screen {
                 own(figure("tills", 5, 3), |_, item| value(item, "tills").into()),
                 own(text("status", 9, 9, 4), status),
             ],
-            empty: ("no store has it", "3 allocates it"),
+            empty: ("No stores use this group", "Press 3 to allocate it."),
         },
         TILLS,
         GRANTS,
@@ -144,17 +144,21 @@ pub static SCREEN: Screen = Screen {
 pub const MAKE_DEFAULT: Binding = Binding::change(
     "set-default",
     "=",
-    "default",
-    "make this group the org's default",
+    "Set default",
+    "Set the group as the organisation's default",
     |model, _| {
         stage_default(model, group(model).cloned(), false);
     },
 )
 .when(|model| match group(model) {
-    None if model.view == View::Allocate && pane(model) == 0 => Err("choose a group first: tab"),
-    None => Err("no group here"),
+    None if model.view == View::Allocate && pane(model) == 0 => {
+        Err("press tab and select a group first")
+    }
+    None => Err("no group selected"),
     Some(group) if !group.active => Err("the group is inactive"),
-    Some(group) if model.default_group() == Some(&group.id) => Err("it is the default"),
+    Some(group) if model.default_group() == Some(&group.id) => {
+        Err("the group is already the default")
+    }
     Some(_) => Ok(()),
 });
 
@@ -163,15 +167,15 @@ pub const OBSERVE: Binding = Binding::change(
     "observe",
     "o",
     "",
-    "let the default only observe, or enforce again: what it denies is let through, and marked",
+    "Toggle observe mode (log denials, permit) for the default",
     |model, _| {
         stage_default(model, group(model).cloned(), !model.default_observes());
     },
 )
 .when(|model| match (group(model), model.default_group()) {
     (Some(group), Some(default)) if group.id == *default => Ok(()),
-    (_, None) => Err("there is no default"),
-    (_, Some(_)) => Err("only the default, or an allocation (3), can observe"),
+    (_, None) => Err("no default group is set"),
+    (_, Some(_)) => Err("observe mode is for the default group or an allocation"),
 });
 
 pub fn of(item: &Item) -> Option<&Arc<Group>> {
@@ -206,11 +210,15 @@ fn stage_default(model: &mut Model, group: Option<Arc<Group>>, observe: bool) {
     let Some(org) = model.org.clone() else { return };
     let title = match &group {
         Some(group) => {
-            format!("set the default to {}{}", group.name, if observe { ", observing" } else { "" })
+            format!(
+                "set the default to {}{}",
+                group.name,
+                if observe { " in observe mode" } else { "" }
+            )
         }
-        None => "clear the default: stores without a group are denied everything".to_owned(),
+        None => "clear the default (stores without a group lose all access)".to_owned(),
     };
-    let text = format!("staged: {title}; p previews");
+    let text = format!("staged: {title}; press p to preview");
     let command = Command::SetDefault {
         org: org.clone(),
         group: group.map(|group| GroupRef::from(group.id.clone())),
@@ -327,7 +335,7 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     {
         let names: Vec<&str> =
             narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
-        let word = if matches!(narrow, Narrow::Only(_)) { "only" } else { "all but" };
+        let word = if matches!(narrow, Narrow::Only(_)) { "only" } else { "all except" };
         let words = format!(
             "{word} {} of {} endpoints: {}",
             names.len(),
@@ -341,9 +349,9 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     }
     if let Err(why) = matrix::can_edit(model) {
         let more = if group.wildcard {
-            "it grants everything, present and future"
+            "this group grants all current and future resources"
         } else {
-            "make a custom group instead (2, n)"
+            "press 2, then n to create a custom group"
         };
         notes.push((format!("{why}; {more}"), theme.dim));
     }
@@ -361,17 +369,20 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
             .map(|grant| format!("{} ({}: {})", grant.resource, grant.class, grant.levels))
             .collect();
         if !inert.is_empty() {
-            notes.push((format!("inert, not in the catalogue: {}", inert.join(", ")), theme.warn));
+            notes.push((
+                format!("no effect (not in the catalogue): {}", inert.join(", ")),
+                theme.warn,
+            ));
         }
     }
     notes
 }
 
 fn export_stores(model: &mut Model) {
-    let note = "what `import stores` and `import allocations` take";
+    let note = "`import stores` and `import allocations` can read the file.";
     let file = format!("stores-of-{}.csv", record(model).map(Item::key).unwrap_or_default());
     let words = ["access-group", "stores", IT];
-    fill(model, "Stores to a CSV file", note, &words, [("--out", &file)], |group, [file]| {
+    fill(model, "Export stores", note, &words, [("--out", &file)], |group, [file]| {
         Ok(Subcommand::AccessGroup(GroupVerb::Stores { group, out: file.text.map(Into::into) }))
     });
 }

@@ -29,7 +29,7 @@ pub static SCREEN: Screen = Screen {
     filter: Some(STORE_COLUMNS),
     noun: "store",
     list: parse_stores,
-    empty: ("no stores", "esc clears the filter; `bailiwick import stores FILE` brings some in"),
+    empty: ("No stores", "Press esc to clear the filter, or run `bailiwick import stores FILE`."),
     // Named fields would describe each visible store as JSON, for every frame.
     fields: &[
         own(text("store", 12, 20, 0), |_, item| item.key().into()),
@@ -70,7 +70,7 @@ pub static SCREEN: Screen = Screen {
             }),
             own(text("", 9, 9, 2), default_word),
         ],
-        empty: ("no active groups", "2 and n create one"),
+        empty: ("No active groups", "Press 2, then n to create one."),
     }],
     awaits: |model| model.marking.as_ref().map(|_| ALL),
     queries: |model| {
@@ -97,14 +97,14 @@ pub static SCREEN: Screen = Screen {
                 marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
                 let added = counted((marks.rows.len() - before) as u64, "store");
                 let (tone, rest) = if more {
-                    (Tone::Warn, format!("; there are more than {MARKS_MAX}: narrow the filter"))
+                    (Tone::Warn, format!("; more than {MARKS_MAX} match, so narrow the filter"))
                 } else {
                     (Tone::Plain, String::new())
                 };
                 model.notify(tone, format!("{added} marked{rest}"));
             }
             Ok(_) => {}
-            Err(error) => model.notify(Tone::Bad, format!("nothing was marked: {error}")),
+            Err(error) => model.notify(Tone::Bad, format!("cannot mark the stores: {error}")),
         }
     },
     refresh_derived: marks::refresh,
@@ -127,56 +127,133 @@ const KEYS: &[Binding] = &[
     MAKE_DEFAULT,
     MARK,
     RANGE,
-    Binding::new("mark-all", "*", "all", "mark every store that the filter lets through", |model, _| {
-        // The filter may change before the answer is there.
-        let Ok((list, text)) = parse_stores(model.filter_text(View::Allocate)) else { return };
-        let query = ListQuery { org: model.org.clone(), list, text, anchor: Default::default(), limit: PAGE_ROWS_MAX };
-        model.requests.forget(ALL);
-        model.marking = Some(query);
-    })
-    .when(|model| parse_stores(model.filter_text(View::Allocate)).map(|_| ()).map_err(|_| "the filter can't be read")),
+    Binding::new(
+        "mark-all",
+        "*",
+        "Mark all",
+        "Mark all stores that match the filter",
+        |model, _| {
+            // The filter may change before the answer is there.
+            let Ok((list, text)) = parse_stores(model.filter_text(View::Allocate)) else { return };
+            let query = ListQuery {
+                org: model.org.clone(),
+                list,
+                text,
+                anchor: Default::default(),
+                limit: PAGE_ROWS_MAX,
+            };
+            model.requests.forget(ALL);
+            model.marking = Some(query);
+        },
+    )
+    .when(|model| {
+        parse_stores(model.filter_text(View::Allocate))
+            .map(|_| ())
+            .map_err(|_| "the filter is invalid")
+    }),
     UNMARK,
-    Binding::change("allocate", "a", "allocate", "allocate a group to the marked stores, or to the one under the cursor", |model, _| match model.item().cloned() {
-        Some(group @ Item::Group { .. }) => allocate_group(model, &group),
-        _ => Picker::open_for_row(model, "Allocate which group?", View::Groups, allocate_group),
-    })
+    Binding::change(
+        "allocate",
+        "a",
+        "Allocate",
+        "Allocate a group to the marked or selected stores",
+        |model, _| match model.item().cloned() {
+            Some(group @ Item::Group { .. }) => allocate_group(model, &group),
+            _ => Picker::open_for_row(
+                model,
+                "Select a group to allocate",
+                View::Groups,
+                allocate_group,
+            ),
+        },
+    )
     .when(has_stores),
-    Binding::change("inherit", "C", "inherit", "clear the group of the marked stores: they inherit the default", |model, _| allocate(model, None))
-        .when(has_stores),
-    Binding::new("pick-filter", "f", "pick", "filter by a zone, concept or group picked from a list", |model, _| {
-        Picker::open(model, "Filter by zone, concept or group", &[View::Zones, View::Concepts, View::Groups], |model, item| {
-            let column = id(item).map_or("", |id| id.kind().trim_start_matches("access-"));
-            let text = with_column(model.filter_text(View::Allocate), column, Some(&item.key()));
-            model.set_filter(View::Allocate, &text);
-        });
-    })
+    Binding::change(
+        "inherit",
+        "C",
+        "Inherit",
+        "Clear the stores' group so that they inherit the default",
+        |model, _| allocate(model, None),
+    )
+    .when(has_stores),
+    Binding::new(
+        "pick-filter",
+        "f",
+        "Pick filter",
+        "Pick a zone, concept or group to filter by",
+        |model, _| {
+            Picker::open(
+                model,
+                "Filter by zone, concept or group",
+                &[View::Zones, View::Concepts, View::Groups],
+                |model, item| {
+                    let column = id(item).map_or("", |id| id.kind().trim_start_matches("access-"));
+                    let text =
+                        with_column(model.filter_text(View::Allocate), column, Some(&item.key()));
+                    model.set_filter(View::Allocate, &text);
+                },
+            );
+        },
+    )
     .rowless(),
-    Binding::change("observe", "o", "observe", "let the group only observe at the marked stores, or enforce again; on the default group: everywhere it is inherited", |model, fx| {
-        if pane(model) > 0 { (OBSERVE.run)(model, fx) } else { observe(model) }
-    })
+    Binding::change(
+        "observe",
+        "o",
+        "Observe",
+        "Toggle observe mode for the stores or the default group",
+        |model, fx| {
+            if pane(model) > 0 { (OBSERVE.run)(model, fx) } else { observe(model) }
+        },
+    )
     .when(|model| if pane(model) > 0 { OBSERVE.availability(model) } else { has_stores(model) }),
     SUSPEND,
-    Binding::change("move-stores", "m", "move", "move the marked stores to another zone, or the one under the cursor", |model, _| {
-        Picker::open_for_row(model, "Move to which zone?", View::Zones, |model, item| {
-            let Item::Zone { zone, .. } = item else { return };
-            let row = |store: &StoreCode| StoreRow { zone: Field::To(zone.code.clone()), ..StoreRow::new(store.clone()) };
-            let command = |org, stores: &[StoreCode]| Command::PutStores { org, mode: PutMode::Edit, rows: stores.iter().map(row).collect() };
-            stage_chosen(model, &format!("move {{}} to {}", zone.name), command);
-        });
-    })
+    Binding::change(
+        "move-stores",
+        "m",
+        "Move",
+        "Move the marked or selected stores to another zone",
+        |model, _| {
+            Picker::open_for_row(
+                model,
+                "Select the destination zone",
+                View::Zones,
+                |model, item| {
+                    let Item::Zone { zone, .. } = item else { return };
+                    let row = |store: &StoreCode| StoreRow {
+                        zone: Field::To(zone.code.clone()),
+                        ..StoreRow::new(store.clone())
+                    };
+                    let command = |org, stores: &[StoreCode]| Command::PutStores {
+                        org,
+                        mode: PutMode::Edit,
+                        rows: stores.iter().map(row).collect(),
+                    };
+                    stage_chosen(model, &format!("move {{}} to {}", zone.name), command);
+                },
+            );
+        },
+    )
     .when(has_stores),
-    Binding::new("open", "enter", "", "open the page of the store, or the matrix of the group", |model, _| match model.item().cloned() {
-        Some(Item::Store { store, .. }) => show_filtered(model, View::Stores, store.code.as_str()),
-        _ => matrix::open_in_force(model),
-    }),
+    Binding::new(
+        "open",
+        "enter",
+        "",
+        "Open the store's details or the group's matrix",
+        |model, _| match model.item().cloned() {
+            Some(Item::Store { store, .. }) => {
+                show_filtered(model, View::Stores, store.code.as_str())
+            }
+            _ => matrix::open_in_force(model),
+        },
+    ),
 ];
 
 /// Suspends or resumes the marked stores, else the object under the cursor. Also a key of other screens.
 pub const SUSPEND: Binding = Binding::change(
     "suspend-or-resume",
     "A",
-    "suspend",
-    "suspend or resume it or all marked; a zone closes all below it",
+    "Suspend",
+    "Suspend or resume the selection and everything below it",
     |model, _| {
         let marks = model.marks(model.view);
         if !marks.is_empty() {
@@ -195,19 +272,19 @@ pub const SUSPEND: Binding = Binding::change(
 .when(|model| match model.item() {
     _ if !model.marks(model.view).is_empty() => has_stores(model),
     Some(Item::Group { group, .. }) if group.kind == GroupKind::BuiltIn => {
-        Err("built-in: can't be deactivated")
+        Err("built-in groups cannot be deactivated")
     }
-    item if item.and_then(target).is_none() => Err("choose what to suspend or to resume"),
+    item if item.and_then(target).is_none() => Err("select an item to suspend or resume"),
     _ if model.view == View::Allocate => has_stores(model),
     _ => Ok(()),
 });
 
 fn has_stores(model: &Model) -> Result<(), &'static str> {
     if model.marking.is_some() {
-        return Err("the stores are still being marked");
+        return Err("stores are still being marked");
     }
     in_reach(model)?;
-    chosen(model).next().map(|_| ()).ok_or("no store marked")
+    chosen(model).next().map(|_| ()).ok_or("no store selected")
 }
 
 /// The number of marked stores that the filter hides.
@@ -228,7 +305,7 @@ fn allocate_group(model: &mut Model, item: &Item) {
         Item::Group { group, .. } if group.active => {
             allocate(model, Some((group.id.clone(), group.name.as_str().into())))
         }
-        _ => model.notify(Tone::Warn, "the group is inactive: it can't be allocated"),
+        _ => model.notify(Tone::Warn, "cannot allocate an inactive group"),
     }
 }
 
@@ -236,7 +313,8 @@ fn allocate_group(model: &mut Model, item: &Item) {
 fn allocate(model: &mut Model, group: Option<GroupLabel>) {
     let (Some(org), stores) = (model.org.clone(), codes(model)) else { return };
     let to = group.as_ref().map_or("the default", |(_, name)| &**name);
-    let text = format!("staged: {} → {to}; p previews", counted(stores.len() as u64, "store"));
+    let text =
+        format!("staged: {} → {to}; press p to preview", counted(stores.len() as u64, "store"));
     let done = model.stage.allocate(&org, group.as_ref(), false, stores);
     staged(model, done, text);
 }
@@ -257,7 +335,7 @@ fn stage_chosen(
         model,
         done,
         format!(
-            "staged: {}; p previews",
+            "staged: {}; press p to preview",
             title.replacen("{}", &counted(stores.len() as u64, "store"), 1)
         ),
     );
@@ -285,7 +363,7 @@ fn observe(model: &mut Model) {
     if count == 0 {
         return model.notify(
             Tone::Warn,
-            "they inherit or borrow a group: press o on the default to let it observe",
+            "observe mode needs an explicit group; to observe the default, press o on it",
         );
     }
     let on = stores.iter().any(|(.., observes)| !observes);
@@ -294,13 +372,16 @@ fn observe(model: &mut Model) {
     let done = by_group
         .into_iter()
         .try_for_each(|(group, stores)| model.stage.allocate(&org, Some(&group), on, stores));
-    let left =
-        if left > 0 { format!("; {left} inherit or borrow one: left out") } else { String::new() };
+    let left = if left > 0 {
+        format!("; skipped {left} (inherited or break-glass)")
+    } else {
+        String::new()
+    };
     let word = if on { "observing" } else { "enforcing" };
     staged(
         model,
         done,
-        format!("staged: {} {word}{left}; p previews", counted(count as u64, "store")),
+        format!("staged: {} {word}{left}; press p to preview", counted(count as u64, "store")),
     );
 }
 
@@ -321,8 +402,10 @@ fn target(item: &Item) -> Option<(ObjectId, bool)> {
 pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
     let is_of_many = |command: &Command| matches!((command, &target), (Command::SetStoresActive { stores, .. }, ObjectId::Store(_, store)) if stores.contains(store));
     if model.stage.commands().any(is_of_many) {
-        return model
-            .notify(Tone::Warn, "it is staged together with others: p, and d discards them");
+        return model.notify(
+            Tone::Warn,
+            "the store is part of a pending bulk change; press p, then d to discard it",
+        );
     }
     // Others may have made the staged change meanwhile.
     let active = model.stage.active(&target).unwrap_or(!active);
@@ -342,9 +425,9 @@ pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
     let staged =
         model.stage.toggle(Staged { target: Some(target), ..Staged::new(title.clone(), command) });
     let text = if staged == Ok(true) {
-        format!("staged: {title}; p previews")
+        format!("staged: {title}; press p to preview")
     } else {
-        format!("taken back: {title}")
+        format!("unstaged: {title}")
     };
     pipeline::staged(model, staged.map(|_| ()), text);
 }
@@ -378,7 +461,7 @@ pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
         (Some(Via::Explicit), None) if store.observe => Cell::new("observing", theme.accent),
         (Some(Via::Explicit), None) => Cell::new("explicit", theme.dim),
         (Some(Via::Default), None) if model.default_observes() => {
-            Cell::new("inherits observing", theme.accent)
+            Cell::new("default, observing", theme.accent)
         }
         (Some(Via::Default), None) => Cell::new("inherited", theme.dim),
         (None, None) => Cell::default(),
@@ -398,11 +481,11 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         .sum();
     let parts = [
         Some(if marks == 0 {
-            "nothing marked".to_owned()
+            "0 marked".to_owned()
         } else {
             format!("● {} marked", count(marks as u64))
         }),
-        (hidden > 0).then(|| format!("{} of them hidden by the filter", count(hidden as u64))),
+        (hidden > 0).then(|| format!("{} hidden by the filter", count(hidden as u64))),
         (staged > 0).then(|| format!("{} staged", count(staged as u64))),
     ];
     let style = if hidden > 0 {

@@ -25,8 +25,8 @@ const BEGUN: QueryKey = QueryKey::Data(View::Jobs, 0);
 /// The query that tries an import, or exports.
 pub const TRIAL: QueryKey = QueryKey::Data(View::Jobs, 1);
 /// The note of a form that takes subjects.
-const SUBJECTS: &str = "user:ID, application:ID, store:CODE or till:STORE/TILL";
-const TRYING: &str = "finding out what it would do";
+const SUBJECTS: &str = "A subject is user:ID, application:ID, store:CODE or till:STORE/TILL.";
+const TRYING: &str = "dry run in progress";
 
 /// A command line, and its output as far as it has come.
 #[derive(Clone, Debug, Default)]
@@ -83,22 +83,22 @@ impl Output {
 }
 
 pub static ANSWERS: Screen = Screen {
-    title: "Answers",
+    title: "Results",
     needs_org: false,
-    keys: &[Binding::new("again", "R", "again", "ask the same again", |model, _| {
+    keys: &[Binding::new("again", "R", "Rerun", "Run the command again", |model, _| {
         if let Some(command) = model.answers.command.clone() {
             ask(model, command);
         }
     })],
-    filter: Some("part of a line"),
+    filter: Some("any text in a line"),
     draw: |model, canvas, area| {
         let empty = match (model.answers.words.is_empty(), model.asked.contains_key(&ANSWER)) {
             (true, _) => (
-                "ask who can do something, what somebody can, or anything that the command line answers",
-                "w, W, c or !",
+                "No results yet",
+                "Press w (who can), W (what can), c (compare) or ! (run a command).",
             ),
-            (false, true) => ("asking", ""),
-            (false, false) => ("no answer", "R asks again"),
+            (false, true) => ("Loading…", ""),
+            (false, false) => ("No output", "Press R to retry."),
         };
         model.answers.draw(model, canvas, area, "", empty);
     },
@@ -129,15 +129,11 @@ pub static JOBS: Screen = Screen {
             return super::getting_started::draw(model, canvas, area);
         }
         let [now, begun] = Layout::vertical([Constraint::Fill(2), Constraint::Fill(1)]).areas(area);
-        let note = if model.jobs.tried.is_some() {
-            "nothing has changed yet: enter imports it"
-        } else {
-            ""
-        };
-        let note = if model.jobs.is_running { "on its way" } else { note };
+        let note = if model.jobs.tried.is_some() { "dry run: press enter to import" } else { "" };
+        let note = if model.jobs.is_running { "running" } else { note };
         let empty = (
-            "a file of stores, tills, users, endpoints … as a spreadsheet saves it",
-            "i tries one, and says what it would do",
+            "Import stores, tills, users, endpoints and more from a CSV file",
+            "Press i to validate a file and preview its changes.",
         );
         model.jobs.draw(
             model,
@@ -146,7 +142,7 @@ pub static JOBS: Screen = Screen {
             note,
             if is_trying(model) { (TRYING, "") } else { empty },
         );
-        let below = canvas.titled(begun, "Begun on this machine", "", false);
+        let below = canvas.titled(begun, "Imports started on this machine", "", false);
         if let Some((_, Response::Answer(Answer::Lines(lines, _)))) = model.requests.reply(BEGUN) {
             canvas.lines(
                 below,
@@ -171,49 +167,41 @@ pub static JOBS: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new(
-        "import",
-        "i",
-        "import",
-        "try a file: its faults, and what it would change; nothing is sent yet",
-        |model, _| import_form(model),
-    )
+    Binding::new("import", "i", "Import", "Import a file, starting with a dry run", |model, _| {
+        import_form(model)
+    })
     .when(none_runs),
     Binding::change(
         "commit",
         "enter",
-        "import it",
-        "send the rows that were tried, batch by batch",
+        "Apply",
+        "Apply the previewed import in batches",
         |model, _| confirm_import(model),
     )
     .when(|model| {
         model.jobs.tried.as_ref().map(|_| ()).ok_or(if is_trying(model) {
             TRYING
         } else {
-            "i tries a file first"
+            "press i to start a dry run first"
         })
     }),
-    Binding::change(
-        "resume",
-        "r",
-        "resume",
-        "go on with an import that was cut short",
-        |model, _| resume_form(model),
-    )
+    Binding::change("resume", "r", "Resume", "Resume an interrupted import", |model, _| {
+        resume_form(model)
+    })
     .when(none_runs),
     Binding::new(
         "export",
         "X",
-        "export",
-        "write a list, or the whole policy, to a file that import or apply takes back",
+        "Export",
+        "Export a list or the whole policy to a file",
         |model, _| export_form(model),
     ),
 ];
 
 fn import_form(model: &mut Model) {
-    let note = "stores, tills, zones, concepts, users, endpoints, allocations; map: columns headed \
-                otherwise, as in code=Store No";
-    let lines = [("what", "stores"), ("file", ""), ("--map", ""), ("--reason", "")];
+    let note = "Type: stores, tills, zones, concepts, users, endpoints or allocations. Map \
+        matches fields to columns, as in code=Store No.";
+    let lines = [("type", "stores"), ("file", ""), ("--map", ""), ("--reason", "")];
     let build = |[kind, file, maps, reason]: [FormEntry; 4]| {
         let mut args = import_args(&kind)?;
         args.file = Some(file.required()?.into());
@@ -224,13 +212,13 @@ fn import_form(model: &mut Model) {
 }
 
 fn resume_form(model: &mut Model) {
-    let note = "what it imports and its id, as they stand below";
-    let lines = [("what", "stores"), ("--resume", "")];
+    let note = "Enter the type and ID of an import started on this machine.";
+    let lines = [("type", "stores"), ("--resume", "")];
     let build = |[kind, job]: [FormEntry; 2]| {
         let args = import_args(&kind)?;
         Ok(Subcommand::Import(Import { resume: Some(job.parse_required(str::parse)?), ..args }))
     };
-    Form::command("Go on with an import", note, &["import"], lines, build).open(model);
+    Form::command("Resume an import", note, &["import"], lines, build).open(model);
 }
 
 fn import_args(kind: &FormEntry) -> Result<Import, String> {
@@ -250,13 +238,16 @@ fn confirm_import(model: &mut Model) {
     let Some((command, tried)) = model.jobs.command.clone().zip(model.jobs.tried.clone()) else {
         return;
     };
-    let text = vec![quoted(&command.words), "batch by batch, each whole or not at all".to_owned()];
+    let text = vec![
+        quoted(&command.words),
+        "The import is applied in batches. Each batch is atomic.".to_owned(),
+    ];
     let risk = if tried.takes_access { Risk::Loss } else { Risk::Plain };
     Confirm::open(model, text, risk, Act::Run(command, tried));
 }
 
 fn export_form(model: &mut Model) {
-    let note = "org, stores, tills, zones, concepts, users, endpoints";
+    let note = "Type: org, stores, tills, zones, concepts, users or endpoints.";
     // The revision keeps the name apart from that of an import's file, which probably exists.
     let file = format!("stores-r{}.csv", model.revision);
     let build = |[what, file]: [FormEntry; 2]| {
@@ -273,13 +264,13 @@ fn export_form(model: &mut Model) {
         ];
         what.parse_required(one_of(exports)).map(Subcommand::Export)
     };
-    Form::command("Export", note, &["export"], [("what", "stores"), ("file", &file)], build)
+    Form::command("Export", note, &["export"], [("type", "stores"), ("file", &file)], build)
         .open(model);
 }
 
 pub fn none_runs(model: &Model) -> Result<(), &'static str> {
     if model.jobs.is_running {
-        Err("an import or a change of members is on its way")
+        Err("an import or a membership change is in progress")
     } else {
         Ok(())
     }
@@ -318,9 +309,8 @@ pub fn on_tried(
         return model.notify(Tone::Warn, why);
     }
     match &tried.typed {
-        Some(_) if is_busy => {
-            model.notify(Tone::Warn, "what it would do came while you were busy: ask again")
-        }
+        Some(_) if is_busy => model
+            .notify(Tone::Warn, "the preview arrived while you were typing: run the command again"),
         Some(typed) => {
             let risk = Risk::Typed(typed.clone());
             let text = std::iter::once(quoted(&command.words)).chain(lines).collect();
@@ -331,7 +321,7 @@ pub fn on_tried(
                 if exit == Exit::Done { (Tone::Plain, Some(tried)) } else { (Tone::Bad, None) };
             let lines = lines.into_iter().map(|line| (tone, line)).collect();
             model.jobs = Output { tried, lines, ..command.into() };
-            lead(model, View::Jobs, "tried: 0 0 says what it would do", is_busy);
+            lead(model, View::Jobs, "dry run finished: open Jobs (0 0) to review it", is_busy);
         }
     }
 }
@@ -353,20 +343,20 @@ pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, fx: &mut Ef
 pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     model.jobs.is_running = false;
     let (what, look) = if model.jobs.is_import() {
-        ("the import", "0 0 shows what it says")
+        ("the import", "open Jobs (0 0) for details")
     } else {
-        ("the change of members", "8 shows the members")
+        ("the membership change", "open Cluster (8) to check the members")
     };
     let (tone, text) = match result {
         Ok(Exit::Done) => {
             model.forms.remove(&Form::TRIED);
-            (Tone::Good, format!("{what} is done"))
+            (Tone::Good, format!("{what} finished"))
         }
-        Ok(Exit::Unknown) => (Tone::Warn, format!("the outcome of {what} isn't known: {look}")),
-        Ok(_) => (Tone::Bad, format!("{what} has stopped: {look}")),
+        Ok(Exit::Unknown) => (Tone::Warn, format!("the outcome of {what} is unknown: {look}")),
+        Ok(_) => (Tone::Bad, format!("{what} stopped: {look}")),
         Err(why) => {
             model.jobs.lines.push((Tone::Bad, why.clone()));
-            (Tone::Bad, format!("{what} has stopped: {why}"))
+            (Tone::Bad, format!("{what} stopped: {why}"))
         }
     };
     model.notify(tone, text);
@@ -383,7 +373,12 @@ pub fn show(model: &mut Model, output: Output, (tone, lines): (Tone, Vec<String>
     model.cursors.remove(&View::Answers);
     model.answers =
         Output { lines: lines.into_iter().map(|line| (tone, line)).collect(), ..output };
-    lead(model, View::Answers, "answered: `:answers` shows it", is_busy);
+    lead(
+        model,
+        View::Answers,
+        "the command finished: open Results (`:results`) to see its output",
+        is_busy,
+    );
 }
 
 /// Asks who can do the thing under the cursor. Without one, opens a form that asks.
@@ -417,8 +412,8 @@ fn call_args(action: String, resource: String) -> Asked {
 }
 
 fn who_can_form(model: &mut Model) {
-    let note = "GET and /v2/customers/42; only there; only of this kind: user, application, store, \
-                till; as it was then: at_exactly=REVISION";
+    let note = "Example: GET and /v2/customers/42. Optional: place, kind (user, application, \
+        store or till) and at (at_exactly=REVISION).";
     let place = match model.item() {
         Some(
             item @ (Item::Store { .. }
@@ -469,7 +464,7 @@ pub fn what_can(model: &mut Model) {
 
 pub fn compare(model: &mut Model) {
     let first = subject_here(model).unwrap_or_default();
-    let lines = [("the one", first.as_str()), ("the other", ""), ("--place", "")];
+    let lines = [("subject 1", first.as_str()), ("subject 2", ""), ("--place", "")];
     let build = |[first, second, place]: [FormEntry; 3]| {
         let (first, second) = (first.required()?, second.required()?);
         Ok(Subcommand::Compare(Compare { first, second, place: place.text }))
@@ -479,8 +474,8 @@ pub fn compare(model: &mut Model) {
 
 /// Opens the form for a typed command line. This is the only place where the console parses one.
 pub fn any(model: &mut Model) {
-    let note = "any question or change of the command line: changes are staged and previewed here";
-    Form::new("bailiwick …", note, &[("words", "")], submit_command_line).open(model);
+    let note = "Enter a bailiwick command. Changes are staged for preview.";
+    Form::new("Run a command", note, &[("bailiwick", "")], submit_command_line).open(model);
 }
 
 fn submit_command_line(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {

@@ -99,8 +99,8 @@ const KEYS: &[Binding] = &[
     Binding::new(
         "open",
         "enter",
-        "details",
-        "all that the entry changed; where nothing was found for long: look further back",
+        "Details",
+        "Show the entry's changes, or continue a paused search",
         |model, _| {
             model.audit.empty_pages = 0;
             *pane_mut(model) = u8::from(current(model).is_some());
@@ -110,19 +110,13 @@ const KEYS: &[Binding] = &[
         if current(model).is_some() || is_paused(&model.audit) {
             Ok(())
         } else {
-            Err("no entry here")
+            Err("no entry selected")
         }
     }),
-    Binding::change(
-        "undo",
-        "z",
-        "undo",
-        "undo the entry under the cursor: its inverse is staged and previewed",
-        |model, _| {
-            undo(model, current(model).map(|entry| (entry.revision, entry.command.clone())));
-        },
-    )
-    .when(|model| current(model).map(|_| ()).ok_or("no entry here")),
+    Binding::change("undo", "z", "Undo", "Undo the selected change, with a preview", |model, _| {
+        undo(model, current(model).map(|entry| (entry.revision, entry.command.clone())));
+    })
+    .when(|model| current(model).map(|_| ()).ok_or("no entry selected")),
 ];
 
 /// The query that the filter makes.
@@ -238,25 +232,25 @@ pub fn undo(model: &mut Model, of: Option<(Revision, String)>) {
     if let Some(asked) = model.asked.get_mut(&QueryKey::Words).filter(|_| is_free) {
         asked.request.org = None;
         asked.title = Some(format!("undo r{revision}: {what}"));
-        model.notify(Tone::Plain, format!("asking for what undoes r{revision}: {what}"));
+        model.notify(Tone::Plain, format!("preparing to undo r{revision}: {what}"));
     }
 }
 
 fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     const COLUMNS: &[Column] = &[
         figure("rev", 7, 0),
-        text("when", 10, 10, 2),
-        text("what", 14, 24, 0),
+        text("time", 10, 10, 2),
+        text("command", 14, 24, 0),
         text("by", 10, 18, 1),
         text("objects", 14, 80, 3),
     ];
     let (audit, rows) = (&model.audit, rows(model));
     let note = match (model.frozen, model.cursor(View::Audit).at) {
         (true, _) => "frozen".to_owned(),
-        (false, 0) => "as they come".to_owned(),
+        (false, 0) => "live".to_owned(),
         (false, newer) => format!("{newer} newer"),
     };
-    let table = Table { note, ..Table::new("Audit", COLUMNS, pane(model) == 0) };
+    let table = Table { note, ..Table::new("Audit log", COLUMNS, pane(model) == 0) };
     if rows.is_empty() {
         let inner = canvas.titled(area, table.title, &table.note, table.focused);
         let load = match (model.load(ENTRIES), model.requests.error(OLDER)) {
@@ -277,7 +271,7 @@ fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             inner,
             &load,
             filtered,
-            if is_certain { model.none(("no entries", "")) } else { (text.as_str(), "") },
+            if is_certain { model.none(("No entries", "")) } else { (text.as_str(), "") },
         );
     }
     // The last line says what comes after the last entry: older entries, or none.
@@ -338,23 +332,26 @@ pub fn row(model: &Model, change: &Event, undone_by: Option<Revision>) -> Row {
 fn beyond(model: &Model) -> TextLine {
     let (theme, AuditReply { entries, next, floor, .. }) = (&model.theme, &model.audit.loaded);
     match (model.requests.error(ENTRIES).or(model.requests.error(OLDER)), next) {
-        (Some(error), _) => (format!("▲ out of date: {error}"), theme.warn),
+        (Some(error), _) => (format!("▲ refresh failed: {error}"), theme.warn),
         (None, Some(_)) if entries.len() >= HELD_MAX => (
-            format!("{} entries are held: filter to see older ones", count(entries.len() as u64)),
+            format!(
+                "Showing {} entries. Use a filter to see older ones.",
+                count(entries.len() as u64)
+            ),
             theme.warn,
         ),
         (None, Some(next)) if is_paused(&model.audit) => {
-            (format!("nothing more down to r{next}: enter looks further"), theme.warn)
+            (format!("No more matches back to r{next}. Press enter to continue."), theme.warn)
         }
-        (None, Some(_)) => ("◌ older ones are being asked for".to_owned(), theme.dim),
+        (None, Some(_)) => ("◌ Loading older entries…".to_owned(), theme.dim),
         (None, None) if *floor > Revision(1) => {
-            (format!("compacted: entries before r{floor} are no longer kept"), theme.warn)
+            (format!("Entries before r{floor} have been compacted."), theme.warn)
         }
         (None, None) => (
             if model.sees_all() {
-                "the first entry there is"
+                "Start of the audit log"
             } else {
-                "the first entry that you may see"
+                "No earlier entries are visible to you"
             }
             .to_owned(),
             theme.dim,
@@ -376,7 +373,8 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         |(_, lines)| lines.clone(),
     );
     let error = model.requests.error(ENTRY).filter(|_| whole.is_none() && is_part(&entry));
-    let error = error.map(|error| (format!("▲ the others can't be read: {error}"), theme.warn));
+    let error =
+        error.map(|error| (format!("▲ cannot load the remaining changes: {error}"), theme.warn));
     let lines = entry_lines(&AuditRecord::without_changes(entry))
         .into_iter()
         .chain(changes)

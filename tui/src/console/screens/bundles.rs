@@ -158,7 +158,7 @@ pub static CONTROL_SHEET: Sheet = Sheet {
     },
     rows: List::Scopes,
     row: "scope",
-    columns: &["has it"],
+    columns: &["granted"],
     values: TICKS,
     value: |item, scope, _| {
         u8::from(
@@ -212,7 +212,7 @@ pub static ROLE_SHEET: Sheet = Sheet {
     },
     rows: List::Privileges,
     row: "privilege",
-    columns: &["has it"],
+    columns: &["granted"],
     values: TICKS,
     value: |item, privilege, _| {
         u8::from(
@@ -220,7 +220,7 @@ pub static ROLE_SHEET: Sheet = Sheet {
         )
     },
     offered: |_, _| true,
-    beside: &[field("kind", 10, 12, 2), named("what it opens", "description", 16, 70, 1)],
+    beside: &[field("kind", 10, 12, 2), named("description", "description", 16, 70, 1)],
     command: |cells, org, name, description| {
         let Item::Role { role, .. } = &cells.bundle.item else { return None };
         let (verb, rights) = cells.ticks(&role.rights);

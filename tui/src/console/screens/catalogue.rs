@@ -8,7 +8,7 @@ pub static RESOURCES: Screen = Screen {
     title: "Resources",
     noun: "resource",
     keys: &[
-        Binding::new("open", "enter", "endpoints", "the endpoints of the resource", |model, _| {
+        Binding::new("open", "enter", "Endpoints", "List the resource's endpoints", |model, _| {
             endpoints::open(model)
         }),
         NEW,
@@ -55,7 +55,8 @@ pub static ENTITIES: Screen = Screen {
 };
 
 fn new_resource(model: &mut Model) {
-    let note = "a set of endpoints that access groups grant together; its name is its id";
+    let note = "A resource is a set of endpoints that access groups grant together. Its name is \
+        also its ID.";
     create(model, note, [("name", ""), ("--description", "")], |[name, description]| {
         let (name, description) = (name.required()?, description.text.unwrap_or_default());
         Ok(Subcommand::Resource(ResourceVerb::Create { name, description }))
@@ -63,8 +64,8 @@ fn new_resource(model: &mut Model) {
 }
 
 fn new_scope(model: &mut Model) {
-    let note = "its name is its id: orders.approve; nobody's access changes until an access \
-                control has it";
+    let note = "The name is also the ID, as in orders.approve. A scope has no effect until an \
+        access control includes it.";
     create(model, note, [("name", ""), ("--description", "")], |[name, description]| {
         let (id, description) = (name.required()?, description.text.unwrap_or_default());
         Ok(Subcommand::Scope(ScopeVerb::Create { id, description, own: false }))
@@ -72,7 +73,7 @@ fn new_scope(model: &mut Model) {
 }
 
 fn new_entity(model: &mut Model) {
-    let note = "its id is part of the four scopes that it brings";
+    let note = "An entity adds four scopes, which are named after its ID.";
     create(model, note, [("id", ""), ("--name", "")], |[id, name]| {
         Ok(Subcommand::Entity(EntityVerb::Create { id: id.required()?, name: name.text }))
     });

@@ -49,32 +49,38 @@ const KEYS: &[Binding] = &[
     Binding::change(
         "add-member",
         "n",
-        "add",
-        "add a node, as a learner: it gets the log and has no vote",
+        "Add",
+        "Add a node as a learner (a non-voting replica)",
         |model, _| add_node(model),
     )
     .when(can_change),
-    Binding::change("promote-member", "P", "promote", "make the learner a voter", |model, _| {
-        ask(model, &["cluster", "promote"], |id, sure| ClusterVerb::Promote { id, sure })
-    })
+    Binding::change(
+        "promote-member",
+        "P",
+        "Promote",
+        "Promote the learner to a voter",
+        |model, _| {
+            ask(model, &["cluster", "promote"], |id, sure| ClusterVerb::Promote { id, sure })
+        },
+    )
     .when(|model| {
         can_change(model).and_then(|()| {
-            if role(model)? == "voter" { Err("it is a voter already") } else { Ok(()) }
+            if role(model)? == "voter" { Err("the node is already a voter") } else { Ok(()) }
         })
     }),
     Binding::change(
         "remove-member",
         "d delete",
-        "remove",
-        "remove the node: its id is never used again",
+        "Remove",
+        "Remove the node permanently (its ID cannot be reused)",
         |model, _| ask(model, &["cluster", "remove"], |id, sure| ClusterVerb::Remove { id, sure }),
     )
     .when(|model| can_change(model).and_then(|()| role(model).map(|_| ()))),
     Binding::change(
         "transfer-leadership",
         "t",
-        "lead",
-        "move leadership to the node",
+        "Make leader",
+        "Transfer leadership to the node",
         |model, _| {
             ask(model, &["cluster", "transfer", "--to"], |id, sure| ClusterVerb::Transfer {
                 to: Some(id),
@@ -85,7 +91,7 @@ const KEYS: &[Binding] = &[
     .when(|model| {
         can_change(model).and_then(|()| {
             if role(model)? == "learner" {
-                Err("a learner can't lead: promote it first")
+                Err("promote the learner to a voter first")
             } else {
                 Ok(())
             }
@@ -98,7 +104,7 @@ fn current(model: &Model) -> Option<&NodeStatus> {
 }
 
 fn role(model: &Model) -> Result<&str, &'static str> {
-    current(model).map(|node| node.role.as_str()).ok_or("no node here")
+    current(model).map(|node| node.role.as_str()).ok_or("no node selected")
 }
 
 fn can_change(model: &Model) -> Result<(), &'static str> {
@@ -107,7 +113,8 @@ fn can_change(model: &Model) -> Result<(), &'static str> {
 }
 
 fn add_node(model: &mut Model) {
-    let note = "its id, new for ever; host:port for its peers and for callers";
+    let note = "Enter a node ID that has never been used, and the host:port of the node's peer \
+        and client listeners.";
     let lines = [("id", ""), ("--peer", ""), ("--client", "")];
     let build = |[id, peer, client]: [FormEntry; 3]| {
         Ok(Subcommand::Cluster(ClusterVerb::Add {
@@ -217,7 +224,7 @@ const FIELDS: &[FieldOf<NodeStatus>] = &[
     }),
     (figure("disk free", 9, 11), |_, node| bytes(node.disk_free_bytes).into()),
     (figure("memory", 9, 13), |_, node| bytes(node.resident_bytes).into()),
-    (figure("up", 7, 14), |_, node| span_of(node.uptime_s.saturating_mul(1_000)).into()),
+    (figure("uptime", 7, 14), |_, node| span_of(node.uptime_s.saturating_mul(1_000)).into()),
     (text("address", 15, 24, 15), |model, node| Cell::new(node.client.as_str(), model.theme.dim)),
     (text("version", 7, 12, 16), |model, node| Cell::new(node.version.as_str(), model.theme.dim)),
 ];
@@ -230,7 +237,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let error = model
         .requests
         .error(QueryKey::Status)
-        .map(|error| (format!("▲ out of date: {error}"), theme.warn));
+        .map(|error| (format!("▲ refresh failed: {error}"), theme.warn));
     let (is_lost, quorum) = quorum(status);
     let (glyph, style) = tone(theme, if is_lost { Tone::Bad } else { Tone::Plain });
     let quorum = (!quorum.is_empty()).then(|| (format!("{glyph} {quorum}"), style));
@@ -251,13 +258,13 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     canvas.lines(Rect { x: below.x + 2, width: below.width.saturating_sub(2), ..below }, &told);
     how_busy(model, canvas, busy);
     let columns: Vec<Column> = FIELDS.iter().map(|(column, _)| *column).collect();
-    let title = format!("Nodes as node {} sees them", status.answered_by);
+    let title = format!("Nodes (reported by node {})", status.answered_by);
     let table = Table::new(&title, &columns, true);
     table.rows(canvas, nodes, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| {
         match &node.error {
             // The reason takes the whole row.
             Some(error) => {
-                vec![Cell::new(format!("n{:<4} ✗ no answer: {error}", node.id), theme.bad)].into()
+                vec![Cell::new(format!("n{:<4} ✗ unreachable: {error}", node.id), theme.bad)].into()
             }
             None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
         }
@@ -335,7 +342,7 @@ fn about(
 fn facts(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<TextLine> {
     let mut facts = vec![
         ("log", format!("{} last, {} committed", count(node.last_log), count(node.committed))),
-        ("applied", format!("{}, {} to go", count(node.applied), count(lag(status, node)))),
+        ("applied", format!("{}, {} behind", count(node.applied), count(lag(status, node)))),
         ("persisted", count(node.persisted)),
         ("snapshot", format!("{}, purged to {}", count(node.snapshot), count(node.purged))),
         (
@@ -345,7 +352,7 @@ fn facts(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<TextLi
         (
             "staleness",
             format!(
-                "{} of {} allowed",
+                "{} (limit {})",
                 staleness(&model.theme, node).text,
                 span_of(node.staleness_bound_ms)
             ),
@@ -369,8 +376,7 @@ fn facts(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<TextLi
         ("history", node.history_hash.chars().take(16).collect()),
         (
             "checks",
-            is_operator(model)
-                .map_or("only operators are told".to_owned(), |()| count(checks(node))),
+            is_operator(model).map_or("operators only".to_owned(), |()| count(checks(node))),
         ),
     ];
     let mut reasons: Vec<_> = node.decisions.iter().collect();

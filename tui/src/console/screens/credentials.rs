@@ -14,42 +14,42 @@ pub static SCREEN: Screen = Screen {
         Binding::create(
             "new-credential",
             "n",
-            "new",
-            "let in a gateway, or any program that asks for decisions: its token is shown once",
+            "New gateway",
+            "Create a gateway credential (the token is shown once)",
             |model, _| new_enforcement_point(model),
         ),
         Binding::create(
             "new-login",
             "u",
-            "for a user",
-            "let a user in by a token of its own; 4 and i invites one instead",
+            "New user",
+            "Create a user credential (or invite the user from Users)",
             |model, _| new_user_credential(model),
         ),
         Binding::create(
             "new-operator",
             "O",
-            "operator",
-            "let in a platform operator: everything, in every org",
+            "New operator",
+            "Create a platform operator credential (full access)",
             |model, _| new_operator(model),
         )
         .when(is_operator),
         Binding::new(
             "revoke",
             "d delete",
-            "revoke",
-            "revoke the credential, for good",
+            "Revoke",
+            "Revoke the credential permanently",
             |model, _| revoke(model),
         )
         // One's own needs no right to change anything.
         .when(|model| match record(model).and_then(of) {
             _ if model.read_only => Err("read-only"),
-            Some(credential) if credential.revoked => Err("it is revoked already"),
+            Some(credential) if credential.revoked => Err("the credential is already revoked"),
             Some(_) => Ok(()),
-            None => Err("no credential here"),
+            None => Err("no credential selected"),
         }),
     ],
     list: |text| only(List::Credentials, text),
-    empty: ("no credential to be seen", "n creates one"),
+    empty: ("No credentials", "Press n to create one."),
     fields: &[
         own(text("id", 14, 26, 0), |model, item| {
             let id = item.key();
@@ -59,7 +59,7 @@ pub static SCREEN: Screen = Screen {
         own(text("kind", 17, 17, 1), |_, item| {
             of(item).map(|credential| kind_words(&credential.kind).0.into()).unwrap_or_default()
         }),
-        own(text("lets in", 14, 34, 2), |model, item| {
+        own(text("principal", 14, 34, 2), |model, item| {
             Cell::new(
                 of(item).map(|credential| kind_words(&credential.kind).1).unwrap_or_default(),
                 model.theme.dim,
@@ -75,9 +75,9 @@ pub static SCREEN: Screen = Screen {
                         .and_then(|credential| credential.bounds.not_after)
                         .is_some_and(|end| end.0 <= model.wall_ms) =>
                 {
-                    Cell::new("ended", theme.disabled)
+                    Cell::new("expired", theme.disabled)
                 }
-                (false, false) => Cell::new("in force", theme.good),
+                (false, false) => Cell::new("active", theme.good),
             }
         }),
         field("until", 10, 20, 4),
@@ -94,41 +94,42 @@ fn of(item: &Item) -> Option<&Arc<Credential>> {
 /// What a credential is for, in words: its kind, and who signs in with it.
 fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
     match kind {
-        CredentialKind::Operator => ("operator", "everything, in every org".to_owned()),
+        CredentialKind::Operator => ("operator", "all organisations".to_owned()),
         CredentialKind::User { org, user } => ("user", format!("{user} of {org}")),
-        CredentialKind::EnforcementPoint { org } => ("enforcement point", org.to_string()),
+        CredentialKind::EnforcementPoint { org } => ("gateway", org.to_string()),
         CredentialKind::Application { org, application } => {
             ("application", format!("{application} of {org}"))
         }
         CredentialKind::Invitation { org, user } => {
-            ("invitation", format!("{user} of {org}, once"))
+            ("invitation", format!("{user} of {org}, single use"))
         }
     }
 }
 
 fn new_enforcement_point(model: &mut Model) {
-    let note = "a gateway, or another program that asks for decisions";
+    let note = "A gateway (enforcement point) uses this credential to check requests.";
     let words = ["credential", "create", "enforcement-point"];
     let build = |[id, label]: [FormEntry; 2]| {
         Ok(create_command(CredentialOf::EnforcementPoint(new_credential(id, label)?)))
     };
-    Form::command("New enforcement point", note, &words, [("id", ""), ("--label", "")], build)
+    Form::command("New gateway credential", note, &words, [("id", ""), ("--label", "")], build)
         .open(model);
 }
 
 fn new_user_credential(model: &mut Model) {
-    let note = "the user's id; i in Users makes a code to sign in with instead";
+    let note = "Enter the user's ID under user. To issue a one-time sign-in code instead, press i \
+        in Users.";
     let words = ["credential", "create", "user"];
     let lines = [("id", ""), ("--user", ""), ("--label", "")];
     let build = |[id, user, label]: [FormEntry; 3]| {
         let new = new_credential(id, label)?;
         Ok(create_command(CredentialOf::Owner { new, user: user.required()? }))
     };
-    Form::command("New credential of a user", note, &words, lines, build).open(model);
+    Form::command("New user credential", note, &words, lines, build).open(model);
 }
 
 fn new_operator(model: &mut Model) {
-    let note = "it may do everything, in every org";
+    let note = "A platform operator has full access to every organisation.";
     let words = ["credential", "create", "operator"];
     let build = |[id, label]: [FormEntry; 2]| {
         Ok(create_command(CredentialOf::Operator(new_credential(id, label)?)))

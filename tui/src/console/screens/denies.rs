@@ -5,6 +5,7 @@ use bailiwick_rpc::api::{DeniesReply, DeniesRequest, DenyRow};
 use super::explain;
 use super::prelude::*;
 use crate::cli::denies::{key, missing};
+use crate::console::reasons;
 
 const ROWS: QueryKey = QueryKey::Data(View::Denies, 0);
 /// Milliseconds between reads.
@@ -12,9 +13,9 @@ const EVERY_MS: u64 = 2_000;
 const ROWS_MAX: usize = 500;
 
 pub static SCREEN: Screen = Screen {
-    title: "Denies",
+    title: "Denials",
     keys: KEYS,
-    filter: Some("status:denied|observed, or part of subject, path or reason"),
+    filter: Some("status:denied|observed, or text in the subject, path or reason"),
     age_query: Some(ROWS),
     awaits: |model| {
         (request(model).ok().as_ref() != answer(model).map(|(request, _)| request)).then_some(ROWS)
@@ -49,10 +50,10 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] =
-    &[Binding::new("open", "enter x", "explain", "explain the row", |model, _| {
+    &[Binding::new("open", "enter x", "Explain", "Explain the selected denial", |model, _| {
         explain::open(model, View::Explain)
     })
-    .when(|model| current(model).map(|_| ()).ok_or("no row here"))];
+    .when(|model| current(model).map(|_| ()).ok_or("no denial selected"))];
 
 fn request(model: &Model) -> Result<DeniesRequest, String> {
     let (text, observed) = filter(model)?;
@@ -67,13 +68,14 @@ fn filter(model: &Model) -> Result<(String, Option<bool>), String> {
         match word.strip_prefix("status:") {
             None => words.push(word),
             Some("") => {
-                return Err("`status:` has no value right behind it: it is `denied` or `observed`"
-                    .to_owned());
+                return Err(
+                    "missing value after `status:`: expected `denied` or `observed`".to_owned()
+                );
             }
             Some(status) if "observed".starts_with(status) => observed = Some(true),
             Some(status) if "denied".starts_with(status) => observed = Some(false),
             Some(status) => {
-                return Err(format!("`{status}` is no status: it is `denied` or `observed`"));
+                return Err(format!("invalid status `{status}`: expected `denied` or `observed`"));
             }
         }
     }
@@ -111,7 +113,7 @@ const FIELDS: &[FieldOf<DenyRow>] = &[
         }
     }),
     (figure("count", 7, 3), |_, row| count(row.count).into()),
-    (figure("last", 10, 5), |model, row| Cell::age(model, row.last.0)),
+    (figure("last seen", 10, 5), |model, row| Cell::age(model, row.last.0)),
 ];
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
@@ -121,12 +123,11 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let since = answer(model).map(|(_, reply)| reply.since.0).filter(|since| *since > 0);
     let since =
         since.map(|since| format!("since {}, ", ago(model.wall_ms, since))).unwrap_or_default();
-    let note = format!("{since}{}", if model.frozen { "frozen" } else { "as they come" });
-    let table = Table { note, ..Table::new("Denies", &columns, true) };
+    let note = format!("{since}{}", if model.frozen { "frozen" } else { "live" });
+    let table = Table { note, ..Table::new("Denials", &columns, true) };
     if rows.is_empty() {
         let inner = canvas.titled(area, table.title, &table.note, true);
-        let empty =
-            ("nothing was denied lately", "nodes forget their counts when they are started again");
+        let empty = ("No recent denials", "A node resets its denial counts when it restarts.");
         return absent(
             canvas,
             inner,
@@ -135,7 +136,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             empty,
         );
     }
-    let outdated = model.requests.error(ROWS).map(|error| format!("out of date: {error}"));
+    let outdated = model.requests.error(ROWS).map(|error| format!("refresh failed: {error}"));
     let missing = outdated
         .into_iter()
         .chain(
@@ -145,16 +146,25 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         )
         .collect::<Vec<_>>()
         .join("; ");
-    let above = Rect { height: area.height.saturating_sub(u16::from(!missing.is_empty())), ..area };
+    // The last line shows a warning or, without one, what the selected row's reason code means.
+    let meaning = current(model).and_then(|row| {
+        Some((format!("{}: {}", row.reason, reasons::describe(&row.reason)?), model.theme.dim))
+    });
+    let footnote = if missing.is_empty() {
+        meaning
+    } else {
+        Some((format!("▲ {missing}"), model.theme.warn))
+    };
+    let above = Rect { height: area.height.saturating_sub(u16::from(footnote.is_some())), ..area };
     table.rows(canvas, above, rows, Some(model.cursor(View::Denies)), |_, row| {
         FIELDS.iter().map(|(_, cell)| cell(model, row)).collect::<Vec<_>>().into()
     });
-    if !missing.is_empty() {
+    if let Some((text, style)) = footnote {
         canvas.text(
             (area.x + 2, area.bottom().saturating_sub(1)),
             area.width.saturating_sub(2),
-            &format!("▲ {missing}"),
-            model.theme.warn,
+            &text,
+            style,
         );
     }
 }

@@ -17,16 +17,18 @@ pub static SCREEN: Screen = Screen {
     title: "Endpoints",
     parent: |model| Some(if model.matrix.open.is_some() { View::Matrix } else { View::Resources }),
     keys: KEYS,
-    filter: Some("part of its path"),
+    filter: Some("text in the endpoint's path"),
     noun: "endpoint",
-    empty: ("no endpoints", "its cells are inert: they let nothing through"),
+    empty: ("No endpoints", "Grants on this resource have no effect until it has endpoints."),
     fields: &[
         field("method", 7, 8, 0),
         field("path", 20, 70, 0),
         field("class", 6, 6, 3),
-        own(text("needs", 10, 10, 2), |_, item| match of(item).map(|endpoint| endpoint.needed()) {
-            Some(needed) if needed != Levels::all() => needed.to_string().into(),
-            _ => "any".into(),
+        own(text("requires", 10, 10, 2), |_, item| {
+            match of(item).map(|endpoint| endpoint.needed()) {
+                Some(needed) if needed != Levels::all() => needed.to_string().into(),
+                _ => "any".into(),
+            }
         }),
         own(text("this group", 10, 12, 1), |model, item| {
             of(item).map(|endpoint| verdict(model, endpoint)).unwrap_or_default()
@@ -71,8 +73,8 @@ const KEYS: &[Binding] = &[
     editing(
         "narrow-only",
         "o",
-        "only these",
-        "narrow the cell to the marked endpoints: what is added later isn't among them",
+        "Only marked",
+        "Grant only the marked endpoints (excludes future ones)",
         |model, _| {
             narrow(model, |endpoints| Some(Narrow::Only(endpoints)));
         },
@@ -80,32 +82,32 @@ const KEYS: &[Binding] = &[
     editing(
         "narrow-except",
         "b",
-        "all but these",
-        "leave the marked endpoints out of what the cell reaches",
+        "Exclude",
+        "Exclude the marked endpoints from the grant",
         |model, _| {
             narrow(model, |endpoints| Some(Narrow::Except(endpoints)));
         },
     ),
-    editing("widen", "w", "widen", "let the cell reach all its endpoints again", |model, _| {
-        narrow(model, |_| None)
-    }),
+    editing(
+        "widen",
+        "w",
+        "Include all",
+        "Grant all of the resource's endpoints again",
+        |model, _| narrow(model, |_| None),
+    ),
     UNMARK,
-    Binding::new(
-        "open",
-        "enter",
-        "explain",
-        "ask why a store may or may not call this endpoint",
-        |model, _| super::explain::open(model, View::Explain),
-    )
+    Binding::new("open", "enter", "Explain", "Explain a request to this endpoint", |model, _| {
+        super::explain::open(model, View::Explain)
+    })
     .when(has_item),
-    Binding::create("new", "n", "new", "a new endpoint of this resource", |model, _| {
+    Binding::create("new", "n", "Create", "Create an endpoint in this resource", |model, _| {
         new_endpoint(model)
     }),
     Binding::change(
         "edit",
         "e",
-        "edit",
-        "edit its resource, class, name and scopes",
+        "Edit",
+        "Edit the endpoint's resource, class, name and scopes",
         |model, _| edit_endpoint(model),
     )
     .when(has_item),
@@ -175,7 +177,7 @@ fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
         };
         wanted.push(((resource.to_string(), class as u8), edit));
     }
-    let text = format!("{} staged; p previews", counted(wanted.len() as u64, "cell"));
+    let text = format!("{} staged; press p to preview", counted(wanted.len() as u64, "cell"));
     let done = model.stage.edit(&bundle, |cells| cells.cells.extend(wanted));
     staged(model, done, text);
 }
@@ -197,7 +199,7 @@ fn verdict(model: &Model, endpoint: &Endpoint) -> Cell {
     let (word, style) = match (cell.levels.intersects(needed), cell.admits(&endpoint.id)) {
         _ if !endpoint.matchable => return Cell::new("never", theme.warn),
         (true, true) => ("permit", theme.good),
-        (true, false) => ("left out", theme.warn),
+        (true, false) => ("excluded", theme.warn),
         (false, _) => ("deny", theme.warn),
     };
     let did = group.levels(resource, endpoint.class).intersects(needed)
@@ -235,7 +237,8 @@ fn notes(model: &Model) -> Vec<TextLine> {
 }
 
 fn new_endpoint(model: &mut Model) {
-    let note = "path: /v2/customers/{id}; class: data or config; scopes open it too";
+    let note = "Example path: /v2/customers/{id}. Class: data or config. Scopes (comma-separated) \
+        also grant access to the endpoint.";
     let resource = model.resource.as_ref().map(ToString::to_string).unwrap_or_default();
     let lines = [
         ("method", "GET"),
@@ -256,7 +259,7 @@ fn new_endpoint(model: &mut Model) {
 fn edit_endpoint(model: &mut Model) {
     let Some(endpoint) = record(model).and_then(of).cloned() else { return };
     let (method, path) = (endpoint.method.to_string(), endpoint.template.to_string());
-    let note = "class: data or config; scopes by commas open it too";
+    let note = "Class: data or config. Scopes (comma-separated) also grant access to the endpoint.";
     let words = ["endpoint", "edit", &endpoint.method, &endpoint.template];
     let lines = [
         ("--resource", "resource"),

@@ -9,6 +9,7 @@ use super::denies;
 use super::prelude::*;
 use crate::cli::check::{freshness, obligation_lines};
 use crate::console::navigation::step;
+use crate::console::reasons;
 
 const ANSWER: QueryKey = QueryKey::Data(View::Explain, 0);
 const OTHERS: QueryKey = QueryKey::Data(View::Explain, 1);
@@ -78,7 +79,7 @@ const KEYS: &[Binding] = &[
         "open",
         "enter",
         "",
-        "stage the remedy under the cursor and preview it; without one, ask",
+        "Preview the selected fix, or enter a request",
         |model, _| {
             if can_remedy(model).is_ok() && !model.read_only {
                 stage_remedy(model)
@@ -88,32 +89,32 @@ const KEYS: &[Binding] = &[
         },
     ),
     Binding::change(
-        "stage-remedy",
+        "stage-fix",
         "a",
-        "remedy",
-        "stage the remedy under the cursor and preview it",
+        "Fix",
+        "Stage and preview the selected suggested fix",
         |model, _| stage_remedy(model),
     )
     .when(can_remedy),
     Binding::new(
         "as-if",
         "i",
-        "what if",
-        "the answer as if all that is staged were done; again: as it is",
+        "What if",
+        "Toggle evaluation with pending changes applied",
         |model, _| model.explain.as_if = !model.explain.as_if,
     )
     .when(|model| {
         if model.explain.as_if || !model.stage.edits.is_empty() {
             Ok(())
         } else {
-            Err("nothing is staged")
+            Err("no pending changes")
         }
     }),
     Binding::new(
-        "edit-question",
+        "edit-request",
         "e",
-        "ask",
-        "ask about a subject, method and path",
+        "Edit",
+        "Edit the request's subject, method and path",
         |model, _| question(model),
     )
     .rowless(),
@@ -151,7 +152,7 @@ fn remedies(model: &Model) -> &[Remedy] {
 }
 
 fn can_remedy(model: &Model) -> Result<(), &'static str> {
-    if remedies(model).is_empty() { Err("nothing to remedy") } else { Ok(()) }
+    if remedies(model).is_empty() { Err("no suggested fix") } else { Ok(()) }
 }
 
 /// The call under the cursor of Denies, or the question of Explain; none on other screens.
@@ -192,16 +193,28 @@ pub fn open(model: &mut Model, _: View) {
 fn question(model: &mut Model) {
     let CheckRequest { subject, action, resource, .. } = model.explain.question.clone();
     let fields = [("subject", &*subject), ("method", &*action), ("path", &*resource)];
-    Form::new("May this subject do this?", "till:STORE/TILL, user:ID …; GET and /v2/customers/42, or view and module:Member Care/Goodwill", &fields, |model, form, _| {
-        let (subject, resource) = (form.text(0), form.text(2));
-        let action = if resource.starts_with('/') { form.text(1).to_uppercase() } else { form.text(1).to_owned() };
-        Subject::parse(subject)?;
-        if action.is_empty() || resource.is_empty() {
-            return Err("a method and a path are needed: `GET` and `/v2/customers/42`".to_owned());
-        }
-        ask(model, subject.to_owned(), action, resource.to_owned());
-        Ok(())
-    })
+    Form::new(
+        "Explain a request",
+        "Subject: till:STORE/TILL, user:ID, … Method and path: GET and /v2/customers/42, or view \
+         and module:Member Care/Goodwill.",
+        &fields,
+        |model, form, _| {
+            let (subject, resource) = (form.text(0), form.text(2));
+            let action = if resource.starts_with('/') {
+                form.text(1).to_uppercase()
+            } else {
+                form.text(1).to_owned()
+            };
+            Subject::parse(subject)?;
+            if action.is_empty() || resource.is_empty() {
+                return Err(
+                    "method and path are required, such as `GET` and `/v2/customers/42`".to_owned()
+                );
+            }
+            ask(model, subject.to_owned(), action, resource.to_owned());
+            Ok(())
+        },
+    )
     .open(model);
 }
 
@@ -217,7 +230,7 @@ fn stage_remedy(model: &mut Model) {
     let seen = model.cursor(View::Explain);
     step(model, 0);
     if model.cursor(View::Explain) != seen {
-        return model.notify(Tone::Plain, "this would allow it: the same key stages it");
+        return model.notify(Tone::Plain, "press the key again to stage the selected fix");
     }
     let Some(remedy) = remedies(model).get(model.cursor(View::Explain).at).cloned() else { return };
     pipeline::stage(
@@ -231,24 +244,26 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let Explain { question: CheckRequest { subject, action, resource, .. }, as_if } =
         &model.explain;
     let title = if resource.is_empty() {
-        "no question yet".to_owned()
+        "Explain".to_owned()
     } else {
         format!(
-            "{}may {subject} {action} {resource}?",
-            if *as_if { "with all that is staged: " } else { "" }
+            "{}Can {subject} {action} {resource}?",
+            if *as_if { "With pending changes: " } else { "" }
         )
     };
     let inner = canvas.titled(area, &title, "", true);
     match (model.requests.error(ANSWER), reply(model)) {
         (Some(error), _) => {
-            canvas.centered(inner, &format!("✗ {error}"), theme.bad, "e asks again")
+            canvas.centered(inner, &format!("✗ {error}"), theme.bad, "Press e to edit the request.")
         }
-        (None, None) if model.explain.is_asked() => canvas.centered(inner, "asking", theme.dim, ""),
+        (None, None) if model.explain.is_asked() => {
+            canvas.centered(inner, "Loading…", theme.dim, "")
+        }
         (None, None) => canvas.centered(
             inner,
-            "ask about a till or a store, a method and a path",
+            "Find out why a request is permitted or denied",
             theme.dim,
-            "e or enter asks",
+            "Press e to enter a subject, a method and a path.",
         ),
         (None, Some(reply)) => {
             let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
@@ -279,9 +294,9 @@ fn text(model: &Model, reply: &ExplainReply) -> Vec<TextLine> {
     let mut out = vec![
         (
             format!(
-                "{glyph} {} · {} (code {})",
+                "{glyph} {} · {} · code {}",
                 answer.decision.to_uppercase(),
-                answer.reason,
+                reasons::with_code(&answer.reason),
                 answer.code
             ),
             style,
@@ -299,8 +314,8 @@ fn text(model: &Model, reply: &ExplainReply) -> Vec<TextLine> {
         if !totals.is_empty() || model.sees_all() {
             out.push((
                 format!(
-                    "in all, permitted to {}",
-                    if totals.is_empty() { "nobody".to_owned() } else { totals.join(", ") }
+                    "subjects with this access: {}",
+                    if totals.is_empty() { "none".to_owned() } else { totals.join(", ") }
                 ),
                 theme.dim,
             ));

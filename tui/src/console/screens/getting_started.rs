@@ -4,7 +4,7 @@ use super::prelude::*;
 use super::pulse::NEW_ORG;
 
 const FIRST_STEPS: &str = "
-or on the command line
+Or on the command line:
   bailiwick org create acme --name 'Acme' --owner ines --owner-name 'Ines Marlow'
   bailiwick --org acme default set POS
   bailiwick --org acme import zones zones.csv
@@ -12,38 +12,40 @@ or on the command line
   bailiwick --org acme import tills tills.csv
   bailiwick --org acme import endpoints endpoints.csv
 
-then
-  4     users, applications, credentials: an enforcement point's asks for checks
-  2 3 g groups, who has them, what they grant";
+Next steps:
+  4     Create users, applications and a gateway credential
+  2 3 g Review access groups, their stores and their grants";
 
 /// Draws the first steps if there is no org.
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     // Only a platform operator can create an org.
     let (title, text) = match model.who.as_ref().filter(|who| who.kind != "operator") {
         Some(who) => (
-            "Nothing to see",
+            "No access",
             match (&who.org, &model.org) {
                 (Some(own), Some(org)) if own != org => format!(
-                    "`{org}` isn't your organisation: yours is `{own}`.\n\nstart again with --org {own}"
+                    "You belong to organisation `{own}`, not `{org}`.\n\nRestart the console with \
+                     --org {own}."
                 ),
                 _ if who.kind != "user" => {
                     format!(
-                        "{} is no person's credential: it may see nothing here.\n\n`bailiwick login` makes one for you, by the code of an invitation",
+                        "{} is not a user credential and cannot view anything here.\n\nSign in \
+                         with `bailiwick login` and an invitation code.",
                         who.label
                     )
                 }
                 _ => format!(
-                    "{} may see nothing here.\n\n6 6   what you hold, and whom to ask for more",
+                    "{} has no permission to view this screen.\n\nPress 6 twice to see your \
+                     permissions and whom to contact.",
                     who.label
                 ),
             },
         ),
         None => {
-            let none = "This cluster holds no org: every check is denied.".to_owned();
-            let why = model
-                .org
-                .as_ref()
-                .map_or(none, |org| format!("There is no org `{org}`, or it isn't yours to see."));
+            let none = "This cluster has no organisation, so every check is denied.".to_owned();
+            let why = model.org.as_ref().map_or(none, |org| {
+                format!("Organisation `{org}` does not exist or is not visible to you.")
+            });
             let key = model.keymap.key(Some(View::Pulse), "new-org");
             let but = NEW_ORG
                 .availability(model)
@@ -51,9 +53,10 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 .map(|why| format!(" ({why})"))
                 .unwrap_or_default();
             (
-                "No org",
+                "No organisation",
                 format!(
-                    "{why}\n\nfirst, here\n  1 {key}   create an org, with its first owner{but}\n{FIRST_STEPS}"
+                    "{why}\n\nIn the console:\n  1 {key}   Create an organisation and its first \
+                     owner{but}\n{FIRST_STEPS}"
                 ),
             )
         }
@@ -72,15 +75,15 @@ pub fn next_steps(model: &Model) -> Vec<String> {
     // Several stores are imported only into an org with a default group (AG-26).
     let first = || {
         format!(
-            "first what stores inherit: 2, then {} on a group",
+            "set a default group: press 2, then {} on a group",
             model.keymap.key(Some(View::Groups), "set-default")
         )
     };
     let imports = [
-        ("zones, if any", "zones"),
-        ("no stores yet", "stores"),
-        ("their tills", "tills"),
-        ("what they call", "endpoints"),
+        ("add zones (optional)", "zones"),
+        ("add stores", "stores"),
+        ("add tills", "tills"),
+        ("add endpoints", "endpoints"),
     ];
     let imports = imports.map(|(why, what)| format!("{why}: `bailiwick import {what} FILE`"));
     model.default_group().is_none().then(first).into_iter().chain(imports).collect()

@@ -13,42 +13,43 @@ pub struct Marks {
     pub range: Option<(String, BTreeSet<String>)>,
 }
 
-pub const MARK: Binding = Binding::new("mark", "space", "mark", "mark or unmark it", |model, _| {
-    let Some(item) = record(model).cloned() else { return };
-    let marks = model.marks.entry(model.view).or_default();
-    if marks.range.take().is_none() && marks.rows.remove(&item.key()).is_none() {
-        marks.rows.insert(item.key(), item);
-    }
-})
-.when(|model| is_in_list(model).and_then(|()| in_reach(model)));
+pub const MARK: Binding =
+    Binding::new("mark", "space", "Mark", "Mark or unmark the row", |model, _| {
+        let Some(item) = record(model).cloned() else { return };
+        let marks = model.marks.entry(model.view).or_default();
+        if marks.range.take().is_none() && marks.rows.remove(&item.key()).is_none() {
+            marks.rows.insert(item.key(), item);
+        }
+    })
+    .when(|model| is_in_list(model).and_then(|()| in_reach(model)));
 
 pub const RANGE: Binding =
-    Binding::new("range", "v", "range", "start a range of marks, or end it", |model, _| {
+    Binding::new("range", "v", "Range", "Start or end a range of marks", |model, _| {
         let (here, reaches) = (record(model).map(Item::key), in_reach(model));
         let marks = model.marks.entry(model.view).or_default();
         marks.range =
             if marks.range.is_some() { None } else { here.map(|from| (from, BTreeSet::new())) };
         if let Err(why) = reaches {
-            model.notify(Tone::Warn, format!("the range has ended and marks nothing: {why}"));
+            model.notify(Tone::Warn, format!("no range was marked: {why}"));
         }
     })
     .when(is_in_list);
 
-pub const UNMARK: Binding =
-    Binding::new("unmark", "u", "unmark", "take all marks away, hidden ones too", |model, _| {
+pub const UNMARK: Binding = Binding::new(
+    "unmark",
+    "u",
+    "Unmark",
+    "Clear all marks, including those hidden by the filter",
+    |model, _| {
         let marks = model.marks.remove(&model.view).unwrap_or_default();
-        model.notify(
-            Tone::Plain,
-            format!("{} taken away", counted(marks.rows.len() as u64, "mark")),
-        );
-    })
-    .when(
-        |model| if model.marks(model.view).is_empty() { Err("nothing is marked") } else { Ok(()) },
-    )
-    .rowless();
+        model.notify(Tone::Plain, format!("{} cleared", counted(marks.rows.len() as u64, "mark")));
+    },
+)
+.when(|model| if model.marks(model.view).is_empty() { Err("no rows are marked") } else { Ok(()) })
+.rowless();
 
 fn is_in_list(model: &Model) -> Result<(), &'static str> {
-    if pane(model) > 0 { Err("marks are in the list: tab") } else { Ok(()) }
+    if pane(model) > 0 { Err("press tab to return to the list") } else { Ok(()) }
 }
 
 /// Fails if the start of a range isn't loaded: the marks then aren't what the operator means.
@@ -63,7 +64,7 @@ pub fn in_reach(model: &Model) -> Result<(), &'static str> {
     if range.is_none_or(|(from, _)| reaches(from)) {
         Ok(())
     } else {
-        Err("the start of the range is too far away: filter, and mark all with *")
+        Err("the range is too long; use a filter and press * to mark all")
     }
 }
 

@@ -86,7 +86,7 @@ pub static SCREEN: Screen = Screen {
     title: "Matrix",
     parent: |model| Some(sheet(model).view),
     keys: KEYS,
-    filter: Some("part of the name or path of its endpoints"),
+    filter: Some("text in the name or path of a resource's endpoints"),
     age_query: Some(ROWS),
     awaits: |model| {
         (model.matrix.open.is_some() && model.matrix.bundle.is_none()).then_some(BUNDLE)
@@ -123,9 +123,7 @@ pub static SCREEN: Screen = Screen {
                 Some((bundle_of(&item_of(change.before.clone()?)?)?, Some(entry.revision)))
             });
             match before {
-                None => {
-                    model.notify(Tone::Warn, "that is how it began: nothing is known of it before")
-                }
+                None => model.notify(Tone::Warn, "no earlier version is available"),
                 before => model.matrix.beside = before,
             }
         }
@@ -170,33 +168,33 @@ pub static SCREEN: Screen = Screen {
 
 const KEYS: &[Binding] = &[
     EDIT,
-    editing("set-none", "n", "none", "set the selected cells to None", |model, _| {
+    editing("set-none", "n", "None", "Set the selected cells to None", |model, _| {
         set(model, Some(0))
     }),
-    editing("set-read", "r", "read", "set the selected cells to Read", |model, _| {
+    editing("set-read", "r", "Read", "Set the selected cells to Read", |model, _| {
         set(model, Some(1))
     })
     .when(has_levels),
     editing(
         "set-write",
         "w",
-        "write",
-        "set the selected cells to Write, which does not imply Read",
+        "Write",
+        "Set the selected cells to Write (does not include Read)",
         |model, _| set(model, Some(2)),
     )
     .when(has_levels),
     editing(
         "set-all",
         "b",
-        "all",
-        "set the selected cells to all there is: Read+Write, or a tick",
+        "Grant all",
+        "Set the selected cells to Read+Write, or tick them",
         |model, _| set(model, Some(last(sheet(model).values))),
     ),
     editing(
         "cycle",
         "space",
-        "next",
-        "the next value: None, Read, Write, Read+Write; or a tick and none",
+        "Cycle",
+        "Cycle None, Read, Write, Read+Write; or toggle a tick",
         |model, _| {
             if let (Some(bundle), Some(row)) = (&model.matrix.bundle, model.row(ROWS)) {
                 let (value, ..) = shown(model, bundle, &row.key(), model.matrix.column);
@@ -204,59 +202,53 @@ const KEYS: &[Binding] = &[
             }
         },
     ),
-    Binding::new("range", "v", "range", "start a range of cells, or end it", |model, _| {
+    Binding::new("range", "v", "Range", "Start or end a range of cells", |model, _| {
         if let Some(row) = model.row(ROWS).map(Item::key) {
             select(model, Selection::Range(row, model.matrix.column));
         }
     }),
-    Binding::new("select-row", "V", "row", "select the row", |model, _| {
+    Binding::new("select-row", "V", "Row", "Select the row", |model, _| {
         select(model, Selection::Row)
     })
     .when(can_edit),
     Binding::new(
         "select-column",
         "C",
-        "column",
-        "select the column, as far as the filter lets through",
+        "Column",
+        "Select the column in all rows that match the filter",
         |model, _| select(model, Selection::Column),
     )
     .when(can_edit),
     Binding::new(
         "unstage",
         "u backspace",
-        "take back",
-        "take back what is staged in the selected cells",
+        "Revert",
+        "Discard pending edits to the selected cells",
         |model, _| set(model, None),
     )
     .when(has_item),
-    Binding::new("open", "enter", "endpoints", "list the endpoints of the resource", |model, _| {
+    Binding::new("open", "enter", "Endpoints", "List the resource's endpoints", |model, _| {
         endpoints::open(model)
     })
     .when(|model| match has_item(model) {
         Ok(()) if sheet(model).rows != List::Resources => Err("only resources have endpoints"),
         found => found,
     }),
-    Binding::new("pick-group", "g", "another", "open the sheet of another one", |model, _| {
-        pick(model, "Whose sheet?", open_item)
+    Binding::new("pick-group", "g", "Open other", "Open another matrix", |model, _| {
+        pick(model, "Open a matrix", open_item)
     })
     .rowless(),
-    Binding::new(
-        "beside",
-        "c",
-        "beside",
-        "another one beside it: cells that differ show both",
-        |model, _| {
-            pick(model, "Beside it?", |model, item| {
-                model.matrix.beside = bundle_of(item).map(|bundle| (bundle, None))
-            });
-        },
-    )
+    Binding::new("compare-matrix", "c", "Compare", "Compare with another matrix", |model, _| {
+        pick(model, "Compare with", |model, item| {
+            model.matrix.beside = bundle_of(item).map(|bundle| (bundle, None))
+        });
+    })
     .rowless(),
     Binding::new(
         "before",
         "B",
-        "before",
-        "beside it the same, as it was before its last change; again: before the one before that",
+        "Previous",
+        "Compare with the previous version (repeat for older ones)",
         |model, _| {
             model.requests.forget(BEFORE);
             model.matrix.is_going_back = true;
@@ -266,7 +258,7 @@ const KEYS: &[Binding] = &[
         if model.matrix.bundle.as_ref().is_some_and(|bundle| !bundle.is_new) {
             Ok(())
         } else {
-            Err("it is new")
+            Err("no earlier version exists")
         }
     })
     .rowless(),
@@ -288,41 +280,43 @@ fn has_levels(model: &Model) -> Result<(), &'static str> {
     if sheet(model).values.len() > 2 {
         can_edit(model).and_then(|()| has_item(model))
     } else {
-        Err("ticks have no levels")
+        Err("this matrix has no access levels")
     }
 }
 
-pub const OPEN: Binding =
-    Binding::new("open", "enter", "sheet", "what it grants, to be seen and edited", |model, _| {
-        open_in_force(model)
-    })
-    .when(has_item);
+pub const OPEN: Binding = Binding::new(
+    "open",
+    "enter",
+    "Matrix",
+    "Open the matrix to view or edit its grants",
+    |model, _| open_in_force(model),
+)
+.when(has_item);
 
 pub const NEW: Binding = Binding::create(
     "new",
     "n",
-    "new",
-    "a new one: its name, then what it grants; it is made as one change",
+    "Create",
+    "Create an item: enter its name, then set its grants",
     |model, _| name_new(model, None),
 )
-.when(|model| model.org.as_ref().map(|_| ()).ok_or("there is no org yet: 1 says what to do"));
-
-pub const NEW_LIKE: Binding = Binding::change(
-    "new-like",
-    "N",
-    "like it",
-    "a new one that grants at first what this one grants",
-    |model, _| name_new(model, model.item().cloned()),
-)
-.when(|model| match bundle(model).ok_or("nothing here")?.item {
-    Item::Group { group, .. } if group.wildcard => {
-        Err("it grants everything, also what is to come: no other group can")
-    }
-    _ => Ok(()),
+.when(|model| {
+    model.org.as_ref().map(|_| ()).ok_or("no organisation exists; press 1 to get started")
 });
 
+pub const NEW_LIKE: Binding =
+    Binding::change("new-like", "N", "Clone", "Create a copy of the selected item", |model, _| {
+        name_new(model, model.item().cloned())
+    })
+    .when(|model| match bundle(model).ok_or("no row selected")?.item {
+        Item::Group { group, .. } if group.wildcard => {
+            Err("a group that grants all resources cannot be cloned")
+        }
+        _ => Ok(()),
+    });
+
 pub const EDIT: Binding =
-    Binding::change("edit", "e", "edit", "edit name and description", |model, _| rename(model))
+    Binding::change("edit", "e", "Edit", "Edit the name and description", |model, _| rename(model))
         .when(can_edit);
 
 /// The open bundle, or the one under the cursor.
@@ -335,12 +329,12 @@ pub fn bundle(model: &Model) -> Option<Bundle> {
 
 /// Whether the bundle can be edited (AG-11).
 pub fn can_edit(model: &Model) -> Result<(), &'static str> {
-    match bundle(model).ok_or("nothing here")? {
+    match bundle(model).ok_or("no row selected")? {
         Bundle { is_new: true, .. } => Ok(()),
         Bundle { item: Item::Group { group, .. }, .. } if group.kind == GroupKind::BuiltIn => {
-            Err("built-in: can't be edited")
+            Err("built-in groups are read-only")
         }
-        Bundle { item, .. } if is_predefined(&item) => Err("the platform's: can't be edited"),
+        Bundle { item, .. } if is_predefined(&item) => Err("predefined items are read-only"),
         _ => Ok(()),
     }
 }
@@ -348,9 +342,9 @@ pub fn can_edit(model: &Model) -> Result<(), &'static str> {
 /// Asks for the name of a new bundle and opens its sheet. The cluster isn't told yet.
 fn name_new(model: &mut Model, like: Option<Item>) {
     let note = if like.is_some() {
-        "what it grants at first is as in the one under the cursor"
+        "The copy starts with the same grants as the selected item."
     } else {
-        "then its sheet says what it grants; nothing is made before you confirm"
+        "You set the grants next. Nothing is created until you confirm."
     };
     let mut form = Form::new(
         format!("New {}", model.view.screen().noun.replace('-', " ")),
@@ -377,7 +371,10 @@ fn name_new(model: &mut Model, like: Option<Item>) {
             };
             if let Some(staged) = model.stage.cells(&fresh.id).map(|cells| cells.bundle.clone()) {
                 open_bundle(model, staged);
-                model.notify(Tone::Warn, "one of this name is staged already: this is its sheet");
+                model.notify(
+                    Tone::Warn,
+                    "an item with this name is already pending: showing its matrix",
+                );
                 return Ok(());
             }
             // The new bundle has an id of its own, and the grants of the other one.
@@ -390,10 +387,7 @@ fn name_new(model: &mut Model, like: Option<Item>) {
                 })
                 .map_err(str::to_owned)?;
             open_bundle(model, bundle);
-            model.notify(
-                Tone::Plain,
-                "staged: say what it grants, then p previews it as one change",
-            );
+            model.notify(Tone::Plain, "staged: set the grants, then press p to preview");
             Ok(())
         },
     );
@@ -411,8 +405,7 @@ fn rename(model: &mut Model) {
     let description = staged
         .and_then(|cells| cells.description.as_ref())
         .map_or_else(|| value(&bundle.item, "description"), ToString::to_string);
-    let note =
-        if bundle.is_new { "what it grants stays as it is" } else { "the id stays as it is" };
+    let note = if bundle.is_new { "The grants do not change." } else { "The ID does not change." };
     let mut form = Form::new(
         "Name and description",
         note,
@@ -421,7 +414,7 @@ fn rename(model: &mut Model) {
             let Some(before) = &form.about else { return Ok(()) };
             let bundle = self::bundle(model)
                 .filter(|bundle| id(&bundle.item) == id(before))
-                .ok_or("it has left the list: nothing was staged")?;
+                .ok_or("the item is no longer in the list: nothing was staged")?;
             let (name, description): (Name, &str) =
                 (form.text(0).parse().map_err(|bad| format!("{bad}"))?, form.text(1));
             // Others may have changed it since the form was opened: what was not typed here stays as they left it.
@@ -433,7 +426,7 @@ fn rename(model: &mut Model) {
                 if name.is_none() && description.is_none() {
                     "nothing changed"
                 } else {
-                    "staged; p previews"
+                    "staged; press p to preview"
                 },
             );
             model
@@ -530,7 +523,7 @@ pub fn open_in_force(model: &mut Model) {
         _ => {
             go(model, View::Matrix);
             if model.matrix.open.is_none() {
-                pick(model, "Whose sheet?", open_item);
+                pick(model, "Open a matrix", open_item);
             }
         }
     }
@@ -539,7 +532,8 @@ pub fn open_in_force(model: &mut Model) {
 fn open_group(model: &mut Model, group: Option<GroupId>) {
     match group.zip(model.org.clone()) {
         Some((group, org)) => open_id(model, ObjectId::Group(org, group)),
-        None => model.notify(Tone::Warn, "no group is in force there: every call is denied"),
+        None => model
+            .notify(Tone::Warn, "the store has no access group, so all its requests are denied"),
     }
 }
 
@@ -568,12 +562,12 @@ fn selected(model: &Model) -> Result<BTreeSet<(String, u8)>, &'static str> {
         Some(Selection::Row) => (row, 0..=last(sheet(model).columns)),
         Some(Selection::Column) if list.is_whole() => (0..=usize::MAX, column..=column),
         Some(Selection::Column) => {
-            return Err("the column is longer than what is held: narrow the filter");
+            return Err("the column has too many rows: narrow the filter");
         }
         Some(Selection::Range(start, from)) => {
             let rows = list
                 .range_from(start)
-                .ok_or("the start of the range has left the list: v ends the range")?;
+                .ok_or("the start of the range is no longer listed: press v to end the range")?;
             (rows, column.min(*from)..=column.max(*from))
         }
     };
@@ -604,7 +598,7 @@ fn set(model: &mut Model, to: Option<u8>) {
         pipeline::staged(
             model,
             done,
-            format!("{} set; p previews", counted(cells.len() as u64, "cell")),
+            format!("{} set; press p to preview", counted(cells.len() as u64, "cell")),
         );
     }
 }
@@ -623,7 +617,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             area,
             &load,
             false,
-            ("no group chosen", "g picks one; 2 lists them"),
+            ("No group selected", "Press g to select a group, or 2 to list all groups."),
         );
     };
     let sheet = bundle.sheet();
@@ -632,12 +626,12 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     notes.extend(model.matrix.beside.as_ref().map(|(other, before)| {
         let other =
             before.map_or_else(|| other.name.to_string(), |revision| format!("before r{revision}"));
-        (format!("where they differ: this one | {other}"), theme.accent)
+        (format!("Cells that differ show: current | {other}"), theme.accent)
     }));
     // If the list has failed, it shows the error itself.
     let error = model.requests.error(BUNDLE).or_else(|| model.requests.error(BEFORE));
     if let Some(error) = error.filter(|_| model.requests.error(ROWS).is_none()) {
-        notes.push((format!("▲ out of date: {error}"), theme.warn));
+        notes.push((format!("▲ refresh failed: {error}"), theme.warn));
     }
     let height = u16::try_from(notes.len()).unwrap_or(0).min(3);
     let [above, below] =
@@ -656,7 +650,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let kind = if bundle.is_new { "new".to_owned() } else { value(&bundle.item, "kind") };
     let title = if kind.is_empty() { name.to_owned() } else { format!("{name} ({kind})") };
     let empty =
-        model.none(("no resources", "`bailiwick import endpoints FILE` brings a catalogue in"));
+        model.none(("No resources", "Run `bailiwick import endpoints FILE` to load a catalogue."));
     let selected =
         selected(model).ok().filter(|_| model.matrix.selection.is_some()).unwrap_or_default();
     Table::new(&title, &columns, true).list(canvas, above, model, ROWS, empty, |at, item| {
@@ -702,7 +696,7 @@ fn cell(
         "{mark}{}{}{}{other}",
         sheet.word(value),
         part(&narrow),
-        if inert && value > 0 { " inert" } else { "" }
+        if inert && value > 0 { " (n/a)" } else { "" }
     );
     let (open, close) = if is_on {
         ('[', ']')

@@ -93,13 +93,13 @@ pub fn view(model: &Model, frame: &mut Frame<'_>) {
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.theme);
     if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
         let text = format!(
-            "too small: {} by {} here, {} by {} needed",
+            "Terminal too small: {}x{} (minimum {}x{})",
             area.width, area.height, SMALLEST.0, SMALLEST.1
         );
         let told = if dialog::asks_to_quit(model) {
-            "ctrl-c again quits, and what is staged is lost"
+            "Press ctrl-c again to quit and discard pending changes."
         } else {
-            "nothing is lost"
+            "Enlarge the window to continue."
         };
         canvas.centered(area, &text, model.theme.warn, told);
         return;

@@ -24,8 +24,8 @@ pub static SCREEN: Screen = Screen {
         Binding::new(
             "work-here",
             "w",
-            "work here",
-            "have all screens show this organisation",
+            "Switch",
+            "Switch the console to this organisation",
             |model, _| {
                 if let Some(Item::Org { org, .. }) = model.item() {
                     let org = org.org.clone();
@@ -35,40 +35,43 @@ pub static SCREEN: Screen = Screen {
         )
         .when(can_enter),
         NEW_ORG,
-        Binding::change_record("edit", "e", "rename", "give it another name", EDIT.run),
+        Binding::change_record("edit", "e", "Rename", "Rename the organisation", EDIT.run),
         Binding::change_record(
             "settings",
             "s",
-            "settings",
-            "whom to turn to, whether changes want a second person, what a new application may",
+            "Settings",
+            "Edit the contact, approval and registration settings",
             |model, _| edit_settings(model),
         ),
         Binding::change_record(
-            "believe",
+            "trust-issuer",
             "i",
-            "issuer",
-            "believe the tokens of an identity provider, or on other terms",
+            "Trust issuer",
+            "Trust a token issuer, or update a trusted issuer",
             |model, _| set_issuer(model),
         ),
         Binding::change_record(
-            "disbelieve",
+            "remove-issuer",
             "I",
             "",
-            "believe the tokens of an issuer no longer",
+            "Remove a trusted token issuer",
             |model, _| remove_issuer(model),
         ),
         SUSPEND,
     ],
     edit: rename,
     list: |text| only(List::Orgs, text),
-    empty: ("no organisation to be seen", "6 6 tells what you hold, and whom to ask for more"),
+    empty: (
+        "No organisations are visible to you",
+        "Press 6 twice to see your permissions and whom to contact.",
+    ),
     fields: &[
         own(text("code", 10, 24, 0), |model, item| {
             let is_here = model.org.as_ref().is_some_and(|org| *org.as_str() == item.key());
             Cell::from(if is_here { format!("{} (here)", item.key()) } else { item.key() })
         }),
         field("name", 14, 36, 1),
-        named("inherited", "default_group", 9, 20, 3),
+        named("default", "default_group", 9, 20, 3),
         own(figure("stores", 8, 2), |_, item| Cell::from(value(item, "stores"))),
         own(figure("tills", 8, 4), |_, item| Cell::from(value(item, "tills"))),
         own(text("status", 9, 9, 2), status),
@@ -97,22 +100,27 @@ fn can_enter(model: &Model) -> Result<(), &'static str> {
         .item()
         .is_some_and(|item| model.org.as_ref().is_some_and(|org| *org.as_str() == item.key()))
     {
-        return Err("this is the one that is shown");
+        return Err("this is already the current organisation");
     }
     if !model.stage.edits.is_empty() {
-        return Err("changes are staged: apply them or take them back first");
+        return Err("apply or discard the pending changes first");
     }
     none_runs(model)
 }
 
 fn rename(model: &mut Model) {
-    edit(model, "its code stays", &["org", "edit", IT], [("--name", "name")], |code, [name]| {
-        Ok(Subcommand::Org(OrgVerb::Edit { code, name: name.required()? }))
-    });
+    edit(
+        model,
+        "The code does not change.",
+        &["org", "edit", IT],
+        [("--name", "name")],
+        |code, [name]| Ok(Subcommand::Org(OrgVerb::Edit { code, name: name.required()? })),
+    );
 }
 
 fn edit_settings(model: &mut Model) {
-    let note = "empty stays as it is; approval: required or off; the last: on or off";
+    let note = "Empty fields keep their value. Approval: required or off. Least-privilege \
+        registration: on or off.";
     let words = ["org", "settings", "--org", IT];
     let lines = [("--contact", ""), ("--approval", ""), ("--least-privilege-registration", "")];
     fill(model, "Settings", note, &words, lines, |org, [contact, approval, least_privilege]| {
@@ -126,12 +134,12 @@ fn edit_settings(model: &mut Model) {
 }
 
 fn set_issuer(model: &mut Model) {
-    let note =
-        "keys: an address or a file; then the claim that names a user, a till or an application";
+    let note = "Keys: the URL or file of the issuer's key set. Under user, till or application, \
+        enter the claim that identifies the subject.";
     let lines = ["id", "--issuer", "--audience", "--keys", "--user", "--till", "--application"]
         .map(|label| (label, ""));
     let words = ["issuer", "set", "--org", IT];
-    fill(model, "Issuer of tokens", note, &words, lines, |org, entries| {
+    fill(model, "Trust an issuer", note, &words, lines, |org, entries| {
         let [id, issuer, audience, keys, user, till, application] = entries;
         let claims =
             [&user, &till, &application].iter().filter(|claim| claim.text.is_some()).count();
@@ -149,14 +157,15 @@ fn set_issuer(model: &mut Model) {
             leeway: LEEWAY,
         };
         if claims != 1 {
-            return Err("exactly one of --user, --till and --application is needed".to_owned());
+            return Err("fill in exactly one of user, till and application".to_owned());
         }
         Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Set(Box::new(flags)))))
     });
 }
 
 fn remove_issuer(model: &mut Model) {
-    let (title, note) = ("Believe an issuer no longer", "its id: tab leads to the list");
+    let (title, note) =
+        ("Remove an issuer", "Enter the issuer's ID, as listed on the Issuers tab.");
     fill(model, title, note, &["issuer", "remove", "--org", IT], [("id", "")], |org, [id]| {
         Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Remove { id: id.required()? })))
     });

@@ -59,56 +59,93 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::change("commit", "enter", "apply", "confirm the edit under the cursor as previewed; on a group that stores have: show them", |model, _| match allocated_group(model) {
-        // Show the stores that prevent the change.
-        Some(group) => show_filtered(model, View::Allocate, &format!("group:={group}")),
-        None => pipeline::confirm(model),
-    })
+    Binding::change(
+        "commit",
+        "enter",
+        "Apply",
+        "Apply the change, or list the stores that block it",
+        |model, _| match allocated_group(model) {
+            // Show the stores that prevent the change.
+            Some(group) => show_filtered(model, View::Allocate, &format!("group:={group}")),
+            None => pipeline::confirm(model),
+        },
+    )
     .when(|model| match current(model).map(|staged| &staged.phase) {
-        Some(Phase::Conflict { .. }) => Err("a conflict: rebase or drop it"),
-        Some(Phase::Refused(_) | Phase::Failed(_)) if allocated_group(model).is_none() => Err("preview it again: R"),
+        Some(Phase::Conflict { .. }) => Err("rebase or discard the conflicting change"),
+        Some(Phase::Refused(_) | Phase::Failed(_)) if allocated_group(model).is_none() => {
+            Err("press R to preview the change again")
+        }
         _ => not_sent(model),
     }),
-    Binding::new("rebase", "b", "rebase", "after a conflict: mine on top of theirs, previewed again; where stores are gone: without them", |model, _| pipeline::rebase(model))
-        .when(|model| if gone(model).is_empty() { in_conflict(model) } else { Ok(()) }),
-    Binding::new("keep", "s", "keep", "after a conflict: keep it staged and go back", |model, _| {
-        model.notify(Tone::Plain, "kept as staged; p comes back to it");
-        go(model, model.last_view.unwrap_or_default());
-    })
+    Binding::new(
+        "rebase",
+        "b",
+        "Rebase",
+        "Rebase the change on the latest state; skip deleted stores",
+        |model, _| pipeline::rebase(model),
+    )
+    .when(|model| if gone(model).is_empty() { in_conflict(model) } else { Ok(()) }),
+    Binding::new(
+        "keep",
+        "s",
+        "Keep",
+        "Keep a conflicting change pending and go back",
+        |model, _| {
+            model.notify(Tone::Plain, "the change is still pending; press p to return to it");
+            go(model, model.last_view.unwrap_or_default());
+        },
+    )
     .when(in_conflict),
-    Binding::new("discard", "d delete", "discard", "discard the edit under the cursor: drop mine", |model, _| pipeline::discard(model)).when(not_sent),
-    Binding::change("reason", "m", "reason", "say why, for the audit", |model, _| {
+    Binding::new("discard", "d delete", "Discard", "Discard the selected change", |model, _| {
+        pipeline::discard(model)
+    })
+    .when(not_sent),
+    Binding::change("reason", "m", "Reason", "Add a reason for the audit log", |model, _| {
         let reason = current(model).and_then(|staged| staged.reason.clone()).unwrap_or_default();
-        Form::new("Why?", "it stands in the audit, beside the change", &[("reason", &*reason)], |model, form, _| {
-            if let Some(staged) = current_mut(model) {
-                staged.reason = Some(form.text(0).to_owned()).filter(|reason| !reason.is_empty());
-            }
-            Ok(())
-        })
+        Form::new(
+            "Reason for the change",
+            "The reason is recorded with the change in the audit log.",
+            &[("reason", &*reason)],
+            |model, form, _| {
+                if let Some(staged) = current_mut(model) {
+                    staged.reason =
+                        Some(form.text(0).to_owned()).filter(|reason| !reason.is_empty());
+                }
+                Ok(())
+            },
+        )
         // Every edit has a reason of its own.
         .reopen(model);
     })
     .when(not_sent),
-    Binding::new("resend", "r", "", "send a change with an unknown outcome again, under the same id: it applies once", pipeline::resend)
-        .when(|model| match current(model).map(|staged| &staged.phase) {
-            Some(Phase::Sent { not_applied: true, .. }) => Ok(()),
-            Some(Phase::Sent { unknown: Some(_), .. }) => Err("no node has said yet that it isn't applied"),
-            Some(_) | None => Err("only for an unknown outcome"),
-        }),
+    Binding::new(
+        "resend",
+        "r",
+        "",
+        "Resend a change with an unknown outcome (applied only once)",
+        pipeline::resend,
+    )
+    .when(|model| match current(model).map(|staged| &staged.phase) {
+        Some(Phase::Sent { not_applied: true, .. }) => Ok(()),
+        Some(Phase::Sent { unknown: Some(_), .. }) => {
+            Err("no node has confirmed that the change was not applied")
+        }
+        Some(_) | None => Err("the change has no unknown outcome"),
+    }),
 ];
 
 fn in_conflict(model: &Model) -> Result<(), &'static str> {
     if matches!(current(model), Some(Staged { phase: Phase::Conflict { .. }, .. })) {
         Ok(())
     } else {
-        Err("only after a conflict")
+        Err("no conflict")
     }
 }
 
 fn not_sent(model: &Model) -> Result<(), &'static str> {
     match current(model) {
-        None => Err("nothing is staged"),
-        Some(staged) if staged.phase.is_under_way() => Err("it has been sent"),
+        None => Err("no pending changes"),
+        Some(staged) if staged.phase.is_under_way() => Err("the change has already been sent"),
         Some(_) => Ok(()),
     }
 }
@@ -133,9 +170,9 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let Some(staged) = current(model) else {
         return canvas.centered(
             area,
-            "nothing is staged",
+            "No pending changes",
             theme.dim,
-            "edit a sheet, allocate (3), create a user (4, n); then come back",
+            "Edit a matrix, allocate a group (3) or create a user (4, then n).",
         );
     };
     let height = u16::try_from(edits.len() + 1).unwrap_or(u16::MAX).min(area.height / 3).max(2);
@@ -155,7 +192,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     } else {
         String::new()
     };
-    let inner = canvas.titled(below, "What it would do", &note, false);
+    let inner = canvas.titled(below, "Preview", &note, false);
     let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
     canvas.paged(inner, &folded(text_of(model, staged), usize::from(inner.width)), cursor.scroll);
 }
@@ -166,7 +203,7 @@ fn state(theme: &Theme, phase: &Phase) -> (&'static str, Style) {
         Phase::Staged => ("staged", theme.dim),
         Phase::Previewed(_) => ("previewed", theme.text),
         Phase::Conflict { .. } => ("conflict", theme.bad),
-        Phase::Refused(_) => ("refused", theme.bad),
+        Phase::Refused(_) => ("rejected", theme.bad),
         Phase::Failed(_) => ("not sent", theme.bad),
         Phase::Sent { unknown: None, .. } => ("sending", theme.warn),
         Phase::Sent { .. } => ("outcome unknown", theme.warn),
@@ -178,14 +215,14 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut out = Vec::new();
     match &staged.phase {
-        Phase::Staged => out.push(("◌ asking the cluster what it would do".to_owned(), theme.dim)),
+        Phase::Staged => out.push(("◌ Loading the preview…".to_owned(), theme.dim)),
         Phase::Previewed(previewed) => {
             let reply = &previewed.reply;
             out.extend(reply.warnings.iter().map(|warning| (format!("▲ {warning}"), theme.warn)));
             out.extend(impact_lines(theme, &reply.impact));
             let objects = match reply.changes_total {
-                0 => "nothing to change: it is so already".to_owned(),
-                n => format!("{} written", counted(n, "object")),
+                0 => "nothing to change: the policy is already in this state".to_owned(),
+                n => format!("{} will be written", counted(n, "object")),
             };
             out.push((objects, theme.dim));
         }
@@ -193,41 +230,39 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
             out.extend(conflict_lines(model, message, sent, theirs.as_ref()))
         }
         Phase::Refused(body) => {
-            out.push((format!("✗ refused: {body}"), theme.bad));
-            out.extend(
-                allocated_group(model)
-                    .map(|_| ("  enter lists them in Allocate".to_owned(), theme.accent)),
-            );
+            out.push((format!("✗ rejected: {body}"), theme.bad));
+            out.extend(allocated_group(model).map(|_| {
+                ("  Press enter to list these stores in Allocate.".to_owned(), theme.accent)
+            }));
             let rebase = model.keymap.key(Some(View::Pending), "rebase");
-            out.extend(
-                (!gone(model).is_empty())
-                    .then(|| (format!("  {rebase} goes on without what is gone"), theme.accent)),
-            );
+            out.extend((!gone(model).is_empty()).then(|| {
+                (format!("  Press {rebase} to continue without the deleted stores."), theme.accent)
+            }));
         }
         Phase::Failed(why) => out.extend([
             (format!("✗ {why}"), theme.bad),
-            ("  the edit is still staged: R tries again".to_owned(), theme.text),
+            ("  The change is still pending. Press R to retry.".to_owned(), theme.text),
         ]),
         Phase::Sent { sent, since_ms, unknown, asked, not_applied } => {
             let waited = span_of(model.now_ms.saturating_sub(*since_ms));
             let text = match unknown {
-                None => format!("◌ on its way, {waited}"),
+                None => format!("◌ Sending… {waited}"),
                 Some(why) => format!(
-                    "▲ outcome unknown, asking… {waited}, asked {}: {why}",
+                    "▲ outcome unknown after {waited}, checked {}: {why}",
                     counted(u64::from(*asked), "time")
                 ),
             };
             out.extend([(text, theme.warn), (format!("  request {}", sent.id), theme.dim)]);
             out.extend(not_applied.then(|| {
                 (
-                    "  r sends it again under the same id: it applies once, whatever happened"
+                    "  Press r to resend. The request ID ensures it is applied only once."
                         .to_owned(),
                     theme.text,
                 )
             }));
         }
     }
-    out.extend([(String::new(), theme.text), ("the edit".to_owned(), theme.heading)]);
+    out.extend([(String::new(), theme.text), ("Changes".to_owned(), theme.heading)]);
     // The preview describes a change better than the console can.
     let edit = match &staged.phase {
         Phase::Previewed(sent) | Phase::Sent { sent, .. } | Phase::Conflict { sent, .. }
@@ -252,12 +287,12 @@ fn conflict_lines(
     let theme = &model.theme;
     let mut out = vec![
         (format!("✗ {message}"), theme.bad),
-        ("  nothing was changed, and mine is still staged".to_owned(), theme.text),
+        ("  Nothing was applied. Your change is still pending.".to_owned(), theme.text),
     ];
     for (name, what) in [
-        ("rebase", "mine on top of theirs: previewed again"),
-        ("discard", "drop mine"),
-        ("keep", "keep it staged, and go back"),
+        ("rebase", "Rebase your change on theirs and preview it again"),
+        ("discard", "Discard your change"),
+        ("keep", "Keep your change pending and go back"),
     ] {
         out.push((
             format!("  {}  {what}", model.keymap.key(Some(View::Pending), name)),
@@ -266,7 +301,7 @@ fn conflict_lines(
     }
     out.push((String::new(), theme.text));
     match now {
-        None => out.push(("◌ asking what others have made of it".to_owned(), theme.dim)),
+        None => out.push(("◌ Loading the conflicting changes…".to_owned(), theme.dim)),
         Some(Err(why)) => out.push((format!("▲ {why}"), theme.warn)),
         Some(Ok(now)) => out.extend(theirs(theme, &sent.reply, now)),
     }
@@ -276,7 +311,7 @@ fn conflict_lines(
 /// What others have changed between two previews of an edit.
 fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLine> {
     if let Some((_, body)) = &now.rejected {
-        return vec![(format!("▲ mine can't be put on top of theirs: {body}"), theme.warn)];
+        return vec![(format!("▲ cannot rebase your change: {body}"), theme.warn)];
     }
     let change = |reply: &PreviewReply, id: &ObjectId| {
         reply.changes.iter().find(|change| change.id().as_ref() == Some(id)).cloned()
@@ -288,7 +323,9 @@ fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLin
             (change(sent, id), change(now, id).map(|change| change.before))
         else {
             out.push((
-                format!("{id}: changed in r{revision}; mine depends on it and leaves it alone"),
+                format!(
+                    "{id} changed in r{revision}; your change depends on it but does not modify it"
+                ),
                 theme.warn,
             ));
             continue;
@@ -304,7 +341,7 @@ fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLin
     }
     if out.is_empty() {
         out.push((
-            "· none of the objects has changed, but what the change would do to access has"
+            "· The objects are unchanged, but the impact of your change is now different."
                 .to_owned(),
             theme.text,
         ));
@@ -316,7 +353,7 @@ fn impact_lines(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
     let (mark, style) = match (impact.takes_access(), impact.is_none()) {
         (true, _) => ("▲", theme.warn),
         (false, false) => ("·", theme.accent),
-        (false, true) => return vec![("✓ nobody's access changes".to_owned(), theme.good)],
+        (false, true) => return vec![("✓ no change in access".to_owned(), theme.good)],
     };
     let mut out = vec![(format!("{mark} {}", total(impact)), style)];
     out.extend(impact.lines().into_iter().map(|line| {
@@ -326,7 +363,7 @@ fn impact_lines(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
         let some: Vec<&str> = row.examples.iter().map(|code| code.as_str()).collect();
         let rest = row.stores.saturating_sub(some.len() as u64);
         let more = if rest > 0 { format!(" and {} more", count(rest)) } else { String::new() };
-        out.push((format!("  among them {}{more}", some.join(", ")), theme.dim));
+        out.push((format!("  affected stores: {}{more}", some.join(", ")), theme.dim));
     }
     out
 }
@@ -337,7 +374,13 @@ fn together(model: &Model) -> Vec<TextLine> {
     if several > TOGETHER_MAX {
         return vec![
             (String::new(), theme.text),
-            (format!("more than {TOGETHER_MAX} edits: each is previewed by itself"), theme.dim),
+            (
+                format!(
+                    "More than {TOGETHER_MAX} changes are pending, so each is previewed \
+                     separately."
+                ),
+                theme.dim,
+            ),
         ];
     }
     let is_known =
@@ -346,14 +389,16 @@ fn together(model: &Model) -> Vec<TextLine> {
     else {
         return Vec::new();
     };
-    let mut out =
-        vec![(String::new(), theme.text), (format!("all {several} together"), theme.heading)];
+    let mut out = vec![
+        (String::new(), theme.text),
+        (format!("Combined impact of {several} changes"), theme.heading),
+    ];
     match &reply.rejected {
         Some((place, body)) => {
             let title = unsent(model).nth(*place).map(Staged::title).unwrap_or_default();
             out.push((
                 format!(
-                    "▲ after those before it, this would be refused: {title}: {}",
+                    "▲ this change would be rejected after the earlier ones: {title}: {}",
                     body.message
                 ),
                 theme.warn,

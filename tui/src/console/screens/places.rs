@@ -4,7 +4,7 @@ use super::prelude::*;
 use crate::cli::args::{PlaceVerb, TillVerb};
 
 /// The note of the forms for zones and concepts.
-const PARENT: &str = "parent: the code of the one above; empty is the org itself";
+const PARENT: &str = "Parent: the parent's code. Leave it empty for the top level.";
 
 pub static ZONES: Screen = Screen {
     title: "Zones",
@@ -47,8 +47,8 @@ pub static TILLS: Screen = Screen {
         Binding::change(
             "move-till",
             "m",
-            "move",
-            "move the till to another store: it has that store's access group from then on",
+            "Move",
+            "Move the till to another store (and its access group)",
             |model, _| move_till(model),
         ),
         SUSPEND,
@@ -83,7 +83,12 @@ fn edit_place(model: &mut Model, subcommand: fn(PlaceVerb) -> Subcommand) {
 }
 
 fn new_till(model: &mut Model) {
-    create(model, "its id is STORE/TILL: north-7/t9", [("id", ""), ("--name", "")], create_till);
+    create(
+        model,
+        "The ID has the form STORE/TILL, as in north-7/t9.",
+        [("id", ""), ("--name", "")],
+        create_till,
+    );
 }
 
 /// The subcommand of a form that creates a till.
@@ -93,13 +98,13 @@ pub fn create_till([id, name]: [FormEntry; 2]) -> Result<Subcommand, String> {
 
 fn edit_till(model: &mut Model) {
     let words = ["till", "edit", IT];
-    edit(model, "an empty name clears it", &words, [("--name", "name")], |id, [name]| {
+    edit(model, "Leave the name empty to clear it.", &words, [("--name", "name")], |id, [name]| {
         Ok(Subcommand::Till(TillVerb::Edit { id, name: name.required()? }))
     });
 }
 
 fn move_till(model: &mut Model) {
-    let note = "the code of the store that it goes to";
+    let note = "Enter the code of the destination store.";
     fill(model, "Move", note, &["till", "move", IT], [("--to", "")], |id, [to]| {
         Ok(Subcommand::Till(TillVerb::Move { id, to: to.required()? }))
     });

@@ -14,29 +14,29 @@ pub static SCREEN: Screen = Screen {
         Binding::change_record(
             "approve",
             "a",
-            "approve",
-            "do what another person proposed: it is previewed once more",
+            "Approve",
+            "Preview and approve another user's proposal",
             |model, _| approve(model),
         ),
         Binding::change_record(
             "decline",
             "d",
-            "decline",
-            "take it away, and say why",
+            "Decline",
+            "Decline the proposal, with a reason",
             |model, _| decline(model),
         ),
         Binding::change_record(
             "withdraw",
             "u",
-            "withdraw",
-            "take away what you proposed yourself",
+            "Withdraw",
+            "Withdraw your own proposal",
             |model, _| withdraw(model),
         ),
     ],
     list: |text| only(List::Proposals, text),
     empty: (
-        "nothing waits for a second person",
-        "what the org wants approved is proposed by the same keys that change it",
+        "No proposals are awaiting approval",
+        "A change that requires approval becomes a proposal when you apply it.",
     ),
     fields: &[
         field("command", 14, 24, 0),
@@ -46,7 +46,7 @@ pub static SCREEN: Screen = Screen {
         field("reason", 12, 60, 2),
     ],
     tabs: &[
-        Tab::Asked("What it would do", |model, item| {
+        Tab::Asked("Preview", |model, item| {
             tab_request(model, Subcommand::Proposal(ProposalVerb::Show { id: proposal_id(item)? }))
         }),
         ABOUT,
@@ -54,10 +54,10 @@ pub static SCREEN: Screen = Screen {
     ..RECORDS
 };
 
-const WHEN: Field = own(text("when", 8, 12, 3), |model, item| {
+const WHEN: Field = own(text("created", 8, 12, 3), |model, item| {
     at(item, |proposal| Cell::age(model, proposal.meta.created_at.0))
 });
-const UNTIL: Field = own(text("ends in", 7, 8, 4), |model, item| {
+const UNTIL: Field = own(text("expires", 7, 8, 4), |model, item| {
     at(item, |proposal| Cell::time_left(model, proposal.until.0))
 });
 
@@ -76,7 +76,7 @@ fn approve(model: &mut Model) {
 
 fn decline(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
-    let note = "its maker reads the reason in the audit";
+    let note = "The proposer can read the reason in the audit log.";
     fill(model, "Decline", note, &["decline", IT], [("--reason", "")], move |_, [reason]| {
         Ok(Invocation::with_reason(reason.text, Subcommand::Decline { id }))
     });

@@ -15,6 +15,7 @@ use super::prelude::*;
 use super::{answers, audit};
 use crate::cli::args::{Lint, OrgVerb};
 use crate::cli::cluster::{faults, quorum};
+use crate::console::reasons;
 
 /// Milliseconds between queries that read all stores or ask all nodes.
 const EVERY_MS: u64 = 10_000;
@@ -35,7 +36,7 @@ const PROPOSALS: u8 = 4;
 const DENIES: u8 = 5;
 const LINT: u8 = 6;
 /// What the screen says to somebody who isn't told of the org's denies and lint, as its owners are.
-const PARTLY: &str = "of what you may see";
+const PARTLY: &str = "in your scope";
 
 pub static SCREEN: Screen = Screen {
     title: "Pulse",
@@ -131,38 +132,46 @@ pub fn on_watch(model: &mut Model, read: &Read, mut reply: WatchReply) {
 }
 
 const KEYS: &[Binding] = &[
-    Binding::new("open", "enter", "look", "where the row leads", |model, _| match leads(model) {
-        Some((View::Answers, _)) => {
-            let lint = Subcommand::Lint(Lint { all: false, what: None });
-            answers::ask(model, Invocation::shown_as(lint, &["lint"]))
+    Binding::new("open", "enter", "Open", "Open the details of the selected item", |model, _| {
+        match leads(model) {
+            Some((View::Answers, _)) => {
+                let lint = Subcommand::Lint(Lint { all: false, what: None });
+                answers::ask(model, Invocation::shown_as(lint, &["lint"]))
+            }
+            Some((view, filter)) => show_filtered(model, view, &filter),
+            None => {}
         }
-        Some((view, filter)) => show_filtered(model, view, &filter),
-        None => {}
     })
-    .when(|model| leads(model).map(|_| ()).ok_or("it leads nowhere")),
+    .when(|model| leads(model).map(|_| ()).ok_or("no details")),
     NEW_ORG,
     Binding::change(
         "suspend-or-resume-org",
         "O",
         "",
-        "suspend or resume the org: every call of it is denied",
+        "Suspend the organisation (deny all requests) or resume it",
         |model, _| {
             if let Some(org) = model.org_record.clone() {
                 stage_opposite(model, ObjectId::Org(org.org.clone()), org.active);
             }
         },
     )
-    .when(|model| model.org_record.as_ref().map(|_| ()).ok_or("the org isn't known yet")),
+    .when(|model| {
+        model.org_record.as_ref().map(|_| ()).ok_or("the organisation has not loaded yet")
+    }),
 ];
 
-pub const NEW_ORG: Binding =
-    Binding::create("new-org", "N", "", "create an org, with its first owner", |model, _| {
-        new_org(model)
-    })
-    .when(is_operator);
+pub const NEW_ORG: Binding = Binding::create(
+    "new-org",
+    "N",
+    "",
+    "Create an organisation and its first owner",
+    |model, _| new_org(model),
+)
+.when(is_operator);
 
 fn new_org(model: &mut Model) {
-    let note = "it gets the built-in groups; the owner has full authority in it";
+    let note = "The organisation starts with the built-in access groups. Its owner has full \
+        access.";
     let code = model.org.as_ref().map(ToString::to_string).unwrap_or_default();
     let lines = [("code", &*code), ("--name", ""), ("--owner", "owner"), ("--owner-name", "")];
     let build = |[code, name, owner, owner_name]: [FormEntry; 4]| {
@@ -173,15 +182,15 @@ fn new_org(model: &mut Model) {
             owner_name: owner_name.text,
         }))
     };
-    Form::command("New org", note, &["org", "create"], lines, build).open(model);
+    Form::command("New organisation", note, &["org", "create"], lines, build).open(model);
 }
 
 /// Whether the caller is an operator of the platform.
 pub fn is_operator(model: &Model) -> Result<(), &'static str> {
     match &model.who {
         Some(who) if who.kind == "operator" => Ok(()),
-        Some(_) => Err("only a platform operator can"),
-        None => Err("who you are isn't known yet"),
+        Some(_) => Err("requires a platform operator"),
+        None => Err("your identity has not loaded yet"),
     }
 }
 
@@ -197,10 +206,8 @@ fn entries(model: &Model) -> Vec<Entry> {
         requests.error(QueryKey::WhoAmI).filter(|_| model.who.is_none()),
         requests.error(QueryKey::Status),
     ) {
-        (Some(error), _) => Some(format!("nobody answers: {error}")),
-        (None, error) => {
-            error.map(|error| format!("the nodes can't be asked how they are: {error}"))
-        }
+        (Some(error), _) => Some(format!("cannot reach the cluster: {error}")),
+        (None, error) => error.map(|error| format!("cannot read the cluster status: {error}")),
     };
     let mut found: Vec<Entry> = silent.into_iter().map(|text| (Tone::Bad, text, None)).collect();
     let faults = model.cluster.status.iter().flat_map(faults);
@@ -210,21 +217,15 @@ fn entries(model: &Model) -> Vec<Entry> {
     found.extend(
         requests
             .error(QueryKey::Watch)
-            .map(|error| (Tone::Warn, format!("changes aren't followed: {error}"), None)),
+            .map(|error| (Tone::Warn, format!("live updates are unavailable: {error}"), None)),
     );
     if let Some(org) = &model.org_record {
         let lacks_default = org.default_group.is_none() && model.org_counts.0 > 0;
-        found.extend(
-            (!org.active).then(|| {
-                (Tone::Bad, "the org is suspended: every call is denied".to_owned(), None)
-            }),
-        );
+        found.extend((!org.active).then(|| {
+            (Tone::Bad, "the organisation is suspended: all requests are denied".to_owned(), None)
+        }));
         found.extend(lacks_default.then(|| {
-            (
-                Tone::Warn,
-                "no default group: stores without one are denied everything".to_owned(),
-                None,
-            )
+            (Tone::Warn, "no default group: stores without a group have no access".to_owned(), None)
         }));
     }
     let list = |at: u8| match answer(model, at) {
@@ -250,7 +251,7 @@ fn entries(model: &Model) -> Vec<Entry> {
         .filter(|store| matches!(store, Item::Store { store, .. } if !store.active))
         .count();
     if alone > 0 {
-        let text = format!("{}{more} suspended by themselves", counted(alone as u64, "store"));
+        let text = format!("{}{more} suspended individually", counted(alone as u64, "store"));
         found.push((Tone::Warn, text, Some((View::Allocate, "status:suspended".to_owned()))));
     }
     for item in list(OVERRIDES).0 {
@@ -261,10 +262,7 @@ fn entries(model: &Model) -> Vec<Entry> {
     }
     let (proposals, more) = list(PROPOSALS);
     if !proposals.is_empty() {
-        let text = format!(
-            "{}{more} waiting for a second person",
-            counted(proposals.len() as u64, "change")
-        );
+        let text = format!("{}{more} awaiting approval", counted(proposals.len() as u64, "change"));
         found.push((Tone::Warn, text, Some((View::Proposals, String::new()))));
     }
     found.extend(next_steps(model).into_iter().map(|step| (Tone::Plain, step, None)));
@@ -281,7 +279,11 @@ fn entries(model: &Model) -> Vec<Entry> {
         for ((place, reason), times) in denied.into_iter().take(8) {
             found.push((
                 Tone::Plain,
-                format!("{place}: {} denied, {reason}", counted(times, "call")),
+                format!(
+                    "{place}: {} denied: {}",
+                    counted(times, "request"),
+                    reasons::with_code(reason)
+                ),
                 Some((View::Denies, place.to_owned())),
             ));
         }
@@ -315,18 +317,18 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let keys = || (0..=LINT).map(|at| QueryKey::Data(View::Pulse, at));
     let errors: Vec<&CallError> = keys().filter_map(|key| model.requests.error(key)).collect();
     let missing = if errors.iter().any(|error| error.code() != ApiError::FORBIDDEN) {
-        "not all could be asked"
+        "some queries failed"
     } else if keys().any(|key| model.load(key) == Load::Loading) {
-        "asking"
+        "loading"
     } else if !errors.is_empty() {
         PARTLY
     } else {
         ""
     };
     if entries.is_empty() {
-        let inner = canvas.titled(above, "Needs a look", "", true);
+        let inner = canvas.titled(above, "Needs attention", "", true);
         let (text, style) = match missing {
-            "" | PARTLY => (format!("✓ nothing {missing}"), theme.good),
+            "" | PARTLY => (format!("✓ No issues {missing}"), theme.good),
             _ => (missing.to_owned(), theme.warn),
         };
         canvas.text((inner.x + 3, inner.y), inner.width.saturating_sub(3), &text, style);
@@ -337,7 +339,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         } else {
             format!("{}, {missing}", entries.len())
         };
-        let table = Table { note, ..Table::new("Needs a look", COLUMNS, true) };
+        let table = Table { note, ..Table::new("Needs attention", COLUMNS, true) };
         table.rows(
             canvas,
             above,
@@ -358,7 +360,7 @@ fn cluster_line(model: &Model) -> TextLine {
     let status = match (model.requests.error(QueryKey::Status), &model.cluster.status) {
         (Some(error), _) => return (format!("✗ {error}"), theme.bad),
         (None, None) => {
-            return ("◌ connecting; nothing typed here is lost meanwhile".to_owned(), theme.dim);
+            return ("◌ Connecting… You can keep working.".to_owned(), theme.dim);
         }
         (None, Some(status)) => status,
     };
@@ -375,7 +377,7 @@ fn cluster_line(model: &Model) -> TextLine {
         },
     );
     let mut parts =
-        vec![format!("{glyph} {well} of {} answer", counted(status.nodes.len() as u64, "node"))];
+        vec![format!("{glyph} {well} of {} reachable", counted(status.nodes.len() as u64, "node"))];
     parts.extend(Some(quorum).filter(|quorum| !quorum.is_empty()));
     if let Some((checks, denies)) = model.cluster.samples.front() {
         let write_p99_us = status.nodes.iter().map(|node| node.write_p99_us).max().unwrap_or(0);
@@ -398,8 +400,8 @@ fn draw_changes(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     ];
     let note = match (model.frozen, model.requests.error(QueryKey::Watch)) {
         (true, _) => "frozen",
-        (false, Some(_)) => "not followed now",
-        (false, None) => "as they come",
+        (false, Some(_)) => "disconnected",
+        (false, None) => "live",
     };
     let table = Table { note: note.to_owned(), ..Table::new("Recent changes", COLUMNS, false) };
     if changes(model).is_empty() {
@@ -407,9 +409,9 @@ fn draw_changes(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         // The watch began with the latest changes of the cluster, and these may all be of other orgs.
         let is_watched = model.requests.reply(QueryKey::Watch).is_some();
         let (text, hint) = model.none(if is_watched {
-            ("no recent changes", "9 lists earlier ones")
+            ("No recent changes", "Press 9 for the audit log.")
         } else {
-            ("no changes seen yet", "")
+            ("No changes received yet", "")
         });
         return canvas.centered(inner, text, model.theme.dim, hint);
     }

@@ -87,7 +87,7 @@ pub fn card(model: &Model, item: &Item, but: &[&str]) -> Vec<TextLine> {
 }
 
 /// The tab for records that need no special one.
-pub const ABOUT: Tab = Tab::Text("About", |model, item| card(model, item, &[]));
+pub const ABOUT: Tab = Tab::Text("Details", |model, item| card(model, item, &[]));
 
 /// The changes of a record, the newest first.
 pub const HISTORY: Tab = Tab::Asked("History", |model, item| {
@@ -102,7 +102,7 @@ pub const HISTORY: Tab = Tab::Asked("History", |model, item| {
 });
 
 /// What a user, an application, a till or a store may do.
-pub const MAY_DO: Tab = Tab::Asked("May do", |model, item| {
+pub const MAY_DO: Tab = Tab::Asked("Access", |model, item| {
     let args = WhatCan { subject: Some(subject(item)?), ..WhatCan::default() };
     tab_request(model, Subcommand::WhatCan(args))
 });
@@ -200,42 +200,39 @@ pub fn is_staged(model: &Model, item: &Item) -> bool {
 
 /// Whether the cursor is on something.
 pub fn has_item(model: &Model) -> Result<(), &'static str> {
-    model.item().map(|_| ()).ok_or("nothing here")
+    model.item().map(|_| ()).ok_or("no row selected")
 }
 
 /// Whether the list has a record under its cursor, also while a tab has the focus.
 pub fn has_record(model: &Model) -> Result<(), &'static str> {
-    record(model).map(|_| ()).ok_or("nothing here")
+    record(model).map(|_| ()).ok_or("no row selected")
 }
 
 pub const OPEN: Binding = Binding::new(
     "open",
     "enter",
-    "about",
-    "what is known of it; tab goes on to what it may do, its use, its history",
+    "Details",
+    "Show details (tab switches to access, usage and history)",
     |model, _| {
         *pane_mut(model) = 1;
     },
 )
 .when(has_item);
 
-pub const NEW: Binding = Binding::create("new", "n", "new", "create a new one", |model, _| {
+pub const NEW: Binding = Binding::create("new", "n", "Create", "Create an item", |model, _| {
     (model.view.screen().new)(model)
 });
 
-pub const EDIT: Binding = Binding::change_record(
-    "edit",
-    "e",
-    "edit",
-    "edit its name, and what else can be changed of it",
-    |model, _| (model.view.screen().edit)(model),
-);
+pub const EDIT: Binding =
+    Binding::change_record("edit", "e", "Edit", "Edit the selected item", |model, _| {
+        (model.view.screen().edit)(model)
+    });
 
 pub const REMOVE: Binding = Binding::change(
     "remove",
     "d delete",
-    "remove",
-    "remove it, with all that hangs on it: the preview says who loses what",
+    "Delete",
+    "Delete the item and its dependants, with a preview",
     |model, _| {
         let target = match model.item() {
             Some(Item::Scope { scope, tier: Tier::Tenant, .. }) => {
@@ -246,7 +243,7 @@ pub const REMOVE: Binding = Binding::change(
         let Some(target) = target else {
             return model.notify(
                 Tone::Warn,
-                "it is of the catalogue, or came with an entity: it isn't removed by itself",
+                "this item belongs to the catalogue or an entity and cannot be deleted",
             );
         };
         let command = Command::Remove { target: target.clone(), force: true };
@@ -254,7 +251,7 @@ pub const REMOVE: Binding = Binding::change(
             model,
             [Staged {
                 target: Some(target.clone()),
-                ..Staged::new(format!("remove {target}"), command)
+                ..Staged::new(format!("delete {target}"), command)
             }],
         );
     },
@@ -439,12 +436,12 @@ pub fn answered(model: &Model, key: QueryKey, read: &Read) -> Vec<TextLine> {
             }
             Some(_) => Vec::new(),
             None => {
-                return vec![error.map_or(("loading".to_owned(), theme.dim), |error| {
+                return vec![error.map_or(("Loading…".to_owned(), theme.dim), |error| {
                     (format!("✗ {error}"), theme.bad)
                 })];
             }
         };
-    lines.extend(error.map(|error| (format!("▲ out of date: {error}"), theme.warn)));
+    lines.extend(error.map(|error| (format!("▲ refresh failed: {error}"), theme.warn)));
     lines
 }
 
@@ -486,7 +483,7 @@ pub fn cells(model: &Model, fields: &[Field], item: &Item) -> Vec<Cell> {
 fn draw_tab(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     let (Some(record), Some((pane, tab))) = (record(model), shown_tab(model)) else {
-        canvas.titled(area, "About", "", false);
+        canvas.titled(area, "Details", "", false);
         return;
     };
     let inner = canvas.titled(area, &name_of(record), "", self::pane(model) > 0);

@@ -20,15 +20,15 @@ pub static SCREEN: Screen = Screen {
         Binding::new(
             "open",
             "enter",
-            "matrix",
-            "open the matrix of the group in force",
+            "Matrix",
+            "Open the matrix of the store's effective access group",
             |model, _| matrix::open_in_force(model),
         ),
         Binding::create(
             "new",
             "n",
-            "new",
-            "create a store; in the tab of its tills: a till of it",
+            "Create",
+            "Create a store (on the Tills tab: a till)",
             |model, fx| match record(model).map(Item::key) {
                 Some(store) if pane(model) == TILLS_PANE => new_till(model, &store),
                 _ => (NEW.run)(model, fx),
@@ -37,15 +37,15 @@ pub static SCREEN: Screen = Screen {
         Binding::change_record(
             "edit",
             "e",
-            "edit",
-            "edit name, places, ids, currency, language and time zone",
+            "Edit",
+            "Edit name, places, IDs, currency, language and time zone",
             EDIT.run,
         ),
         Binding::change(
             "break-glass",
             "L",
-            "lend",
-            "lend the store an access group for a while: it goes back by itself",
+            "Break-glass",
+            "Break-glass: assign an access group temporarily",
             |model, _| break_glass(model),
         ),
         SUSPEND,
@@ -56,13 +56,13 @@ pub static SCREEN: Screen = Screen {
     new: new_store,
     edit: edit_store,
     list: parse_stores,
-    empty: ("no stores", "esc clears the filter; `bailiwick import stores FILE` brings some in"),
+    empty: ("No stores", "Press esc to clear the filter, or run `bailiwick import stores FILE`."),
     fields: &[
         named("store", "code", 12, 20, 0),
         field("name", 16, 32, 1),
         own(text("status", 9, 9, 2), status),
     ],
-    tabs: &[Tab::Text("About", about), TILLS, Tab::Asked("Managers", managers), MAY_DO, HISTORY],
+    tabs: &[Tab::Text("Details", about), TILLS, Tab::Asked("Managers", managers), MAY_DO, HISTORY],
     ..RECORDS
 };
 
@@ -80,7 +80,7 @@ pub const TILLS: Tab = Tab::Rows {
         field("name", 8, 30, 1),
         own(text("status", 9, 9, 2), status),
     ],
-    empty: ("no tills", "n makes one, on the page of the store"),
+    empty: ("No tills", "Press n on the store's Tills tab to create one."),
 };
 
 /// The store in a row of a list.
@@ -115,7 +115,7 @@ fn managers(model: &Model, store: &Item) -> Option<Read> {
 }
 
 fn new_store(model: &mut Model) {
-    let note = "zone and concept by their codes; currency: GBP";
+    let note = "Enter the zone and concept as codes. Example currency: GBP.";
     let lines = ["code", "--name", "--zone", "--concept", "--currency"].map(|label| (label, ""));
     create(model, note, lines, |[code, name, zone, concept, currency]| {
         let fields = Box::new(StoreFields {
@@ -130,7 +130,7 @@ fn new_store(model: &mut Model) {
 }
 
 fn edit_store(model: &mut Model) {
-    let note = "an emptied line clears what stood there";
+    let note = "Empty a field to clear its value.";
     let lines = [
         ("--name", "name"),
         ("--zone", "zone"),
@@ -162,16 +162,23 @@ fn edit_store(model: &mut Model) {
 fn new_till(model: &mut Model, store: &str) {
     let id = format!("{store}/");
     let lines = [("id", id.as_str()), ("--name", "")];
-    Form::command("New till", "its id is STORE/TILL", &["till", "create"], lines, create_till)
-        .open(model);
+    Form::command(
+        "New till",
+        "The ID has the form STORE/TILL.",
+        &["till", "create"],
+        lines,
+        create_till,
+    )
+    .open(model);
 }
 
 fn break_glass(model: &mut Model) {
     let note = match record(model) {
         Some(Item::Store { over: Some(_), .. }) => {
-            "it is lent already: the new end replaces the old one, even if it is sooner"
+            "Break-glass is already active. The new expiry replaces the current one, even if it \
+             is earlier."
         }
-        _ => "which access group, for how long, and why: 2h",
+        _ => "Enter an access group, a duration (such as 2h) and a reason.",
     };
     let lines = [("--group", ""), ("--for", "2h"), ("--reason", "")];
     fill(

@@ -123,7 +123,7 @@ pub static SCREEN: Screen = Screen {
         const COLUMNS: &[Column] = &[
             text("place", 24, 60, 0),
             text("name", 14, 40, 3),
-            text("holds", 20, 34, 2),
+            text("contains", 20, 34, 2),
             text("status", 10, 12, 1),
         ];
         let (title, other) = if model.tree.by_group {
@@ -147,7 +147,7 @@ pub static SCREEN: Screen = Screen {
             canvas.text(
                 (area.x + 20, area.y),
                 area.width.saturating_sub(21),
-                &format!(" ▲ out of date: {error} "),
+                &format!(" ▲ refresh failed: {error} "),
                 model.theme.warn,
             );
         }
@@ -165,8 +165,8 @@ const KEYS: &[Binding] = &[
     Binding::new(
         "open",
         "enter",
-        "open",
-        "open or close a zone, a group or a store",
+        "Open",
+        "Expand or collapse a zone, group or store",
         |model, _| {
             let rest = current(model).and_then(TreeRow::rest).map(|branch| key(model, branch));
             if let Some(list) = rest.and_then(|key| model.lists.get_mut(&key)) {
@@ -177,12 +177,12 @@ const KEYS: &[Binding] = &[
             }
         },
     )
-    .when(|model| current(model).map(|_| ()).ok_or("nothing here")),
+    .when(|model| current(model).map(|_| ()).ok_or("no row selected")),
     Binding::new(
         "tree-mode",
         "m",
-        "by group/zone",
-        "zones, stores, tills; or groups, stores, tills",
+        "By group/zone",
+        "Group the tree by zone or by access group",
         |model, _| {
             model.tree.by_group = !model.tree.by_group;
             model.tree.rows.clear();
@@ -192,15 +192,15 @@ const KEYS: &[Binding] = &[
     Binding::new(
         "show-stores",
         "a",
-        "allocate",
-        "Allocate, filtered by the zone, group or store under the cursor",
+        "Allocate",
+        "Open Allocate for the selected zone, group or store",
         |model, _| {
             if let Some(filter) = filter_of(model) {
                 show_filtered(model, View::Allocate, &filter);
             }
         },
     )
-    .when(|model| filter_of(model).map(|_| ()).ok_or("choose a zone, a group or a store")),
+    .when(|model| filter_of(model).map(|_| ()).ok_or("select a zone, group or store")),
 ];
 
 fn toggle(model: &mut Model, branch: ObjectId) {
@@ -349,10 +349,10 @@ fn line(model: &Model, row: &TreeRow) -> Row {
             Load::Ready
                 if model.lists.get(&key(model, branch)).is_some_and(|list| list.more_after) =>
             {
-                ("more: enter looks further".to_owned(), theme.dim)
+                ("Press enter to load more".to_owned(), theme.dim)
             }
-            Load::Ready => ("nothing in it".to_owned(), theme.dim),
-            _ => ("loading".to_owned(), theme.dim),
+            Load::Ready => ("(empty)".to_owned(), theme.dim),
+            _ => ("Loading…".to_owned(), theme.dim),
         },
     };
     let mut cells =
@@ -366,7 +366,7 @@ fn line(model: &Model, row: &TreeRow) -> Row {
         ]);
     } else if row.opens.is_some() {
         let name =
-            if model.sees_all() { "directly under the org" } else { "in no zone that you see" };
+            if model.sees_all() { "not assigned to a zone" } else { "not in a visible zone" };
         cells.extend([Cell::from(name), Cell::new(counted(unzoned(model), "store"), theme.dim)]);
     }
     cells.into()

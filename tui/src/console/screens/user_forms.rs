@@ -13,12 +13,13 @@ use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_user_type}
 use crate::time::parse_until;
 
 /// The note of a form for an assignment that may expire.
-const UNTIL: &str = "until: a date (included), or from now: 8h, 30d; empty is for good";
+const UNTIL: &str = "Until: a date (inclusive) or a duration such as 8h or 30d. Leave it empty \
+    for no expiry.";
 /// The default of `user invite --lasts`.
 const INVITATION_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 pub fn new_user(model: &mut Model) {
-    let note = "type: standard, admin, owner; place: org, zone:CODE, concept:CODE, store:CODE";
+    let note = "Type: standard, admin or owner. Place: org, zone:CODE, concept:CODE or store:CODE.";
     let lines =
         [("id", ""), ("--name", ""), ("--email", ""), ("--type", "standard"), ("--place", "org")];
     create(model, note, lines, |[id, name, email, user_type, places]| {
@@ -33,8 +34,8 @@ pub fn new_user(model: &mut Model) {
 }
 
 pub fn edit_user(model: &mut Model) {
-    let note =
-        "type: standard, admin, owner; places by commas: org, zone:CODE, concept:CODE, store:CODE";
+    let note = "Type: standard, admin or owner. Place (comma-separated): org, zone:CODE, \
+        concept:CODE or store:CODE.";
     let lines =
         [("--name", "name"), ("--email", "email"), ("--type", "type"), ("--place", "places")];
     edit(model, note, &["user", "edit", IT], lines, |id, [name, email, user_type, places]| {
@@ -48,13 +49,13 @@ pub fn edit_user(model: &mut Model) {
 }
 
 pub fn give_set(model: &mut Model, set: &Item) {
-    let note =
-        "places by commas; until: a date (included), or from now: 8h, 30d; empty is for good";
+    let note = "Separate places with commas. Until: a date (inclusive) or a duration such as 8h \
+        or 30d; empty means no expiry.";
     // The form starts with the user's own places.
     let places = record(model).map(|user| typed(user, "places")).unwrap_or_default();
     let (set, lines) = (set.key(), [("--place", places.as_str()), ("--until", "")]);
     let words = ["user", "sets", "add", IT, &set.clone()];
-    fill(model, "Give a permission set", note, &words, lines, move |user, [places, until]| {
+    fill(model, "Assign a permission set", note, &words, lines, move |user, [places, until]| {
         let args = placed(user, &set, Some(&places), Some(&until))?;
         Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Add(args))))
     });
@@ -62,7 +63,8 @@ pub fn give_set(model: &mut Model, set: &Item) {
 
 pub fn take_set(model: &mut Model) {
     let Some(first) = first_held(model, "sets") else { return };
-    let (title, note) = ("Take a permission set away", "place: only there; empty is everywhere");
+    let (title, note) =
+        ("Remove a permission set", "Leave place empty to remove the set at all places.");
     let lines = [("set", first.as_str()), ("--place", "")];
     fill(model, title, note, &["user", "sets", "remove", IT], lines, |user, [set, places]| {
         let args = placed(user, &set.required()?, Some(&places), None)?;
@@ -73,7 +75,7 @@ pub fn take_set(model: &mut Model) {
 pub fn join_group(model: &mut Model, group: &Item) {
     let group = group.key();
     let words = ["user-group", "members", "add", &group.clone(), IT];
-    fill(model, "Join a group", UNTIL, &words, [("--until", "")], move |user, [until]| {
+    fill(model, "Add to a user group", UNTIL, &words, [("--until", "")], move |user, [until]| {
         let args = bundle(group.clone(), &user, Some(&until))?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
     });
@@ -82,7 +84,7 @@ pub fn join_group(model: &mut Model, group: &Item) {
 pub fn give_user_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["user", "roles", "add", IT, &role.clone()];
-    fill(model, "Give a role", UNTIL, &words, [("--until", "")], move |user, [until]| {
+    fill(model, "Assign a role", UNTIL, &words, [("--until", "")], move |user, [until]| {
         let args = bundle(user, &role, Some(&until))?;
         Ok(Subcommand::User(UserVerb::Roles(RolesVerb::Add(args))))
     });
@@ -95,7 +97,7 @@ pub fn invite(model: &mut Model) {
 }
 
 pub fn new_group(model: &mut Model) {
-    let note = "audience: employee or customer, for good";
+    let note = "Audience: employee or customer. It cannot be changed later.";
     let lines = [("name", ""), ("--description", ""), ("--audience", "employee")];
     create(model, note, lines, |[name, description, audience]| {
         Ok(Subcommand::UserGroup(UserGroupVerb::Create {
@@ -109,18 +111,18 @@ pub fn new_group(model: &mut Model) {
 pub fn edit_group(model: &mut Model) {
     let words = ["user-group", "edit", IT];
     let lines = [("--name", "name"), ("--description", "description")];
-    edit(model, "the id stays as it is", &words, lines, |group, [name, description]| {
+    edit(model, "The ID does not change.", &words, lines, |group, [name, description]| {
         let (name, description) = (name.text, description.text);
         Ok(Subcommand::UserGroup(UserGroupVerb::Edit { group, name, description }))
     });
 }
 
 pub fn give_control(model: &mut Model, control: &Item) {
-    let note =
-        "places by commas, empty is everywhere; until: a date (included), or from now: 8h, 30d";
+    let note = "Place: comma-separated; empty means all places. Until: a date (inclusive) or a \
+        duration such as 30d; empty means no expiry.";
     let (control, lines) = (control.key(), [("--place", ""), ("--until", "")]);
     let words = ["user-group", "controls", "add", IT, &control.clone()];
-    fill(model, "Give an access control", note, &words, lines, move |group, [places, until]| {
+    fill(model, "Assign an access control", note, &words, lines, move |group, [places, until]| {
         let args = placed(group, &control, Some(&places), Some(&until))?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Controls(ControlsVerb::Add(args))))
     });
@@ -128,8 +130,10 @@ pub fn give_control(model: &mut Model, control: &Item) {
 
 pub fn take_control(model: &mut Model) {
     let Some(first) = first_held(model, "controls") else { return };
-    let (title, note) =
-        ("Take an access control away", "its members lose what they have by it alone");
+    let (title, note) = (
+        "Remove an access control",
+        "Members lose any scope that only this access control grants.",
+    );
     let words = ["user-group", "controls", "remove", IT];
     fill(model, title, note, &words, [("control", &first)], |group, [control]| {
         let args = placed(group, &control.required()?, None, None)?;
@@ -155,14 +159,10 @@ pub fn remove_member(model: &mut Model, user: &str) {
 
 pub fn register_application(model: &mut Model) {
     let title = "Register an application";
-    let note = "without a role it gets the default one, which may call much; key lasts: 90d";
-    let lines = [
-        ("id", ""),
-        ("--name", ""),
-        ("--type", "application"),
-        ("--role", ""),
-        ("--key-lasts", ""),
-    ];
+    let note = "Without a role, the application gets the default role, which has broad access. \
+        Key TTL: a duration such as 90d.";
+    let lines =
+        [("id", ""), ("--name", ""), ("--type", "application"), ("--role", ""), ("--key-ttl", "")];
     let build = |[id, name, kind, roles, lifetime]: [FormEntry; 5]| {
         Ok(Subcommand::Application(ApplicationVerb::Register {
             id: id.required()?,
@@ -182,7 +182,7 @@ pub fn register_application(model: &mut Model) {
 }
 
 pub fn edit_application(model: &mut Model) {
-    let note = "group: an access group of its own; scopes by commas";
+    let note = "Group: the application's own access group. Separate scopes with commas.";
     let lines =
         [("--name", "name"), ("--group", "group"), ("--scope", "scopes"), ("--source", "source")];
     edit(model, note, &["application", "edit", IT], lines, |id, [name, group, scopes, source]| {
@@ -201,7 +201,7 @@ pub fn edit_application(model: &mut Model) {
 pub fn give_application_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["application", "roles", "add", IT, &role.clone()];
-    fill(model, "Give a role", UNTIL, &words, [("--until", "")], move |application, [until]| {
+    fill(model, "Assign a role", UNTIL, &words, [("--until", "")], move |application, [until]| {
         let args = bundle(application, &role, Some(&until))?;
         Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Add(args))))
     });
@@ -209,7 +209,8 @@ pub fn give_application_role(model: &mut Model, role: &Item) {
 
 pub fn take_application_role(model: &mut Model) {
     let Some(first) = first_held(model, "roles") else { return };
-    let (title, note) = ("Take a role away", "it may call less from then on");
+    let (title, note) =
+        ("Remove a role", "The application loses any access that only this role grants.");
     let words = ["application", "roles", "remove", IT];
     fill(model, title, note, &words, [("role", &first)], |application, [role]| {
         let args = bundle(application, &role.required()?, None)?;
@@ -218,10 +219,11 @@ pub fn take_application_role(model: &mut Model) {
 }
 
 pub fn rotate_key(model: &mut Model) {
-    let note = "leaked? empty the first line: the older keys end at once, not after 2h";
+    let note = "Old keys stay valid for the overlap period. If a key has leaked, clear the \
+        overlap field to revoke the old keys immediately.";
     let words = ["application", "rotate-key", IT];
-    let lines = [("--overlap", "2h"), ("--key-lasts", "")];
-    fill(model, "A new key", note, &words, lines, |id, [overlap, lifetime]| {
+    let lines = [("--overlap", "2h"), ("--key-ttl", "")];
+    fill(model, "Rotate the key", note, &words, lines, |id, [overlap, lifetime]| {
         Ok(Subcommand::Application(ApplicationVerb::RotateKey {
             id,
             overlap: overlap.parse(parse_lifetime)?,

@@ -13,28 +13,28 @@ pub static USERS: Screen = Screen {
         Binding::create(
             "new",
             "n",
-            "new",
-            "create a user: then give it permission sets, and invite it",
+            "Create",
+            "Create a user (then assign permission sets and invite them)",
             NEW.run,
         ),
         Binding::change_record(
             "give-set",
             "a",
-            "permission set",
-            "give the user a permission set, at places",
+            "Assign set",
+            "Assign a permission set to the user at given places",
             |model, _| {
-                Picker::open_for_row(model, "Which permission set?", View::Sets, forms::give_set)
+                Picker::open_for_row(model, "Select a permission set", View::Sets, forms::give_set)
             },
         ),
         Binding::change_record(
             "join-group",
             "g",
-            "group",
-            "let the user join a user group, and have its access controls",
+            "Add to group",
+            "Add the user to a user group",
             |model, _| {
                 Picker::open_for_row(
                     model,
-                    "Which user group?",
+                    "Select a user group",
                     View::UserGroups,
                     forms::join_group,
                 )
@@ -43,36 +43,36 @@ pub static USERS: Screen = Screen {
         Binding::change_record(
             "give-role",
             "r",
-            "role",
-            "give the user an internal role",
+            "Assign role",
+            "Assign an internal role to the user",
             |model, _| {
-                Picker::open_for_row(model, "Which role?", View::Roles, forms::give_user_role)
+                Picker::open_for_row(model, "Select a role", View::Roles, forms::give_user_role)
             },
         ),
         Binding::change(
             "take-set",
             "t",
-            "take away",
-            "take a permission set away from the user",
+            "Remove set",
+            "Remove a permission set from the user",
             |model, _| forms::take_set(model),
         )
         .when(|model| {
             has_record(model).and_then(|()| {
-                first_held(model, "sets").map(|_| ()).ok_or("it has no permission set")
+                first_held(model, "sets").map(|_| ()).ok_or("the user has no permission sets")
             })
         }),
         Binding::change_record(
             "edit",
             "e",
-            "edit",
-            "edit name, address, type and places",
+            "Edit",
+            "Edit the user's name, email, type and places",
             EDIT.run,
         ),
         Binding::change_record(
             "invite",
             "i",
-            "invite",
-            "make a code with which the user signs in by `bailiwick login`: it is shown once",
+            "Invite",
+            "Invite the user: create a one-time `bailiwick login` code",
             |model, _| forms::invite(model),
         ),
         SUSPEND,
@@ -101,19 +101,19 @@ pub static GROUPS: Screen = Screen {
         Binding::create(
             "new",
             "n",
-            "new",
-            "create a user group: then give it access controls and members",
+            "Create",
+            "Create a user group (then add access controls and members)",
             NEW.run,
         ),
         Binding::change_record(
             "give-control",
             "a",
-            "access control",
-            "give the group an access control: its members have the scopes",
+            "Assign control",
+            "Assign an access control to the group's members",
             |model, _| {
                 Picker::open_for_row(
                     model,
-                    "Which access control?",
+                    "Select an access control",
                     View::Controls,
                     forms::give_control,
                 )
@@ -122,28 +122,30 @@ pub static GROUPS: Screen = Screen {
         Binding::change(
             "take-control",
             "t",
-            "take away",
-            "take an access control away from the group",
+            "Remove control",
+            "Remove an access control from the group",
             |model, _| forms::take_control(model),
         )
         .when(|model| {
             has_record(model).and_then(|()| {
-                first_held(model, "controls").map(|_| ()).ok_or("it has no access control")
+                first_held(model, "controls").map(|_| ()).ok_or("the group has no access controls")
             })
         }),
         Binding::change_record(
             "add-member",
             "m",
-            "member",
-            "let a user join the group",
-            |model, _| Picker::open_for_row(model, "Who joins?", View::Users, forms::add_member),
+            "Add member",
+            "Add a user to the group",
+            |model, _| {
+                Picker::open_for_row(model, "Select a user to add", View::Users, forms::add_member)
+            },
         ),
         EDIT,
         Binding::change_record(
             "remove",
             "d delete",
-            "remove",
-            "remove the group; on a member: the user leaves it",
+            "Delete",
+            "Delete the group, or remove the selected member",
             |model, fx| match model.item().map(Item::key) {
                 Some(user) if pane(model) == MEMBERS => forms::remove_member(model, &user),
                 _ => (REMOVE.run)(model, fx),
@@ -172,7 +174,7 @@ pub static GROUPS: Screen = Screen {
                 }
             },
             fields: &[field("id", 10, 20, 0), field("name", 12, 30, 1), field("type", 8, 8, 2)],
-            empty: ("no members", "m adds one"),
+            empty: ("No members", "Press m to add a member."),
         },
         GRANTS,
         HISTORY,
@@ -187,19 +189,19 @@ pub static APPLICATIONS: Screen = Screen {
         Binding::create(
             "new",
             "n",
-            "new",
-            "register an application: its key is shown once",
+            "Create",
+            "Register an application (the key is shown once)",
             |model, _| forms::register_application(model),
         ),
         Binding::change_record(
             "give-role",
             "a",
-            "role",
-            "give the application a role beside those that it has",
+            "Assign role",
+            "Assign an additional role to the application",
             |model, _| {
                 Picker::open_for_row(
                     model,
-                    "Which role?",
+                    "Select a role",
                     View::Roles,
                     forms::give_application_role,
                 )
@@ -208,26 +210,27 @@ pub static APPLICATIONS: Screen = Screen {
         Binding::change(
             "take-role",
             "t",
-            "take away",
-            "take a role away from the application",
+            "Remove role",
+            "Remove a role from the application",
             |model, _| forms::take_application_role(model),
         )
         .when(|model| {
-            has_record(model)
-                .and_then(|()| first_held(model, "roles").map(|_| ()).ok_or("it has no role"))
+            has_record(model).and_then(|()| {
+                first_held(model, "roles").map(|_| ()).ok_or("the application has no roles")
+            })
         }),
         Binding::change_record(
             "rotate-key",
             "K",
-            "new key",
-            "a new key, shown once; the older ones end after the overlap, or at once",
+            "Rotate key",
+            "Rotate the key (old keys expire after the overlap)",
             |model, _| forms::rotate_key(model),
         ),
         Binding::change_record(
             "edit",
             "e",
-            "edit",
-            "edit name, access group, scopes and where it came from",
+            "Edit",
+            "Edit the application's name, access group, scopes and source",
             EDIT.run,
         ),
         SUSPEND,

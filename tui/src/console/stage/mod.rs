@@ -78,7 +78,7 @@ impl Phase {
 }
 
 /// Why an edit can't be staged now.
-pub const UNDER_WAY: &str = "a change of the same is on its way: wait for its outcome";
+pub const UNDER_WAY: &str = "another change to this item is in flight: wait for its outcome";
 
 /// All staged edits, in the order they were made.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -236,8 +236,9 @@ impl Stage {
             .cloned()
             .map_or(fresh, |staged| Cells { bundle: bundle.clone(), ..staged });
         change(&mut cells);
-        let ready =
-            cells.ready().ok_or("its id is made from its name: that needs a letter from a to z")?;
+        let ready = cells.ready().ok_or(
+            "the name must contain a letter from a to z, because the ID is derived from it",
+        )?;
         match self
             .edits
             .iter_mut()
@@ -306,7 +307,7 @@ impl Stage {
         }
         let title = match group {
             Some((_, name)) => {
-                format!("allocate {name} to {{}}{}", if observe { ", observing" } else { "" })
+                format!("allocate {name} to {{}}{}", if observe { " in observe mode" } else { "" })
             }
             None => "clear the group of {}: inherit the default".to_owned(),
         };

@@ -61,7 +61,8 @@ pub fn stage(
         if count > 1 {
             ready.title.push_str(&format!(" ({at} of {count})"));
         }
-        let text = format!("staged: {}{}", ready.title, if busy { "; p previews" } else { "" });
+        let text =
+            format!("staged: {}{}", ready.title, if busy { "; press p to preview" } else { "" });
         let put = model.stage.put(ready);
         ids.extend(put.ok());
         staged(model, put.map(|_| ()), text);
@@ -145,10 +146,10 @@ pub fn rebase(model: &mut Model) {
     staged.phase = Phase::Staged;
     keeping_cursor(model, Stage::drop_empty);
     if gone.is_empty() {
-        return model.notify(Tone::Plain, "mine on top of theirs: previewed again");
+        return model.notify(Tone::Plain, "your change was rebased on the latest state");
     }
     let names: Vec<&str> = gone.iter().map(StoreCode::as_str).collect();
-    model.notify(Tone::Warn, format!("gone, and left out: {}", names.join(", ")));
+    model.notify(Tone::Warn, format!("skipped deleted stores: {}", names.join(", ")));
 }
 
 /// Handles the answer to a preview. It is ignored if the edit has changed since.
@@ -167,7 +168,7 @@ pub fn on_preview(
             && staged.encoded().as_ref() == Some(command)
     };
     let Some(staged) = model.stage.edits.iter_mut().find(is_it) else { return };
-    let result = result.map_err(|error| format!("no preview: {error}"));
+    let result = result.map_err(|error| format!("preview failed: {error}"));
     let (id, reply) = match (result, &mut staged.phase) {
         // It waits for the operator.
         (Ok(Response::Preview(_, reply)), Phase::Conflict { theirs, .. }) => {
@@ -182,7 +183,7 @@ pub fn on_preview(
     if !is_busy && staged.cells.as_ref().is_some_and(|cells| cells.is_made(&reply)) {
         let (id, title) = (staged.id, staged.title());
         keeping_cursor(model, |stage| stage.remove(id));
-        return model.notify(Tone::Warn, format!("others have made it already: {title}"));
+        return model.notify(Tone::Warn, format!("this change has already been made: {title}"));
     }
     let is_behind = staged.rebase(&reply);
     staged.phase = match &reply.rejected {
@@ -216,7 +217,7 @@ pub fn confirm(model: &mut Model) {
             );
             text.extend(
                 matches!(staged.command, Command::Remove { .. })
-                    .then(|| "its id is never given again".to_owned()),
+                    .then(|| "The ID cannot be reused.".to_owned()),
             );
             Confirm::open(model, text, risk, Act::Send(id));
         }
@@ -231,7 +232,7 @@ pub fn send(model: &mut Model, id: StagedId, fx: &mut Effects) {
     let Phase::Previewed(previewed) = &staged.phase else {
         return model.notify(
             Tone::Warn,
-            "nothing was sent: it has changed meanwhile, and is previewed again",
+            "the change was not sent because it is out of date: review the new preview",
         );
     };
     fx.push(write(previewed, staged.reason.clone()));
@@ -249,7 +250,7 @@ pub fn resend(model: &mut Model, fx: &mut Effects) {
     if let Some(Staged { phase: Phase::Sent { sent, unknown, not_applied, .. }, reason, .. }) =
         current_mut(model)
     {
-        (*unknown, *not_applied) = (Some("sent again under the same id".to_owned()), false);
+        (*unknown, *not_applied) = (Some("resent with the same request ID".to_owned()), false);
         fx.push(write(sent, reason.clone()));
     }
 }
@@ -313,11 +314,11 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             let text = match (changed, proposed) {
                 (false, _) => format!("nothing to change: {title}"),
                 (true, true) => format!(
-                    "waits for another person: `bailiwick approve {}`",
+                    "awaiting approval: `bailiwick approve {}`",
                     quoted([request.to_string()].iter().chain(&model.flags))
                 ),
                 (true, false) if can_undo && is_whole => format!(
-                    "revision {revision}: {title}; {} undoes it",
+                    "revision {revision}: {title}; press {} to undo",
                     if is_last { "z" } else { "9" }
                 ),
                 (true, false) => format!("revision {revision}: {title}"),
@@ -328,7 +329,7 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
         SubmitOutcome::Rejected(body) if body.code == RejectionCode::Conflict.as_str() => {
             staged.phase =
                 Phase::Conflict { message: body.to_string(), sent: sent.clone(), theirs: None };
-            model.notify(Tone::Bad, "conflict: nothing was changed; it stays staged");
+            model.notify(Tone::Bad, "conflict: the change was not applied and is still pending");
         }
         SubmitOutcome::Rejected(body) => {
             let text = body.to_string();
@@ -337,18 +338,18 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
         }
         // Only the repetition failed. Whether the first attempt arrived is still not known.
         SubmitOutcome::Failed(error) if unknown.is_some() => {
-            *unknown = Some(format!("not sent again: {error}"));
+            *unknown = Some(format!("resend failed: {error}"));
             fx.push(Effect::AskOutcome { id: request, delay_ms: ASK_MS.1 });
         }
         SubmitOutcome::Failed(error) => {
-            let why = format!("nothing was proposed: {error}");
+            let why = format!("the change was not submitted: {error}");
             staged.phase = Phase::Failed(why.clone());
-            model.notify(Tone::Bad, format!("{why}; it stays staged"));
+            model.notify(Tone::Bad, format!("{why}; it is still pending"));
         }
         SubmitOutcome::Unknown(message) => {
             (*unknown, *asked) = (Some(message), 0);
             fx.push(Effect::AskOutcome { id: request, delay_ms: ASK_MS.0 });
-            model.notify(Tone::Warn, "outcome unknown, asking…");
+            model.notify(Tone::Warn, "outcome unknown, checking…");
         }
     }
 }
@@ -371,7 +372,8 @@ pub fn on_outcome(
         Ok(OutcomeReply::Expired) => {
             let code = RejectionCode::RequestExpired.as_str().to_owned();
             let message = format!(
-                "the outcome of {request} is no longer kept: look at what the objects are now"
+                "the outcome of request {request} has expired: check the current state of the \
+                 objects"
             );
             return staged.phase =
                 Phase::Refused(RejectionBody { code, message, ..RejectionBody::default() });
@@ -379,9 +381,9 @@ pub fn on_outcome(
         Ok(OutcomeReply::Known(SubmitReply::Unknown { message })) => message,
         Ok(OutcomeReply::NotApplied) => {
             *not_applied = true;
-            "not applied so far; it may still be on its way".to_owned()
+            "the change has not been applied yet, but may still be in flight".to_owned()
         }
-        Err(error) => format!("nobody could be asked: {error}"),
+        Err(error) => format!("cannot check the outcome: {error}"),
     });
     fx.push(Effect::AskOutcome { id: request, delay_ms });
 }

@@ -36,8 +36,7 @@ fn admin_of(place: &str) -> Driver {
 
 #[test]
 fn a_place_is_in_the_tree_though_the_one_above_it_is_not_shown() {
-    for (place, named) in
-        [("zone:dales", "The Dales"), ("store:north-4", "in no zone that you see")]
+    for (place, named) in [("zone:dales", "The Dales"), ("store:north-4", "not in a visible zone")]
     {
         let mut driver = admin_of(place);
         driver.press("2 2 down enter").seconds(1);
@@ -50,7 +49,7 @@ fn a_place_is_in_the_tree_though_the_one_above_it_is_not_shown() {
 fn what_only_owners_are_told_is_no_fault_and_is_seldom_asked_for() {
     let mut driver = admin_of("zone:dales");
     driver.seconds(1);
-    assert!(driver.screen().contains("of what you may see"), "{}", driver.screen());
+    assert!(driver.screen().contains("in your scope"), "{}", driver.screen());
     let asks = |driver: &Driver| {
         driver
             .waiting
@@ -73,7 +72,7 @@ fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
         driver.screen()
     );
     driver.press("8");
-    assert!(driver.screen().contains("only operators are told"), "{}", driver.screen());
+    assert!(driver.screen().contains("operators only"), "{}", driver.screen());
 }
 
 #[test]
@@ -89,14 +88,14 @@ fn explain_does_not_say_nobody_where_it_is_not_told_who() {
         .press("enter")
         .seconds(1);
     let screen = driver.screen();
-    assert!(screen.contains("PERMIT") && !screen.contains("nobody"), "{screen}");
+    assert!(screen.contains("PERMIT") && !screen.contains("with this access: none"), "{screen}");
 }
 
 #[test]
 fn a_list_that_is_empty_to_somebody_may_not_be_so_to_others() {
     let mut driver = admin_of("zone:dales");
     driver.press("2 2 2").seconds(1);
-    assert!(driver.screen().contains("none that you may see"), "{}", driver.screen());
+    assert!(driver.screen().contains("No items are visible to you"), "{}", driver.screen());
 }
 
 #[test]
@@ -105,7 +104,7 @@ fn another_org_than_ones_own_is_named() {
     driver.model.enter(id("quay"));
     driver.seconds(1).press("3").seconds(1);
     assert!(
-        driver.screen().contains("`quay` isn't your organisation: yours is `harbour`"),
+        driver.screen().contains("You belong to organisation `harbour`, not `quay`"),
         "{}",
         driver.screen()
     );

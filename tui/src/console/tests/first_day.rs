@@ -110,14 +110,17 @@ fn one_esc_does_not_lose_a_new_token() {
         let mut driver = with_token();
         driver.press(keys);
         let screen = driver.screen();
-        assert!(screen.contains("bw_") && screen.contains("have you kept it?"), "{keys}: {screen}");
+        assert!(
+            screen.contains("bw_") && screen.contains("Have you saved it?"),
+            "{keys}: {screen}"
+        );
         driver.press("esc");
         assert!(!driver.screen().contains("bw_"));
     }
     let mut driver = with_token();
     driver.press("ctrl-c");
     assert!(
-        !driver.model.quit && driver.screen().contains("have you kept it?"),
+        !driver.model.quit && driver.screen().contains("Have you saved it?"),
         "{}",
         driver.screen()
     );
@@ -129,7 +132,7 @@ fn one_esc_does_not_lose_a_new_token() {
 fn no_undo_is_promised_for_a_new_credential() {
     let driver = with_token();
     assert!(
-        driver.model.last_commit.is_none() && !driver.screen().contains("undoes it"),
+        driver.model.last_commit.is_none() && !driver.screen().contains("to undo"),
         "{}",
         driver.screen()
     );
@@ -150,7 +153,7 @@ fn no_undo_is_promised_for_the_undo_of_a_new_user() {
     apply(&mut driver);
     assert!(driver.sent.len() == 1 && driver.model.stage.edits.is_empty(), "{}", driver.screen());
     assert!(
-        driver.model.last_commit.is_none() && !driver.screen().contains("undoes it"),
+        driver.model.last_commit.is_none() && !driver.screen().contains("to undo"),
         "{}",
         driver.screen()
     );
@@ -170,7 +173,7 @@ fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
     driver.press("9 z");
     apply(&mut driver);
     assert!(driver.sent.len() == 1 && driver.model.stage.edits.is_empty(), "{}", driver.screen());
-    assert!(!driver.screen().contains("undoes it"), "{}", driver.screen());
+    assert!(!driver.screen().contains("to undo"), "{}", driver.screen());
     driver.press("z");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
 }
@@ -199,7 +202,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("4 4 4 4 n").type_text("edge-1").press("enter enter enter tab enter");
     assert!(
-        told(&driver).contains("outcome unknown") && told(&driver).contains("edge-1: bw_"),
+        told(&driver).contains(" is unknown: ") && told(&driver).contains("edge-1: bw_"),
         "{}",
         told(&driver)
     );
@@ -357,8 +360,7 @@ fn where_the_org_wants_approval_the_same_key_proposes() {
     );
     let screen = driver.screen();
     assert!(
-        screen.contains("waits for another person: `bailiwick approve ")
-            && screen.contains(" --dev`"),
+        screen.contains("awaiting approval: `bailiwick approve ") && screen.contains(" --dev`"),
         "{screen}"
     );
 }
@@ -388,10 +390,10 @@ fn esc_stops_waiting_at_home_and_nothing_is_asked_again_by_itself() {
     let mut driver = Driver::new(retailer(), false);
     driver.waiting.clear();
     driver.wait(1_500);
-    assert!(driver.screen().contains("esc stops"), "{}", driver.screen());
+    assert!(driver.screen().contains("esc cancels"), "{}", driver.screen());
     driver.waiting.clear();
     driver.press("esc");
-    assert!(!driver.screen().contains("esc stops"), "{}", driver.screen());
+    assert!(!driver.screen().contains("esc cancels"), "{}", driver.screen());
     driver.seconds(10);
     assert!(driver.model.who.is_none(), "R asks again, and nothing else does");
     driver.press("R").seconds(1);
@@ -409,9 +411,9 @@ fn esc_only_stops_waiting_and_leaves_filter_and_view_alone() {
     driver.press("esc");
     assert_eq!((driver.model.view, driver.model.filter_text(View::Groups)), (View::Groups, "self"));
     driver.seconds(8);
-    assert!(driver.screen().contains("no longer waited for"), "{}", driver.screen());
+    assert!(driver.screen().contains("cancelled"), "{}", driver.screen());
     driver.press("R");
-    assert!(!driver.screen().contains("no longer waited for"), "{}", driver.screen());
+    assert!(!driver.screen().contains("cancelled"), "{}", driver.screen());
 }
 
 #[test]
@@ -531,7 +533,7 @@ fn an_entry_shows_what_came_with_its_page_until_the_rest_comes() {
     let is_told =
         |driver: &Driver, parts: &[&str]| parts.iter().all(|part| driver.screen().contains(*part));
     assert!(
-        is_told(&driver, &[&told, "~ store:north-4", "the others can't be read"]),
+        is_told(&driver, &[&told, "~ store:north-4", "cannot load the remaining changes"]),
         "{}",
         driver.screen()
     );
@@ -542,7 +544,7 @@ fn an_entry_shows_what_came_with_its_page_until_the_rest_comes() {
         "{}",
         driver.screen()
     );
-    assert!(!is_told(&driver, &["the others can't be read"]), "{}", driver.screen());
+    assert!(!is_told(&driver, &["cannot load the remaining changes"]), "{}", driver.screen());
 }
 
 #[test]
@@ -590,7 +592,7 @@ fn a_faulty_filter_shows_nothing_and_marks_nothing() {
         "{}",
         driver.screen()
     );
-    assert!(driver.screen().contains("`colour:` is no column here"), "{}", driver.screen());
+    assert!(driver.screen().contains("unknown filter column `colour:`"), "{}", driver.screen());
     driver.press("esc");
     assert!(!driver.model.rows(STORES).is_empty(), "{}", driver.screen());
     for view in ["7", "9", "2"] {
@@ -616,7 +618,7 @@ fn a_column_without_its_value_marks_nothing() {
         driver.type_text(rest).press("enter *");
         assert!(
             driver.model.marks(View::Allocate).is_empty()
-                && driver.screen().contains("`zone:` has no value"),
+                && driver.screen().contains("missing value after `zone:`"),
             "{}",
             driver.screen()
         );
@@ -676,7 +678,7 @@ fn a_wrong_word_keeps_the_question() {
     let mut driver = Driver::settled();
     driver.press("2 end = p enter").type_text("no").press("enter");
     assert!(
-        driver.screen().contains("nothing was sent") && risk(&driver).is_some(),
+        driver.screen().contains("exactly to confirm") && risk(&driver).is_some(),
         "{}",
         driver.screen()
     );
@@ -784,7 +786,7 @@ fn a_copied_command_line_leads_to_the_same_cluster_and_works_here_too() {
         "{line}"
     );
     let told = driver.model.toast.as_ref().map(|toast| toast.text.clone());
-    assert_eq!(told, Some(format!("sent to the terminal's clipboard: {line}")));
+    assert_eq!(told, Some(format!("copied to the clipboard: {line}")));
     driver.press("!").type_text(&line).press("enter");
     assert!(
         driver.model.answers.words.iter().any(|word| word == "access-group"),
@@ -818,13 +820,16 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
     driver.seconds(2);
     let screen = driver.screen();
     assert!(screen.contains("tess") && screen.contains("Ines, 0191 555 0100"), "{screen}");
-    assert!(!screen.contains("create an org"), "{screen}");
+    assert!(!screen.contains("Create an organisation"), "{screen}");
     for view in ["2", "3", "4", "5"] {
         driver.press(view);
         let screen = driver.screen();
-        assert!(!screen.contains("n creates one") && !screen.contains("create an org"), "{screen}");
         assert!(
-            screen.contains("tess may see nothing here") && screen.contains("whom to ask"),
+            !screen.contains("Press n to create one") && !screen.contains("Create an organisation"),
+            "{screen}"
+        );
+        assert!(
+            screen.contains("tess has no permission to view") && screen.contains("whom to contact"),
             "{screen}"
         );
     }

@@ -15,7 +15,7 @@ fn sample(label: &str) -> String {
         "id" => "7",
         "--place" => "zone:north",
         "--until" => "30d",
-        "--key-lasts" => "90d",
+        "--key-ttl" => "90d",
         "--approval" => "required",
         "--least-privilege-registration" => "off",
         "--kind" => "user",
@@ -82,7 +82,7 @@ fn an_invalid_line_keeps_the_form_open_and_is_named() {
     driver.type_text("x").press("enter");
     let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
     let error = form.error.as_deref().unwrap_or_default();
-    assert!(error.starts_with("invalid value '") && error.contains("' for '--place'"), "{error}");
+    assert!(error.starts_with("invalid value `") && error.contains("` for `place`"), "{error}");
     assert!(driver.model.asked.is_empty() && driver.model.stage.edits.is_empty());
 }
 

@@ -50,15 +50,14 @@ fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
         try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\npier-2,Pier Two,north\n");
     let screen = driver.screen();
     assert!(
-        screen.contains("nothing has changed yet: enter imports it")
-            && !has_store(&driver, "pier-1"),
+        screen.contains("dry run: press enter to import") && !has_store(&driver, "pier-1"),
         "{screen}"
     );
     driver.press("enter enter");
     assert!(!has_store(&driver, "pier-1"), "the answer that has the focus is no");
     driver.press("enter tab enter");
     assert!(has_store(&driver, "pier-1") && has_store(&driver, "pier-2"), "{}", driver.screen());
-    assert!(driver.screen().contains("the import is done"), "{}", driver.screen());
+    assert!(driver.screen().contains("the import finished"), "{}", driver.screen());
 }
 
 #[test]
@@ -131,8 +130,8 @@ fn the_file_before_cannot_be_imported_while_another_is_tried() {
     let _one = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     let (_other, trial) = begin_trial(&mut driver, "code,name,zone\npier-2,Pier Two,north\n");
     assert!(
-        driver.screen().contains("finding out what it would do")
-            && !driver.screen().contains("enter imports it"),
+        driver.screen().contains("dry run in progress")
+            && !driver.screen().contains("press enter to import"),
         "{}",
         driver.screen()
     );
@@ -161,12 +160,12 @@ fn a_long_trial_goes_on_beside_other_work() {
     driver.waiting.extend(trial);
     driver.settle();
     assert!(
-        driver.model.view == View::Users && driver.screen().contains("tried: 0 0"),
+        driver.model.view == View::Users && driver.screen().contains("dry run finished: open Jobs"),
         "{}",
         driver.screen()
     );
     driver.press("esc 0 0");
-    assert!(driver.screen().contains("enter imports it"), "{}", driver.screen());
+    assert!(driver.screen().contains("press enter to import"), "{}", driver.screen());
 }
 
 #[test]
@@ -177,7 +176,7 @@ fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
         .expect("written");
     driver.press("enter tab enter");
     assert!(!has_store(&driver, "pier-1") && !has_store(&driver, "pier-9"));
-    assert!(driver.screen().contains("has changed since it was tried"), "{}", driver.screen());
+    assert!(driver.screen().contains("has changed since the dry run"), "{}", driver.screen());
 }
 
 #[test]
@@ -228,7 +227,7 @@ fn the_change_before_an_import_is_not_undone_in_its_place() {
         "{}",
         driver.screen()
     );
-    assert!(driver.screen().contains("9 undoes any change"), "{}", driver.screen());
+    assert!(driver.screen().contains("press 9 for the audit log"), "{}", driver.screen());
 }
 
 #[test]
@@ -238,7 +237,7 @@ fn quitting_asks_while_an_import_is_under_way() {
     driver.press("enter tab");
     ["enter", "q"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     assert!(
-        !driver.model.quit && driver.screen().contains("An import is on the way"),
+        !driver.model.quit && driver.screen().contains("The running import will stop"),
         "{}",
         driver.screen()
     );

@@ -93,7 +93,7 @@ async fn the_first_frame_is_painted_before_anybody_answers() {
     })
     .await;
     assert!(
-        ran.screen.contains("connecting") && ran.screen.contains("no changes seen yet"),
+        ran.screen.contains("connecting") && ran.screen.contains("No changes received yet"),
         "{}",
         ran.screen
     );
@@ -111,7 +111,7 @@ async fn a_change_goes_through_the_loop() {
     assert!(ran.model.quit && ran.model.stage.edits.is_empty());
     assert_eq!(ran.host.copied, ["self-checkout"]);
     assert!(
-        ran.host.dumped.first().is_some_and(|screen| screen.contains("nothing is staged")),
+        ran.host.dumped.first().is_some_and(|screen| screen.contains("No pending changes")),
         "{:?}",
         ran.host.dumped
     );
@@ -131,7 +131,7 @@ async fn an_import_goes_through_the_loop() {
     })
     .await;
     assert!(world.org(ORG).stores.contains_key("pier-1"), "{}", ran.screen);
-    assert!(ran.screen.contains("the import is done"), "{}", ran.screen);
+    assert!(ran.screen.contains("the import finished"), "{}", ran.screen);
 }
 
 #[tokio::test(start_paused = true)]

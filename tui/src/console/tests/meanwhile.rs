@@ -47,7 +47,7 @@ fn a_group_like_another_is_made_as_its_sheet_shows() {
     // No group but a built-in one grants what is still to come.
     driver.press("2 esc home N");
     assert!(
-        driver.model.overlay.is_none() && driver.screen().contains("grants everything"),
+        driver.model.overlay.is_none() && driver.screen().contains("grants all resources"),
         "{}",
         driver.screen()
     );
@@ -105,7 +105,7 @@ fn a_form_describes_no_group_but_the_one_that_it_was_opened_for() {
         group: "pop-up".into(),
     });
     assert!(
-        driver.model.stage.edits.is_empty() && driver.screen().contains("has left the list"),
+        driver.model.stage.edits.is_empty() && driver.screen().contains("no longer in the list"),
         "{}",
         driver.screen()
     );
@@ -178,7 +178,7 @@ fn a_tick_leaves_alone_what_others_have_ticked_since() {
     driver.press("enter esc /").type_text("loyalty_readOwn").press("enter space p enter");
     driver.world.given(widen("orders", "loyalty.loyalty_manageOwn"));
     driver.press("tab enter Y");
-    assert!(driver.screen().contains("mine on top of theirs"), "{}", driver.screen());
+    assert!(driver.screen().contains("Rebase your change on theirs"), "{}", driver.screen());
     driver.press("b");
     apply(&mut driver);
     assert_eq!(scopes(&driver).len(), 6, "{}", driver.screen());
@@ -213,7 +213,7 @@ fn a_group_is_given_to_the_store_that_it_was_picked_for() {
     driver.seconds(2);
     driver.press("enter");
     assert!(
-        driver.model.stage.edits.is_empty() && driver.screen().contains("has left the list"),
+        driver.model.stage.edits.is_empty() && driver.screen().contains("no longer in the list"),
         "{}",
         driver.screen()
     );
@@ -233,8 +233,8 @@ fn a_late_answer_takes_nobody_from_what_they_type() {
         "{}",
         driver.screen()
     );
-    assert!(driver.screen().contains("answered: `:answers` shows it"), "{}", driver.screen());
-    driver.press("enter :").type_text("answers").press("enter");
+    assert!(driver.screen().contains("open Results (`:results`)"), "{}", driver.screen());
+    driver.press("enter :").type_text("results").press("enter");
     assert!(
         driver.screen().contains("what-can --subject user:")
             && !driver.model.answers.lines.is_empty(),
@@ -282,7 +282,7 @@ fn no_verdict_stands_under_another_question() {
     quickly(&mut driver, "a");
     assert!(driver.model.stage.edits.is_empty(), "no remedy of the question before");
     driver.settle();
-    assert!(driver.screen().contains("may store:east-1"), "{}", driver.screen());
+    assert!(driver.screen().contains("Can store:east-1"), "{}", driver.screen());
 }
 
 #[test]
@@ -397,7 +397,7 @@ fn pulse_keeps_the_changes_that_it_has_watched_and_reads_no_audit() {
     driver.settle();
     let latest = pulse::changes(&driver.model).first().map(|change| change.revision);
     assert!(
-        latest == Some(driver.world.revision()) && driver.screen().contains("not followed now"),
+        latest == Some(driver.world.revision()) && driver.screen().contains("disconnected"),
         "{}",
         driver.screen()
     );
@@ -427,13 +427,13 @@ fn what_was_missed_in_a_long_freeze_is_not_read_page_by_page() {
 #[test]
 fn nothing_needs_a_look_only_when_all_was_answered() {
     for (error, told) in [
-        (CallError::NoNode("no node answered in time".to_owned()), "not all could be asked"),
+        (CallError::NoNode("no node answered in time".to_owned()), "some queries failed"),
         // What only the org's owners are told is no fault.
-        (CallError::new(ApiError::FORBIDDEN, "its owners may"), "of what you may see"),
+        (CallError::new(ApiError::FORBIDDEN, "its owners may"), "in your scope"),
     ] {
         let mut driver = Driver::settled();
         driver.model.requests = Default::default();
-        assert!(driver.screen().contains("asking"), "{}", driver.screen());
+        assert!(driver.screen().contains("loading"), "{}", driver.screen());
         for effect in update(&mut driver.model, Msg::Input(event_of("R"))) {
             if let Effect::Read { ticket, .. } = effect
                 && matches!(ticket.key, QueryKey::Data(View::Pulse, _))
@@ -452,7 +452,7 @@ fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
     quickly(&mut driver, "tab tab");
     driver.settle();
     driver.press("backtab").seconds(30);
-    assert!(!driver.screen().contains("loading"), "{}", driver.screen());
+    assert!(!driver.screen().contains("Loading"), "{}", driver.screen());
 }
 
 #[test]
@@ -479,7 +479,7 @@ fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
     }
     let screen = driver.screen();
     assert!(
-        screen.contains("user:ines") && screen.contains("▲ out of date: no node answered"),
+        screen.contains("user:ines") && screen.contains("▲ refresh failed: no node answered"),
         "{screen}"
     );
     quickly(&mut driver, "down");
@@ -492,11 +492,12 @@ fn another_sheet_is_not_out_of_date_because_of_the_one_before() {
     driver.press("2 end enter");
     driver.world.down.set(Some(CallError::NoNode("no node answered".to_owned())));
     driver.press("B");
-    assert!(driver.screen().contains("▲ out of date"), "{}", driver.screen());
+    assert!(driver.screen().contains("▲ refresh failed"), "{}", driver.screen());
     driver.world.down.set(None);
     driver.press("g").type_text("pop").press("enter");
     assert!(
-        driver.sheet().as_deref() == Some("pop-up") && !driver.screen().contains("▲ out of date"),
+        driver.sheet().as_deref() == Some("pop-up")
+            && !driver.screen().contains("▲ refresh failed"),
         "{}",
         driver.screen()
     );
@@ -581,7 +582,7 @@ fn keys_typed_ahead_of_an_audit_that_does_not_come_reach_nothing_else() {
     driver.settle();
     assert!(
         driver.model.view == View::Audit
-            && driver.screen().contains("what was typed ahead was dropped"),
+            && driver.screen().contains("buffered keys were discarded"),
         "{}",
         driver.screen()
     );
@@ -720,7 +721,7 @@ fn what_the_audit_does_not_find_for_long_is_looked_for_only_by_enter() {
     driver.press("9 /");
     quickly(&mut driver, "n o w h e r e enter");
     assert!((2..100).contains(&find_nothing(&mut driver)));
-    assert!(driver.screen().contains("enter looks further"), "{}", driver.screen());
+    assert!(driver.screen().contains("Press enter to continue"), "{}", driver.screen());
     assert_eq!(find_nothing(&mut driver), 0);
     quickly(&mut driver, "enter");
     assert!((1..100).contains(&find_nothing(&mut driver)), "{}", driver.screen());
@@ -797,7 +798,7 @@ fn a_range_whose_start_has_left_the_list_sets_nothing() {
     driver.press("2 end enter home v /").type_text("points").press("enter r");
     assert!(
         driver.model.stage.edits.is_empty()
-            && driver.screen().contains("the start of the range has left"),
+            && driver.screen().contains("the start of the range is no longer listed"),
         "{}",
         driver.screen()
     );
@@ -887,7 +888,7 @@ fn more_edits_than_a_node_previews_at_once_are_previewed_one_by_one() {
     }
     driver.size(120, 200);
     driver.press("p");
-    assert!(driver.screen().contains("more than 64 edits"), "{}", driver.screen());
+    assert!(driver.screen().contains("More than 64 changes"), "{}", driver.screen());
 }
 
 #[test]

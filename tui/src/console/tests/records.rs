@@ -189,7 +189,7 @@ fn who_may_see_little_is_told_so() {
     let world = staffed();
     for view in View::ALL {
         let screen = shown(world.copy().acting_as(id("tess-1")), *view, 80, 24);
-        assert!(!screen.contains("creates one"), "{view:?}: {screen}");
+        assert!(!screen.contains("to create one"), "{view:?}: {screen}");
         insta::assert_snapshot!(format!("not-yours-{view:?}").to_lowercase(), screen);
     }
 }
@@ -199,7 +199,7 @@ fn another_org_is_entered_when_nothing_is_staged() {
     let mut driver = Driver::over(staffed());
     driver.press("3 space down").seconds(1);
     driver.press("A 8 8 end w");
-    assert!(driver.screen().contains("changes are staged"), "{}", driver.screen());
+    assert!(driver.screen().contains("discard the pending changes first"), "{}", driver.screen());
     assert_eq!(driver.model.org.as_ref().map(OrgCode::as_str), Some(ORG));
     driver.press("p d 3 space 8 8 end w").seconds(2);
     assert_eq!(driver.model.org.as_ref().map(OrgCode::as_str), Some("quay"));
@@ -224,7 +224,7 @@ fn case_openclaw_104824_answers_that_come_after_another_org_was_entered_are_drop
     let screen = driver.screen();
     assert!(
         screen.contains("Quay Books")
-            && screen.contains("no stores")
+            && screen.contains("No stores")
             && !screen.contains("Scarborough"),
         "{screen}"
     );

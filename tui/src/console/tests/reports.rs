@@ -158,7 +158,7 @@ fn pulse_says_where_changes_are_that_it_has_not_seen() {
         });
     }
     let driver = Driver::over(world);
-    assert!(driver.screen().contains("9 lists earlier ones"), "{}", driver.screen());
+    assert!(driver.screen().contains("Press 9 for the audit log"), "{}", driver.screen());
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn the_audit_is_filtered_by_actor_object_time_and_text() {
     driver.press("esc /").type_text("allocate").press("enter");
     assert!(audit::rows(&driver.model).len() < all && !audit::rows(&driver.model).is_empty());
     driver.press("esc /").type_text("actor:nobody").press("enter");
-    assert!(driver.screen().contains("nothing matches the filter"), "{}", driver.screen());
+    assert!(driver.screen().contains("No rows match the filter"), "{}", driver.screen());
     driver.press("esc /").type_text("since:1h").press("enter");
     assert!(!audit::rows(&driver.model).is_empty());
     driver.press("esc /").type_text("colour:red").press("enter");
@@ -214,15 +214,13 @@ fn a_compacted_entry_is_said_to_be_so() {
     let screen = driver.screen();
     assert!(
         screen.contains(&format!("undo r{floor}: "))
-            && screen.contains(" refused: compacted: entry"),
+            && screen.contains(" rejected: compacted: entry"),
         "{screen}"
     );
     driver.world.floor.set(Revision(floor.0 - 1));
     driver.press("/").type_text("since:9h").press("enter");
     assert!(
-        driver
-            .screen()
-            .contains(&format!("compacted: entries before r{} are no longer kept", floor.0 - 1)),
+        driver.screen().contains(&format!("Entries before r{} have been compacted", floor.0 - 1)),
         "{}",
         driver.screen()
     );
@@ -247,7 +245,7 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
         (View::Explain, "till:north-4/t1")
     );
     let screen = driver.screen();
-    assert!(screen.contains("would allow it"), "{screen}");
+    assert!(screen.contains("suggested fixes:"), "{screen}");
     driver.press("a");
     assert_eq!(driver.model.view, View::Pending);
     assert!(
@@ -267,7 +265,7 @@ fn on_a_small_screen_the_chosen_remedy_is_in_view() {
     driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
     driver.press("7 x");
-    assert!(driver.screen().contains("more lines below: pgdn"), "{}", driver.screen());
+    assert!(driver.screen().contains("more lines (pgdn to scroll)"), "{}", driver.screen());
     driver.press("j");
     assert!(driver.screen().contains("▸ allocate group `POS`"), "{}", driver.screen());
     driver.press("pgdn k");
@@ -331,7 +329,7 @@ fn silent_nodes_are_named_in_the_denies() {
     driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.world.dead.set(vec![3]);
     driver.press("7");
-    assert!(driver.screen().contains("no answer from nodes 3"), "{}", driver.screen());
+    assert!(driver.screen().contains("no response from node 3"), "{}", driver.screen());
 }
 
 #[test]
@@ -351,7 +349,7 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
     driver.press("7 enter");
     let screen = driver.screen();
     assert!(
-        screen.contains("observed only") && screen.contains("would deny: needs_write"),
+        screen.contains("permitted in observe mode") && screen.contains("would deny: needs_write"),
         "{screen}"
     );
     // Again, and it enforces.
@@ -376,7 +374,11 @@ fn stores_that_inherit_say_where_observing_is_set() {
     let mut driver = Driver::settled();
     driver.press("3 /").type_text("group:inherited").press("enter o");
     assert!(driver.model.stage.edits.is_empty());
-    assert!(driver.screen().contains("they inherit"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("observe mode needs an explicit group"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -521,8 +523,8 @@ fn after_a_conflict_a_silent_node_is_no_refusal() {
     driver.press("enter");
     let screen = driver.screen();
     assert!(
-        screen.contains("▲ no preview: no node answered in time")
-            && !screen.contains("can't be put on top"),
+        screen.contains("▲ preview failed: no node answered in time")
+            && !screen.contains("cannot rebase your change"),
         "{screen}"
     );
 }
@@ -572,7 +574,11 @@ fn ag_12_a_built_in_cannot_be_deactivated_and_says_so() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("pos").press("enter A");
     assert!(driver.model.stage.edits.is_empty());
-    assert!(driver.screen().contains("built-in: can't be deactivated"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("built-in groups cannot be deactivated"),
+        "{}",
+        driver.screen()
+    );
 }
 
 #[test]
@@ -622,7 +628,7 @@ fn a_branch_that_could_not_be_read_again_is_said_to_be_out_of_date() {
     driver.press("R");
     let screen = driver.screen();
     assert!(
-        screen.contains("▲ out of date: invalid: the node won't") && screen.contains("east-1 "),
+        screen.contains("▲ refresh failed: invalid: the node won't") && screen.contains("east-1 "),
         "{screen}"
     );
 }
@@ -667,7 +673,7 @@ fn a_token_is_shown_once_copied_and_in_no_dump() {
     assert!(driver.copied.iter().any(|text| text.starts_with("bw_")));
     assert!(!driver.screen().contains("bw_") && driver.model.secrets.is_empty());
     driver.press("4 4 4 4");
-    assert!(driver.screen().contains("enforcement point"), "{}", driver.screen());
+    assert!(driver.screen().contains("gateway"), "{}", driver.screen());
 }
 
 #[test]
@@ -734,10 +740,10 @@ fn a_key_whose_time_is_over_has_ended() {
     driver.press("4 4 4 K tab").type_text("1d").press("enter");
     apply(&mut driver);
     driver.press("esc esc 4 4 4 4");
-    assert!(!driver.screen().contains(" ended"), "{}", driver.screen());
+    assert!(!driver.screen().contains(" expired"), "{}", driver.screen());
     driver.now_ms += 90_000_000;
     driver.seconds(1);
-    assert!(driver.screen().contains(" ended"), "{}", driver.screen());
+    assert!(driver.screen().contains(" expired"), "{}", driver.screen());
 }
 
 #[test]
@@ -746,10 +752,9 @@ fn without_most_voters_it_says_that_nothing_can_be_changed() {
         let mut driver = Driver::settled();
         driver.size(columns, rows);
         driver.world.dead.set(vec![2, 3]);
-        for (view, told) in [
-            ("1", "✗  no quorum: nothing can be changed"),
-            ("8", "✗ no quorum: nothing can be changed"),
-        ] {
+        for (view, told) in
+            [("1", "✗  no quorum: changes fail"), ("8", "✗ no quorum: changes fail")]
+        {
             driver.press(view).seconds(2);
             assert!(driver.screen().contains(told), "{}", driver.screen());
         }
@@ -761,7 +766,7 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
     let mut driver = Driver::settled();
     driver.press("8 down down d");
     let screen = driver.screen();
-    for part in ["│ cluster remove 3 ", "3 voters → 2 voters", "type 3 to apply"] {
+    for part in ["│ cluster remove 3 ", "3 voters → 2 voters", "Type 3 to confirm"] {
         assert!(screen.contains(part), "{part}:\n{screen}");
     }
     driver.type_text("2").press("enter");
@@ -782,7 +787,7 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
     let screen = driver.screen();
     assert!(
         screen.contains("│ cluster add --peer=10.0.0.4:7100 --client=10.0.0.4:7000 4 ")
-            && screen.contains("type 4 to apply"),
+            && screen.contains("Type 4 to confirm"),
         "{screen}"
     );
     driver.press("esc");
@@ -792,7 +797,7 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
         .set(Some(CallError::new("quorum_at_risk", "too few voters were heard lately")));
     driver.press("t");
     assert!(
-        driver.screen().contains(" refused: quorum_at_risk: too few voters were heard lately"),
+        driver.screen().contains(" rejected: quorum_at_risk: too few voters were heard lately"),
         "{}",
         driver.screen()
     );
@@ -810,8 +815,8 @@ fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
     driver.press("enter");
     let screen = driver.screen();
     assert!(
-        screen.contains("the outcome of the change of members isn't known: 8 shows the members")
-            && !screen.contains("has stopped"),
+        screen.contains("the outcome of the membership change is unknown: open Cluster (8)")
+            && !screen.contains("stopped"),
         "{screen}"
     );
     driver.press("0 0");
@@ -835,7 +840,8 @@ fn quitting_says_that_members_are_being_changed() {
     driver.press("8 down down d").type_text("3");
     ["enter", "q"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     assert!(
-        !driver.model.quit && driver.screen().contains("A change of members is on the way"),
+        !driver.model.quit
+            && driver.screen().contains("The running membership change may continue"),
         "{}",
         driver.screen()
     );
@@ -847,7 +853,7 @@ fn a_change_of_members_is_told_where_there_is_no_org() {
     driver.model.org = None;
     driver.settle();
     driver.seconds(3).press("0 0");
-    assert!(driver.screen().contains("This cluster holds no org"), "{}", driver.screen());
+    assert!(driver.screen().contains("This cluster has no organisation"), "{}", driver.screen());
     driver.press("8 down down d").type_text("3").press("enter 0 0");
     assert!(driver.screen().contains("members: voters 1, 2"), "{}", driver.screen());
 }
@@ -856,7 +862,7 @@ fn a_change_of_members_is_told_where_there_is_no_org() {
 fn whoever_removes_something_is_told_that_its_id_is_gone_for_good() {
     let mut driver = Driver::over(staffed());
     driver.press("4 /").type_text("tess").press("enter d enter");
-    assert!(driver.screen().contains("its id is never given again"), "{}", driver.screen());
+    assert!(driver.screen().contains("The ID cannot be reused"), "{}", driver.screen());
 }
 
 #[test]
@@ -877,7 +883,7 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     driver.model.org = None;
     driver.settle();
     driver.seconds(3);
-    assert!(driver.screen().contains("This cluster holds no org"), "{}", driver.screen());
+    assert!(driver.screen().contains("This cluster has no organisation"), "{}", driver.screen());
     driver
         .press("N")
         .type_text("acme")
@@ -896,9 +902,9 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     driver.press("1");
     let screen = driver.screen();
     let steps = [
-        "first what stores inherit: 2, then ",
+        "set a default group: press 2, then ",
         "`bailiwick import zones FILE`",
-        "no stores yet: `bailiwick import stores FILE`",
+        "add stores: `bailiwick import stores FILE`",
         "`bailiwick import tills FILE`",
     ];
     let places: Vec<_> = steps.iter().map(|step| screen.find(step)).collect();
@@ -910,7 +916,11 @@ fn an_org_that_is_not_there_says_so_and_can_be_created() {
     let mut driver = Driver::new(bare(), false);
     driver.settle();
     driver.seconds(3);
-    assert!(driver.screen().contains("There is no org `harbour`"), "{}", driver.screen());
+    assert!(
+        driver.screen().contains("Organisation `harbour` does not exist"),
+        "{}",
+        driver.screen()
+    );
     driver.press("N");
     assert!(driver.screen().contains("harbour"), "the code is filled in");
 }
@@ -922,7 +932,7 @@ fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done()
     let store = driver.world.org(ORG).stores.keys().next().expect("a store").to_string();
     let screen = driver.screen();
     assert!(
-        screen.contains("lose Read+Write on Points (Data)") && !screen.contains("together"),
+        screen.contains("lose Read+Write on Points (Data)") && !screen.contains("Combined impact"),
         "{screen}"
     );
     // The sheet alone touches nobody: no store has the group.
@@ -934,7 +944,7 @@ fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done()
         .press("enter b p down");
     let screen = driver.screen();
     assert!(
-        screen.contains("nobody's access changes") && screen.contains("all 2 together"),
+        screen.contains("no change in access") && screen.contains("Combined impact of 2 changes"),
         "{screen}"
     );
     assert!(
@@ -958,7 +968,7 @@ fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done()
     assert!(screen.contains("PERMIT"), "{screen}");
     driver.press("i");
     let screen = driver.screen();
-    assert!(screen.contains("DENY") && screen.contains("with all that is staged"), "{screen}");
+    assert!(screen.contains("DENY") && screen.contains("With pending changes"), "{screen}");
     let screen = ask(&mut driver, "GET", "/v2/points/7");
     assert!(screen.contains("PERMIT") && screen.contains("Pop-up"), "{screen}");
 }

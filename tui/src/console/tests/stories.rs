@@ -158,7 +158,7 @@ fn ag_11_a_built_in_shows_why_it_cannot_be_edited() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("pos").press("enter enter w");
     assert!(driver.model.stage.edits.is_empty());
-    assert!(driver.screen().contains("built-in: can't be edited"), "{}", driver.screen());
+    assert!(driver.screen().contains("built-in groups are read-only"), "{}", driver.screen());
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn an_unknown_outcome_is_asked_for_until_it_is_known() {
     let staged = driver.model.stage.edits.first().expect("it isn't forgotten").clone();
     let Phase::Sent { not_applied, sent, .. } = staged.phase else { panic!("{:?}", staged.phase) };
     assert!(not_applied, "a node has said that it isn't applied so far");
-    assert!(driver.screen().contains("outcome unknown, asking"), "{}", driver.screen());
+    assert!(driver.screen().contains("outcome unknown, checking"), "{}", driver.screen());
     driver.press("d");
     assert_eq!(driver.model.stage.edits.len(), 1, "what was sent can't be discarded");
     // It did arrive after all.
@@ -359,7 +359,7 @@ fn marks_hidden_by_a_filter_are_counted() {
     driver.press("3 /").type_text("zone:east").press("enter space down space");
     driver.press("esc /").type_text("zone:west").press("enter space");
     assert_eq!((driver.model.marks(View::Allocate).len(), marks_hidden(&driver.model)), (3, 2));
-    assert!(driver.screen().contains("2 of them hidden by the filter"), "{}", driver.screen());
+    assert!(driver.screen().contains("2 hidden by the filter"), "{}", driver.screen());
     driver.press("*");
     assert_eq!(driver.model.marks(View::Allocate).len(), 2 + 53);
 }
@@ -477,7 +477,7 @@ fn esc_stops_waiting_after_a_second() {
     driver.drop_reads(GROUPS);
     driver.settle();
     driver.wait(1_500);
-    assert!(driver.screen().contains("esc stops"), "{}", driver.screen());
+    assert!(driver.screen().contains("esc cancels"), "{}", driver.screen());
     let effects = update(&mut driver.model, Msg::Input(event_of("esc")));
     assert!(
         effects
@@ -530,7 +530,7 @@ fn a_resource_is_found_by_its_endpoint_and_shows_it() {
 fn ag_10_a_resource_that_the_catalogue_lacks_is_shown_inert() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("pos").press("enter enter");
-    assert!(driver.screen().contains("inert, not in the catalogue"), "{}", driver.screen());
+    assert!(driver.screen().contains("no effect (not in the catalogue)"), "{}", driver.screen());
 }
 
 #[test]
@@ -550,7 +550,10 @@ fn what_is_to_be_suspended_says_so_in_its_row() {
         let mut driver = Driver::settled();
         driver.press(view).press("A");
         let screen = driver.screen();
-        assert!(screen.contains("→ suspend") && screen.contains("; p previews"), "{screen}");
+        assert!(
+            screen.contains("→ suspend") && screen.contains("; press p to preview"),
+            "{screen}"
+        );
     }
 }
 
@@ -636,7 +639,7 @@ fn quitting_asks_while_anything_is_staged() {
     driver.press("3 A q");
     assert!(!driver.model.quit);
     driver.press("enter");
-    assert!(!driver.model.quit, "Stay has the focus");
+    assert!(!driver.model.quit, "Cancel has the focus");
     driver.press("q tab enter");
     assert!(driver.model.quit);
 }
@@ -708,7 +711,7 @@ fn a_long_branch_of_the_tree_is_a_window_too() {
     // Those behind the last one lie in zones.
     driver.press("end");
     for _ in 0..6 {
-        assert!(driver.screen().contains("enter looks further"), "{}", driver.screen());
+        assert!(driver.screen().contains("Press enter to load more"), "{}", driver.screen());
         driver.press("enter");
     }
     assert_eq!(here(&driver).as_deref(), Some("bulk-02999"), "{}", driver.screen());
@@ -720,7 +723,7 @@ fn a_range_whose_start_is_out_of_reach_does_nothing() {
     for key in ["space", "a", "C", "o", "A", "m"] {
         let mut driver = Driver::over(world.copy());
         driver.press("3 space down v end").press(key);
-        assert!(driver.screen().contains("too far away"), "{key}: {}", driver.screen());
+        assert!(driver.screen().contains("the range is too long"), "{key}: {}", driver.screen());
         assert!(
             driver.model.stage.edits.is_empty()
                 && driver.model.overlay.is_none()
@@ -728,7 +731,7 @@ fn a_range_whose_start_is_out_of_reach_does_nothing() {
             "{key}"
         );
         driver.press("v");
-        assert!(driver.screen().contains("the range has ended"), "{key}: {}", driver.screen());
+        assert!(driver.screen().contains("no range was marked"), "{key}: {}", driver.screen());
         driver.press("space");
         assert_eq!(
             driver.model.marks(View::Allocate).len(),
@@ -758,7 +761,7 @@ fn a_key_behind_a_jump_waits_for_the_rows_there() {
     driver.drop_reads(STORES);
     driver.wait(1_500);
     assert!(
-        driver.model.typeahead.is_empty() && driver.screen().contains("too long in coming"),
+        driver.model.typeahead.is_empty() && driver.screen().contains("is loading too slowly"),
         "{}",
         driver.screen()
     );
@@ -777,7 +780,7 @@ fn pasted_control_characters_are_blanks_and_a_paste_goes_nowhere_without_a_line(
     driver.send(Msg::Input(Event::Paste("north-12 ".repeat(500))));
     assert!(
         driver.model.filter_text(View::Groups) == "self [31m"
-            && driver.screen().contains("nothing was pasted"),
+            && driver.screen().contains("cannot paste"),
         "{}",
         driver.screen()
     );
@@ -794,7 +797,7 @@ fn a_command_line_replaces_no_file() {
     ] {
         let mut driver = Driver::settled();
         driver.press("!").type_text(&line).press("enter");
-        assert!(driver.screen().contains("there is already a file"), "{line}: {}", driver.screen());
+        assert!(driver.screen().contains("already exists"), "{line}: {}", driver.screen());
     }
     assert_eq!(std::fs::read_to_string(old).expect("there"), "code,name\n");
 }
@@ -802,12 +805,15 @@ fn a_command_line_replaces_no_file() {
 #[test]
 fn command_lines_that_the_console_cannot_run_are_refused() {
     let refused = [
-        ("bailiwick --profile staging default set Instore", "leave out --profile"),
-        ("default set Instore --request-id 01HF7YAT00ABCDEFGHJKMNPQRS", "leave out --request-id"),
-        ("watch", "these words never end"),
-        ("denies --follow", "these words never end"),
-        ("audit list --follow", "these words never end"),
-        ("apply -", "would read the console's own keys"),
+        ("bailiwick --profile staging default set Instore", "--profile cannot be used here"),
+        (
+            "default set Instore --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
+            "--request-id cannot be used here",
+        ),
+        ("watch", "streaming commands cannot run in the console"),
+        ("denies --follow", "streaming commands cannot run in the console"),
+        ("audit list --follow", "streaming commands cannot run in the console"),
+        ("apply -", "cannot read from standard input"),
     ];
     for (line, said) in refused {
         let mut driver = Driver::settled();
@@ -833,7 +839,7 @@ fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
     let told = driver.model.toast.as_ref().map(|toast| toast.text.as_str());
     assert!(
-        told.is_some_and(|told| told.starts_with("no group can permit 1 different call")),
+        told.is_some_and(|told| told.starts_with("no access group can permit 1 distinct call")),
         "{told:?}"
     );
 }
@@ -906,11 +912,7 @@ fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
 fn a_list_too_long_to_hold_says_how_to_sort_it() {
     let mut driver = Driver::over(with_stores(900));
     driver.press("3 s");
-    assert!(
-        driver.screen().contains("too long to be sorted: filter it first"),
-        "{}",
-        driver.screen()
-    );
+    assert!(driver.screen().contains("too long to sort; filter it first"), "{}", driver.screen());
     driver.press("/").type_text("zone:east").press("enter s");
     assert!(driver.screen().contains("name↑"), "{}", driver.screen());
 }

@@ -77,11 +77,11 @@ fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
     let screen = driver.screen();
     assert!(
         screen.contains("there is no store `east-1`")
-            && screen.contains("b goes on without what is gone"),
+            && screen.contains("Press b to continue without the deleted stores"),
         "{screen}"
     );
     driver.press("b");
-    assert!(driver.screen().contains("gone, and left out: east-1"), "{}", driver.screen());
+    assert!(driver.screen().contains("skipped deleted stores: east-1"), "{}", driver.screen());
     apply(&mut driver);
     let org = driver.world.org(ORG);
     let group = org.stores.get("east-5").and_then(|store| store.group.as_ref());
@@ -104,7 +104,8 @@ fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
         let title =
             driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
         assert!(
-            title.contains(" 1 store") && driver.screen().contains("gone, and left out: east-1"),
+            title.contains(" 1 store")
+                && driver.screen().contains("skipped deleted stores: east-1"),
             "{}",
             driver.screen()
         );
@@ -131,7 +132,7 @@ fn a_list_that_others_have_changed_is_not_written_back() {
     driver.press("enter");
     assert!(
         driver.model.stage.edits.is_empty()
-            && driver.screen().contains("others have changed it since"),
+            && driver.screen().contains("this item has changed since you opened the form"),
         "{}",
         driver.screen()
     );
@@ -149,7 +150,7 @@ fn after_a_proposal_z_undoes_nothing_older() {
     driver.press("p");
     apply(&mut driver);
     driver.press("z");
-    assert!(driver.screen().contains("9 undoes any change"), "{}", driver.screen());
+    assert!(driver.screen().contains("press 9 for the audit log"), "{}", driver.screen());
 }
 
 #[test]
@@ -194,7 +195,7 @@ fn an_edit_that_others_have_made_already_does_not_vanish_without_a_word() {
     driver.press("p");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
     assert!(
-        driver.screen().contains("others have made it already: edit Self-checkout: 1 cell"),
+        driver.screen().contains("this change has already been made: edit Self-checkout: 1 cell"),
         "{}",
         driver.screen()
     );
@@ -226,7 +227,7 @@ fn a_confirmation_that_sends_nothing_says_so() {
     driver.press("enter");
     assert!(
         driver.sent.is_empty()
-            && driver.screen().contains("nothing was sent: it has changed meanwhile"),
+            && driver.screen().contains("the change was not sent because it is out of date"),
         "{}",
         driver.screen()
     );
@@ -243,7 +244,7 @@ fn a_store_that_is_lent_already_is_said_to_be_so() {
         .press("enter");
     apply(&mut driver);
     driver.press("3 enter L");
-    assert!(driver.screen().contains("it is lent already"), "{}", driver.screen());
+    assert!(driver.screen().contains("Break-glass is already active"), "{}", driver.screen());
 }
 
 #[test]

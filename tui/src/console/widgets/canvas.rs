@@ -73,7 +73,7 @@ impl<'a> Canvas<'a> {
         self.scrolled(area, lines, top);
         let more = self.scroll_end.saturating_sub(top);
         if more > 0 {
-            let line = format!("… {} below: pgdn", counted(more as u64 + 1, "more line"));
+            let line = format!("… {} (pgdn to scroll)", counted(more as u64 + 1, "more line"));
             let line = format!("{line:<width$}", width = usize::from(area.width));
             self.text((area.x, area.bottom().saturating_sub(1)), area.width, &line, self.theme.dim);
         }

@@ -91,7 +91,8 @@ impl Form {
 impl Entry {
     /// The text of a line that must not be empty.
     pub fn required(self) -> Result<String, String> {
-        self.text.ok_or_else(|| format!("{} is needed", self.label))
+        let name = self.name();
+        self.text.ok_or_else(|| format!("`{name}` is required"))
     }
 
     /// The comma-separated parts of the line.
@@ -112,7 +113,7 @@ impl Entry {
         &self,
         parse: impl Fn(&str) -> Result<T, E>,
     ) -> Result<T, String> {
-        self.parse(parse)?.ok_or_else(|| format!("{} is needed", self.label))
+        self.parse(parse)?.ok_or_else(|| format!("`{}` is required", self.name()))
     }
 
     /// Parses each comma-separated part of the line.
@@ -123,8 +124,13 @@ impl Entry {
         self.list().iter().map(|part| self.checked(part, parse(part))).collect()
     }
 
+    /// The label as the form shows it.
+    fn name(&self) -> &'static str {
+        self.label.trim_start_matches('-')
+    }
+
     fn checked<T, E: Display>(&self, text: &str, parsed: Result<T, E>) -> Result<T, String> {
-        parsed.map_err(|error| format!("invalid value '{text}' for '{}': {error}", self.label))
+        parsed.map_err(|error| format!("invalid value `{text}` for `{}`: {error}", self.name()))
     }
 }
 
@@ -135,7 +141,7 @@ pub fn one_of<T: Clone, const N: usize>(
     move |text| match choices.iter().find(|(name, _)| *name == text) {
         Some((_, value)) => Ok(value.clone()),
         None => {
-            Err(format!("it is one of {}", choices.each_ref().map(|(name, _)| *name).join(", ")))
+            Err(format!("expected one of {}", choices.each_ref().map(|(name, _)| *name).join(", ")))
         }
     }
 }
@@ -145,7 +151,11 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
     let replaces_list = form.only_changed
         && form.entries().any(|entry| entry.text.is_some() && LISTS.contains(&entry.label));
     if replaces_list && form.about.as_ref().is_some_and(|record| is_outdated(model, record)) {
-        return Err("others have changed it since: esc, then e again".to_owned());
+        return Err(
+            "this item has changed since you opened the form: press esc, then e to reload \
+            it"
+            .to_owned(),
+        );
     }
     let command = Invocation { words: form.shown_words(), ..build(form)? };
     let about = form.about.as_ref().and_then(records::id);

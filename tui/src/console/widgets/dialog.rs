@@ -2,6 +2,7 @@
 //! new secrets. All forms share one type, and so do all pickers and all confirmations; each value brings its texts and the
 //! function that is called at the end.
 
+use bailiwick_policy::impact::counted;
 use bailiwick_policy::query::Item;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::layout::{Margin, Position, Rect};
@@ -247,16 +248,31 @@ pub fn ask_to_quit(model: &mut Model, _: &mut Effects) {
         model.overlay.take_if(|overlay| matches!(overlay, Overlay::Form(_)))
     {
         form.keep(model);
-        return model.notify(Tone::Plain, "the form is closed; ctrl-c again quits");
+        return model.notify(Tone::Plain, "form closed; press ctrl-c again to quit");
     }
     let under_way = model.stage.under_way();
     let staged = model.stage.edits.len() - under_way;
     let (runs, imports) = (model.jobs.is_running, model.jobs.is_import());
     let lost = [
-        (staged > 0, format!("{staged} staged and never sent: they are lost.")),
-        (under_way > 0, format!("{under_way} on the way: they go on without this console, and their ids are printed, so that you can ask.")),
-        (runs && imports, "An import is on the way: it stops here, and `bailiwick jobs` says how to go on with it.".to_owned()),
-        (runs && !imports, "A change of members is on the way: it may go on without this console: see `bailiwick cluster status`.".to_owned()),
+        (staged > 0, format!("{} will be discarded.", counted(staged as u64, "pending change"))),
+        (
+            under_way > 0,
+            format!(
+                "{} in flight may still be applied. Request IDs are printed on exit so that you \
+                 can check the outcome.",
+                counted(under_way as u64, "change")
+            ),
+        ),
+        (
+            runs && imports,
+            "The running import will stop. Run `bailiwick jobs` to see how to resume it."
+                .to_owned(),
+        ),
+        (
+            runs && !imports,
+            "The running membership change may continue. Check it with `bailiwick cluster status`."
+                .to_owned(),
+        ),
     ];
     let text: Vec<_> = lost.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text).collect();
     model.quit = text.is_empty() || asks_to_quit(model);
@@ -332,10 +348,7 @@ fn picker_key(model: &mut Model, mut picker: Picker, key: &KeyEvent) -> Option<O
                 return Some(Overlay::Picker(picker));
             };
             if picker.row.is_some() && target(model) != picker.row {
-                model.notify(
-                    Tone::Warn,
-                    "the row that this was for has left the list: nothing was done",
-                );
+                model.notify(Tone::Warn, "cancelled: the selected row is no longer in the list");
             } else {
                 (picker.pick)(model, &item);
             }
@@ -395,7 +408,7 @@ fn confirm_key(
         match confirm.act {
             Act::Quit => model.quit = true,
             _ if model.read_only => {
-                model.notify(Tone::Warn, "nothing was sent: this console is read-only")
+                model.notify(Tone::Warn, "cannot apply the change: the console is read-only")
             }
             Act::Send(staged) => pipeline::send(model, staged, fx),
             Act::Run(command, tried) => answers::run(model, command, tried, fx),
@@ -404,7 +417,10 @@ fn confirm_key(
     }
     match (&confirm.risk, key.code) {
         (Risk::Typed(wanted), KeyCode::Enter) => {
-            model.notify(Tone::Warn, format!("nothing was sent: it isn't `{wanted}`; esc cancels"));
+            model.notify(
+                Tone::Warn,
+                format!("type `{wanted}` exactly to confirm, or press esc to cancel"),
+            );
             confirm.input.select();
         }
         // Enter while no has the focus.
@@ -432,15 +448,12 @@ fn secret_key(
 ) -> Option<Overlay> {
     if key.code == KeyCode::Esc && warned {
         let (what, _) = model.secrets.pop_front()?;
-        model.notify(Tone::Plain, format!("the {what} is forgotten here"));
+        model.notify(Tone::Plain, format!("the {what} cannot be shown again"));
         return None;
     }
     if key.code == KeyCode::Char('y') {
         fx.extend(model.secrets.front().map(|(_, token)| Effect::Copy(token.reveal().to_owned())));
-        model.notify(
-            Tone::Plain,
-            "sent to the terminal's clipboard: paste it somewhere before you close this",
-        );
+        model.notify(Tone::Plain, "copied to the clipboard: save it before you close this dialog");
     }
     Some(Overlay::Secret { warned: key.code == KeyCode::Esc })
 }
@@ -449,23 +462,27 @@ fn secret_key(
 pub fn hints(overlay: &Overlay) -> Vec<(&'static str, &'static str)> {
     match overlay {
         Overlay::Help { .. } => {
-            vec![("esc", "close"), ("up/down", "scroll"), ("y", "copy the command line")]
+            vec![("esc", "Close"), ("up/down", "Scroll"), ("y", "Copy command")]
         }
-        Overlay::Palette { .. } => vec![("enter", "go"), ("up/down", "choose"), ("esc", "close")],
+        Overlay::Palette { .. } => vec![("enter", "Open"), ("up/down", "Move"), ("esc", "Close")],
         Overlay::Picker(picker) if picker.views.len() > 1 => {
-            vec![("enter", "pick"), ("tab", "next list"), ("esc", "close")]
+            vec![("enter", "Select"), ("tab", "Next list"), ("esc", "Close")]
         }
-        Overlay::Picker(_) => vec![("enter", "pick"), ("up/down", "choose"), ("esc", "close")],
-        Overlay::Form(_) => vec![("enter", "next, done"), ("tab", "next line"), ("esc", "cancel")],
+        Overlay::Picker(_) => vec![("enter", "Select"), ("up/down", "Move"), ("esc", "Close")],
+        Overlay::Form(_) => {
+            vec![("enter", "Next/Submit"), ("tab", "Next field"), ("esc", "Cancel")]
+        }
         Overlay::Confirm(confirm) => match (&confirm.risk, &confirm.act) {
             (Risk::Plain, Act::Quit) => {
-                vec![("tab", "to Quit"), ("enter", "choose"), ("esc", "stay")]
+                vec![("tab", "Switch button"), ("enter", "Select"), ("esc", "Cancel")]
             }
-            (Risk::Plain, _) => vec![("tab", "to Apply"), ("enter", "choose"), ("esc", "cancel")],
-            (Risk::Loss, _) => vec![("Y", "apply"), ("enter", "cancel"), ("esc", "cancel")],
-            (Risk::Typed(_), _) => vec![("type it, enter", "apply"), ("esc", "cancel")],
+            (Risk::Plain, _) => {
+                vec![("tab", "Switch button"), ("enter", "Select"), ("esc", "Cancel")]
+            }
+            (Risk::Loss, _) => vec![("Y", "Apply"), ("enter", "Cancel"), ("esc", "Cancel")],
+            (Risk::Typed(_), _) => vec![("enter", "Apply"), ("esc", "Cancel")],
         },
-        Overlay::Secret { .. } => vec![("y", "copy"), ("esc", "close and forget")],
+        Overlay::Secret { .. } => vec![("y", "Copy"), ("esc", "Close (press twice)")],
     }
 }
 
@@ -484,7 +501,7 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let screen = picker.view().screen();
             let columns: Vec<Column> = screen.fields.iter().map(|field| field.column).collect();
             let table = Table::new(screen.title, &columns, true);
-            table.list(canvas, rows, model, QueryKey::Picker, ("nothing there", ""), |_, item| {
+            table.list(canvas, rows, model, QueryKey::Picker, ("No items", ""), |_, item| {
                 records::cells(model, screen.fields, item).into()
             });
         }
@@ -510,25 +527,25 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         Some(Overlay::Secret { warned }) => {
             let Some((what, token)) = model.secrets.front() else { return };
             // The file would keep a secret that is to be shown only once.
-            let secret = if model.masked { "(shown on the screen alone)" } else { token.reveal() };
+            let secret = if model.masked { "(redacted)" } else { token.reveal() };
             let closing = if *warned {
-                ("have you kept it? esc again, and it is gone for good", theme.warn)
+                ("Have you saved it? Press esc again to close this dialog.", theme.warn)
             } else {
-                ("esc closes this and forgets it", theme.dim)
+                ("Press esc twice to close this dialog.", theme.dim)
             };
             let lines = [
-                ("It is kept nowhere and shown only now:", theme.text),
+                ("Save this secret now. It cannot be shown again.", theme.text),
                 ("", theme.text),
                 (secret, theme.accent),
                 ("", theme.text),
             ];
             let lines = lines
                 .into_iter()
-                .chain([("y sends it to the terminal's clipboard", theme.text), closing]);
+                .chain([("Press y to copy it to the clipboard.", theme.text), closing]);
             boxed_text(
                 canvas,
                 area,
-                &format!("The {what}"),
+                &format!("New {what}"),
                 lines.map(|(line, style)| (line.to_owned(), style)),
                 0,
             );
@@ -542,10 +559,10 @@ fn draw_confirm(canvas: &mut Canvas<'_>, area: Rect, confirm: &Confirm) {
     let rest = if confirm.risk == Risk::Plain { theme.text } else { theme.warn };
     let styles = std::iter::once(theme.text).chain(std::iter::repeat(rest));
     let (title, no, yes) = match (&confirm.act, &confirm.risk) {
-        (Act::Quit, _) => ("Quit?", "Stay", "Quit"),
-        (_, Risk::Plain) => ("Apply this?", "Cancel", "Apply"),
-        (_, Risk::Loss) => ("Apply this?", "Cancel", "Apply (Y)"),
-        (_, Risk::Typed(_)) => ("Apply this?", "Cancel", "Apply (enter)"),
+        (Act::Quit, _) => ("Quit?", "Cancel", "Quit"),
+        (_, Risk::Plain) => ("Confirm change", "Cancel", "Apply"),
+        (_, Risk::Loss) => ("Confirm change", "Cancel", "Apply (Y)"),
+        (_, Risk::Typed(_)) => ("Confirm change", "Cancel", "Apply (enter)"),
     };
     let inner = boxed_text(canvas, area, title, confirm.text.iter().cloned().zip(styles), 3);
     match &confirm.risk {
@@ -553,11 +570,11 @@ fn draw_confirm(canvas: &mut Canvas<'_>, area: Rect, confirm: &Confirm) {
         Risk::Loss => canvas.text(
             (inner.x, inner.y),
             inner.width,
-            "Somebody loses access: press capital Y to apply.",
+            "This change removes access. Press capital Y to apply.",
             theme.warn,
         ),
         Risk::Typed(wanted) => {
-            field(canvas, inner, &format!("type {wanted} to apply:"), &confirm.input, true)
+            field(canvas, inner, &format!("Type {wanted} to confirm:"), &confirm.input, true)
         }
     }
     let foot = inner.bottom().saturating_sub(1);

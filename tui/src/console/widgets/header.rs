@@ -56,7 +56,7 @@ pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let name = model.org_record.as_ref().map(|org| org.name.to_string());
     let name = name
         .or_else(|| model.org.as_ref().map(ToString::to_string))
-        .unwrap_or_else(|| "no org yet".to_owned());
+        .unwrap_or_else(|| "no organisation".to_owned());
     // A long name is cut, so that the badges behind it are seen.
     let name = format!("{name} ");
     let wide = width(&name).min(area.width.saturating_sub(used + fixed));
@@ -81,7 +81,7 @@ fn right_parts(model: &Model) -> Vec<(String, Style)> {
     let staged = model.stage.edits.len() - under_way;
     let known = |n: Option<u64>| n.map_or("?".to_owned(), |n| n.to_string());
     let (link, style) = if health.failing_over {
-        ("▲ looking for another node".to_owned(), theme.warn)
+        ("▲ reconnecting".to_owned(), theme.warn)
     } else if !health.connected
         && model.who.is_none()
         && model.requests.error(QueryKey::WhoAmI).is_none()
@@ -100,7 +100,7 @@ fn right_parts(model: &Model) -> Vec<(String, Style)> {
         (format!("n{} · leader n{}{term}", known(health.node), known(health.leader)), theme.header)
     };
     let parts = [
-        (under_way > 0, format!("◌ {under_way} on the way"), theme.warn),
+        (under_way > 0, format!("◌ {under_way} in flight"), theme.warn),
         (staged > 0, format!("± {staged} pending"), theme.changed),
         (model.frozen, "FROZEN".to_owned(), theme.warn),
         (true, link, style),
@@ -121,12 +121,12 @@ fn age(model: &Model) -> Option<(String, Style)> {
     let age_ms = answered.map(|told_ms| model.now_ms.saturating_sub(told_ms));
     Some(match (model.waiting_ms(), age_ms) {
         (Some(waiting), _) if waiting >= WAIT_CANCEL_MS => {
-            (format!("◌ waiting {}, esc stops", span_of(waiting)), theme.warn)
+            (format!("◌ waiting {}, esc cancels", span_of(waiting)), theme.warn)
         }
         (Some(waiting), Some(age)) if waiting >= WAIT_MARK_MS => {
             (format!("◌ stale {}", span_of(age)), theme.warn)
         }
-        (Some(_), None) => ("◌ asking".to_owned(), theme.dim),
+        (Some(_), None) => ("◌ loading".to_owned(), theme.dim),
         (_, Some(age)) if age >= 5_000 => (format!("{} old", span_of(age)), theme.warn),
         (_, Some(age)) => (format!("{} old", span_of(age)), theme.header),
         (None, None) if model.view.age_query().is_none() => return None,
@@ -213,7 +213,7 @@ pub fn key_bar(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         Some(overlay) => {
             hints(overlay).into_iter().map(|(key, label)| (key.to_owned(), label, None)).collect()
         }
-        None if model.is_filtering => [("enter", "keep"), ("esc", "clear"), ("up/down", "move")]
+        None if model.is_filtering => [("enter", "Apply"), ("esc", "Clear"), ("up/down", "Move")]
             .map(|(key, label)| (key.to_owned(), label, None))
             .to_vec(),
         None => {

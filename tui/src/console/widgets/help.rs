@@ -14,7 +14,7 @@ fn text(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut out = Vec::new();
     for (of_view, heading) in
-        [(true, format!("{}: keys", model.view.title())), (false, "everywhere".to_owned())]
+        [(true, format!("{} keys", model.view.title())), (false, "Global keys".to_owned())]
     {
         out.push((heading, theme.heading));
         for (_, row, keys) in
@@ -30,12 +30,12 @@ fn text(model: &Model) -> Vec<TextLine> {
     }
     if let Some(line) = command_line(model) {
         out.extend([
-            ("the same on the command line".to_owned(), theme.heading),
+            ("Equivalent command".to_owned(), theme.heading),
             (format!("  {line}"), theme.text),
         ]);
     }
     if let Some(columns) = model.view.screen().filter {
-        out.push(("the filter takes part of a name, and".to_owned(), theme.heading));
+        out.push(("Filter: part of a name, or".to_owned(), theme.heading));
         out.extend(folded([(format!("  {columns}"), theme.text)], 90));
     }
     out
@@ -63,7 +63,7 @@ pub fn on_key(
         KeyCode::Char('?' | 'q') | KeyCode::Enter => return None,
         KeyCode::Char('y') => {
             if let Some(line) = command_line(model) {
-                model.notify(Tone::Plain, format!("sent to the terminal's clipboard: {line}"));
+                model.notify(Tone::Plain, format!("copied to the clipboard: {line}"));
                 fx.push(Effect::Copy(line));
             }
             scroll

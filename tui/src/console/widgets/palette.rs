@@ -104,7 +104,7 @@ fn entries(model: &Model, text: &str) -> Vec<Entry> {
         if model.lists.get(&key).is_some_and(|list| list.more_after) {
             let text = text.to_owned();
             found.push(Entry::new(
-                format!("{}: all that match", view.title()),
+                format!("{}: show all matches", view.title()),
                 "more",
                 move |model, _| show_filtered(model, view, &text),
             ));
@@ -165,13 +165,13 @@ pub fn on_key(
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, input: &TextInput, cursor: usize) {
     let theme = &model.theme;
-    let inner = boxed(canvas, area, (78, 20), "Go to, or do");
+    let inner = boxed(canvas, area, (78, 20), "Command palette");
     field(canvas, inner, ":", input, true);
     let found = entries(model, input.value().trim());
     let rows = usize::from(inner.height.saturating_sub(1)).max(1);
     let top = (cursor + 1).saturating_sub(rows);
     if found.is_empty() {
-        canvas.text((inner.x, inner.y + 1), inner.width, "nothing by that name", theme.dim);
+        canvas.text((inner.x, inner.y + 1), inner.width, "No matches", theme.dim);
     }
     for (y, (at, entry)) in (inner.y + 1..inner.bottom()).zip(found.iter().enumerate().skip(top)) {
         let (style, noted) =

@@ -227,7 +227,7 @@ impl<'a> Table<'a> {
         self.rows(canvas, area, &list.rows, Some(cursor), row);
         if let Load::Failed(error) = load {
             let y = area.bottom().saturating_sub(1);
-            let text = format!("▲ out of date: {error}");
+            let text = format!("▲ refresh failed: {error}");
             canvas.text(
                 (area.x, y),
                 area.width,
@@ -275,19 +275,22 @@ pub fn absent(
 ) {
     let theme = canvas.theme;
     match load {
-        Load::Loading => canvas.centered(area, "loading", theme.dim, ""),
-        Load::Ready if filtered => {
-            canvas.centered(area, "nothing matches the filter", theme.text, "esc clears it")
-        }
+        Load::Loading => canvas.centered(area, "Loading…", theme.dim, ""),
+        Load::Ready if filtered => canvas.centered(
+            area,
+            "No rows match the filter",
+            theme.text,
+            "Press esc to clear the filter.",
+        ),
         Load::Ready => canvas.centered(area, empty.0, theme.text, empty.1),
         Load::Refused(why) => {
-            canvas.centered(area, &format!("✗ {why}"), theme.bad, "esc clears the filter")
+            canvas.centered(area, &format!("✗ {why}"), theme.bad, "Press esc to clear the filter.")
         }
         Load::Failed(error) => {
             let again = if error.is_temporary() {
-                "it is asked for again by itself; R asks now"
+                "Retrying automatically. Press R to retry now."
             } else {
-                "R asks again"
+                "Press R to retry."
             };
             canvas.centered(area, &format!("✗ {error}"), theme.bad, again);
         }
@@ -298,7 +301,7 @@ pub fn absent(
 fn place(list: &Listing) -> String {
     match (list.position(), list.total) {
         (Some(at), Some(total)) => format!("{} of {}", count(at), count(total)),
-        (Some(at), None) => format!("{} of more", count(at)),
+        (Some(at), None) => format!("{} of many", count(at)),
         (None, _) => String::new(),
     }
 }

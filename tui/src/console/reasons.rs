@@ -1,0 +1,64 @@
+//! Short descriptions of the reason codes of decisions, for display next to the code.
+
+use bailiwick_policy::decision::Reason;
+
+/// Describes a reason code. Returns `None` for an unknown code, which a newer node may send.
+pub fn describe(code: &str) -> Option<&'static str> {
+    let reason = Reason::ALL.iter().find(|reason| reason.as_str() == code)?;
+    Some(match reason {
+        Reason::PermitGroup => "granted by the access group",
+        Reason::PermitDefaultGroup => "granted by the default group",
+        Reason::PermitOpen => "the endpoint is open to all",
+        Reason::PermitOwner => "the user is an owner",
+        Reason::PermitScope => "granted by a scope",
+        Reason::PermitOwn => "the subject owns the instance",
+        Reason::PermitSet => "granted by a permission set",
+        Reason::PermitEndpointPrivilege => "granted by an endpoint privilege",
+        Reason::PermitPrivilege => "granted by a privilege",
+        Reason::NoAccessGroup => "no access group",
+        Reason::ResourceNone => "no grant on the resource",
+        Reason::NeedsRead => "Read access required",
+        Reason::NeedsWrite => "Write access required",
+        Reason::EndpointExcluded => "endpoint excluded from the grant",
+        Reason::PathMalformed => "malformed path",
+        Reason::EndpointUnknown => "unknown endpoint",
+        Reason::EndpointUnmapped => "endpoint has no resource",
+        Reason::OrgUnknown => "unknown organisation",
+        Reason::OrgSuspended => "organisation suspended",
+        Reason::StoreUnknown => "unknown store",
+        Reason::StoreInactive => "store or place suspended",
+        Reason::TillUnknown => "unknown till",
+        Reason::TillSuspended => "till suspended",
+        Reason::ScopeMissing => "required scope not granted",
+        Reason::NotOwner => "not the instance's owner",
+        Reason::OutOfScope => "not granted at this place",
+        Reason::PermissionMissing => "no permission set grants it",
+        Reason::PrivilegeMissing => "required privilege not granted",
+        Reason::ForbiddenToApplications => "not available to applications",
+        Reason::SubjectUnknown => "unknown user or application",
+        Reason::SubjectInactive => "user or application suspended",
+        Reason::KeyExpired => "application has no valid key",
+        Reason::StateUnavailable => "node state missing or too stale",
+        Reason::Behind => "node behind the requested revision",
+        Reason::Unavailable => "leader unreachable",
+        Reason::Compacted => "revision compacted",
+        Reason::PlaceUnknown => "unknown place",
+        Reason::ModuleUnknown => "unknown sub-module",
+    })
+}
+
+/// Formats a reason as `description (code)`, or as the code alone if it is unknown.
+pub fn with_code(code: &str) -> String {
+    describe(code).map_or_else(|| code.to_owned(), |text| format!("{text} ({code})"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_known_code_is_described_and_an_unknown_one_is_kept() {
+        assert_eq!(with_code("resource_none"), "no grant on the resource (resource_none)");
+        assert_eq!(with_code("added_later"), "added_later");
+    }
+}
