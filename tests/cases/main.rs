@@ -23,6 +23,7 @@ mod imports;
 mod keys;
 mod kill_leader;
 mod majority_stopped;
+mod manual;
 mod moments;
 mod namespaces;
 mod owners;
