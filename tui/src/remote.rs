@@ -114,7 +114,10 @@ impl Api for Remote {
         let older = |error| {
             CallError::Api(ApiError::new(
                 ApiError::BAD_REQUEST,
-                format!("this program can't read what undoes r{of}: update it ({error})"),
+                format!(
+                    "cannot decode the command that undoes revision {of}: upgrade `bailiwick` \
+                     ({error})"
+                ),
             ))
         };
         decode_command(&self.client.inverse(of).await.map_err(call_error)?).map_err(older)

@@ -326,17 +326,17 @@ fn differences(before: &Value, after: &Value) -> Vec<String> {
 /// An impact in one line: how many stores, tills and people are affected, and what they gain and lose in total.
 pub fn total(impact: &Impact) -> String {
     if impact.is_none() {
-        return "nobody's access changes".to_owned();
+        return "no change in access".to_owned();
     }
     let mut parts = Vec::new();
     if impact.stores + impact.tills > 0 {
-        let subjects =
-            format!("{} and {}", counted(impact.stores, "store"), counted(impact.tills, "till"));
-        parts.push(format!(
-            "{subjects}: {} permits gained, {} lost",
-            HumanCount(impact.gained),
-            HumanCount(impact.lost)
-        ));
+        let subjects: Vec<String> = [(impact.stores, "store"), (impact.tills, "till")]
+            .into_iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, noun)| counted(count, noun))
+            .collect();
+        let change = gained_and_lost(impact.gained, impact.lost, "permission");
+        parts.push(format!("{}: {change}", subjects.join(" and ")));
     }
     let people: u64 = impact.people.iter().map(|row| row.subjects).sum();
     if people > 0 {
@@ -348,16 +348,24 @@ pub fn total(impact: &Impact) -> String {
         } else {
             format!("{} users and applications", HumanCount(people))
         };
-        parts.push(format!(
-            "{subjects}: {} rights gained, {} lost",
-            HumanCount(sum(|row| row.gained)),
-            HumanCount(sum(|row| row.lost))
-        ));
+        let change = gained_and_lost(sum(|row| row.gained), sum(|row| row.lost), "right");
+        parts.push(format!("{subjects}: {change}"));
     }
     parts.extend(impact.places.iter().map(|row| {
         format!("{} {}", counted(row.places, "place"), if row.opens { "opened" } else { "closed" })
     }));
     parts.join("; ")
+}
+
+fn gained_and_lost(gained: u64, lost: u64, noun: &str) -> String {
+    let plural = if gained == 1 { "" } else { "s" };
+    format!("{} {noun}{plural} gained, {} lost", HumanCount(gained), HumanCount(lost))
+}
+
+/// Formats node IDs as `node 3` or `nodes 1, 2`.
+pub fn node_list(ids: &[u64]) -> String {
+    let list = ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
+    format!("{} {list}", if ids.len() == 1 { "node" } else { "nodes" })
 }
 
 #[cfg(test)]

@@ -24,9 +24,9 @@ fn it_ends_with_the_code_that_the_words_deserve() {
         (&["--version"], 0, ""),
         (&["frobnicate"], 2, "unrecognized subcommand"),
         (&["check", "--subject", "till:a/b"], 2, "--resource"),
-        (&["whoami"], 2, "no cluster is named: give --dev, --profile NAME, or --nodes and --ca"),
+        (&["whoami"], 2, "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca"),
         (&["--dev", "whoami"], 1, "bailiwick-node dev"),
-        (&["--profile", "north", "whoami"], 1, "no profile `north`"),
+        (&["--profile", "north", "whoami"], 1, "profile `north` not found"),
     ];
     for (words, code, said) in table {
         let output = bailiwick(words);

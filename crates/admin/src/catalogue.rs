@@ -13,12 +13,12 @@ use crate::yaml::{Location, field_path};
 /// Why a catalogue file is refused.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CatalogueError {
-    #[error("this is no catalogue: {0}")]
+    #[error("invalid catalogue: {0}")]
     Invalid(String),
     /// `location` is the end of the field's key.
     #[error("{location}: unknown field `{path}`: correct or remove it")]
     UnknownField { path: String, location: Location },
-    #[error("it has version {file} of the catalogue, and version {current} is in force")]
+    #[error("the file is based on catalogue version {file}, but the current version is {current}")]
     Stale { file: u32, current: u32 },
 }
 

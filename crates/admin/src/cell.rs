@@ -28,30 +28,30 @@ const SIGNIFICANT_DIGITS_MAX: usize = 15;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Damage {
     #[error(
-        "what a spreadsheet makes of a long number, and its last digits are gone: give the column \
-         the format Text there, and enter it anew"
+        "a long number that a spreadsheet has rounded: format the column as Text and enter the \
+         value again"
     )]
     Rounded,
     #[error(
-        "a date, as a spreadsheet makes them of codes: give the column the format Text there, and \
-         enter it anew"
+        "a date, probably a code that a spreadsheet has converted: format the column as Text and \
+         enter the value again"
     )]
     ConvertedToDate,
     #[error(
-        "what a spreadsheet shows in place of a value: enter the value there behind an \
-         apostrophe, or widen the column"
+        "a spreadsheet placeholder, not a value: enter the value with a leading apostrophe, or \
+         widen the column"
     )]
     Placeholder,
     #[error(
-        "text that was read in a wrong encoding: open the file as UTF-8 in the spreadsheet, and \
-         save it anew"
+        "text decoded with the wrong encoding: open the file as UTF-8 in the spreadsheet and \
+         save it again"
     )]
     WrongEncoding,
 }
 
 /// A cell whose original text can't be recovered.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("`{text}` is {damage}; if it is the text itself, write `'{text}`")]
+#[error("`{text}` looks like {damage}; to use the text literally, write `'{text}`")]
 pub struct DamagedCell {
     /// The cell's text, shortened and escaped for display.
     pub text: String,
@@ -319,14 +319,14 @@ mod tests {
     #[test]
     fn ag_40_damaged_cells_are_reported_with_a_fix() {
         for (cell, expected) in [
-            ("4.2E+11", "last digits are gone"),
-            ("1,23457E+012", "format Text"),
-            ("123456789012345000", "last digits are gone"),
+            ("4.2E+11", "a spreadsheet has rounded"),
+            ("1,23457E+012", "format the column as Text"),
+            ("123456789012345000", "a spreadsheet has rounded"),
             ("10-Dec", "a date"),
             ("Dec-26", "a date"),
             ("1-Mar-2026", "a date"),
             ("12/10/2026", "a date"),
-            ("#NAME?", "in place of a value"),
+            ("#NAME?", "placeholder, not a value"),
             ("########", "widen the column"),
             ("MÃ¼ller", "as UTF-8"),
             ("M√ºller", "as UTF-8"),

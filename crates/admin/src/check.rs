@@ -57,10 +57,12 @@ pub fn unknown_target(
         ("module_unknown", _) => {
             let module = module.unwrap_or_default();
             let module = module.strip_prefix("module:").unwrap_or(module);
-            Some(format!("there is no sub-module `{module}`: see `permission-set modules`"))
+            Some(format!("sub-module `{module}` not found: see `permission-set modules`"))
         }
         ("place_unknown" | "store_unknown" | "till_unknown", Some(place)) if !subject_is_place => {
-            Some(format!("there is no `{place}`: see `zone list`, `concept list` or `store list`"))
+            Some(format!(
+                "place `{place}` not found: see `zone list`, `concept list` or `store list`"
+            ))
         }
         _ => None,
     }

@@ -128,7 +128,7 @@ pub struct ExportTable {
 
 /// A list can't be written as CSV.
 #[derive(Debug, thiserror::Error)]
-#[error("the list can't be written as CSV: {0}")]
+#[error("cannot write CSV: {0}")]
 pub struct CsvError(#[from] csv::Error);
 
 impl CsvError {

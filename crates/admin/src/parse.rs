@@ -171,7 +171,7 @@ pub struct ColumnMapping {
     pub theirs: String,
 }
 
-/// Parses `OURS=THEIRS`.
+/// Parses `COLUMN=HEADER`.
 pub fn parse_map(text: &str) -> Result<ColumnMapping, ParseError> {
     match text.split_once('=') {
         Some((ours, theirs)) if !ours.trim().is_empty() && !theirs.trim().is_empty() => {

@@ -31,26 +31,26 @@ pub enum PolicyFileError {
     #[error(transparent)]
     Yaml(#[from] YamlError),
     #[error(
-        "the end of this export is missing, and what stood there could be taken away: export it \
-         anew, or add the line `{FOOTER}` if nothing else is missing"
+        "the exported file is truncated, and applying it could remove the missing entries: \
+         export it again, or append the line `{FOOTER}` if the file is complete"
     )]
     Truncated,
     /// The file is well-formed, but doesn't describe a valid policy.
     #[error("{0}")]
     Invalid(BadDocument),
     #[error(
-        "{TOO_LARGE}: apply the file without it first, and then with it; if that is too large as \
-         well, a section at a time"
+        "{TOO_LARGE}: apply the file without --prune first, then with it; if it is still too \
+         large, apply one section at a time"
     )]
     PruneTooLarge,
-    #[error("there is no org {0}, or it isn't to be seen by this credential")]
+    #[error("organisation `{0}` not found, or not visible to this credential")]
     UnknownOrg(OrgCode),
     #[error(
-        "org `{0}` can't be exported: only its owners and operators see all that the file would \
-         have; applied, it would take the rest away"
+        "permission denied: only owners and platform operators can export organisation `{0}`, \
+         because applying a partial export would remove everything it omits"
     )]
     ExportForbidden(OrgCode),
-    #[error("the policy can't be written: {0}")]
+    #[error("cannot serialise the policy: {0}")]
     Serialize(String),
     #[error("{0}")]
     Encode(ApiError),

@@ -34,7 +34,7 @@ pub struct TestFile {
 pub enum TestFileError {
     #[error(transparent)]
     Yaml(#[from] YamlError),
-    #[error("`tests` is empty: a file that asks nothing proves nothing")]
+    #[error("`tests` is empty: add at least one test")]
     Empty,
 }
 
@@ -150,7 +150,7 @@ impl Decision {
 impl TestCase {
     /// Builds the check, or returns the test's failure message.
     fn request(&self, org: Option<&OrgCode>, at: &At) -> Result<CheckRequest, String> {
-        Subject::parse(&self.subject).map_err(|error| format!("--subject: {error}"))?;
+        Subject::parse(&self.subject).map_err(|error| format!("subject: {error}"))?;
         let target = Target {
             module: self.module.as_deref(),
             scope: self.scope.as_deref(),
@@ -198,7 +198,9 @@ impl TestCase {
             "org_unknown" => format!("org:{}", org?),
             _ => return None,
         };
-        Some(format!("there is no `{object}`: if the test is about that, add `reason: {reason}`"))
+        Some(format!(
+            "`{object}` not found: if that is intended, add `reason: {reason}` to the test"
+        ))
     }
 
     /// Describes how the reply differs from the expectation.
@@ -206,18 +208,18 @@ impl TestCase {
         let CheckReply { decision, reason, obligations, .. } = reply;
         if decision != self.expect.as_str() {
             let expected = self.expect.as_str();
-            return Some(format!("expected {expected}, and it is {decision} ({reason})"));
+            return Some(format!("expected {expected}, got {decision} ({reason})"));
         }
         if let Some(expected) = &self.reason
             && expected != reason
         {
-            return Some(format!("expected the reason {expected}, and it is {reason}"));
+            return Some(format!("expected reason {expected}, got {reason}"));
         }
         if let Some(expected) = &self.obligations
             && expected != obligations
         {
             let (expected, actual) = (expected.join(", "), obligations.join(", "));
-            return Some(format!("expected the obligations [{expected}], and they are [{actual}]"));
+            return Some(format!("expected obligations [{expected}], got [{actual}]"));
         }
         None
     }
@@ -233,7 +235,7 @@ async fn run_case(
     let reply = checker.check(request.clone()).await?;
     if !matches!(reply.decision.as_str(), "permit" | "deny") {
         // A partitioned node answers like this.
-        return Err(CallError::new(&reply.reason, "the node that answered can't tell"));
+        return Err(CallError::new(&reply.reason, "the node could not evaluate the check"));
     }
     if let Some(message) = case.unknown_object(org, &reply) {
         return Ok(Some(message));
@@ -243,7 +245,8 @@ async fn run_case(
         && reply.reason == "scope_missing"
         && !scope_exists(checker, org, &request).await?
     {
-        let message = format!("there is no `{resource}`: that is denied whatever the policy says");
+        let message =
+            format!("`{resource}` not found: the check is denied regardless of the policy");
         return Ok(Some(message));
     }
     Ok(case.mismatch(&reply))

@@ -25,7 +25,7 @@ pub const BATCH_BYTES_MAX: usize = 1024 * 1024 - 16 * 1024;
 /// Maximum size of the encoded commands of one preview: a message holds 8 MiB.
 const PREVIEW_BYTES_MAX: usize = 6 * 1024 * 1024;
 /// Describes a change for which [`can_be_previewed`] is false.
-pub const TOO_LARGE: &str = "the change is too large for its impact to be shown in one go";
+pub const TOO_LARGE: &str = "the change is too large to preview";
 
 /// A change to submit.
 #[derive(Clone, Copy, Debug)]
@@ -190,8 +190,7 @@ pub fn can_be_previewed(commands: &[Command]) -> bool {
 pub fn digest_conflict() -> RejectionBody {
     RejectionBody {
         code: RejectionCode::Conflict.as_str().to_owned(),
-        message: "the change or its impact is no longer what was previewed: preview it again"
-            .to_owned(),
+        message: "the change or its impact differs from the preview: preview it again".to_owned(),
         ..RejectionBody::default()
     }
 }

@@ -121,31 +121,29 @@ fn convert(error: &ParserError) -> YamlError {
     }
     let message = match error.without_snippet() {
         ParserError::DuplicateMappingKey { key, .. } => {
-            format!("`{}` is there twice", key.as_deref().unwrap_or("a key"))
+            format!("duplicate key `{}`", key.as_deref().unwrap_or("(unknown)"))
         }
         ParserError::MultipleDocuments { .. } => {
-            "another document begins here, and a file has one".to_owned()
+            "unexpected second YAML document: the file must contain only one".to_owned()
         }
-        ParserError::NullIntoString { .. } => "a value is missing".to_owned(),
-        ParserError::InvalidScalar { ty: "boolean", .. } => {
-            "this is neither `true` nor `false`".to_owned()
-        }
-        ParserError::InvalidScalar { .. } => "this is no such number".to_owned(),
+        ParserError::NullIntoString { .. } => "missing value".to_owned(),
+        ParserError::InvalidScalar { ty: "boolean", .. } => "expected `true` or `false`".to_owned(),
+        ParserError::InvalidScalar { .. } => "invalid or out-of-range number".to_owned(),
         ParserError::Unexpected { expected: "mapping start", .. } => {
-            "fields belong here, each with its value: `name: …`".to_owned()
+            "expected a mapping, such as `name: …`".to_owned()
         }
         ParserError::Unexpected { expected: "sequence start", .. } => {
-            "a list belongs here: `[…]`, or lines that begin with `-`".to_owned()
+            "expected a list: `[…]`, or lines that start with `-`".to_owned()
         }
         ParserError::SerdeUnknownField { field, expected, .. } if expected.is_empty() => {
-            format!("there is no field `{field}`")
+            format!("unknown field `{field}`")
         }
         ParserError::SerdeUnknownField { field, expected, .. } => {
-            format!("there is no field `{field}`: it is one of {}", expected.join(", "))
+            format!("unknown field `{field}`: expected one of {}", expected.join(", "))
         }
-        ParserError::SerdeMissingField { field, .. } => format!("the field `{field}` is missing"),
+        ParserError::SerdeMissingField { field, .. } => format!("missing field `{field}`"),
         ParserError::SerdeUnknownVariant { variant, expected, .. } => {
-            format!("`{variant}` is none of {}", expected.join(", "))
+            format!("unknown value `{variant}`: expected one of {}", expected.join(", "))
         }
         other => UserMessageFormatter.format_message(other).replace('\n', " "),
     };

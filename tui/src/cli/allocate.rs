@@ -23,7 +23,7 @@ pub(crate) async fn commands<A: Api>(
     let chooses = args.zone.is_some() || args.concept.is_some() || args.from_group.is_some();
     if named.is_empty() && tills.is_empty() && !chooses {
         return Err(CliError::Usage(
-            "no store is named: give stores, or choose them by --zone, --concept or --from-group"
+            "no stores specified: list them, or select them with --zone, --concept or --from-group"
                 .to_owned(),
         ));
     }
@@ -33,7 +33,7 @@ pub(crate) async fn commands<A: Api>(
         let chosen = chosen(context, &org, args).await?;
         if chosen.is_empty() && stores.is_empty() && tills.is_empty() {
             return Err(CliError::Local(format!(
-                "no store of org `{org}` is in {}: nothing to allocate",
+                "nothing to allocate: organisation `{org}` has no stores in {}",
                 conditions(args)
             )));
         }

@@ -81,7 +81,7 @@ pub(crate) async fn run_confirmed<A: Api>(
             Box::new(members::change(&context, change, sure, &mut out).await?)
         }
         _ => {
-            let message = "only an import or a change of members goes on by itself";
+            let message = "only imports and membership changes can run in the background";
             return Err(CliError::Usage(message.to_owned()));
         }
     };
@@ -116,7 +116,7 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         Action::Import(args) => {
             refuse_overwrite(args.errors.as_deref())?;
             if let Import { resume: Some(_), .. } = args {
-                out.line("what is applied already stays: the rest would be sent")?;
+                out.line("resuming keeps the applied batches and sends the remaining ones")?;
                 (Exit::Done, Some(Tried { takes_access: true, ..Tried::default() }))
             } else {
                 let (result, tried) = import::import(&context, args, true, &mut out).await?;
@@ -135,7 +135,8 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         }
         Action::Follow(_) => {
             return Err(CliError::Usage(
-                "these words never end: screen 9 shows changes as they come, and 7 what is denied"
+                "streaming commands cannot run in the console: use screen 9 to follow changes, \
+                 or screen 7 to follow denials"
                     .to_owned(),
             ));
         }
@@ -152,7 +153,7 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
 async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliError> {
     let Invocation { subcommand, common, .. } = &request.command;
     if matches!(&**subcommand, Subcommand::Apply(Apply { file, .. }) if file.as_os_str() == "-") {
-        let message = "`-` would read the console's own keys: name a file";
+        let message = "the console cannot read from standard input (`-`): specify a file";
         return Err(CliError::Usage(message.to_owned()));
     }
     let context = context(api, request, common)?;
@@ -167,7 +168,9 @@ async fn try_membership<A: Api>(
     change: MemberChange,
 ) -> Result<Answer, CliError> {
     if matches!(change, MemberChange::Transfer { to: None }) {
-        return Err(CliError::Usage("--to: name the voter that is to lead".to_owned()));
+        return Err(CliError::Usage(
+            "--to is required: specify the voter that should become leader".to_owned(),
+        ));
     }
     let reason = context.common.reason.clone();
     let request = MemberChangeRequest { change, dry_run: true, reason };
@@ -176,8 +179,8 @@ async fn try_membership<A: Api>(
     if !preview.changed {
         return Ok(Answer::Lines(lines, Exit::Done));
     }
-    lines.push(format!("now   {}", show::members(&preview.before)));
-    lines.push(format!("then  {}", show::members(&preview.after)));
+    lines.push(format!("before  {}", show::members(&preview.before)));
+    lines.push(format!("after   {}", show::members(&preview.after)));
     let tried = Tried { typed: Some(preview.node.to_string()), ..Tried::default() };
     Ok(Answer::Tried(lines, Exit::Done, tried))
 }
@@ -187,7 +190,7 @@ async fn try_membership<A: Api>(
 fn refuse_overwrite(file: Option<&Path>) -> Result<(), CliError> {
     match file {
         Some(file) if file.is_file() => Err(CliError::Local(format!(
-            "there is already a file {}: choose another name",
+            "file {} already exists: choose another name",
             file.display()
         ))),
         _ => Ok(()),

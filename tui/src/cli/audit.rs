@@ -60,7 +60,7 @@ pub(crate) async fn undo<A: Api>(
     revision: Revision,
 ) -> Result<Command, CliError> {
     let inverse = context.api.inverse(revision).await?;
-    context.expect_org(&format!("entry {revision}"), inverse.org())?;
+    context.expect_org(&format!("audit log entry {revision}"), inverse.org())?;
     Ok(inverse)
 }
 
@@ -106,7 +106,7 @@ async fn object_id<A: Api>(context: &Context<'_, A>, text: &str) -> Result<Objec
         }
         Some((kind, id)) => build::object_id(context.org().await?, kind, id),
         None => Err(CliError::Usage(format!(
-            "--object: `{text}` is no object: write KIND:ID, for instance store:north-7"
+            "--object: invalid object `{text}`: expected KIND:ID, such as `store:north-7`"
         ))),
     }
 }
@@ -154,8 +154,8 @@ impl Render for AuditView {
         }
         if let Some(revision) = self.page.in_force {
             text.note(format!(
-                "revision {revision} was in force at the end of that time: \
-                 `--at at_exactly={revision}` asks how things were then"
+                "revision {revision} was current at the end of that period: use `--at \
+                 at_exactly={revision}` to query the policy as it was then"
             ));
         }
         if (self.oldest_first || !self.more)
@@ -167,8 +167,8 @@ impl Render for AuditView {
             let (rest, flag) =
                 if self.oldest_first { ("newer", "--since") } else { ("older", "--until") };
             text.note(format!(
-                "there are {rest} entries: --limit N shows more, {flag} others, `audit export` \
-                 writes all to a file"
+                "{rest} entries are not shown: raise --limit, change {flag}, or use `audit \
+                 export` to write all entries to a file"
             ));
         }
     }
@@ -176,9 +176,8 @@ impl Render for AuditView {
 
 /// The note that says that the oldest entries are no longer retained, if that is so.
 fn retention_note(floor: Revision) -> Option<String> {
-    (floor > Revision(1)).then(|| {
-        format!("entries before revision {floor} are no longer kept by the node that answered")
-    })
+    (floor > Revision(1))
+        .then(|| format!("the node that responded does not retain entries before revision {floor}"))
 }
 
 fn note_floor(floor: Revision, out: &mut Out<'_>) -> Result<(), CliError> {
@@ -275,8 +274,10 @@ pub(crate) async fn follow<A: Api>(
                 patience.hear(watch::while_read(context.api.watch(request)).await?).await?
             {
                 if let Some(floor) = watched.compacted {
-                    out.note(&format!("changes before revision {floor} are no longer kept, or a backup was restored: \
-                         going on from there"))?;
+                    out.note(&format!(
+                        "changes before revision {floor} are no longer retained, or a backup was \
+                         restored: continuing from that revision"
+                    ))?;
                     // A cluster that was restored from a backup may be behind what was seen.
                     query.cursor = Some(from.min(watched.next));
                 }
@@ -354,8 +355,8 @@ fn note_missing(entry: &AuditEntry, out: &mut Out<'_>) -> Result<bool, CliError>
     let missing = total.saturating_sub(entry.changes.len() as u64);
     if missing > 0 {
         out.note(&format!(
-            "entry {revision} is too large for one answer: {missing} of its {total} changes are \
-             missing"
+            "entry {revision} exceeds the response size limit: {missing} of its {total} changes \
+             are omitted"
         ))?;
     }
     Ok(missing > 0)
@@ -373,7 +374,7 @@ pub(crate) async fn export<A: Api>(
     let mut to = match new_file::named(Some(file)) {
         Some(file) if file.is_file() => {
             return Err(CliError::Local(format!(
-                "there is already a file {}: choose another name",
+                "file {} already exists: choose another name",
                 file.display()
             )));
         }
@@ -386,7 +387,8 @@ pub(crate) async fn export<A: Api>(
             None => note_floor(reply.floor, out)?,
             Some(cursor) if reply.floor.0 > cursor.0.saturating_add(1) => {
                 let why = format!(
-                    "the node that answers now has none before {}: export again",
+                    "the node that is now responding retains no entries before revision {}; run \
+                     the export again",
                     reply.floor
                 );
                 return Err(CliError::Local(format!(
@@ -415,13 +417,16 @@ pub(crate) async fn export<A: Api>(
     if let Some(to) = to {
         to.finish()?;
         out.note(&format!(
-            "{count} {} → {}",
+            "wrote {count} {} to {}",
             if count == 1 { "entry" } else { "entries" },
             file.display()
         ))?;
     }
     if context.sees_a_part().await {
-        out.note("only what you may see: an owner's export has all")?;
+        out.note(
+            "the export contains only what you are permitted to see: ask an owner for a complete \
+             export",
+        )?;
     }
     Ok(exit)
 }

@@ -29,14 +29,14 @@ pub(crate) async fn backup<A: Api>(
     let shown = file.display();
     if file.as_os_str() == "-" {
         return Err(CliError::Usage(
-            "a backup isn't written to standard output, since it only counts when it is complete: \
-             name a file"
+            "cannot write a backup to standard output, because it must be verified as complete: \
+             specify a file"
                 .to_owned(),
         ));
     }
     if file.exists() {
         return Err(CliError::Local(format!(
-            "`{shown}` is there already, and backups are never overwritten: name another file"
+            "`{shown}` already exists, and backups are never overwritten: choose another name"
         )));
     }
     let BackupReply { node, id, bytes, revision, .. } =
@@ -47,7 +47,9 @@ pub(crate) async fn backup<A: Api>(
 impl Render for Backup {
     fn render(&self, text: &mut Text) {
         let Self { file, revision, bytes, sha256, node } = self;
-        text.line(format!("revision {revision} in `{file}`: {bytes} bytes, by node {node}"));
+        text.line(format!(
+            "backed up revision {revision} to `{file}` ({bytes} bytes, from node {node})"
+        ));
         text.line(format!("sha256 {sha256}"));
     }
 }
@@ -62,7 +64,7 @@ async fn fetch_with_retries<A: Api>(
         match fetch(context, path, &mut request).await {
             // The backup had begun, and its node has gone or has dropped it.
             Err(CliError::Call(fault)) if !request.id.is_empty() => {
-                out.note(&format!("{fault}; it is taken anew, by any node"))?
+                out.note(&format!("{fault}; restarting the backup on any available node"))?
             }
             ended => return ended,
         }
@@ -84,7 +86,8 @@ async fn fetch<A: Api>(
         if reply.id.is_empty() {
             if began.elapsed() > WRITTEN_WITHIN {
                 return Err(CliError::Local(format!(
-                    "node {} still writes its state after {} minutes: see its log",
+                    "timed out: node {} has not finished writing the backup after {} minutes; \
+                     check its log",
                     reply.node,
                     WRITTEN_WITHIN.as_secs() / 60
                 )));
@@ -101,7 +104,7 @@ async fn fetch<A: Api>(
         let sha256: String = hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect();
         if sha256 != reply.id {
             return Err(CliError::Local(format!(
-                "what node {} sent is not the backup that it took: take another",
+                "checksum mismatch in the backup received from node {}: run the backup again",
                 reply.node
             )));
         }

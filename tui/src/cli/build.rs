@@ -73,7 +73,7 @@ pub fn description(text: &str) -> Result<Arc<str>, CliError> {
 /// Parses `STORE/TILL`.
 pub fn till(text: &str) -> Result<(StoreCode, TillCode), CliError> {
     let (store, till) = text.rsplit_once('/').ok_or_else(|| {
-        CliError::Usage(format!("`{text}` is no till: write STORE/TILL, for instance north-7/t1"))
+        CliError::Usage(format!("invalid till `{text}`: expected STORE/TILL, such as `north-7/t1`"))
     })?;
     Ok((value("till", store)?, value("till", till)?))
 }
@@ -241,7 +241,8 @@ pub fn edit_group(
 ) -> Result<Command, CliError> {
     if new_name.is_none() && about.is_none() && cells.is_empty() && widen.is_empty() {
         return Err(CliError::Usage(
-            "nothing to change: give --name, --description, --grant, --only, --except or --widen"
+            "nothing to change: specify --name, --description, --grant, --only, --except or \
+             --widen"
                 .to_owned(),
         ));
     }

@@ -41,7 +41,7 @@ pub(crate) async fn check<A: Api>(
     question: &Question,
 ) -> Result<CheckResult, CliError> {
     if !question.given.is_empty() {
-        return Err(CliError::Usage("--if: `explain` answers that".to_owned()));
+        return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
     }
     Ok(match context.api.check(request(context, question)?).await {
         Ok(reply) => CheckResult::Decided(Box::new(DecisionView::new(&reply, question))),
@@ -133,7 +133,7 @@ pub fn obligation_lines(decision: &Decision) -> Vec<String> {
 pub fn freshness(decision: &Decision) -> String {
     match decision.staleness_ms {
         Some(ms) => format!("revision {}, at most {ms} ms stale", decision.revision),
-        None => format!("revision {}, of unknown age", decision.revision),
+        None => format!("revision {}, staleness unknown", decision.revision),
     }
 }
 
@@ -168,7 +168,7 @@ impl Render for CheckResult {
             let Decision { decision: word, reason, .. } = decision;
             text.line(format!("{word}: {reason} ({})", freshness(decision)));
             if let Some(reason) = &decision.would_deny {
-                text.line(format!("would deny: {reason} (the access group only observes)"));
+                text.line(format!("would deny: {reason} (the access group is in observe mode)"));
             }
         }
         text.lines(obligation_lines(decision));

@@ -25,7 +25,7 @@ pub fn quorum(status: &ClusterStatus) -> (bool, String) {
     let (all, well) = (voters.clone().count(), voters.filter(|node| node.error.is_none()).count());
     let needed = all / 2 + 1;
     if all > 0 && well < needed {
-        (true, format!("no quorum: nothing can be changed until {needed} of {all} voters answer"))
+        (true, format!("no quorum: changes fail until {needed} of {all} voters are reachable"))
     } else {
         (false, status.quorum.clone())
     }
@@ -37,7 +37,7 @@ pub fn faults(status: &ClusterStatus) -> Vec<(bool, String)> {
     for node in &status.nodes {
         let lag = lag(status, node);
         if let Some(error) = &node.error {
-            faults.push((true, format!("node {} doesn't answer: {error}", node.id)));
+            faults.push((true, format!("node {} is unreachable: {error}", node.id)));
         } else if lag > LAG_MANY {
             faults.push((false, format!("node {} lags by {} entries", node.id, HumanCount(lag))));
         }
@@ -72,8 +72,8 @@ pub(crate) async fn status<A: Api>(
     match context.api.cluster_status(hashes).await {
         Ok(status) => Ok(StatusView { status, show_hashes: hashes }),
         Err(error) if error.is_temporary() => Err(CliError::Local(format!(
-            "{error}: see whether the nodes run, and whether they are where --nodes or the \
-             profile says"
+            "{error}: check that the nodes are running and that the addresses in --nodes or the \
+             profile are correct"
         ))),
         Err(error) => Err(error.into()),
     }
@@ -114,12 +114,8 @@ fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
         let silent = status.nodes.iter().filter(|node| node.error.is_some()).count();
         let now = if silent > 0 {
             format!(
-                "; now {} no answer",
-                if silent == 1 {
-                    "1 node gives".to_owned()
-                } else {
-                    format!("{silent} nodes give")
-                }
+                "; {} currently unreachable",
+                if silent == 1 { "1 node is".to_owned() } else { format!("{silent} nodes are") }
             )
         } else {
             String::new()
@@ -133,7 +129,7 @@ fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
 fn row(node: &NodeStatus) -> Vec<String> {
     let id = node.id.to_string();
     if node.error.is_some() {
-        return vec![id, node.client.clone(), "no answer".to_owned()];
+        return vec![id, node.client.clone(), "unreachable".to_owned()];
     }
     vec![
         id,

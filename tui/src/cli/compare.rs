@@ -51,12 +51,12 @@ impl Render for SubjectComparison {
     fn render(&self, text: &mut Text) {
         for (subject, closed) in self.subjects.iter().zip(self.closed) {
             if let Some(reason) = closed {
-                text.line(format!("{subject} may do nothing at all: {reason}"));
+                text.line(format!("{subject} has no access: {reason}"));
             }
         }
-        let alike = format!("{} alike", counted(self.alike as u64, "thing"));
+        let alike = format!("{} in common", counted(self.alike as u64, "right"));
         if self.differences.is_empty() {
-            return text.note(format!("no difference: {alike}"));
+            return text.note(format!("no differences, {alike}"));
         }
         let rows = self.differences.iter().map(|row| {
             let (first, second) = (cell(row.first.as_deref()), cell(row.second.as_deref()));
@@ -64,7 +64,7 @@ impl Render for SubjectComparison {
         });
         let [first, second] = &self.subjects;
         text.table(&["kind", "name", first, second], rows);
-        text.note(format!("{} differ, {alike}", self.differences.len()));
+        text.note(format!("{}, {alike}", counted(self.differences.len() as u64, "difference")));
     }
 }
 

@@ -66,7 +66,7 @@ pub(crate) async fn review<A: Api>(
         let more = lines.len().saturating_sub(LINES_MAX);
         if more > 0 {
             out.note(&format!(
-                "  and {}: `preview` before the command shows all",
+                "  and {}: put `preview` before the command to see the full impact",
                 counted(more as u64, "more line")
             ))?;
         }
@@ -80,7 +80,8 @@ pub(crate) async fn review<A: Api>(
         return Ok(());
     }
     Err(CliError::Local(
-        "the change or its impact is no longer what was shown: nothing was changed; run it again"
+        "the change or its impact differs from what you confirmed, so nothing was changed: run \
+         the command again"
             .to_owned(),
     ))
 }
@@ -92,7 +93,7 @@ pub(crate) async fn without_preview<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
     out.note(TOO_LARGE)?;
-    ask(context, commands, "whoever loses access by it isn't known", out).await
+    ask(context, commands, "cannot determine who would lose access", out).await
 }
 
 /// Prompts for confirmation, naming the organisation and the cluster. A script continues unasked.
@@ -106,15 +107,16 @@ pub(crate) async fn ask<A: Api>(
     let org = commands
         .iter()
         .find_map(Command::org)
-        .map(|org| format!("org `{org}` of "))
+        .map(|org| format!("organisation `{org}` on "))
         .unwrap_or_default();
     let cluster = context.api.whoami().await?.cluster;
     out.note(&format!(
-        "{warning}: type `yes` to go on in {org}cluster `{cluster}`; anything else ends here"
+        "{warning}. Type `yes` to apply the change to {org}cluster `{cluster}`, or anything else \
+         to cancel:"
     ))?;
     match read_line()?.trim().to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
-        _ => Err(CliError::Local("not confirmed: nothing was changed".to_owned())),
+        _ => Err(CliError::Local("cancelled: nothing was changed".to_owned())),
     }
 }
 

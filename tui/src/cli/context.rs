@@ -72,7 +72,7 @@ impl<A: Api> Context<'_, A> {
         }
         self.api.whoami().await?.org.ok_or_else(|| {
             CliError::Usage(
-                "no organisation: this credential is bound to none, so name one by --org"
+                "no organisation specified, and the credential does not belong to one: pass --org"
                     .to_owned(),
             )
         })
@@ -88,7 +88,8 @@ impl<A: Api> Context<'_, A> {
     pub fn expect_org(&self, what: &str, org: Option<&OrgCode>) -> Result<(), CliError> {
         match (org, &self.org) {
             (Some(own), Some(named)) if own != named => Err(CliError::Usage(format!(
-                "{what} belongs to organisation `{own}`, not to `{named}`: if you mean it, give --org {own}"
+                "{what} belongs to organisation `{own}`, not `{named}`: pass --org {own} to \
+                 continue"
             ))),
             _ => Ok(()),
         }
@@ -112,9 +113,10 @@ impl<A: Api> Context<'_, A> {
     /// The remark for a list without rows.
     pub async fn none(&self) -> &'static str {
         if self.sees_a_part().await {
-            "none that you may see: `bailiwick whoami` says what you hold"
+            "no results that you are permitted to see: run `bailiwick whoami` to list your \
+             permissions"
         } else {
-            "none"
+            "no results"
         }
     }
 
@@ -122,7 +124,8 @@ impl<A: Api> Context<'_, A> {
     pub async fn now(&self) -> Result<Tick, CliError> {
         let untold = || {
             CliError::Local(
-                "this cluster is too old to tell the time: write a date instead of a length"
+                "the cluster's version does not support relative times: specify a date instead \
+                 of a duration"
                     .to_owned(),
             )
         };
@@ -178,7 +181,8 @@ impl<A: Api> Context<'_, A> {
     pub fn writable(&self) -> Result<(), CliError> {
         if self.read_only {
             return Err(CliError::Local(
-                "read-only: nothing was sent; `preview` shows what it would do".to_owned(),
+                "read-only mode: the change was not sent; use `preview` to see its effect"
+                    .to_owned(),
             ));
         }
         Ok(())
@@ -209,14 +213,14 @@ impl<A: Api> Context<'_, A> {
             "credential",
         ];
         let remedy = if LISTED.contains(&kind) {
-            format!(": `bailiwick {kind} list` shows those that there are")
+            format!(": see `bailiwick {kind} list`")
         } else {
             String::new()
         };
         match self.api.get(id, at).await {
             Ok(reply) => Ok((reply.item, reply.revision)),
             Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => Err(CallError::Api(
-                ApiError::new(ApiError::NOT_FOUND, format!("there is no `{shown}`{remedy}")),
+                ApiError::new(ApiError::NOT_FOUND, format!("`{shown}` not found{remedy}")),
             )
             .into()),
             Err(fault) => Err(fault.into()),

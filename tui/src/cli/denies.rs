@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bailiwick_admin::results::denies::{DeniedCall, DeniesReport};
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{DENIES_MAX, DeniesReply, DeniesRequest, DenyRow};
 use tokio::time::sleep;
 
@@ -16,6 +17,7 @@ use super::out::Out;
 use super::render::{Render, Text};
 use super::watch;
 use crate::api::Api;
+use crate::show::node_list;
 use crate::time::moment;
 
 /// How often the nodes are asked again.
@@ -124,11 +126,15 @@ fn is_selected(args: &Denies, row: &DenyRow) -> bool {
 impl Render for DeniesReport {
     fn render(&self, text: &mut Text) {
         if self.rows.is_empty() {
-            text.note("none");
+            text.note("no denials");
         } else {
             text.table(&COLUMNS, self.rows.iter().map(cells));
         }
-        text.note(format!("since {}, by nodes {}", moment(self.since), nodes(&self.answered_by)));
+        text.note(format!(
+            "recorded since {} on {}",
+            moment(self.since),
+            node_list(&self.answered_by)
+        ));
         for line in missing(&self.silent, self.dropped) {
             text.note(line);
         }
@@ -148,25 +154,24 @@ pub(crate) fn missing(silent: &[u64], dropped: u64) -> Vec<String> {
         lines.push(silence(silent));
     }
     if dropped > 0 {
-        lines.push(format!("{dropped} more are in no row, for want of room"));
+        lines.push(format!(
+            "{} not listed because the denial table was full",
+            counted(dropped, "more denial")
+        ));
     }
     lines
 }
 
-fn nodes(ids: &[u64]) -> String {
-    ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
-}
-
 fn silence(silent: &[u64]) -> String {
     if silent.is_empty() {
-        return "all nodes answer again".to_owned();
+        return "all nodes are responding again".to_owned();
     }
-    format!("no answer from nodes {}: what they refused is missing", nodes(silent))
+    format!("no response from {}: denials recorded there are missing", node_list(silent))
 }
 
 fn cells(row: &DeniedCall) -> Vec<String> {
     let reason = if row.observed {
-        format!("{} (observed: permitted)", row.reason)
+        format!("{} (permitted in observe mode)", row.reason)
     } else {
         row.reason.clone()
     };

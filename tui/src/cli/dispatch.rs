@@ -168,7 +168,7 @@ async fn assumed_commands<A: Api>(
     line: &str,
 ) -> Result<Vec<Command>, CliError> {
     let words = shell_words::split(line)
-        .map_err(|_| CliError::Usage(format!("--if '{line}': a quote isn't closed")))?;
+        .map_err(|_| CliError::Usage(format!("--if '{line}': unterminated quote")))?;
     let cli = Cli::from_words(words.iter().filter(|word| !word.is_empty()))
         .map_err(|error| CliError::from(&error))?;
     let Some(Verb::Subcommand(subcommand)) = &cli.verb else { return Err(not_a_change()) };
@@ -177,5 +177,5 @@ async fn assumed_commands<A: Api>(
 }
 
 fn not_a_change() -> CliError {
-    CliError::Usage("a command that changes something is needed".to_owned())
+    CliError::Usage("expected a command that makes a change".to_owned())
 }

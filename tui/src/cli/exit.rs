@@ -70,11 +70,11 @@ impl std::fmt::Display for CliError {
         match self {
             Self::Usage(message) | Self::Local(message) => f.write_str(message),
             Self::NoCluster => f.write_str(
-                "no cluster is named: give --dev, --profile NAME, or --nodes and --ca with what \
-                 says who you are (--token-file)",
+                "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca with a \
+                 credential such as --token-file",
             ),
             Self::Call(fault) => fault.fmt(f),
-            Self::ReaderGone => f.write_str("the reader of the output has gone"),
+            Self::ReaderGone => f.write_str("broken pipe: the output was closed"),
         }
     }
 }

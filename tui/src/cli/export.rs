@@ -34,7 +34,7 @@ impl Exported {
         let mut file = NewFile::create(path)?;
         file.write(&content)?;
         file.finish()?;
-        Ok(Self { content: Vec::new(), notes: vec![format!("{what} → {}", path.display())] })
+        Ok(Self { content: Vec::new(), notes: vec![format!("wrote {what} to {}", path.display())] })
     }
 
     pub fn print(&self, out: &mut Out<'_>) -> Result<Exit, CliError> {
@@ -108,11 +108,16 @@ async fn list<A: Api>(
     let mut exported =
         Exported::to(file, content, &format!("{rows} at revision {}", listed.revision))?;
     if is_partial {
-        exported.notes.push("only what you may see: an owner's export has all".to_owned());
+        exported.notes.push(
+            "the export contains only what you are permitted to see: ask an owner for a complete \
+             export"
+                .to_owned(),
+        );
     }
     if table.time_limited_users > 0 {
         exported.notes.push(format!(
-            "{} in user groups for a time, which the list doesn't say: `export org` does",
+            "this export omits the time limits on the user group memberships of {}: use `export \
+             org` to include them",
             counted(table.time_limited_users as u64, "user")
         ));
     }

@@ -48,7 +48,11 @@ pub(crate) async fn export<A: Api>(
         })
     });
     let text = text.map_err(|error| CliError::Local(error.to_string()))?;
-    Exported::to(file, text.into_bytes(), &format!("policy of org {org} at revision {revision}"))
+    Exported::to(
+        file,
+        text.into_bytes(),
+        &format!("the policy of organisation `{org}` at revision {revision}"),
+    )
 }
 
 /// The result of `apply`.
@@ -78,7 +82,7 @@ impl Render for ApplyResult {
         match self {
             Self::Unchanged(result) => {
                 let file = result.file.display();
-                text.line(format!("nothing to change: the policy is as {file} has it"));
+                text.line(format!("nothing to change: the policy already matches {file}"));
             }
             Self::Changed(result) => result.render(text),
         }

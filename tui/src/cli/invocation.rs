@@ -64,8 +64,8 @@ impl Invocation {
             .map(|word| word.split('=').next().unwrap_or_default());
         if let Some(flag) = flags.find(|flag| CONNECTION_FLAGS.contains(flag)) {
             return Err(CliError::Usage(format!(
-                "leave out {flag}: this is run on the cluster that the console is connected to, as \
-                 whoever is signed in"
+                "{flag} cannot be used here: commands run on the console's cluster, as the \
+                 signed-in user"
             )));
         }
         let cli = match Cli::from_words(&words) {
@@ -80,15 +80,15 @@ impl Invocation {
         };
         let Some(Verb::Subcommand(subcommand)) = cli.verb else {
             return Err(CliError::Usage(
-                "a question or a change is needed, such as `user list`: the console previews each \
-                 change by itself"
+                "expected a query or a change, such as `user list`; the console previews every \
+                 change automatically"
                     .to_owned(),
             ));
         };
         if cli.common.request_id.is_some() {
             return Err(CliError::Usage(
-                "leave out --request-id: the console gives each change an id of its own, and \
-                 repeats it under that"
+                "--request-id cannot be used here: the console assigns each change a request ID \
+                 and reuses it for retries"
                     .to_owned(),
             ));
         }

@@ -22,7 +22,7 @@ pub(crate) fn list<A>(context: &Context<'_, A>) -> Result<JobList, CliError> {
 impl Render for JobList {
     fn render(&self, text: &mut Text) {
         if self.jobs.is_empty() {
-            return text.note("none");
+            return text.note("no import jobs");
         }
         let row = |job: &Job| {
             let progress = if job.applied == job.batches {
@@ -34,6 +34,6 @@ impl Render for JobList {
             vec![started, job.org.to_string(), job.kind.clone(), progress, file]
         };
         // The path comes last, because the console truncates long rows.
-        text.table(&["begun", "org", "what", "how far", "file"], self.jobs.iter().map(row));
+        text.table(&["started", "org", "kind", "progress", "file"], self.jobs.iter().map(row));
     }
 }

@@ -96,7 +96,7 @@ impl Render for LintView {
             text.line("");
         }
         if findings.is_empty() {
-            return text.note("nothing found");
+            return text.note("no findings");
         }
         let mut rows_per_code: BTreeMap<&str, usize> = BTreeMap::new();
         let (mut rows, mut shown) = (Vec::new(), 0);
@@ -117,7 +117,7 @@ impl Render for LintView {
         let hidden = total.saturating_sub(shown);
         if hidden > 0 {
             text.line(format!(
-                "and {hidden} more of these kinds: --all shows each, and so does --json"
+                "and {hidden} more with these codes: use --all or --json to list every finding"
             ));
         }
         text.line("");
@@ -130,7 +130,7 @@ fn file_summary(source: &LintSource) -> Option<String> {
     match source {
         LintSource::Org { .. } => None,
         LintSource::Endpoints { rows, repeats, .. } => Some(format!(
-            "{}, {}; {} of them repeated letter by letter, {} once normalised",
+            "{}, {}; duplicates: {} exact, {} after normalisation",
             counted(*rows as u64, "row"),
             counted(repeats.endpoints, "endpoint"),
             repeats.repeated_exactly,

@@ -88,7 +88,8 @@ pub(crate) async fn login<A: Api>(
     let request_id = secret::request_id(context).await?;
     if token_file.exists() {
         let told = format!(
-            "{} is there already, and may let somebody in: name it by --token-file, or choose another name by --as",
+            "{} already exists and may contain a valid token: use it with --token-file, or \
+             choose another profile name with --as",
             token_file.display()
         );
         return Err(CliError::Local(told));
@@ -110,12 +111,16 @@ pub(crate) async fn login<A: Api>(
 
 impl Render for LoginResult {
     fn render(&self, text: &mut Text) {
-        let advice = "`whoami` with the new profile shows whether it came into force";
+        let advice =
+            "run `whoami` with the new profile to check whether the credential was created";
         secret::render_outcome(&self.write, advice, text);
         if let (Some(profile), Some(files)) = (&self.profile, &self.files) {
             let config = files.config.display();
-            text.note(format!("credential {} → profile `{profile}` in {config}", self.credential));
-            text.note(format!("`bailiwick --profile {profile} whoami` says who you are"));
+            text.note(format!(
+                "saved credential {} as profile `{profile}` in {config}",
+                self.credential
+            ));
+            text.note(format!("run `bailiwick --profile {profile} whoami` to check your identity"));
         }
     }
 
@@ -129,7 +134,7 @@ fn free(place: &Place) -> Result<(), CliError> {
     let bare = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if place.profile.is_empty() || !place.profile.chars().all(bare) {
         return Err(CliError::Usage(format!(
-            "--as: `{}` is no name of a profile: letters, digits, `-` and `_`",
+            "--as: invalid profile name `{}`: use only letters, digits, `-` and `_`",
             place.profile
         )));
     }
@@ -137,7 +142,8 @@ fn free(place: &Place) -> Result<(), CliError> {
         .map_err(|error| CliError::Local(error.to_string()))?;
     if profiles.profile.contains_key(&place.profile) {
         let told = format!(
-            "there is a profile `{}` in {} already: choose another name by --as, or take that one out, and `{}.token` beside it",
+            "profile `{}` already exists in {}: choose another name with --as, or delete the \
+             profile and the file `{}.token` in the same directory",
             place.profile,
             place.config.display(),
             place.profile

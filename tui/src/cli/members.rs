@@ -28,8 +28,8 @@ pub(crate) async fn change<A: Api>(
     if !context.common.yes {
         let Some(read_line) = context.terminal else {
             return Err(CliError::Usage(
-                "this changes the cluster's members, and there is no terminal to ask on: give \
-                 --yes, or --dry-run to see what it would do"
+                "membership changes require confirmation, but no terminal is available: pass \
+                 --yes, or --dry-run to preview the change"
                     .to_owned(),
             ));
         };
@@ -37,9 +37,9 @@ pub(crate) async fn change<A: Api>(
         let Some(preview) = outcome.reply() else { return Ok(outcome) };
         if preview.changed {
             preview.lines.iter().try_for_each(|line| out.note(line))?;
-            out.note("type the node's id to go on; anything else ends here")?;
+            out.note("Type the node ID to confirm, or anything else to cancel:")?;
             if read_line()?.trim() != preview.node.to_string() {
-                return Err(CliError::Local("not confirmed: nothing was changed".to_owned()));
+                return Err(CliError::Local("cancelled: nothing was changed".to_owned()));
             }
             // The cluster must not pick another node than the one that was confirmed.
             if let MemberChange::Transfer { to } = &mut request.change {
@@ -72,8 +72,8 @@ impl Render for MembershipOutcome {
             }
             Self::DryRun(reply) => {
                 text.lines(&reply.lines);
-                text.line(format!("members would be: {}", show::members(&reply.after)));
-                text.line("nothing has been changed");
+                text.line(format!("members after the change: {}", show::members(&reply.after)));
+                text.line("nothing was changed");
             }
             Self::Unknown { message, .. } => text.note(format!("outcome unknown: {message}")),
         }

@@ -22,7 +22,8 @@ pub fn cells(
         if !cells.iter().any(|grant| is(&grant)) {
             let Some(held) = present.unwrap_or_default().iter().find(is) else {
                 return Err(CliError::Usage(format!(
-                    "{flag}: no cell {shown} is granted: give it by --grant, for instance --grant '{}:{}=R'",
+                    "{flag}: cell {shown} is not granted: add it with --grant, such as --grant \
+                     '{}:{}=R'",
                     wanted.0, wanted.1
                 )));
             };
@@ -31,7 +32,7 @@ pub fn cells(
         if let Some(cell) = cells.iter_mut().find(|grant| is(&&**grant)) {
             if cell.levels.is_empty() {
                 return Err(CliError::Usage(format!(
-                    "{flag}: cell {shown} is taken away by --grant: it can't be narrowed too"
+                    "{flag}: cannot narrow cell {shown}, because --grant removes it"
                 )));
             }
             cell.narrow = Some(wanted.2);
@@ -53,7 +54,7 @@ pub fn widened(
             .any(|n| n.resource == *resource && n.class == *class)
         {
             return Err(CliError::Usage(format!(
-                "cell {resource} ({class}): it is widened and narrowed at once"
+                "cell {resource} ({class}): --widen cannot be combined with --only or --except"
             )));
         }
     }
@@ -85,7 +86,7 @@ fn all(narrowings: &Narrowings) -> Result<Vec<(&'static str, Wanted)>, CliError>
             }
             Some((_, resource, class, _)) => {
                 return Err(CliError::Usage(format!(
-                    "cell {resource} ({class}): it has --only or --except, never both"
+                    "cell {resource} ({class}): --only cannot be combined with --except"
                 )));
             }
         }
@@ -139,7 +140,7 @@ mod tests {
             cells(&[grant("Points=R")], &both, None).err().map(|trouble| trouble.to_string());
         assert_eq!(
             told.as_deref(),
-            Some("cell Points (Data): it has --only or --except, never both")
+            Some("cell Points (Data): --only cannot be combined with --except")
         );
         let contradicted =
             widened(&given(&["Points=GET /v1/a"], &[]), &[parse_cell("Points").expect("a cell")]);

@@ -54,7 +54,7 @@ pub(crate) async fn approve<A: Api>(
     };
     if !shown_warnings.is_empty() {
         shown_warnings.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))?;
-        confirm::ask(context, commands, "there are warnings", out).await?;
+        confirm::ask(context, commands, "the approval has warnings", out).await?;
     }
     let request = SubmitRequest {
         request_id: id,
@@ -107,7 +107,7 @@ pub(crate) async fn show<A: Api>(
 ) -> Result<ProposalView, CliError> {
     let (item, revision) = context.get(ObjectId::Proposal(context.org().await?, id)).await?;
     let Item::Proposal { proposal } = &item else {
-        return Err(CliError::Local(format!("`proposal:{id}` is no proposal")));
+        return Err(CliError::Local(format!("`proposal:{id}` is not a proposal")));
     };
     let reply = preview_approval(context, proposal, revision).await?;
     Ok(ProposalView {
@@ -149,7 +149,7 @@ impl Render for ProposalView {
         text.line(format!("command   {}", proposal.command));
         text.line(format!("by        {} ({})", proposal.proposed_by, proposal.credential));
         text.line(format!("at        {}, revision {}", proposal.proposed_at, proposal.planned_at));
-        text.line(format!("until     {}", proposal.until));
+        text.line(format!("expires   {}", proposal.until));
         text.lines(proposal.reason.iter().map(|reason| format!("reason    “{reason}”")));
         text.lines(self.digest.iter().map(|digest| format!("digest    {digest}")));
         self.preview.render(text);

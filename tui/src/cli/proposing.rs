@@ -18,7 +18,7 @@ pub(crate) fn wrapped<A: Api>(
     let Some(Proposing { lasts_ms }) = context.proposing else { return Ok(command.clone()) };
     let Some(org) = command.org().or(context.org.as_ref()) else {
         return Err(CliError::Usage(format!(
-            "`{}` is about no organisation, so nobody there could approve it",
+            "cannot propose `{}`: only changes within an organisation can be approved",
             command.name()
         )));
     };

@@ -50,8 +50,8 @@ pub(crate) async fn list_in<A: Api>(
             && !context.sees_org(org).await?
         {
             return Err(CliError::Local(format!(
-                "nothing of this in org `{org}` is yours to see: `bailiwick whoami` says what you \
-                 hold, and an owner gives more"
+                "permission denied: you cannot list these objects in organisation `{org}`; run \
+                 `bailiwick whoami` to list your permissions, or ask an owner for access"
             )));
         }
         empty = Some(context.none().await);

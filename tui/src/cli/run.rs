@@ -21,7 +21,7 @@ pub(crate) async fn subcommand<A: Api>(
 ) -> Result<Exit, CliError> {
     match dispatch::action(context, subcommand) {
         Action::Query(_) if context.proposing.is_some() => {
-            Err(CliError::Usage("nothing to propose: this command changes nothing".to_owned()))
+            Err(CliError::Usage("nothing to propose: this command makes no changes".to_owned()))
         }
         Action::Query(query) => out.report(query.await?.as_ref()),
         Action::Change(change) => {
@@ -68,7 +68,7 @@ pub(crate) async fn preview<A: Api>(
         }
         Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login => {
             Err(CliError::Usage(
-                "`preview` takes a command that changes something, such as `allocate`".to_owned(),
+                "`preview` requires a command that makes a change, such as `allocate`".to_owned(),
             ))
         }
     }
@@ -82,8 +82,7 @@ pub(crate) async fn propose<A: Api>(
 ) -> Result<Exit, CliError> {
     if !can_be_proposed(&args.subcommand) {
         return Err(CliError::Usage(
-            "`propose` takes a command that changes something in an organisation, such as \
-             `allocate`"
+            "`propose` requires a command that changes an organisation, such as `allocate`"
                 .to_owned(),
         ));
     }
@@ -100,7 +99,9 @@ pub(crate) async fn propose<A: Api>(
     let exit = subcommand(&context, &args.subcommand, out).await?;
     let is_import = matches!(&*args.subcommand, Subcommand::Import(Import { dry_run: false, .. }));
     if is_import && exit == Exit::Done && !out.json {
-        out.note("each batch waits as a proposal: `bailiwick proposals` lists them")?;
+        out.note(
+            "each batch is a proposal awaiting approval: run `bailiwick proposals` to list them",
+        )?;
     }
     Ok(exit)
 }
@@ -123,7 +124,10 @@ pub(crate) async fn download<A: Api>(
 
 /// The error for `login` anywhere but on the program's own command line.
 pub(crate) fn nested_login() -> CliError {
-    CliError::Usage("`login` stands by itself: its code is who calls".to_owned())
+    CliError::Usage(
+        "`login` must be run on its own, because it authenticates with the invitation code"
+            .to_owned(),
+    )
 }
 
 async fn submit<A: Api>(

@@ -70,14 +70,14 @@ impl NewSecret {
     /// Describes the secret, as in "token of credential gateway-1".
     pub fn description(&self) -> String {
         match &self.purpose {
-            Purpose::Credential { id } => format!("token of credential {id}"),
+            Purpose::Credential { id } => format!("token for credential {id}"),
             Purpose::Invitation { user } => {
                 let user = user.trim_start_matches("user:");
-                format!("one-time code of user {user}, for `bailiwick login`")
+                format!("one-time `bailiwick login` code for user {user}")
             }
             Purpose::ApplicationKey { application, key_id } => {
                 let application = application.trim_start_matches("application:");
-                format!("key {key_id} of application {application}")
+                format!("key {key_id} for application {application}")
             }
         }
     }
@@ -132,7 +132,7 @@ pub(crate) async fn register<A: Api>(
 
 impl Render for SecretResult {
     fn render(&self, text: &mut Text) {
-        let advice = "`bailiwick credential list` shows whether it came into force";
+        let advice = "run `bailiwick credential list` to check whether the credential was created";
         render_outcome(&self.write, advice, text);
         let (Handover::Token { token: secret, token_file: file, .. }
         | Handover::Code { code: secret, code_file: file, .. }
@@ -140,12 +140,15 @@ impl Render for SecretResult {
         let description = &self.description;
         if let Some(secret) = secret {
             text.line(secret);
-            text.note(format!("this is the {description}; it is kept nowhere and shown only now"));
+            text.note(format!(
+                "this is the {description}; save it now, because it is not stored and cannot be \
+                 shown again"
+            ));
         }
         if let Some(file) = file
             && may_be_valid(&self.write.outcome)
         {
-            text.note(format!("{description} → {}", file.display()));
+            text.note(format!("wrote the {description} to {}", file.display()));
         }
     }
 
@@ -159,8 +162,8 @@ impl Render for SecretResult {
 pub async fn request_id<A: Api>(context: &Context<'_, A>) -> Result<RequestId, CliError> {
     if context.common.request_id.is_some() {
         return Err(CliError::Usage(
-            "--request-id: this makes another secret each time, so it can't be sent again: run it \
-             without"
+            "--request-id cannot be used with this command, because each run generates a new \
+             secret"
                 .to_owned(),
         ));
     }
@@ -188,7 +191,7 @@ pub async fn submit<A: Api>(
         // Polled first, so that signals are caught before anything is sent.
         biased;
         Ok(()) = interrupted() => {
-            Ok(SubmitOutcome::Unknown(format!("interrupted while request {id} was under way")))
+            Ok(SubmitOutcome::Unknown(format!("interrupted while request {id} was in flight")))
         }
         outcome = write::submit(context, command, id, None, reason) => outcome,
     };

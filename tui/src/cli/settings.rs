@@ -36,7 +36,9 @@ impl Settings {
     pub fn signed_in(self) -> Result<Self, CliError> {
         match self.client.credential {
             Credential::None => Err(CliError::Usage(
-                "nothing says who you are: `bailiwick login CODE` signs in with a code that `user invite` printed, or give --token-file, or --certificate and --key".to_owned(),
+                "no credential specified: run `bailiwick login CODE` with a code from `user \
+                 invite`, or pass --token-file, or --certificate and --key"
+                    .to_owned(),
             )),
             Credential::Certificate(_) | Credential::Token(_) => Ok(self),
         }
@@ -61,9 +63,7 @@ pub fn resolve(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError
         return Err(CliError::NoCluster);
     }
     if settings.client.ca.as_os_str().is_empty() {
-        return Err(CliError::Usage(
-            "the cluster's authority isn't known: give --ca FILE".to_owned(),
-        ));
+        return Err(CliError::Usage("no CA certificate specified: pass --ca FILE".to_owned()));
     }
     settings.client.name = concat!("bailiwick ", env!("CARGO_PKG_VERSION")).to_owned();
     if let Some(deadline) = common.deadline {
@@ -114,10 +114,10 @@ fn base(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
         None => return Ok(from_flags()),
     };
     let profile =
-        profiles.get(name).map_err(|e| CliError::Local(format!("{e} in `{}`", path.display())))?;
+        profiles.get(name).map_err(|e| CliError::Local(format!("{}: {e}", path.display())))?;
     let client = profiles.client_config(name).map_err(|e| local(&e))?;
     let org =
-        profile.org.as_deref().map(|org| build::value("the profile's org", org)).transpose()?;
+        profile.org.as_deref().map(|org| build::value("`org` in the profile", org)).transpose()?;
     let environment = profile.environment.clone().unwrap_or_else(|| name.to_owned());
     Ok(Settings { client, org, environment, read_only: profile.read_only })
 }
@@ -131,10 +131,11 @@ fn credential(common: &Common) -> Result<Option<Credential>, CliError> {
         }))),
         (None, None, Some(file)) => token(file).map(|token| Some(Credential::Token(token))),
         (Some(_), Some(_), Some(_)) => Err(CliError::Usage(
-            "both a certificate and --token-file are given: one proves who calls".to_owned(),
+            "--certificate cannot be combined with --token-file: pass only one credential"
+                .to_owned(),
         )),
-        (Some(_), None, _) => Err(CliError::Usage("--certificate needs its --key".to_owned())),
-        (None, Some(_), _) => Err(CliError::Usage("--key needs its --certificate".to_owned())),
+        (Some(_), None, _) => Err(CliError::Usage("--certificate requires --key".to_owned())),
+        (None, Some(_), _) => Err(CliError::Usage("--key requires --certificate".to_owned())),
     }
 }
 
@@ -186,10 +187,11 @@ mod tests {
     fn without_a_cluster_the_remedy_is_named() {
         assert_eq!(
             told(Common::default()),
-            "no cluster is named: give --dev, --profile NAME, or --nodes and --ca with what says who you are (--token-file)"
+            "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca with a \
+             credential such as --token-file"
         );
         let nodes = Common { nodes: vec!["n1:7001".to_owned()], ..Common::default() };
-        assert_eq!(told(nodes.clone()), "the cluster's authority isn't known: give --ca FILE");
+        assert_eq!(told(nodes.clone()), "no CA certificate specified: pass --ca FILE");
         let stranger = resolve(&Common { ca: Some("ca.pem".into()), ..nodes.clone() }, &nowhere)
             .and_then(Settings::signed_in);
         assert!(
@@ -199,10 +201,10 @@ mod tests {
         );
         let half =
             Common { ca: Some("ca.pem".into()), certificate: Some("me.pem".into()), ..nodes };
-        assert_eq!(told(half), "--certificate needs its --key");
+        assert_eq!(told(half), "--certificate requires --key");
         assert!(
             told(Common { dev: true, ..Common::default() })
-                .contains("no place to look for a development cluster")
+                .contains("cannot locate the development cluster")
         );
     }
 

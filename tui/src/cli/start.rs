@@ -124,7 +124,7 @@ pub(crate) fn wrong_for_json(
     }
     Some(match error.kind() {
         ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => CliError::Usage(
-            "the command isn't complete: `--help` after it shows what can follow".to_owned(),
+            "incomplete command: add `--help` to list its subcommands and arguments".to_owned(),
         ),
         _ => error.into(),
     })
@@ -140,7 +140,7 @@ pub(crate) fn report_error(error: &CliError, out: &mut Out<'_>) -> Exit {
             out.value(&show::fields(&failure))
         }
         CliError::Call(cause) if cause.is_temporary() => out.note(&format!(
-            "bailiwick: {error}; `bailiwick cluster status` says how the nodes are"
+            "bailiwick: {error}; run `bailiwick cluster status` to check the nodes"
         )),
         _ => out.note(&format!("bailiwick: {error}")),
     };
@@ -181,10 +181,14 @@ pub(crate) fn reminder(credential: &Credential, now: SystemTime) -> Option<Strin
     let told = expiry.notice(now)?;
     let register = "`bailiwick credential create operator ID --with-certificate FILE`";
     Some(if expiry.is_over(now) {
-        format!("your certificate {told}: have another operator register a new one by {register}")
+        format!(
+            "your certificate {told}: ask another platform operator to register a new one with \
+             {register}"
+        )
     } else {
         format!(
-            "your certificate {told}: while it still lets you in, make another by `bailiwick-node certs --dir DIR --operator NAME` and register it by {register}"
+            "your certificate {told}: before it expires, create a new one with `bailiwick-node \
+             certs --dir DIR --operator NAME` and register it with {register}"
         )
     })
 }
@@ -197,8 +201,8 @@ fn login_of(cli: &Cli, args: &Login, out: &mut Out<'_>) -> Result<Exit, CliError
     let mut settings = match settings::resolve(&common, &environment) {
         Err(CliError::NoCluster) => {
             return Err(CliError::Usage(
-                "name the cluster: `bailiwick --nodes HOST:PORT --ca ca.pem login CODE`; whoever \
-                 invited you has both"
+                "no cluster specified: run `bailiwick --nodes HOST:PORT --ca ca.pem login CODE`; \
+                 ask the person who invited you for the address and the CA certificate"
                     .to_owned(),
             ));
         }
@@ -209,8 +213,8 @@ fn login_of(cli: &Cli, args: &Login, out: &mut Out<'_>) -> Result<Exit, CliError
     } else {
         args.code.clone()
     };
-    let code =
-        Token::parse(code.trim()).map_err(|error| CliError::Usage(format!("the code: {error}")))?;
+    let code = Token::parse(code.trim())
+        .map_err(|error| CliError::Usage(format!("invalid invitation code: {error}")))?;
     settings.client.credential = Credential::Token(code);
     let config =
         Profiles::path(&environment).map_err(|error| CliError::Local(error.to_string()))?;
@@ -253,7 +257,11 @@ fn terminal() -> Option<ReadLine> {
 pub(crate) fn reader(is_seen: bool) -> ReadLine {
     if !is_seen {
         return || {
-            Err(CliError::Usage("standard error is redirected, so nobody sees the question: give --yes, or don't redirect it".to_owned()))
+            Err(CliError::Usage(
+                "cannot prompt for confirmation, because standard error is redirected: pass \
+                 --yes, or remove the redirection"
+                    .to_owned(),
+            ))
         };
     }
     || {
@@ -310,5 +318,5 @@ fn runtime(mut builder: Builder) -> Result<Runtime, CliError> {
         .thread_stack_size(8 << 20)
         .enable_all()
         .build()
-        .map_err(|error| CliError::Local(format!("no runtime: {error}")))
+        .map_err(|error| CliError::Local(format!("cannot start the async runtime: {error}")))
 }

@@ -69,22 +69,24 @@ async fn create<A: Api>(
     let Suggested { reply, unasked, .. } = ask_cluster(context, verb).await?;
     if unasked > 0 {
         let message = format!(
-            "{}: {unasked} of its different calls would be left out, since {SUGGEST_CALLS_MAX} is the most: give their paths without ids, or a part of the log",
+            "{}: too many distinct calls ({unasked} over the limit of {SUGGEST_CALLS_MAX}): \
+             replace the IDs in the paths with placeholders, or use part of the log",
             log.display()
         );
         return Err(CliError::Local(message));
     }
     if reply.grants.is_empty() {
         return Err(CliError::Local(format!(
-            "{}: no call of it needs a grant that could be given: nothing to create",
+            "{}: nothing to create: no call in the log needs a grant that an access group can \
+             provide",
             log.display()
         )));
     }
     let mut warnings = Vec::new();
     if reply.left_total > 0 {
-        let left = counted(reply.left_total, "different call");
+        let left = counted(reply.left_total, "distinct call");
         warnings.push(format!(
-            "no group can permit {left} of the log: leave out --create to see which"
+            "no access group can permit {left} in the log: omit --create for details"
         ));
     }
     let description =
@@ -111,7 +113,7 @@ async fn ask_cluster<A: Api>(
             "" => 1,
             text => text.parse().map_err(|_| {
                 CliError::Local(format!(
-                    "{}:{}: count: `{text}` is no whole number",
+                    "{}:{}: count: invalid value `{text}`: expected a whole number",
                     log.display(),
                     record.line
                 ))
@@ -148,21 +150,29 @@ impl Render for SuggestionView {
                 grants.iter().map(|grant| format!("  {}", show::word(&show::fields(grant)))),
             );
         } else if *covered > 0 {
-            text.line("no cell is needed: the calls that can pass are open to all");
+            text.line(
+                "no grants are needed: every call that can be permitted is to an open endpoint",
+            );
         } else {
-            text.line("no cell would let any of these calls pass");
+            text.line("no grant would permit any of these calls");
         }
-        let all = counted(*different_calls as u64, "different call");
-        text.line(format!("{all} in the log; the group permits {}", counted(*covered, "call")));
+        let all = counted(*different_calls as u64, "distinct call");
+        text.line(format!(
+            "{all} in the log; the suggested access group permits {}",
+            counted(*covered, "call")
+        ));
         if *not_asked > 0 {
             text.note(format!(
-                "of the different calls, the {not_asked} least frequent were not looked at: at \
-                 most {SUGGEST_CALLS_MAX} can be"
+                "only the {SUGGEST_CALLS_MAX} most frequent distinct calls were analysed; \
+                 {not_asked} skipped"
             ));
         }
         if *left_total > 0 {
             text.line("");
-            text.line(format!("no group can permit {}:", counted(*left_total, "different call")));
+            text.line(format!(
+                "no access group can permit {}:",
+                counted(*left_total, "distinct call")
+            ));
             let columns = ["method", "path", "reason", "count"];
             text.table(
                 &columns,
@@ -175,7 +185,7 @@ impl Render for SuggestionView {
         }
         if !grants.is_empty() {
             text.line("");
-            text.line("to create it:");
+            text.line("to create the access group, run:");
             text.line(format!("  {}", self.command));
         }
     }

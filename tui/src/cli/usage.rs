@@ -14,6 +14,7 @@ use super::context::Context;
 use super::exit::CliError;
 use super::render::{Render, Text};
 use crate::api::Api;
+use crate::show::node_list;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -71,34 +72,38 @@ pub(crate) async fn usage<A: Api>(
 impl Render for UsageReport {
     fn render(&self, text: &mut Text) {
         if self.rows.is_empty() {
-            text.note("none");
+            text.note("no results");
         } else {
             text.table(&["last", "kind", "grant"], self.rows.iter().map(cells));
         }
         if self.more {
-            text.note("there are more: raise --limit, or leave it out");
+            text.note("more rows are available: raise or omit --limit");
         }
-        let answered = node_list(self.windows.iter().map(|window| window.node));
-        text.note(format!("counted since {}, by nodes {answered}", self.since_time));
+        let answered = node_list(&Vec::from_iter(self.windows.iter().map(|window| window.node)));
+        text.note(format!("counted since {} on {answered}", self.since_time));
         if !self.silent.is_empty() {
-            let silent = node_list(self.silent.iter().copied());
-            text.note(format!("no answer from nodes {silent}: what was used there is missing"));
+            let silent = node_list(&Vec::from_iter(self.silent.iter().copied()));
+            text.note(format!("no response from {silent}: usage recorded there is missing"));
         }
         for window in self.windows.iter().filter(|window| window.missed > 0) {
             text.note(format!(
-                "node {} had no room for {} since {}: it may know of less than was used",
+                "node {} dropped {} since {} for lack of capacity: usage may be under-reported",
                 window.node,
-                counted(window.missed, "use"),
+                counted(window.missed, "usage record"),
                 window.since_time
             ));
         }
         for window in self.windows.iter().filter(|window| window.pending > 0) {
-            let pending = counted(window.pending, "use");
-            text.note(format!("node {} has yet to look at {pending}: ask again", window.node));
+            let pending = counted(window.pending, "usage record");
+            text.note(format!(
+                "node {} has not yet processed {pending}: run the command again",
+                window.node
+            ));
         }
         if let Some(days) = self.uncovered_days {
             text.note(format!(
-                "that is less than the {} asked for: what is used seldom may seem unused",
+                "usage data covers less than the {} requested: rarely used grants may appear \
+                 unused",
                 counted(u64::from(days), "day")
             ));
         }
@@ -112,8 +117,4 @@ fn cells(row: &GrantUsage) -> Vec<String> {
         None => "never".to_owned(),
     };
     vec![last, row.kind.clone(), row.grant.clone()]
-}
-
-fn node_list(ids: impl Iterator<Item = u64>) -> String {
-    ids.map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
 }

@@ -41,7 +41,10 @@ pub(crate) async fn watch<A: Api>(
         }
     }
     if context.sees_a_part().await {
-        out.note("only changes that you may see are shown: `bailiwick whoami` says what you hold")?;
+        out.note(
+            "showing only the changes that you are permitted to see: run `bailiwick whoami` to \
+             list your permissions",
+        )?;
     }
     while left != Some(0) {
         let max =
@@ -61,7 +64,11 @@ pub(crate) async fn watch<A: Api>(
             out.note(&format!("watching from revision {}", reply.next))?;
         }
         if let Some(floor) = reply.compacted {
-            out.note(&format!("changes before revision {floor} are no longer kept, or a backup was restored: read the lists again; going on from {}", reply.next))?;
+            out.note(&format!(
+                "changes before revision {floor} are no longer retained, or a backup was \
+                 restored: reload any cached lists; continuing from revision {}",
+                reply.next
+            ))?;
         }
         for event in reply.events {
             out.report(&WatchEvent::new(event, reply.receipt.as_ref()))?;

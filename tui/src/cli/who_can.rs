@@ -82,22 +82,22 @@ impl Render for WhoCanView {
     fn render(&self, text: &mut Text) {
         let WhoCanReport { rows, totals, more, .. } = &self.report;
         if rows.is_empty() {
-            text.note("nobody");
+            text.note("no subjects are permitted");
         } else {
             let columns = ["subject", "reason", "obligations", "places", "would_deny"];
             sparse_table(&columns, &fields_of(rows), text);
             if *more {
                 let shown = match totals.values().sum::<u64>() {
-                    0 => "there are more".to_owned(),
-                    total => format!("{} of {total}", rows.len()),
+                    0 => "more rows are available".to_owned(),
+                    total => format!("showing {} of {total}", rows.len()),
                 };
-                text.note(format!("{shown}: raise --limit, or leave it out"));
+                text.note(format!("{shown}: raise or omit --limit"));
             }
         }
         if let Some(place) = &self.incomplete_for {
             text.note(format!(
-                "users who may do it only in a part of {place} may be missing: ask for that part \
-                 with --place"
+                "users who are permitted in only part of {place} may be missing: use --place to \
+                 query that part"
             ));
         }
     }
@@ -185,9 +185,9 @@ impl Render for WhatCanView {
         ];
         let shown: usize = sections.iter().map(|(_, _, rows)| rows.len()).sum();
         if let Some(reason) = report.closed {
-            text.line(format!("nothing at all: {reason}"));
+            text.line(format!("no access: {reason}"));
         } else if shown == 0 {
-            text.note("nothing");
+            text.note("no access");
         }
         let filled = sections.iter().filter(|(_, _, rows)| !rows.is_empty());
         for (index, (title, columns, rows)) in filled.enumerate() {
@@ -198,7 +198,7 @@ impl Render for WhatCanView {
             sparse_table(columns, rows, text);
         }
         if report.more {
-            text.note(format!("{shown} of {}: raise --limit, or leave it out", report.total));
+            text.note(format!("showing {shown} of {}: raise or omit --limit", report.total));
         }
     }
 
@@ -237,7 +237,7 @@ pub(crate) async fn scopes<A: Api>(
 impl Render for EffectiveScopes {
     fn render(&self, text: &mut Text) {
         if self.scopes.is_empty() {
-            text.note("none");
+            text.note("no scopes");
         } else {
             sparse_table(&SCOPE_COLUMNS, &fields_of(&self.scopes), text);
         }

@@ -36,7 +36,7 @@ impl Render for Identity {
         text.lines(caller.org.iter().map(|org| format!("org         {org}")));
         text.lines(caller.user.iter().map(|user| format!("user        {user}")));
         text.lines(caller.application.iter().map(|id| format!("application {id}")));
-        text.lines(caller.until.map(|until| format!("until       {}", moment(until))));
+        text.lines(caller.until.map(|until| format!("expires     {}", moment(until))));
         text.line(format!("cluster     {}, answered by node {}", caller.cluster, caller.node));
         if let Some(held) = &self.holds {
             render_summary(held, text);
@@ -48,22 +48,22 @@ impl Render for Identity {
 fn render_summary(held: &Holdings, text: &mut Text) {
     let suspended = if held.active { "" } else { ", suspended" };
     text.line(format!("name        {}{suspended}", held.name));
-    let mut nothing = "nothing yet";
+    let mut nothing = "none";
     if let Who::User { user_type, places, credentials, .. } = &held.who {
         text.line(format!("type        {user_type}"));
         if credentials.len() > 1 {
             text.line(format!(
-                "signs in    with {}: `credential revoke` ends what isn't yours",
+                "credentials {}: use `credential revoke` on any that you do not recognise",
                 among(credentials, credentials.len() as u64)
             ));
         }
         if *user_type == UserType::Owner {
-            return text.line("holds       everything");
+            return text.line("permissions all");
         }
         if *user_type == UserType::Admin && !places.is_empty() {
             let places = among(places, places.len() as u64);
             text.line(format!("manages     standard users at {places}"));
-            nothing = "nothing else yet";
+            nothing = "no others";
         }
     }
     let holds_nothing = held.groups.is_empty()
@@ -72,11 +72,13 @@ fn render_summary(held: &Holdings, text: &mut Text) {
         && held.access_group.is_none()
         && held.scopes.is_empty();
     match (&held.contact, holds_nothing) {
-        (Some(contact), true) => text.line(format!("holds       {nothing}: ask {contact}")),
-        (Some(contact), false) => text.line(format!("for more    ask {contact}")),
-        (None, true) => {
-            text.line(format!("holds       {nothing}, and the organisation names nobody to ask"))
+        (Some(contact), true) => {
+            text.line(format!("permissions {nothing}: ask {contact} for access"))
         }
+        (Some(contact), false) => text.line(format!("contact     {contact}")),
+        (None, true) => text.line(format!(
+            "permissions {nothing}; the organisation has no contact for access requests"
+        )),
         (None, false) => {}
     }
 }

@@ -135,7 +135,7 @@ pub(crate) async fn dry_run<A: Api>(
         Some(_) => Revision(0),
     };
     if !can_be_previewed(commands) {
-        return Err(CliError::Local(format!("{TOO_LARGE}: preview a part of it")));
+        return Err(CliError::Local(format!("{TOO_LARGE}: split it into smaller changes")));
     }
     ask_preview(context, commands, false, newest).await.map(PreviewResult)
 }
@@ -176,10 +176,12 @@ fn progress(submitted: &Submitted, expects_digest: bool) -> Option<BatchProgress
     let advice = match submitted.outcome {
         _ if submitted.invalid_batch.is_some() => "nothing was sent".to_owned(),
         // The remaining change has another digest.
-        _ if expects_digest => "preview the rest, and apply it with the new digest".to_owned(),
+        _ if expects_digest => {
+            "preview the remaining changes and apply them with the new digest".to_owned()
+        }
         // A rejection is recorded under its ID, so a retry needs a new one.
-        SubmitOutcome::Rejected(_) => "the same command goes on".to_owned(),
-        _ => format!("the same command with --request-id {request_id} goes on"),
+        SubmitOutcome::Rejected(_) => "run the same command again to continue".to_owned(),
+        _ => format!("run the same command with --request-id {request_id} to continue"),
     };
     Some(BatchProgress { applied, batches, advice })
 }
@@ -195,8 +197,8 @@ fn note_dependent_proposal<A>(
         return Ok(());
     }
     out.note(&format!(
-        "this takes {batches} proposals, and part {} may need an earlier one to be approved \
-         first: propose less at once",
+        "the change needs {batches} proposals, and part {} may depend on an earlier part being \
+         approved first: propose a smaller change",
         index + 1
     ))
 }

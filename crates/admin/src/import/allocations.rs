@@ -29,14 +29,14 @@ pub(super) async fn check_inherited(
             groups.push((group.id.clone(), fold(group.name.as_str())));
         }
     }
-    let default_text = default.as_ref().map_or("nothing".to_owned(), |id| format!("`{id}`"));
+    let default_text = default.as_ref().map_or("not set".to_owned(), |id| format!("`{id}`"));
     let mut errors = Vec::new();
     for (row, line) in rows.iter().zip(lines) {
         let Some(named) = &row.inherited else { continue };
         if default.is_none() || find_group(&groups, named.0.trim()) != default.as_ref() {
             let message = format!(
-                "the store inherits the default, which is {default_text}: write `explicit` under \
-                 `via` to give it `{}`, or leave the group blank",
+                "the store inherits the default access group, which is {default_text}: set `via` \
+                 to `explicit` to allocate `{}`, or leave `access_group` empty",
                 named.0
             );
             let code = RowErrorCode::NotDefaultGroup;

@@ -15,7 +15,7 @@ const DIGITS: usize = 7;
 
 /// A text that is not a valid latitude or longitude.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("`{text}` is no {axis}: a decimal between -{limit} and {limit} degrees")]
+#[error("invalid {axis} `{text}`: expected decimal degrees between -{limit} and {limit}")]
 pub struct InvalidDegrees {
     text: String,
     axis: &'static str,

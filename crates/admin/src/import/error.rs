@@ -9,14 +9,17 @@ use crate::parse::ColumnMapping;
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ImportError {
     /// A mapping names a column that such files don't have.
-    #[error("{}={}: {noun} have {}", mapping.ours, mapping.theirs, known.join(", "))]
+    #[error(
+        "{}={}: unknown column; the columns for {noun} are {}",
+        mapping.ours, mapping.theirs, known.join(", ")
+    )]
     UnknownMapping { mapping: ColumnMapping, noun: &'static str, known: Vec<&'static str> },
-    #[error("{0}=…: given twice")]
+    #[error("{0}=…: the column is mapped more than once")]
     DuplicateMapping(String),
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     InvalidRows(Vec<RowError>),
     /// Holds the number of the row, from 1.
-    #[error("row {0} alone is larger than a batch may be")]
+    #[error("row {0} exceeds the maximum batch size")]
     RowTooLarge(usize),
     #[error("{}", .0.message)]
     Encode(ApiError),

@@ -53,7 +53,7 @@ pub(super) async fn match_users(
     for (row, line) in rows.iter_mut().zip(lines) {
         for group in row.groups.iter().filter(|group| !known.contains_key(&fold(group))) {
             let message = format!(
-                "there is no user group `{group}`: `bailiwick user-group create` makes one"
+                "user group `{group}` not found: create it with `bailiwick user-group create`"
             );
             errors.push(RowError::new(
                 *line,
@@ -138,7 +138,8 @@ fn id_conflicts<'a>(
         };
         if fold(holder) != fold(email) {
             let message = format!(
-                "`{email}` would get the id `{id}`, which `{holder}` has: give each an id of their own in a column `id`"
+                "the ID `{id}` derived from `{email}` is already used by `{holder}`: add an `id` \
+                 column with a unique ID for each user"
             );
             errors.push(RowError::new(*line, "email", RowErrorCode::IdConflict, message));
         }

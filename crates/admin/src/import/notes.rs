@@ -57,7 +57,7 @@ impl Notes {
     pub fn describe_unused_columns(&self) -> Option<String> {
         let word = if self.unused_columns.len() == 1 { "column" } else { "columns" };
         (!self.unused_columns.is_empty())
-            .then(|| format!("{word} not read: {}", self.unused_columns.join(" · ")))
+            .then(|| format!("ignored {word}: {}", self.unused_columns.join(" · ")))
     }
 
     /// Formats the notes as text. `noun` is the plural for the rows.
@@ -69,46 +69,52 @@ impl Notes {
         );
         if self.repeats > 0 {
             first.push_str(&format!(
-                ", {} ({} of them exact)",
-                counted(self.repeats, "repeat"),
+                ", {} ({} exact)",
+                counted(self.repeats, "duplicate"),
                 self.repeats_exact
             ));
         }
         let mut lines = vec![first];
         if self.lines_above_header > 0 {
             lines.push(format!(
-                "  {} above the header: not read",
+                "  ignored {} above the header",
                 counted(self.lines_above_header, "line")
             ));
         }
         lines.extend(self.describe_unused_columns().map(|message| format!("  {message}")));
         if self.nulls > 0 {
-            lines.push(format!("  {} × NULL: read as blank", self.nulls));
+            lines.push(format!("  {} × NULL: treated as empty", self.nulls));
         }
         lines.extend(
             self.templates.iter().map(|(note, count)| format!("  {count} × {}", note.text())),
         );
         if self.unmapped > 0 {
-            let unless = "unless it is open or has scopes or permissions already";
+            let unless = "unless it is open or already has scopes or permissions";
             lines.push(format!(
-                "  {} × no resource: such an endpoint is denied to everybody, {unless}",
+                "  {} × no resource: all requests to such an endpoint are denied, {unless}",
                 self.unmapped
             ));
         }
         if self.resource_kept > 0 {
-            lines.push(format!("  {} × no resource in the file: a new endpoint is denied to everybody, others keep \
-                 theirs", self.resource_kept));
+            lines.push(format!(
+                "  {} × no resource in the file: new endpoints deny all requests, and existing \
+                 endpoints keep their resource",
+                self.resource_kept
+            ));
         }
         let similar = self.similar_resources();
         for names in similar.iter().take(SIMILAR_SHOWN_MAX) {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             lines.push(format!(
-                "  resource names that differ by case or number only: {}",
+                "  resource names that differ only in letter case or a plural ending: {}",
                 names.join(" · ")
             ));
         }
         if similar.len() > SIMILAR_SHOWN_MAX {
-            lines.push(format!("  and {} more such names", similar.len() - SIMILAR_SHOWN_MAX));
+            lines.push(format!(
+                "  and {} more with similar names",
+                similar.len() - SIMILAR_SHOWN_MAX
+            ));
         }
         lines
     }

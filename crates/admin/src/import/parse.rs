@@ -185,7 +185,7 @@ impl<'a, R: Row> Collector<'a, R> {
                     cells.report(
                         R::KEY_COLUMN,
                         RowErrorCode::ConflictingRows,
-                        format!("`{key}` stands on line {line} too, with another {what}"),
+                        format!("duplicate `{key}`: line {line} has a different {what}"),
                     );
                 }
             }
@@ -251,9 +251,11 @@ mod tests {
             text,
             &[
                 "4: code: `Pop 3` is no store code: it must start with a lower-case letter or a digit",
-                "8: code: `pop-2` stands on line 3 too, with another name, external_ids, latitude, longitude",
-                "9: concept: the row ends after 4 of 10 columns",
-                "11: latitude: `505.925` is no latitude: a decimal between -90 and 90 degrees",
+                "8: code: duplicate `pop-2`: line 3 has a different name, external_ids, \
+                 latitude, longitude",
+                "9: concept: the row has only 4 of 10 columns",
+                "11: latitude: invalid latitude `505.925`: expected decimal degrees between -90 \
+                 and 90",
             ],
         );
         assert_eq!(parsed.rows.len(), 8);
@@ -292,10 +294,11 @@ mod tests {
             "code,name,latitude,longitude,zone\nNorth,,95,x,a b\n",
             &[
                 "2: code: `North` is no store code: it must start with a lower-case letter or a digit",
-                "2: name: the cell is blank: it is needed",
+                "2: name: a value is required",
                 "2: zone: `a b` is no zone code: only letters, digits, `.`, `_` and `-` may stand in it",
-                "2: latitude: `95` is no latitude: a decimal between -90 and 90 degrees",
-                "2: longitude: `x` is no longitude: a decimal between -180 and 180 degrees",
+                "2: latitude: invalid latitude `95`: expected decimal degrees between -90 and 90",
+                "2: longitude: invalid longitude `x`: expected decimal degrees between -180 and \
+                 180",
             ],
         );
     }
@@ -306,13 +309,13 @@ mod tests {
         assert_eq!((parsed.rows.len(), parsed.notes.repeats), (1, 2));
         stores(
             "code,name\na,A\nb,B\na,C\n",
-            &["4: code: `a` stands on line 2 too, with another name"],
+            &["4: code: duplicate `a`: line 2 has a different name"],
         );
         stores(
             "code,name,latitude\na,A,91\na,B,1\n",
             &[
-                "2: latitude: `91` is no latitude: a decimal between -90 and 90 degrees",
-                "3: code: `a` stands on line 2 too, with another name, latitude",
+                "2: latitude: invalid latitude `91`: expected decimal degrees between -90 and 90",
+                "3: code: duplicate `a`: line 2 has a different name, latitude",
             ],
         );
     }
@@ -330,7 +333,7 @@ mod tests {
         let other = read("method,path,resource,level\nPOST,/a,R,\nPOST,/a,S,Read\n");
         assert_eq!(
             errors(&other, ImportKind::Endpoints),
-            ["3: path: `POST /a` stands on line 2 too, with another resource, level"]
+            ["3: path: duplicate `POST /a`: line 2 has a different resource, level"]
         );
     }
 
@@ -353,7 +356,8 @@ mod tests {
             b"method,path,scopes\nGET,/a,\nGET,/b,order.read\n",
             &layout(&[]),
         );
-        let message = "2 rows: 2 endpoints\n  1 × no resource in the file: a new endpoint is denied to everybody, others keep theirs";
+        let message = "2 rows: 2 endpoints\n  1 × no resource in the file: new endpoints deny all \
+             requests, and existing endpoints keep their resource";
         assert_eq!(
             (parsed.notes.lines("endpoints").join("\n").as_str(), parsed.notes.unmapped),
             (message, 0)
@@ -363,7 +367,7 @@ mod tests {
     #[test]
     fn extra_cells_must_be_blank() {
         stores("code,name\na,A,,\n", &[]);
-        stores("code,name\na,A,x\n", &["2: column 3: the row has 3 columns, the header 2"]);
+        stores("code,name\na,A,x\n", &["2: column 3: the row has 3 columns, but the header has 2"]);
     }
 
     #[test]
@@ -372,18 +376,20 @@ mod tests {
             "Stores, as of 17 December\ncode,name,language,manager\na,A,\\N,Ada\nb,B,NULL,Ben\n",
             &[],
         );
-        let message = "2 rows: 2 stores\n  1 line above the header: not read\n  column not read: manager\n  2 × NULL: read as blank";
+        let message = "2 rows: 2 stores\n  ignored 1 line above the header\n  ignored column: \
+                       manager\n  2 × NULL: treated as empty";
         assert_eq!(parsed.notes.lines("stores").join("\n"), message);
-        stores("code,name\na,NULL\n", &["2: name: the cell is blank: it is needed"]);
+        stores("code,name\na,NULL\n", &["2: name: a value is required"]);
     }
 
     #[test]
     fn ag_40_a_damaged_cell_causes_one_error() {
-        let damage = "what a spreadsheet makes of a long number, and its last digits are gone: give the column the format Text there, and enter it anew";
-        let message = |cell: &str| format!("{damage}; if it is the text itself, write `'{cell}`");
+        let damage = "a long number that a spreadsheet has rounded: format the column as Text \
+                      and enter the value again";
+        let message = |cell: &str| format!("{damage}; to use the text literally, write `'{cell}`");
         let (code, id) = (
-            format!("2: code: `4.2E+11` is {}", message("4.2E+11")),
-            format!("3: external_ids: `4,2E+011` is {}", message("4,2E+011")),
+            format!("2: code: `4.2E+11` looks like {}", message("4.2E+11")),
+            format!("3: external_ids: `4,2E+011` looks like {}", message("4,2E+011")),
         );
         stores(
             "code,name,external_ids\n4.2E+11,A,x\nb,B,\"4,2E+011\"\nc,C,'4.2E+11\n",
@@ -403,7 +409,7 @@ mod tests {
         let message = errors(&rounded, ImportKind::Stores);
         assert!(
             message.len() == 2
-                && message.iter().all(|error| error.contains("its last digits are gone")),
+                && message.iter().all(|error| error.contains("a spreadsheet has rounded")),
             "{message:?}"
         );
     }

@@ -45,10 +45,10 @@ impl<'a> Cells<'a> {
         let mut cells = Self { table, record, errors: Vec::new() };
         let (actual, expected) = (record.cells.len(), table.header.len());
         if actual < expected {
-            let message = format!("the row ends after {actual} of {expected} columns");
+            let message = format!("the row has only {actual} of {expected} columns");
             cells.report(&table.column_name(actual), RowErrorCode::WrongCellCount, message);
         } else if record.cells.iter().skip(expected).any(|cell| !cell.is_empty()) {
-            let message = format!("the row has {actual} columns, the header {expected}");
+            let message = format!("the row has {actual} columns, but the header has {expected}");
             cells.report(&table.column_name(expected), RowErrorCode::WrongCellCount, message);
         }
         cells.errors.extend(table.damaged_cells(record));
@@ -80,7 +80,7 @@ impl<'a> Cells<'a> {
     fn parse_required<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<T> {
         match self.checked_text(column).ok()?? {
             "" => {
-                self.report(column, RowErrorCode::MissingValue, "the cell is blank: it is needed");
+                self.report(column, RowErrorCode::MissingValue, "a value is required");
                 None
             }
             text => self.or_report(column, text.parse()),
@@ -323,7 +323,10 @@ impl Row for AllocationImport {
             cells.parse_optional("via", |text| match text.to_ascii_lowercase().as_str() {
                 VIA_EXPLICIT => Ok(false),
                 VIA_DEFAULT => Ok(true),
-                _ => Err(format!("`{}` is neither {VIA_EXPLICIT} nor {VIA_DEFAULT}", shown(text))),
+                _ => Err(format!(
+                    "invalid value `{}`: expected `{VIA_EXPLICIT}` or `{VIA_DEFAULT}`",
+                    shown(text)
+                )),
             });
         let (store, group, inherits) =
             (store?, group?.value().cloned().map(GroupRef), inherits? == Field::To(true));
@@ -462,7 +465,7 @@ impl FromStr for Method {
             |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_');
         if upper.is_empty() || upper.len() > METHOD_BYTES_MAX || !upper.bytes().all(token) {
             return Err(format!(
-                "`{}` is no method: it is a word such as GET or POST",
+                "invalid HTTP method `{}`: expected a name such as GET or POST",
                 shown(text)
             ));
         }

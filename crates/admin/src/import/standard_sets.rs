@@ -146,9 +146,8 @@ fn set_id(platform: &Platform, name: &Name) -> Result<SetId, String> {
     base.truncate(CODE_CHARS_MAX - 4);
     let is_unused = |id: &String| platform.sets.iter().all(|set| set.id.as_str() != id);
     let ids = std::iter::once(base.clone()).chain((2..1_000).map(|n| format!("{base}-{n}")));
-    let id = ids
-        .into_iter()
-        .find(is_unused)
-        .ok_or_else(|| format!("a thousand sets are called like `{name}`: rename it"))?;
+    let id = ids.into_iter().find(is_unused).ok_or_else(|| {
+        format!("too many permission sets have a name similar to `{name}`: rename the set")
+    })?;
     id.parse().map_err(|error: bailiwick_policy::ids::BadId| error.to_string())
 }

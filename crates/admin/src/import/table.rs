@@ -174,7 +174,7 @@ pub fn read(
             1,
             "header",
             RowErrorCode::InvalidHeader,
-            "the file is empty: its first line names the columns",
+            "the file is empty: expected a header row with column names",
         )]);
     };
     let text =
@@ -303,7 +303,8 @@ fn locate_columns(
                         .is_some_and(|other| !find_column(header, other).is_empty()) => {}
             ([], None) => {
                 let message = format!(
-                    "there is no such column: name it by --map {}=THEIRS; {}",
+                    "required column not found: add it, or map another column to it with `--map \
+                     {}=HEADER`; {}",
                     column.name,
                     describe_header(header)
                 );
@@ -311,7 +312,7 @@ fn locate_columns(
             }
             ([], Some(theirs)) => {
                 let message =
-                    format!("there is no column `{}`; {}", shown(theirs), describe_header(header));
+                    format!("column `{}` not found; {}", shown(theirs), describe_header(header));
                 errors.push(RowError::new(line, column.name, RowErrorCode::InvalidHeader, message));
             }
             ([..], _) => {
@@ -319,7 +320,10 @@ fn locate_columns(
                     line,
                     column.name,
                     RowErrorCode::InvalidHeader,
-                    format!("`{}` heads several columns", shown(theirs.unwrap_or(column.name))),
+                    format!(
+                        "column `{}` appears more than once in the header",
+                        shown(theirs.unwrap_or(column.name))
+                    ),
                 ));
             }
         }
@@ -352,12 +356,12 @@ fn find_column(header: &[String], wanted: &str) -> Vec<usize> {
 fn describe_header(header: &[String]) -> String {
     let names: Vec<String> =
         header.iter().take(20).map(|name| format!("`{}`", shown(name))).collect();
-    let text = format!("the file has {}", names.join(", "));
+    let text = format!("the header contains {}", names.join(", "));
     match header {
         [only] if only.contains([';', '\t', '|', ',']) => {
             let hint =
-                "a spreadsheet that opens a file so divides what `export --delimiter ';'` writes";
-            format!("{text}, all in one cell: is another --delimiter meant? {hint}")
+                "if your spreadsheet opens CSV files as one column, export with `--delimiter ';'`";
+            format!("{text} as a single column: check --delimiter; {hint}")
         }
         _ => text,
     }
@@ -407,26 +411,28 @@ mod tests {
     fn header_errors_suggest_a_fix() {
         assert_eq!(
             errors("store_id,name\n1,A\n", &[]),
-            [
-                "1: code: there is no such column: name it by --map code=THEIRS; the file has `store_id`, `name`"
-            ]
+            ["1: code: required column not found: add it, or map another column to it with \
+                 `--map code=HEADER`; the header contains `store_id`, `name`"]
         );
         assert_eq!(
             errors("store_id,name\n1,A\n", &[("code", "id")]),
-            ["1: code: there is no column `id`; the file has `store_id`, `name`"]
+            ["1: code: column `id` not found; the header contains `store_id`, `name`"]
         );
         for blank in ["", "\n\n", ",,\n"] {
             assert_eq!(
                 errors(blank, &[]),
-                ["1: header: the file is empty: its first line names the columns"]
+                ["1: header: the file is empty: expected a header row with column names"]
             );
         }
-        assert_eq!(errors("code,name,code\n", &[]), ["1: code: `code` heads several columns"]);
+        assert_eq!(
+            errors("code,name,code\n", &[]),
+            ["1: code: column `code` appears more than once in the header"]
+        );
         // A spreadsheet saves this after opening the file as a single column.
         assert!(
             errors("\"code,name\"\n\"a,A\"\n", &[])
                 .iter()
-                .all(|message| message.contains("all in one cell"))
+                .all(|message| message.contains("as a single column"))
         );
     }
 
@@ -461,9 +467,8 @@ mod tests {
         let message = errors("code,name\nnorth-40,\"erp:40140\nnorth-41,Berwick\n", &[]);
         assert_eq!(
             message,
-            [
-                "2: quote: a quote opens here and is never closed: what follows would be read as one cell"
-            ]
+            ["2: quote: unterminated quote: add the closing quote, or the rest of the file is \
+                 read as one cell"]
         );
     }
 

@@ -22,7 +22,8 @@ pub fn decode<'a>(
             1,
             "file",
             RowErrorCode::NotCsv,
-            "this is a workbook: save it as `CSV UTF-8` in the spreadsheet, and import that",
+            "the file is a spreadsheet workbook, not CSV: save it as `CSV UTF-8` and import that \
+             file",
         ));
     }
     let encoding = given.or_else(|| unmarked_utf_16(bytes)).unwrap_or(UTF_8);
@@ -42,12 +43,17 @@ pub fn decode<'a>(
             .find(|word| !word.is_ascii())
             .unwrap_or_default();
         let name = likely.name().to_ascii_lowercase();
-        let fix =
-            format!("if that is right, add `--encoding {name}`; else save the file as `CSV UTF-8`");
-        format!("the text isn't UTF-8. As {name} it has `{}`: {fix}", shown(word))
+        let fix = format!(
+            "if that is correct, add `--encoding {name}`; otherwise save the file as `CSV UTF-8`"
+        );
+        format!(
+            "the file is not valid UTF-8; decoded as {name}, it contains `{}`: {fix}",
+            shown(word)
+        )
     } else {
         format!(
-            "the text isn't {}: name another `--encoding`, or save the file as `CSV UTF-8`",
+            "the file is not valid {}: pass a different `--encoding`, or save the file as `CSV \
+             UTF-8`",
             used.name()
         )
     };
@@ -124,7 +130,8 @@ pub fn check_quotes(text: &str, delimiter: u8, first_line: u64) -> Result<Cow<'_
             QuoteState::Closed(opened) => {
                 return Err(error(
                     opened,
-                    "text stands behind the quote that closes this cell: within a cell, a quote is written twice (`\"\"`)",
+                    "unexpected text after the closing quote: to put a quote inside a cell, \
+                     double it (`\"\"`)",
                 ));
             }
             QuoteState::Start | QuoteState::Text => QuoteState::Text,
@@ -133,7 +140,8 @@ pub fn check_quotes(text: &str, delimiter: u8, first_line: u64) -> Result<Cow<'_
     match at {
         QuoteState::Quoted(opened) => Err(error(
             opened,
-            "a quote opens here and is never closed: what follows would be read as one cell",
+            "unterminated quote: add the closing quote, or the rest of the file is read as one \
+             cell",
         )),
         QuoteState::Start | QuoteState::Text | QuoteState::Closed(_) if copied == 0 => {
             Ok(Cow::Borrowed(text))
@@ -223,17 +231,14 @@ mod tests {
     #[test]
     fn ag_40_unbalanced_quotes_are_reported_where_they_open() {
         let message = |text: &str| check_quotes(text, b',', 1).expect_err(text).to_string();
-        assert!(
-            message("a,b\nc,\"x\nd,e\n")
-                .starts_with("2: quote: a quote opens here and is never closed")
-        );
+        assert!(message("a,b\nc,\"x\nd,e\n").starts_with("2: quote: unterminated quote"));
         assert!(
             message("a,b\r\nc,\"x\r\nd,\"e\"\r\n")
-                .starts_with("2: quote: text stands behind the quote")
+                .starts_with("2: quote: unexpected text after the closing quote")
         );
         assert!(
             message("a,\"say \\\"yes\\\"\"\n")
-                .starts_with("1: quote: text stands behind the quote")
+                .starts_with("1: quote: unexpected text after the closing quote")
         );
         for valid in ["a,5\" pipe\n", "\"a\",\"\"\n", "\"say \"\"yes\"\"\" ,b", "a,\"b,\nc\"\n"] {
             assert_eq!(check_quotes(valid, b',', 1), Ok(Cow::Borrowed(valid)));

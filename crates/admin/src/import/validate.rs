@@ -76,7 +76,7 @@ fn row_error(file: &ParsedFile, row: usize, rejection: RowFault) -> RowError {
     let RowFault { column, code, cause: mut message, .. } = rejection;
     let column = if matches!(file.rows, Rows::Users(_)) { user_column(&column) } else { &column };
     if column == "email" && code == RejectionCode::IdRetired.as_str() {
-        message.push_str(": with a blank `id`, a new one is made");
+        message.push_str("; leave `id` empty to generate a new ID");
     }
     let line = file.lines.get(row).copied().unwrap_or(0);
     RowError::new(line, column, RowErrorCode::Rejected(code), message)

@@ -6,59 +6,68 @@ use std::fmt::Display;
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ParseError {
     #[error(
-        "it is `local`, `max_staleness=D`, `at_least=RECEIPT`, `linearizable` or `at_exactly=REV`"
+        "expected `local`, `max_staleness=DURATION`, `at_least=RECEIPT`, `linearizable` or \
+         `at_exactly=REVISION`"
     )]
     Consistency,
-    #[error("`{0}` is no receipt: a write prints one, as `CLUSTER.INCARNATION.REVISION`")]
+    #[error(
+        "invalid receipt `{0}`: expected `CLUSTER.INCARNATION.REVISION`, as printed after a change"
+    )]
     Receipt(String),
-    #[error("`{0}` is no revision: it is a whole number")]
+    #[error("invalid revision `{0}`: expected a whole number")]
     Revision(String),
-    #[error("`{0}` is neither a revision, which is a whole number, nor a receipt")]
+    #[error("invalid value `{0}`: expected a revision number or a receipt")]
     RevisionOrReceipt(String),
-    #[error("`{0}` is no length of time: write `500ms`, `10s` or `2m`")]
+    #[error("invalid duration `{0}`: expected a value such as `500ms`, `10s` or `2m`")]
     Duration(String),
-    #[error("`{0}` is no length of time: write 30m, 2h, 7d or 2w")]
+    #[error("invalid duration `{0}`: expected a value such as `30m`, `2h`, `7d` or `2w`")]
     Lifetime(String),
-    #[error("`{0}` has no unit: write `{0}s` for seconds")]
+    #[error("duration `{0}` has no unit: use `{0}s` for seconds")]
     MissingUnit(String),
-    #[error("`{0}` is not a whole number of seconds: write for example `30s` or `2m`")]
+    #[error("invalid duration `{0}`: expected whole seconds, such as `30s` or `2m`")]
     Seconds(String),
-    #[error("`{0}` is no cell: write `RESOURCE=RW`, or `RESOURCE:config=R` for the Config API")]
+    #[error(
+        "invalid grant `{0}`: expected `RESOURCE=RW`, or `RESOURCE:config=R` for the Config API"
+    )]
     Grant(String),
-    #[error("`{0}` is no grant: write `MODULE/SUB-MODULE=VC`, or `=-` for nothing")]
+    #[error(
+        "invalid grant `{0}`: expected `MODULE/SUB-MODULE=VC`, or `MODULE/SUB-MODULE=-` for no \
+         actions"
+    )]
     ModuleGrant(String),
     #[error(
-        "`{0}` narrows no cell: write `RESOURCE=GET /path,POST /path`, or `RESOURCE:config=…` \
-         for the Config API"
+        "invalid endpoint list `{0}`: expected `RESOURCE=GET /path,POST /path`, or \
+         `RESOURCE:config=…` for the Config API"
     )]
     Narrowing(String),
-    #[error("`{0}` is no endpoint: write `METHOD /path`")]
+    #[error("invalid endpoint `{0}`: expected `METHOD /path`")]
     Endpoint(String),
-    #[error("`{0}` is no audience: it is employee or customer")]
+    #[error("invalid audience `{0}`: expected `employee` or `customer`")]
     Audience(String),
     #[error(
-        "`{0}` is no designation: write NAME:LEVEL, where the level is org, zone, concept or store"
+        "invalid designation `{0}`: expected NAME:LEVEL, where LEVEL is org, zone, concept or \
+         store"
     )]
     Designation(String),
-    #[error("`{0}` is neither on nor off")]
+    #[error("invalid value `{0}`: expected `on` or `off`")]
     Switch(String),
-    #[error("`{0}` is no object: write KIND:ID, for instance store:north-7")]
+    #[error("invalid object `{0}`: expected KIND:ID, such as `store:north-7`")]
     Object(String),
     #[error(
-        "`{0}` is no kind of object: it is one of org, zone, concept, store, till, resource, \
-         endpoint, access-group, scope, entity, access-control, user-group, user, permission-set, \
-         role, application, break-glass, settings, proposal, credential"
+        "unknown object kind `{0}`: expected one of org, zone, concept, store, till, resource, \
+         endpoint, access-group, scope, entity, access-control, user-group, user, \
+         permission-set, role, application, break-glass, settings, proposal, credential"
     )]
     ObjectKind(String),
-    #[error("`{0}` is no till: write STORE/TILL, for instance north-7/t1")]
+    #[error("invalid till `{0}`: expected STORE/TILL, such as `north-7/t1`")]
     Till(String),
-    #[error("there is no organisation to look in")]
+    #[error("no organisation specified")]
     MissingOrg,
-    #[error("write `OURS=THEIRS`, for instance `code=store_id`")]
+    #[error("expected `COLUMN=HEADER`, such as `code=store_id`")]
     Mapping,
-    #[error("it is one character, such as `,` `;` `|`, or `tab`")]
+    #[error("expected a single character such as `,`, `;` or `|`, or `tab`")]
     Delimiter,
-    #[error("there is no such encoding: it is `utf-8`, `windows-1252`, `macintosh` and the like")]
+    #[error("unknown encoding: expected a name such as `utf-8`, `windows-1252` or `macintosh`")]
     Encoding,
     /// Holds the message of a parser in the policy crate, such as that of an ID.
     #[error("{0}")]

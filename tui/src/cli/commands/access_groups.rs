@@ -95,10 +95,11 @@ impl Render for DefaultGroup {
     fn render(&self, text: &mut Text) {
         text.line(match &self.default_group {
             Some(group) if self.default_observe => {
-                format!("{group}: it only observes, so that what it would deny is permitted")
+                format!("{group} (observe mode: requests that it would deny are permitted)")
             }
             Some(group) => group.to_string(),
-            None => "none: a store without a group of its own is denied everything".to_owned(),
+            None => "none: all requests from stores without an allocated access group are denied"
+                .to_owned(),
         });
     }
 }

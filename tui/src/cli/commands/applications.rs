@@ -130,7 +130,10 @@ pub(crate) async fn default_role_note<A: Api>(
     };
     let rights = who_can::read_rights(context, request, None).await.ok()?;
     let endpoints = counted(rights.can.endpoints.len() as u64, "endpoint");
-    Some(format!("it may call {endpoints}: `bailiwick what-can --subject {subject}` lists them"))
+    Some(format!(
+        "the application can call {endpoints}: run `bailiwick what-can --subject {subject}` to \
+         list them"
+    ))
 }
 
 fn application_id(id: &str) -> Result<ApplicationId, CliError> {
@@ -155,7 +158,7 @@ async fn assign_roles<A: Api>(
     verb: Verb,
     args: &Bundles,
 ) -> Result<Command, CliError> {
-    require_names(verb, &args.bundles, "a role")?;
+    require_names(verb, &args.bundles, "role")?;
     let roles = assignments(&args.bundles, &[], context.bounds(args.when).await?);
     let application = application_id(&args.holder)?;
     Ok(Command::AssignRoles { application, verb, roles, org: context.org().await? })

@@ -48,7 +48,7 @@ pub(crate) async fn group_id<A: Api>(
 ) -> Result<GroupId, CliError> {
     match find(context, org, Kind::Group, text, at).await? {
         ObjectId::Group(_, id) => Ok(id),
-        other => Err(CliError::Local(format!("`{other}` is no access group"))),
+        other => Err(CliError::Local(format!("`{other}` is not an access group"))),
     }
 }
 
@@ -76,7 +76,7 @@ pub(crate) async fn find<A: Api>(
     match listed.items.iter().find(is_wanted) {
         Some(item) => object_id(org.clone(), word, &item.key()),
         None => Err(CliError::Local(format!(
-            "there is no {} `{text}` in org `{org}`: `bailiwick {word} list` shows them",
+            "{} `{text}` not found in organisation `{org}`: see `bailiwick {word} list`",
             word.replace('-', " ")
         ))),
     }

@@ -64,7 +64,7 @@ async fn assign_controls<A: Api>(
     args: &Placed,
 ) -> Result<Command, CliError> {
     let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
-    require_names(verb, &args.bundles, "an access control")?;
+    require_names(verb, &args.bundles, "access control")?;
     Ok(Command::AssignControls {
         org,
         group: Reference::from(args.holder.as_str()),
@@ -81,7 +81,7 @@ async fn assign_members<A: Api>(
     args: &Bundles,
 ) -> Result<Command, CliError> {
     let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
-    require_names(verb, &args.bundles, "a user")?;
+    require_names(verb, &args.bundles, "user")?;
     let (mut users, mut applications) = (Vec::new(), Vec::new());
     for member in &args.bundles {
         match member.trim().strip_prefix("application:") {
@@ -98,7 +98,7 @@ async fn show<A: Api>(context: &Context<'_, A>, name: &str) -> Result<ItemView, 
     let org = context.org().await?;
     let id = bundle::find(context, &org, Kind::UserGroup, name, context.at()).await?;
     let ObjectId::UserGroup(_, group) = &id else {
-        return Err(CliError::Usage("no user group is meant".to_owned()));
+        return Err(CliError::Usage("expected a user group".to_owned()));
     };
     let listed = context.list(Some(org), List::Members { group: group.clone() }, "", None).await?;
     let mut members = Vec::new();

@@ -57,7 +57,9 @@ fn subject(claims: &SubjectClaims) -> Result<TokenSubject, CliError> {
         }
         (None, None, Some(claim)) => Ok(TokenSubject::Application(claim.as_str().into())),
         (None, None, None) => Err(CliError::Usage(
-            "say whom its tokens name: --user, --till or --application".to_owned(),
+            "specify the kind of subject that the issuer's tokens identify: --user, --till or \
+             --application"
+                .to_owned(),
         )),
     }
 }
@@ -65,7 +67,7 @@ fn subject(claims: &SubjectClaims) -> Result<TokenSubject, CliError> {
 /// The public keys in a file. Fails if one of them can't be used, since the caller means all of them.
 fn keys(file: &Path) -> Result<Vec<PublicKey>, CliError> {
     let set: KeySet = serde_json::from_slice(&read_file(file)?)
-        .map_err(|error| file_error(file, format!("this is no JSON Web Key Set: {error}")))?;
+        .map_err(|error| file_error(file, format!("invalid JSON Web Key Set: {error}")))?;
     let (keys, others) = set.read();
     match others.first() {
         Some(error) => Err(file_error(file, error)),
@@ -82,7 +84,7 @@ struct IssuerList {
 impl Render for IssuerList {
     fn render(&self, text: &mut Text) {
         if self.items.is_empty() {
-            return text.note("none: tokens of identity providers let nobody in");
+            return text.note("no trusted issuers: tokens from identity providers are rejected");
         }
         let columns = ["id", "issuer", "audiences", "names", "algorithms", "keys", "leeway_s"];
         text.table(&columns, self.items.iter().map(|item| show::cells(&json!(item), &columns)));

@@ -69,7 +69,7 @@ fn assignments(bundles: &[String], places: &[Place], bounds: Bounds) -> Vec<Assi
 fn require_names(verb: Verb, names: &[String], what: &str) -> Result<(), CliError> {
     if verb != Verb::Set && names.is_empty() {
         return Err(CliError::Usage(format!(
-            "name {what} at least: only `set` takes none, which takes all away"
+            "specify at least one {what}: only `set` accepts an empty list, which removes all"
         )));
     }
     Ok(())
@@ -97,5 +97,5 @@ fn optional_description(text: Option<&str>) -> Result<Option<Arc<str>>, CliError
 
 /// The error for an `edit` without any of its flags.
 fn nothing_to_change(flags: &str) -> CliError {
-    CliError::Usage(format!("nothing to change: give {flags}"))
+    CliError::Usage(format!("nothing to change: specify {flags}"))
 }

@@ -29,7 +29,9 @@ pub(crate) async fn break_glass<A: Api>(
     args: &BreakGlass,
 ) -> Result<Vec<Command>, CliError> {
     if context.common.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
-        return Err(CliError::Usage("break-glass needs a reason: give --reason TEXT".to_owned()));
+        return Err(CliError::Usage(
+            "break-glass requires a reason: pass --reason TEXT".to_owned(),
+        ));
     }
     let stores: Vec<String> =
         args.stores.iter().map(|text| text.trim_start_matches("store:").to_owned()).collect();
@@ -68,11 +70,13 @@ pub(crate) fn action<'a, A: Api>(
 /// Adds the file's path and a suggested fix to an error.
 fn refused(file: &Path, error: &CatalogueError) -> CliError {
     let hint = match error {
-        CatalogueError::Invalid(_) => "; `bailiwick catalogue show` prints one".to_owned(),
+        CatalogueError::Invalid(_) => {
+            "; run `bailiwick catalogue show` to see the format".to_owned()
+        }
         CatalogueError::UnknownField { .. } => String::new(),
         CatalogueError::Stale { current, .. } => format!(
-            ": make your changes in what `bailiwick catalogue show` prints now, or set its \
-             `version` to {current} to replace that"
+            ": redo your changes on the output of `bailiwick catalogue show`, or set `version` \
+             to {current} to overwrite the current catalogue"
         ),
     };
     file_error(file, format!("{error}{hint}"))
@@ -81,7 +85,7 @@ fn refused(file: &Path, error: &CatalogueError) -> CliError {
 async fn fetch_catalogue<A: Api>(context: &Context<'_, A>, at: At) -> Result<Platform, CliError> {
     match context.get_at(ObjectId::Platform, at).await?.0 {
         Item::Platform { platform } => Ok((*platform).clone()),
-        _ => Err(CliError::Local("the cluster shows no catalogue".to_owned())),
+        _ => Err(CliError::Local("the cluster did not return a catalogue".to_owned())),
     }
 }
 
@@ -111,7 +115,7 @@ impl Render for SettingsView {
         match self {
             Self::Stored(settings) => settings.render(text),
             Self::Defaults { .. } => text.lines([
-                "contact                       none: nobody is named to turn to",
+                "contact                       not set",
                 "least_privilege_registration  no",
                 "approval                      off",
             ]),

@@ -35,8 +35,8 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb
             (row.name, row.user_type) = (build::optional("--name", name.as_deref())?, *user_type);
             if row == UserRow::new(user_id(id)?) {
                 return Err(nothing_to_change(
-                    "--name, --type, --email, --place, --no-place, --designation or a part of the \
-                     name",
+                    "--name, --type, --email, --place, --no-place, --designation, --title, \
+                     --first, --middle, --last or --mobile",
                 ));
             }
             // A profile is replaced as a whole, so the parts that aren't given are read first.
@@ -130,7 +130,7 @@ async fn assign_sets<A: Api>(
     args: &Placed,
 ) -> Result<Command, CliError> {
     let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
-    require_names(verb, &args.bundles, "a permission set")?;
+    require_names(verb, &args.bundles, "permission set")?;
     let (mut names, mut permissions) = (Vec::new(), Vec::new());
     for name in &args.bundles {
         match name.parse::<Permission>() {
@@ -148,7 +148,7 @@ async fn assign_roles<A: Api>(
     args: &Bundles,
 ) -> Result<Command, CliError> {
     let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
-    require_names(verb, &args.bundles, "a role")?;
+    require_names(verb, &args.bundles, "role")?;
     let roles = assignments(&args.bundles, &[], bounds);
     Ok(Command::AssignUserRoles { org, user: user_id(&args.holder)?, verb, roles })
 }

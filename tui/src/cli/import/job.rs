@@ -34,7 +34,7 @@ pub struct Job {
     pub file: PathBuf,
     /// SHA-256 of the file, in hex. Another content would make other batches.
     pub sha256: String,
-    /// Columns with other headings, as `OURS=THEIRS`.
+    /// Columns with other headings, as `COLUMN=HEADER`.
     pub maps: Vec<String>,
     /// The separator of the columns, if it was given.
     pub delimiter: Option<char>,
@@ -87,7 +87,8 @@ impl Job {
         let path = Self::path(directory, job);
         let text = fs::read_to_string(&path).map_err(|error| {
             CliError::Local(format!(
-                "{}: {error}: resume on the machine and as the user that began the import",
+                "{}: {error}: resume the import on the machine where it was started, as the same \
+                 user",
                 path.display()
             ))
         })?;
@@ -120,7 +121,7 @@ pub fn directory() -> Result<PathBuf, CliError> {
 pub fn directory() -> Result<PathBuf, CliError> {
     state_file(&environment, "jobs").ok_or_else(|| {
         CliError::Local(
-            "neither XDG_STATE_HOME nor HOME is set: a job file needs a place".to_owned(),
+            "cannot locate the directory for job files: set XDG_STATE_HOME or HOME".to_owned(),
         )
     })
 }

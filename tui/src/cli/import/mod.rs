@@ -15,6 +15,7 @@ use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::PreviewReply;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -58,8 +59,8 @@ pub(crate) async fn import<A: Api>(
     let mut tried = Tried { takes_access: true, ..Tried::default() };
     let result = match args.resume {
         Some(_) if dry_run => {
-            let message = "--resume: what is left of an import can't be previewed: import the \
-                           file anew for that";
+            let message = "--resume cannot be combined with a preview or dry run: preview the \
+                           whole file instead";
             return Err(CliError::Usage(message.to_owned()));
         }
         Some(id) => resume::resume(context, args, id, out).await?,
@@ -95,13 +96,14 @@ impl<'a> Source<'a> {
         let usage = |message: &str| CliError::Usage(message.to_owned());
         if context.common.request_id.is_some() {
             return Err(usage(
-                "--request-id: an import has ids of its own, and goes on by --resume",
+                "--request-id cannot be used with `import`: use --resume to continue an \
+                 interrupted import",
             ));
         }
         if !dry_run {
             context.writable()?;
         }
-        let path = args.file.as_deref().ok_or_else(|| usage("no file is named"))?;
+        let path = args.file.as_deref().ok_or_else(|| usage("no file specified"))?;
         let layout = Layout::from(&args.layout);
         layout
             .check(args.kind.columns(), args.kind.name())
@@ -109,12 +111,15 @@ impl<'a> Source<'a> {
         let bytes = read_file(path)?;
         if args.errors.as_ref().is_some_and(|errors| is_same_file(errors, path)) {
             return Err(usage(
-                "--errors: this is the list itself, and would be overwritten: name another file",
+                "--errors would overwrite the file being imported: specify a different file",
             ));
         }
         let sha256 = digest(&bytes);
         if args.sha256.as_ref().is_some_and(|expected| *expected != sha256) {
-            return Err(file_error(path, "the file has changed since it was tried: try it again"));
+            return Err(file_error(
+                path,
+                "the file has changed since the dry run: repeat the dry run",
+            ));
         }
         Ok(Self { path, bytes, sha256, layout })
     }
@@ -134,7 +139,7 @@ async fn start<A: Api>(
         .map_err(in_file)?;
     let validation = import::validate(context, &org, &file).await.map_err(in_file)?;
     if let Some(error) = &validation.incomplete {
-        out.note(&format!("the cluster could not be asked about the other rows: {error}"))?;
+        out.note(&format!("could not validate the remaining rows against the cluster: {error}"))?;
     }
     let errors: Vec<LocatedError> =
         validation.errors.into_iter().map(|error| LocatedError::new(source.path, error)).collect();
@@ -168,8 +173,7 @@ async fn start<A: Api>(
     }
     match &preview {
         Some(preview) if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) => {
-            let message =
-                "the change or its impact is no longer what the trial has shown: try it again";
+            let message = "the change or its impact differs from the dry run: repeat the dry run";
             return Err(CliError::Local(message.to_owned()));
         }
         Some(preview) => confirm::review(context, &commands, preview, true, out).await?,
@@ -185,7 +189,10 @@ fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply
     match preview.map(PreviewResult) {
         Some(preview) => ImportResult::Previewed(Box::new(Previewed { preview, batches, notes })),
         None => {
-            let message = format!("no faults in {} {}; {TOO_LARGE}", notes.keys, file.kind.name());
+            let message = format!(
+                "no validation errors in {}, but {TOO_LARGE}",
+                counted(notes.keys, file.kind.name().trim_end_matches('s'))
+            );
             ImportResult::Validated(Validated { message, batches, notes })
         }
     }

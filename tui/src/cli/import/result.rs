@@ -16,7 +16,7 @@ use crate::cli::write::{PreviewResult, Refusal, exit_code, rejection, serialize_
 
 /// Maximum number of errors printed as text; `--errors FILE` and `--json` have all.
 const ERRORS_SHOWN_MAX: usize = 1_000;
-const NOTHING_APPLIED: &str = "nothing has been applied";
+const NOTHING_APPLIED: &str = "nothing was applied";
 
 /// How an import ended.
 #[derive(Serialize)]
@@ -106,15 +106,16 @@ impl Render for InvalidFile {
         }
         if self.count > ERRORS_SHOWN_MAX {
             text.note(format!(
-                "and {} more: --errors FILE takes all",
+                "and {} more: use --errors FILE to save all errors",
                 self.count - ERRORS_SHOWN_MAX
             ));
         }
-        text.note(format!("{}: {NOTHING_APPLIED}", counted(self.count as u64, "fault")));
+        text.note(format!("{}: {NOTHING_APPLIED}", counted(self.count as u64, "validation error")));
         // A column under an unexpected name is a common cause of missing values.
         if let Some(unused) = &self.unused_columns {
             text.note(format!(
-                "{unused}; `--map OURS=THEIRS` reads one, as `import --help` names ours"
+                "{unused}; use `--map COLUMN=HEADER` to import one (`import --help` lists the \
+                 columns)"
             ));
         }
     }
@@ -168,7 +169,7 @@ pub(crate) struct Validated {
 impl Render for Validated {
     fn render(&self, text: &mut Text) {
         text.line(&self.message);
-        text.line("nothing has been changed");
+        text.line("nothing was changed");
     }
 }
 
@@ -201,7 +202,7 @@ impl Render for Completed {
                  job {job}"
             ));
         } else {
-            text.line(format!("job {job} was complete already"));
+            text.line(format!("job {job} is already complete"));
         }
         for warning in &self.warnings {
             text.note(format!("warning: {warning}"));
@@ -237,13 +238,13 @@ impl Render for Stopped {
             SubmitOutcome::Committed { .. } => {}
         }
         let applied = match self.applied {
-            0 => "no batch is applied".to_owned(),
-            1 => format!("batch 1 of {batches} is applied"),
-            n => format!("batches 1 to {n} of {batches} are applied"),
+            0 => "no batches were applied".to_owned(),
+            1 => format!("batch 1 of {batches} was applied"),
+            n => format!("batches 1 to {n} of {batches} were applied"),
         };
         text.note(match &self.resume {
-            Some(resume) => format!("{applied}; resume: {resume}"),
-            None => format!("{applied}; import the file anew: rows that are equal change nothing"),
+            Some(resume) => format!("{applied}; to resume, run: {resume}"),
+            None => format!("{applied}; import the file again (unchanged rows have no effect)"),
         });
     }
 

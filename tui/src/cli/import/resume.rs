@@ -30,8 +30,8 @@ pub(super) async fn resume<A: Api>(
         return Err(file_error(
             path,
             format!(
-                "the file has changed since job {id} began: import it anew; rows that are equal \
-                 change nothing"
+                "the file has changed since job {id} started: import it again without --resume \
+                 (unchanged rows have no effect)"
             ),
         ));
     }
@@ -42,9 +42,9 @@ pub(super) async fn resume<A: Api>(
     let batches = import::batches(&file.rows, &job.org).map_err(|error| csv_error(path, error))?;
     if batches.len() != job.batches || !file.errors.is_empty() {
         return Err(CliError::Local(format!(
-            "job {id}: the file comes to other batches now: some have joined their groups \
-             already, or this program is another version; import the file anew, since rows that \
-             are equal change nothing"
+            "cannot resume job {id}: the file now splits into different batches, because some \
+             users have already joined their groups or the client version has changed; import it \
+             again without --resume (unchanged rows have no effect)"
         )));
     }
     send::submit_remaining(context, job, &batches, file, None, out).await
@@ -63,20 +63,20 @@ async fn check_resumable<A: Api>(
     let who = context.api.whoami().await?;
     if let Some(cluster) = job.cluster.as_ref().filter(|cluster| **cluster != who.cluster) {
         return Err(CliError::Usage(format!(
-            "job {id} was begun on another cluster, `{cluster}`: choose that one by `--profile` \
+            "job {id} was started on cluster `{cluster}`: select that cluster with `--profile` \
              or `--nodes`"
         )));
     }
     if job.proposing != context.proposing.is_some() {
         let command = job.resume();
         return Err(CliError::Usage(format!(
-            "job {id} was begun otherwise: `{command}` goes on with it"
+            "job {id} was started by a different command: resume it with `{command}`"
         )));
     }
     if who.now.is_some_and(|now| now.0.saturating_sub(id.made_at().0) >= REQUEST_KEPT_MS) {
         return Err(CliError::Local(format!(
-            "job {id} began more than a day ago, too long to go on: import the file anew; rows \
-             that are equal change nothing"
+            "job {id} has expired, because it started more than a day ago: start a new import of \
+             the file (unchanged rows have no effect)"
         )));
     }
     Ok(())

@@ -37,15 +37,15 @@ pub(super) async fn submit_remaining<A: Api>(
     let directory = match directory(context).and_then(|path| job.save(&path).map(|()| path)) {
         Ok(path) => Some(path),
         Err(error) => {
-            out.note(&format!("this import can't be resumed if it is cut short: {error}"))?;
+            out.note(&format!("this import cannot be resumed if it is interrupted: {error}"))?;
             None
         }
     };
     let total = batches.len();
     out.note(&format!(
-        "job {}: {} {} into org `{}` in {total} {}",
+        "job {}: {} {} into organisation `{}` in {total} {}",
         job.job,
-        if job.applied == 0 { "importing" } else { "going on with" },
+        if job.applied == 0 { "importing" } else { "resuming the import of" },
         counted(file.notes.rows, "row"),
         job.org,
         if total == 1 { "batch" } else { "batches" }
@@ -103,7 +103,7 @@ pub(super) async fn submit_remaining<A: Api>(
 /// batch again under the same ID, so it is still applied once.
 fn save(job: &Job, directory: Option<&Path>, out: &mut Out<'_>) -> Result<(), CliError> {
     match directory.map(|directory| job.save(directory)) {
-        Some(Err(error)) => out.note(&format!("the job file isn't up to date: {error}")),
+        Some(Err(error)) => out.note(&format!("could not update the job file: {error}")),
         Some(Ok(())) | None => Ok(()),
     }
 }

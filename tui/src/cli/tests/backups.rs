@@ -58,7 +58,7 @@ fn one_that_breaks_off_is_taken_anew_and_one_that_never_comes_leaves_nothing() {
     // The second piece fails once.
     fake.breaks.set(1);
     let seen = shelled(&fake, &line("a"));
-    assert!(seen.exit == Exit::Done && seen.stderr.contains("taken anew"), "{seen:?}");
+    assert!(seen.exit == Exit::Done && seen.stderr.contains("restarting the backup"), "{seen:?}");
     assert_eq!(std::fs::read(folder.path().join("a")).unwrap(), BACKUP);
 
     fake.breaks.set(usize::MAX);

@@ -268,7 +268,7 @@ fn a_large_allocation_goes_in_batches_with_ids_that_a_retry_finds() {
         cut.exit == Exit::Unknown
             && cut
                 .stderr
-                .contains("1 of 2 batches are applied; the same command with --request-id"),
+                .contains("1 of 2 batches applied; run the same command with --request-id"),
         "{}",
         cut.stderr
     );
@@ -296,7 +296,7 @@ fn a_preview_shows_changes_impact_and_revision_and_changes_nothing() {
     );
     assert!(
         seen.stdout.contains("1 till loses Read+Write on Customer (Data)")
-            && seen.stdout.ends_with("nothing has been changed\n"),
+            && seen.stdout.ends_with("nothing was changed\n"),
         "{}",
         seen.stdout
     );
@@ -497,7 +497,8 @@ fn a_credential_can_be_proved_by_a_certificate() {
         ),
     );
     assert!(
-        refused.exit == Exit::Failed && refused.stderr.contains("eve.pem`: it would let nobody in"),
+        refused.exit == Exit::Failed
+            && refused.stderr.contains("eve.pem`: the certificate fails verification"),
         "{refused:?}"
     );
 }
@@ -515,9 +516,12 @@ fn who_calls_with_a_certificate_that_ends_soon_is_told() {
     assert_eq!(told(now - day, now + 40 * day), "");
     let soon = told(now - day, now + 20 * day);
     assert!(
-        soon.contains("ines.pem` ends in ") && soon.contains("certs --dir DIR --operator NAME"),
+        soon.contains("ines.pem` expires in ") && soon.contains("certs --dir DIR --operator NAME"),
         "{soon}"
     );
     let over = told(now - 2 * day, now - day);
-    assert!(over.contains("ines.pem` ended on ") && over.contains("another operator"), "{over}");
+    assert!(
+        over.contains("ines.pem` expired on ") && over.contains("another platform operator"),
+        "{over}"
+    );
 }

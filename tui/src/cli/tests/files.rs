@@ -102,8 +102,7 @@ fn an_export_that_was_cut_off_takes_nothing_away() {
         for prune in ["", " --prune"] {
             let seen = bailiwick(&fake, &format!("--org acme apply {file}{prune}"));
             assert!(
-                seen.exit == Exit::Failed
-                    && seen.stderr.contains("the end of this export is missing"),
+                seen.exit == Exit::Failed && seen.stderr.contains("the exported file is truncated"),
                 "{left} lines{prune}: {}",
                 seen.stderr
             );
@@ -313,7 +312,10 @@ fn a_fault_of_a_file_is_told_with_its_place_and_nothing_is_applied() {
     for (text, told) in [
         ("zonez:\n  a: {name: A}\n", "zonez"),
         ("stores:\n  North: {name: N}\n", "no store code"),
-        ("endpoints:\n  GET: {}\n", "endpoints.GET: it is a method, a blank and a path template"),
+        (
+            "endpoints:\n  GET: {}\n",
+            "endpoints.GET: expected a method, a space and a path template",
+        ),
         (
             "access-groups:\n  K:\n    name: K\n    grants: {Customer: {data: All of it}}\n",
             "access-groups.K.grants.Customer.data",
@@ -341,13 +343,18 @@ tests:\n\
     assert_eq!(seen.exit, Exit::Failed);
     assert_eq!(
         seen.stdout,
-        "FAILED test 2 (elsewhere): expected permit, and it is deny (out_of_scope)\n3 tests: 2 passed, 1 failed\n"
+        "FAILED test 2 (elsewhere): expected permit, got deny (out_of_scope)\n3 tests: 2 passed, \
+         1 failed\n"
     );
     std::fs::write(&file, cases.replace("place: org, expect: permit", "place: org, expect: deny"))
         .expect("written");
     assert_eq!(bailiwick(&fake, &format!("--org acme test {file}")).exit, Exit::Done);
     std::fs::write(&file, "tests: []\n").expect("written");
-    assert!(bailiwick(&fake, &format!("--org acme test {file}")).stderr.contains("asks nothing"));
+    assert!(
+        bailiwick(&fake, &format!("--org acme test {file}"))
+            .stderr
+            .contains("add at least one test")
+    );
 }
 
 #[test]
@@ -364,8 +371,8 @@ tests:\n\
     let seen = bailiwick(&fake, &format!("--org acme test {file}"));
     assert_eq!(seen.exit, Exit::Failed, "{}", seen.stderr);
     let told = [
-        "FAILED test 1 (user:ann): `viewx` is no action",
-        "FAILED test 2 (ann): --subject: `ann` is no subject",
+        "FAILED test 1 (user:ann): invalid action `viewx`",
+        "FAILED test 2 (ann): subject: invalid subject `ann`",
         "FAILED test 3 (user:ann): expected permit",
         "4 tests: 1 passed, 3 failed",
     ];
@@ -414,7 +421,7 @@ fn a_test_about_what_is_not_there_fails_unless_it_gives_that_as_the_reason() {
         std::fs::write(&file, format!("tests:\n  - {{{case}, expect: deny}}\n")).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme test {file}"));
         assert!(
-            seen.exit == Exit::Failed && seen.stdout.contains(&format!("there is no `{what}`: ")),
+            seen.exit == Exit::Failed && seen.stdout.contains(&format!("`{what}` not found: ")),
             "{}{}",
             seen.stdout,
             seen.stderr
@@ -445,7 +452,7 @@ fn a_test_about_a_scope_an_entity_or_an_org_that_is_not_there_fails() {
     ] {
         let seen = test(org, case);
         assert!(
-            seen.exit == Exit::Failed && seen.stdout.contains(&format!("there is no `{what}`: ")),
+            seen.exit == Exit::Failed && seen.stdout.contains(&format!("`{what}` not found: ")),
             "{}{}",
             seen.stdout,
             seen.stderr
@@ -458,27 +465,27 @@ fn what_is_wrong_with_a_file_is_told_on_one_line_for_whoever_writes_it() {
     let fake = furnished();
     let file = path(&fake, "part.yaml");
     for (verb, text, line, told) in [
-        ("apply", "zones:\n  a: {name: A}\n  a: {name: B}\n", 3, "`a` is there twice"),
-        ("apply", "zones: 5\n", 1, "fields belong here"),
+        ("apply", "zones:\n  a: {name: A}\n  a: {name: B}\n", 3, "duplicate key `a`"),
+        ("apply", "zones: 5\n", 1, "expected a mapping"),
         (
             "apply",
             "stores:\n  north-7:\n    details: {currancy: GBP}\n",
             3,
-            "there is no field `currancy`: it is one of external_ids, latitude_e7",
+            "unknown field `currancy`: expected one of external_ids, latitude_e7",
         ),
         (
             "apply",
             "access-groups:\n  kiosk:\n    grants: {Customer: {data: {levels: Read, onyl: []}}}\n",
             3,
-            "a cell is `Read`",
+            "a cell must be `Read`",
         ),
         (
             "apply",
             "org:\n  issuers:\n    - id: login\n      colour: red\n",
             4,
-            "there is no field `org.issuers.0.colour`",
+            "unknown field `org.issuers.0.colour`",
         ),
-        ("test", "tests: 5\n", 1, "a list belongs here"),
+        ("test", "tests: 5\n", 1, "expected a list"),
     ] {
         std::fs::write(&file, text).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme {verb} {file}"));
@@ -533,7 +540,7 @@ fn case_keycloak_25225_an_org_with_a_name_and_no_more_is_renamed_and_nothing_els
     bailiwick(&fake, "--org acme org settings --contact desk@acme.example");
     let mut before = document(&fake);
     let seen = apply(&fake, "org:\n  name: Harbour and Field\n");
-    assert!(seen.stderr.contains("nobody's access changes"), "{}", seen.stderr);
+    assert!(seen.stderr.contains("no change in access"), "{}", seen.stderr);
     before.org.as_mut().expect("the org").name = "Harbour and Field".parse().ok();
     assert_eq!(document(&fake), before);
 }
@@ -591,7 +598,7 @@ fn what_people_write_into_a_file_is_taken_or_refused_at_its_line() {
         ("stores:\n  north-7:\n    name:\n", "line 3"),
         (
             "stores:\n  north-9: {zone: north}\n",
-            "stores.north-9: there is none yet, and a new one needs a `name`",
+            "stores.north-9: `name` is required to create this object",
         ),
         ("stores:\n  north-7: {name: A}\n  north-7: {name: B}\n", "north-7"),
     ] {
@@ -624,7 +631,7 @@ fn applying_tells_whose_access_changes_as_its_preview_does_and_asks_for_a_large_
     let impact = preview
         .split("impact:")
         .nth(1)
-        .and_then(|rest| rest.split("nothing has been changed").next())
+        .and_then(|rest| rest.split("nothing was changed").next())
         .expect("an impact");
     assert!(
         impact.contains("2 stores and 1 till: POS → no group") && seen.stderr.contains(impact),
@@ -637,7 +644,7 @@ fn applying_tells_whose_access_changes_as_its_preview_does_and_asks_for_a_large_
     // On a terminal the user is asked, unless `--yes` was given.
     let (_, seen, suspended) = run("", Some(|| Ok("\n".to_owned())));
     assert!(
-        seen.stderr.contains("type `yes`") && seen.stderr.contains("not confirmed"),
+        seen.stderr.contains("Type `yes`") && seen.stderr.contains("cancelled"),
         "{}",
         seen.stderr
     );
@@ -657,7 +664,7 @@ fn what_reaches_many_is_asked_for_on_a_terminal_whatever_the_command() {
             super::help::shell(&format!("bailiwick --org acme {line}")),
             Some(no),
         );
-        let refused = seen.stderr.contains("not confirmed");
+        let refused = seen.stderr.contains("cancelled");
         assert!(
             !refused || (seen.exit == Exit::Failed && fake.state.borrow().revision == before),
             "{line}: {}",

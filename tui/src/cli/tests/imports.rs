@@ -48,13 +48,14 @@ fn ag_40_five_faults_each_by_line_column_and_cause_and_nothing_is_applied() {
     let expected = [
         "4: code: `Pop 3` is no store code: it must start with a lower-case letter or a digit",
         "6: zone: there is no zone `nrth`",
-        "8: code: `pop-2` stands on line 3 too, with another name, external_ids, latitude, longitude",
-        "9: concept: the row ends after 4 of 10 columns",
-        "11: latitude: `505.925` is no latitude: a decimal between -90 and 90 degrees",
+        "8: code: duplicate `pop-2`: line 3 has a different name, external_ids, latitude, \
+         longitude",
+        "9: concept: the row has only 4 of 10 columns",
+        "11: latitude: invalid latitude `505.925`: expected decimal degrees between -90 and 90",
     ]
     .map(|fault| format!("{name}:{fault}\n"))
     .concat();
-    assert_eq!(seen.stderr, format!("{expected}5 faults: nothing has been applied\n"));
+    assert_eq!(seen.stderr, format!("{expected}5 validation errors: nothing was applied\n"));
     assert_eq!(std::fs::read_to_string(errors).ok(), Some(expected));
     assert_eq!((fake.state.borrow().revision, fake.ids().len()), (before, 0));
 
@@ -105,7 +106,7 @@ fn ag_40_a_list_as_found_in_the_wild_is_imported_and_its_oddities_are_told() {
     );
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
     assert!(
-        seen.stderr.contains("61 rows: 52 endpoints, 9 repeats (3 of them exact)"),
+        seen.stderr.contains("61 rows: 52 endpoints, 9 duplicates (3 exact)"),
         "{}",
         seen.stderr
     );
@@ -153,7 +154,7 @@ fn a_dry_run_and_a_preview_show_the_impact_and_change_nothing() {
             seen.stdout,
             seen.stderr
         );
-        assert!(seen.stdout.ends_with("nothing has been changed\n"));
+        assert!(seen.stdout.ends_with("nothing was changed\n"));
     }
     assert_eq!((count(&fake), fake.ids().len()), (3, 0));
 }
@@ -185,14 +186,14 @@ fn an_import_that_cannot_be_resumed_is_made_and_says_so() {
     let cut = bailiwick(&fake, &line);
     assert!(
         cut.exit == Exit::Unknown
-            && cut.stderr.contains("import the file anew")
+            && cut.stderr.contains("import the file again")
             && !cut.stderr.contains("--resume"),
         "{}",
         cut.stderr
     );
     let seen = bailiwick(&fake, &line);
     assert_eq!(
-        (seen.exit, count(&fake), seen.stderr.matches("can't be resumed").count()),
+        (seen.exit, count(&fake), seen.stderr.matches("cannot be resumed").count()),
         (Exit::Done, 6, 1),
         "{}",
         seen.stderr
@@ -233,7 +234,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
     assert_eq!((cut.exit, count(&fake)), (Exit::Failed, 2_003));
     let id = job(&cut.stderr);
     assert!(
-        cut.stderr.contains("batch 1 of 3 is applied")
+        cut.stderr.contains("batch 1 of 3 was applied")
             && cut.stderr.contains(&format!("--resume {id}")),
         "{}",
         cut.stderr
@@ -254,7 +255,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
     assert_eq!(low, [1, 2, 0x100_0002, 0x100_0002, 3]);
     let done = bailiwick(&fake, &format!("import stores --resume {id}"));
     assert!(
-        done.exit == Exit::Done && done.stdout.contains("was complete already"),
+        done.exit == Exit::Done && done.stdout.contains("is already complete"),
         "{}",
         done.stdout
     );
@@ -263,7 +264,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
     assert!(
         jobs.lines()
             .next()
-            .is_some_and(|head| head.contains("HOW FAR") && head.ends_with("  FILE")),
+            .is_some_and(|head| head.contains("PROGRESS") && head.ends_with("  FILE")),
         "{jobs}"
     );
 }
@@ -296,7 +297,8 @@ fn ag_37_a_place_may_stand_after_those_below_it_and_a_faulty_one_is_told_once() 
     assert_eq!(
         seen.stderr,
         format!(
-            "{path}:3: name: the cell is blank: it is needed\n{path}:4: parent: there is no zone `nowhere`\n2 faults: nothing has been applied\n"
+            "{path}:3: name: a value is required\n{path}:4: parent: there is no zone \
+             `nowhere`\n2 validation errors: nothing was applied\n"
         )
     );
 }
@@ -311,11 +313,11 @@ fn case_rust_csv_252_a_quote_that_is_never_closed_is_a_fault_at_its_line() {
         "code,name,external_ids\nnorth-40,Alnwick,\"erp:40140\nnorth-41,Berwick,erp:40141\nnorth-42,Morpeth,erp:40142\n",
     );
     let seen = bailiwick(&fake, &format!("import stores {path}"));
-    let told =
-        "2: quote: a quote opens here and is never closed: what follows would be read as one cell";
+    let told = "2: quote: unterminated quote: add the closing quote, or the rest of the file is \
+                read as one cell";
     assert_eq!(
         (seen.exit, seen.stderr, count(&fake)),
-        (Exit::Failed, format!("{path}:{told}\n1 fault: nothing has been applied\n"), 3)
+        (Exit::Failed, format!("{path}:{told}\n1 validation error: nothing was applied\n"), 3)
     );
 }
 
@@ -358,8 +360,9 @@ fn ag_40_a_group_that_is_said_to_be_inherited_is_the_default() {
     let seen = bailiwick(&fake, &format!("import allocations {path}"));
     assert!(
         seen.stderr.contains(
-            ":2: access_group: the store inherits the default, which is `POS`: write `explicit`"
-        ) && seen.stderr.contains("1 fault"),
+            ":2: access_group: the store inherits the default access group, which is `POS`: set \
+             `via` to `explicit`"
+        ) && seen.stderr.contains("1 validation error"),
         "{}",
         seen.stderr
     );
@@ -400,9 +403,9 @@ fn what_a_file_shows_by_itself_is_told_even_without_a_cluster() {
         (
             Exit::Failed,
             format!(
-                "the cluster could not be asked about the other rows: no node answered in time\n\
-                 {path}:2: code: `A` is no store code: it must start with a lower-case letter or a digit\n\
-                 1 fault: nothing has been applied\n"
+                "could not validate the remaining rows against the cluster: no node answered in \
+                 time\n{path}:2: code: `A` is no store code: it must start with a lower-case \
+                 letter or a digit\n1 validation error: nothing was applied\n"
             )
         )
     );
@@ -425,7 +428,11 @@ fn case_keycloak_15024_um_18_a_made_id_never_falls_to_another_person() {
         "email,firstName,lastName,accessibleEntities\nj.möller@acme.example,Jonas,Möller,zone:north\nanna-desk@acme.example,Annabel,Desmond,zone:north\n",
     );
     let seen = bailiwick(&fake, &format!("import users {second}"));
-    assert!(seen.exit == Exit::Failed && seen.stderr.contains("2 faults"), "{}", seen.stderr);
+    assert!(
+        seen.exit == Exit::Failed && seen.stderr.contains("2 validation errors"),
+        "{}",
+        seen.stderr
+    );
     for pair in [
         ["2: email", "j.möller@acme.example", "j.müller@acme.example"],
         ["3: email", "anna-desk@acme.example", "anna+desk@acme.example"],
@@ -446,7 +453,10 @@ fn case_keycloak_15024_um_18_a_made_id_never_falls_to_another_person() {
     let seen = bailiwick(&fake, &format!("import users {both}"));
     assert!(
         seen.exit == Exit::Failed
-            && seen.stderr.contains("3: email: `k.möller@acme.example` would get the id"),
+            && seen.stderr.contains(
+                "3: email: the ID `k.m-ller-acme.example` derived from `k.möller@acme.example` \
+                 is already used"
+            ),
         "{}",
         seen.stderr
     );
@@ -473,7 +483,11 @@ fn ag_40_a_job_goes_on_where_it_began_and_within_a_day() {
     std::fs::write(&saved, text.replace("\"cluster\": \"", "\"cluster\": \"another-"))
         .expect("written");
     let seen = bailiwick(&fake, &format!("import stores --resume {id}"));
-    assert!(seen.exit == Exit::Usage && seen.stderr.contains("another cluster"), "{}", seen.stderr);
+    assert!(
+        seen.exit == Exit::Usage && seen.stderr.contains("was started on cluster"),
+        "{}",
+        seen.stderr
+    );
     // The time is the first part of an id.
     let old = bailiwick_policy::ids::RequestId(
         id.parse::<bailiwick_policy::ids::RequestId>().expect("an id").0 - ((25 * 3_600_000) << 80),
@@ -484,7 +498,7 @@ fn ag_40_a_job_goes_on_where_it_began_and_within_a_day() {
     let seen = bailiwick(&fake, &format!("import stores --resume {old}"));
     assert!(
         seen.exit == Exit::Failed
-            && seen.stderr.contains("anew")
+            && seen.stderr.contains("start a new import")
             && !seen.stderr.contains("--resume"),
         "{}",
         seen.stderr

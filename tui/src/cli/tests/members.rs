@@ -60,7 +60,7 @@ fn a_dry_run_and_a_preview_change_nothing() {
         let seen = bailiwick(&fake, line);
         assert_eq!(seen.exit, Exit::Done, "{line}: {seen:?}");
         assert!(
-            seen.stdout.ends_with("members would be: voters 1, 2\nnothing has been changed\n"),
+            seen.stdout.ends_with("members after the change: voters 1, 2\nnothing was changed\n"),
             "{line}: {seen:?}"
         );
     }
@@ -78,7 +78,7 @@ fn on_a_terminal_the_nodes_id_is_typed_after_the_effect_was_shown() {
         (Exit::Failed, vec![(MemberChange::Transfer { to: None }, true)])
     );
     assert!(
-        wrong.stderr.contains("type the node's id") && wrong.stderr.contains("nothing was changed"),
+        wrong.stderr.contains("Type the node ID") && wrong.stderr.contains("nothing was changed"),
         "{wrong:?}"
     );
 

@@ -145,7 +145,11 @@ fn um_23_a_secret_that_is_not_in_force_leaves_no_file_and_none_is_sent_twice() {
     // A second try would make another secret, and the cluster keep the first.
     let seen =
         bailiwick(&fake, "--org acme user invite bob --request-id 01HF7YAT00ABCDEFGHJKMNPQRS");
-    assert!(seen.exit == Exit::Usage && seen.stderr.contains("another secret"), "{}", seen.stderr);
+    assert!(
+        seen.exit == Exit::Usage && seen.stderr.contains("generates a new secret"),
+        "{}",
+        seen.stderr
+    );
 }
 
 #[test]
@@ -252,7 +256,7 @@ fn app_12_an_application_has_a_key_that_is_shown_once() {
     let rotated = bailiwick(&fake, "--org acme application rotate-key erp --overlap 2h");
     let fresh =
         rotated.stdout.lines().find(|line| line.starts_with("bw_")).expect("a key").to_owned();
-    assert!(fresh != key && rotated.stderr.contains("kept nowhere"), "{}", rotated.stderr);
+    assert!(fresh != key && rotated.stderr.contains("it is not stored"), "{}", rotated.stderr);
     for line in [
         "application list",
         "application show erp",
@@ -331,10 +335,7 @@ fn um_5_an_owner_reads_that_they_hold_everything() {
     let fake = Fake::acme();
     all(&fake, &["credential create owner ada-laptop --user ada"]);
     let owner = bailiwick(&fake.acting_as("ada-laptop".parse().expect("an id")), "whoami").stdout;
-    assert!(
-        owner.contains("type        owner") && owner.contains("holds       everything"),
-        "{owner}"
-    );
+    assert!(owner.contains("type        owner") && owner.contains("permissions all"), "{owner}");
 }
 
 #[test]
@@ -348,7 +349,7 @@ fn whoami_names_every_credential_that_signs_in_as_the_caller() {
         ],
     );
     let told = bailiwick(&fake.acting_as("ada-laptop".parse().expect("an id")), "whoami").stdout;
-    assert!(told.contains("signs in    with ada-laptop, anothers: "), "{told}");
+    assert!(told.contains("credentials ada-laptop, anothers: "), "{told}");
 }
 
 #[test]
@@ -441,7 +442,7 @@ fn ac_22_um_2_questions_about_one_place() {
             &format!("--org acme who-can --action post --resource /v2/customers --place {place}"),
         );
         assert_eq!(
-            seen.stderr.contains("only in a part of zone:north may be missing"),
+            seen.stderr.contains("in only part of zone:north may be missing"),
             is_told,
             "{place}: {}",
             seen.stderr
@@ -454,7 +455,7 @@ fn ac_22_um_2_questions_about_one_place() {
         let seen = bailiwick(&fake, &format!("--org acme who-can {asked}"));
         assert_eq!(seen.stdout.contains("user:lee"), is_listed, "{asked}: {}", seen.stdout);
         assert_eq!(
-            seen.stderr.contains("only in a part of the organisation may be missing"),
+            seen.stderr.contains("in only part of the organisation may be missing"),
             !is_listed,
             "{asked}: {}",
             seen.stderr
@@ -532,7 +533,7 @@ fn two_subjects_are_compared_thing_by_thing() {
     all(&fake, &["suspend user bob"]);
     let closed = bailiwick(&fake, "--org acme compare user:bob user:ada");
     assert!(
-        closed.stdout.contains("user:bob may do nothing at all: subject_inactive"),
+        closed.stdout.contains("user:bob has no access: subject_inactive"),
         "{}",
         closed.stdout
     );
@@ -545,7 +546,7 @@ fn settings_break_glass_and_the_catalogue() {
     let fake = Fake::acme();
     let none = bailiwick(&fake, "--org acme org settings");
     assert!(
-        none.exit == Exit::Done && none.stdout.contains("none: nobody is named"),
+        none.exit == Exit::Done && none.stdout.contains("not set"),
         "{}{}",
         none.stdout,
         none.stderr
@@ -583,7 +584,7 @@ fn settings_break_glass_and_the_catalogue() {
     std::fs::write(&file, "{}").expect("written");
     let wrong = bailiwick(&fake, &format!("catalogue apply {}", file.display()));
     assert!(
-        wrong.exit == Exit::Failed && wrong.stderr.contains("this is no catalogue"),
+        wrong.exit == Exit::Failed && wrong.stderr.contains("invalid catalogue"),
         "{}",
         wrong.stderr
     );
@@ -597,7 +598,7 @@ fn issuers_are_set_listed_and_removed() {
     };
     let none = bailiwick(&fake, "--org acme issuer list");
     assert!(
-        none.exit == Exit::Done && none.stderr.contains("none: tokens"),
+        none.exit == Exit::Done && none.stderr.contains("no trusted issuers"),
         "{}{}",
         none.stdout,
         none.stderr
@@ -658,7 +659,7 @@ fn issuers_are_set_listed_and_removed() {
     assert_eq!(
         bailiwick(&fake, &format!("--org acme {}", set("--keys jwks.json"))).exit,
         Exit::Usage,
-        "whom its tokens name"
+        "the issuer's tokens identify"
     );
 }
 
@@ -722,16 +723,18 @@ fn who_sees_a_part_is_told_that_it_is_one() {
         "{}",
         stores.stdout
     );
-    assert!(stores.stderr.contains("only what you may see"), "{}", stores.stderr);
+    assert!(stores.stderr.contains("only what you are permitted to see"), "{}", stores.stderr);
     let endpoints = bailiwick(&nell, "--org acme export endpoints");
     assert!(
-        endpoints.exit == Exit::Failed && endpoints.stderr.contains("none that you may see"),
+        endpoints.exit == Exit::Failed
+            && endpoints.stderr.contains("no results that you are permitted to see"),
         "{endpoints:?}"
     );
     for list in ["endpoint list", "audit list"] {
         let listed = bailiwick(&nell, &format!("--org acme {list}"));
         assert!(
-            listed.exit == Exit::Done && listed.stderr.contains("none that you may see"),
+            listed.exit == Exit::Done
+                && listed.stderr.contains("no results that you are permitted to see"),
             "{listed:?}"
         );
     }

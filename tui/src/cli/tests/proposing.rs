@@ -66,19 +66,19 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
     assert!(
         dry.exit == Exit::Done
             && dry.stdout.contains("store:north-7")
-            && dry.stdout.contains("nothing has been changed"),
+            && dry.stdout.contains("nothing was changed"),
         "{}",
         dry.stdout
     );
     let none = bailiwick(&fake, "proposals");
-    assert_eq!((none.exit, none.stderr.as_str()), (Exit::Done, "none\n"));
+    assert_eq!((none.exit, none.stderr.as_str()), (Exit::Done, "no results\n"));
 
     let proposed =
         bailiwick(&fake, "propose --for 2d allocate --group Instore north-7 --reason spring_pilot");
     let id = waiting(&fake);
     assert_eq!(proposed.exit, Exit::Done, "{}", proposed.stderr);
     assert!(
-        proposed.stdout.contains(&format!("proposal {id} waits"))
+        proposed.stdout.contains(&format!("proposal {id} is awaiting approval"))
             && proposed.stdout.contains(&format!("bailiwick approve {id}")),
         "{}",
         proposed.stdout
@@ -162,7 +162,7 @@ fn a_proposal_is_declined_for_a_reason_or_withdrawn_by_its_maker() {
     assert_eq!(bailiwick(&fake, "propose default set Instore").exit, Exit::Done);
     let id = waiting(&fake);
     assert_eq!(bailiwick(&fake, &format!("withdraw {id}")).exit, Exit::Done);
-    assert_eq!(bailiwick(&fake, "proposals").stderr, "none\n");
+    assert_eq!(bailiwick(&fake, "proposals").stderr, "no results\n");
     let gone = bailiwick(&fake, &format!("proposal show {id}"));
     assert!(gone.exit == Exit::Failed && gone.stdout.is_empty(), "{}", gone.stdout);
 }
@@ -183,7 +183,7 @@ fn what_changes_nothing_of_an_org_is_not_proposed() {
     }
     assert!(fake.members.borrow().is_empty());
     let read_only = bailiwick(&fake, "--read-only propose default clear");
-    assert!(read_only.exit != Exit::Done && bailiwick(&fake, "proposals").stderr == "none\n");
+    assert!(read_only.exit != Exit::Done && bailiwick(&fake, "proposals").stderr == "no results\n");
     // Suspending needs no approval, and a change without effect makes no proposal.
     assert_eq!(bailiwick(&fake, "suspend store north-7").exit, Exit::Done);
     let same = bailiwick(&fake, "propose default set POS --json");
@@ -243,11 +243,11 @@ fn a_change_of_several_parts_is_proposed_unless_one_needs_another() {
     };
     let needs = propose(", zone: z0");
     assert!(
-        needs.exit == Exit::Failed && needs.stderr.contains("part 2 may need an earlier one"),
+        needs.exit == Exit::Failed && needs.stderr.contains("part 2 may depend on an earlier part"),
         "{}",
         needs.stderr
     );
-    assert_eq!(bailiwick(&fake, "proposals").stderr, "none\n");
+    assert_eq!(bailiwick(&fake, "proposals").stderr, "no results\n");
     let proposed = propose("");
     assert!(
         proposed.exit == Exit::Done && proposed.stderr.contains("approve them in this order"),
@@ -301,7 +301,7 @@ fn approving_tells_the_impact_asks_for_a_large_loss_and_holds_to_what_was_told()
     assert!(
         no.exit == Exit::Failed
             && no.stderr.contains("3 stores and 1 till: POS → no group")
-            && no.stderr.contains("not confirmed"),
+            && no.stderr.contains("cancelled"),
         "{}",
         no.stderr
     );
@@ -331,7 +331,7 @@ fn an_import_tells_the_impact_and_asks_for_a_large_loss() {
     assert!(
         no.exit == Exit::Failed
             && no.stderr.contains("POS → Kiosk")
-            && no.stderr.contains("not confirmed"),
+            && no.stderr.contains("cancelled"),
         "{}",
         no.stderr
     );

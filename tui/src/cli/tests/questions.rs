@@ -127,7 +127,7 @@ fn an_org_that_is_not_there_is_not_taken_for_an_empty_one() {
     for line in [stores.as_str(), audit.as_str(), "audit list", "issuer list", "watch --count 0"] {
         let seen = bailiwick(&fake, &format!("--org typo {line}"));
         assert!(
-            seen.exit == Exit::Failed && seen.stderr.contains("there is no `org:typo`"),
+            seen.exit == Exit::Failed && seen.stderr.contains("`org:typo` not found"),
             "{line}: {}",
             seen.stderr
         );
@@ -210,7 +210,10 @@ fn lists_are_tables_or_json() {
         (Some("north-8"), Some("default"))
     );
     let none = bailiwick(&fake, "store list --zone west");
-    assert_eq!((none.exit, none.stdout.as_str(), none.stderr.as_str()), (Exit::Done, "", "none\n"));
+    assert_eq!(
+        (none.exit, none.stdout.as_str(), none.stderr.as_str()),
+        (Exit::Done, "", "no results\n")
+    );
 }
 
 #[test]
@@ -230,7 +233,7 @@ fn a_group_is_named_by_id_or_by_name() {
     assert!(by_name.stdout.contains("Customer (Data) Read+Write"), "{}", by_name.stdout);
     let unknown = bailiwick(&fake, "access-group show Kiosk");
     assert!(
-        unknown.stderr.contains("there is no access group `Kiosk`") && unknown.exit == Exit::Failed,
+        unknown.stderr.contains("access group `Kiosk` not found") && unknown.exit == Exit::Failed,
         "{}",
         unknown.stderr
     );

@@ -36,11 +36,11 @@ fn the_audit_is_listed_newest_first_over_pages_until_the_limit() {
     assert_eq!(oldest.pointer("/entries/0/revision"), Some(&1.into()));
     let about = done(&fake, "audit list --object till:north-7/t1 --json").json();
     assert_eq!(about.pointer("/entries").and_then(|e| e.as_array()).map(Vec::len), Some(1));
-    assert_eq!(done(&fake, "audit list --until 2023-11-14T22:13:20Z").stderr, "none\n");
-    assert_eq!(done(&fake, "audit list --until 2023-11-13").stderr, "none\n");
+    assert_eq!(done(&fake, "audit list --until 2023-11-14T22:13:20Z").stderr, "no results\n");
+    assert_eq!(done(&fake, "audit list --until 2023-11-13").stderr, "no results\n");
     let day = done(&fake, "audit list --until 2023-11-14");
     assert!(day.stdout.contains("till create"), "the day itself is included: {day:?}");
-    assert!(day.stderr.contains(&format!("revision {head} was in force")), "{day:?}");
+    assert!(day.stderr.contains(&format!("revision {head} was current")), "{day:?}");
     assert_eq!(bailiwick(&fake, "audit list --object north-7").exit, Exit::Usage);
     assert_eq!(bailiwick(&fake, "audit list --object shop:north-7").exit, Exit::Usage);
     assert_eq!(bailiwick(&fake, "audit list --since soon").exit, Exit::Usage);
@@ -78,7 +78,7 @@ fn following_the_audit_goes_on_after_a_restore() {
     fake.told.borrow_mut().extend(told);
     let seen = done(&fake, "audit list --follow --limit 2");
     assert!(
-        seen.stdout.lines().count() == 2 && seen.stderr.contains("going on from there"),
+        seen.stdout.lines().count() == 2 && seen.stderr.contains("continuing from that revision"),
         "{seen:?}"
     );
     let sent: Vec<_> =
@@ -103,7 +103,7 @@ fn following_the_audit_prints_what_comes_and_ends_at_its_limit() {
     let late = done(&fake, "audit list --follow --since 2023-01-01 --limit 1");
     assert!(
         late.stdout.starts_with("7 ")
-            && late.stderr.contains("entries before revision 7 are no longer kept"),
+            && late.stderr.contains("does not retain entries before revision 7"),
         "{late:?}"
     );
 }
@@ -152,7 +152,7 @@ fn an_export_of_the_audit_has_every_entry_whole() {
     done(&fake, &export);
     let again = bailiwick(&fake, &export);
     assert!(
-        again.exit == Exit::Failed && again.stderr.contains("there is already a file"),
+        again.exit == Exit::Failed && again.stderr.contains("already exists"),
         "the next one may have less: {again:?}"
     );
     let text = std::fs::read_to_string(path).expect("written");
@@ -173,7 +173,10 @@ fn what_an_export_of_the_audit_lacks_is_told() {
     let export = |name: &str| format!("audit export {}", fake.jobs.path().join(name).display());
     fake.changes_max.set(3);
     let cut = bailiwick(&fake, &export("cut.jsonl"));
-    assert!(cut.exit == Exit::Failed && cut.stderr.contains("entry 2 is too large"), "{cut:?}");
+    assert!(
+        cut.exit == Exit::Failed && cut.stderr.contains("entry 2 exceeds the response size limit"),
+        "{cut:?}"
+    );
     fake.changes_max.set(usize::MAX);
     // The node that answers the second page has a shorter audit.
     fake.floors.borrow_mut().extend([Revision(1), Revision(9)]);
@@ -181,12 +184,14 @@ fn what_an_export_of_the_audit_lacks_is_told() {
     let gap = bailiwick(&fake, &late);
     assert!(
         gap.exit == Exit::Failed
-            && gap.stderr.contains("are missing: the node that answers now has none before 9"),
+            && gap.stderr.contains(
+                "are missing: the node that is now responding retains no entries before revision 9"
+            ),
         "{gap:?}"
     );
     for line in [late.as_str(), "audit list"] {
         assert!(
-            done(&fake, line).stderr.contains("entries before revision 9 are no longer kept"),
+            done(&fake, line).stderr.contains("does not retain entries before revision 9"),
             "{line}"
         );
     }
@@ -262,14 +267,14 @@ fn denials_name_who_was_silent_and_what_is_missing() {
     ]);
     let seen = done(&fake, "denies --text x");
     assert!(
-        seen.stdout.contains("needs_write (observed: permitted)")
+        seen.stdout.contains("needs_write (permitted in observe mode)")
             && !seen.stdout.contains('\u{1b}'),
         "{}",
         seen.stdout
     );
     assert!(
-        seen.stderr.contains("no answer from nodes 3")
-            && seen.stderr.contains("4 more are in no row"),
+        seen.stderr.contains("no response from node 3")
+            && seen.stderr.contains("4 more denials not listed"),
         "{}",
         seen.stderr
     );
@@ -278,7 +283,7 @@ fn denials_name_who_was_silent_and_what_is_missing() {
         (json.pointer("/rows/0/count"), json.pointer("/silent/0")),
         (Some(&3.into()), Some(&3.into()))
     );
-    assert!(done(&fake, "denies").stderr.starts_with("none\n"));
+    assert!(done(&fake, "denies").stderr.starts_with("no denials\n"));
 }
 
 #[test]
@@ -314,8 +319,8 @@ fn following_denials_prints_nothing_again_when_a_silent_node_answers() {
     let seen = super::paused(&fake, "denies --follow");
     assert_eq!(seen.stdout.lines().count(), 1, "{}", seen.stdout);
     assert!(
-        seen.stderr.contains("no answer from nodes 3")
-            && seen.stderr.contains("all nodes answer again"),
+        seen.stderr.contains("no response from node 3")
+            && seen.stderr.contains("all nodes are responding again"),
         "{}",
         seen.stderr
     );
@@ -443,7 +448,7 @@ fn published_sets_are_imported_and_their_names_that_lie_are_told() {
     std::fs::write(&file, "set\tmodule\tsubmodule\tactions\nA\tB\tC\tDance\n").expect("written");
     let wrong = bailiwick(&fake, &format!("catalogue import-sets {}", file.display()));
     assert!(
-        wrong.exit == Exit::Failed && wrong.stderr.contains("2: actions: `Dance` is no action"),
+        wrong.exit == Exit::Failed && wrong.stderr.contains("2: actions: invalid action `Dance`"),
         "{}",
         wrong.stderr
     );
@@ -513,7 +518,7 @@ fn a_group_is_suggested_from_a_log_printed_as_words_that_work_and_made() {
     let preview =
         done(&fake, &format!("preview suggest access-group --log {log} --name Kiosk --create"));
     assert!(preview.stdout.contains("+ access-group:kiosk"), "{}", preview.stdout);
-    let left = "warning: no group can permit 1 different call of the log";
+    let left = "warning: no access group can permit 1 distinct call in the log";
     assert!(preview.stderr.contains(left), "{}", preview.stderr);
     assert_eq!(bailiwick(&fake, "access-group show kiosk").exit, Exit::Failed);
     let made = done(&fake, &format!("suggest access-group --log {log} --name Kiosk --create"));
@@ -565,7 +570,11 @@ fn ag_6_cells_are_narrowed_shown_and_widened() {
         &fake,
         &format!("access-group edit Kiosk --only Customer={one} --except Customer={other}"),
     );
-    assert!(both.exit == Exit::Usage && both.stderr.contains("never both"), "{}", both.stderr);
+    assert!(
+        both.exit == Exit::Usage && both.stderr.contains("--only cannot be combined with --except"),
+        "{}",
+        both.stderr
+    );
     done(&fake, "access-group edit Kiosk --widen Customer");
     assert!(!done(&fake, "access-group show Kiosk").stdout.contains("except"));
 }
@@ -603,7 +612,7 @@ fn ag_33_what_observes_is_said_wherever_it_is_shown() {
     let fake = Fake::acme();
     done(&fake, "access-group create Nothing --grant Customer:config=R");
     done(&fake, "default set Nothing --observe");
-    assert!(done(&fake, "default show").stdout.contains("it only observes"));
+    assert!(done(&fake, "default show").stdout.contains("(observe mode"));
     assert_eq!(done(&fake, "store show north-8 --json").field("observing"), "true");
     let listed = done(&fake, "store list").stdout;
     assert!(listed.lines().next().is_some_and(|head| head.contains("OBSERVING")), "{listed}");
@@ -672,7 +681,7 @@ fn ag_40_allocations_are_imported_row_by_row_or_not_at_all() {
     let good = file(&fake, "a.csv", "store,access_group\nnorth-7,Instore\nnorth-8,\n");
     let dry = done(&fake, &format!("import allocations {good} --dry-run"));
     assert!(
-        dry.stdout.contains("2 changes") && dry.stdout.contains("nothing has been changed"),
+        dry.stdout.contains("2 changes") && dry.stdout.contains("nothing was changed"),
         "{}",
         dry.stdout
     );

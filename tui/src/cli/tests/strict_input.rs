@@ -12,7 +12,7 @@ fn a_leeway_needs_a_unit() {
         bailiwick(&fake, &format!("issuer set login {issuer} {keys} --leeway {leeway}"))
     };
     let bare = set("60");
-    assert!(bare.exit == Exit::Usage && bare.stderr.contains("write `60s`"), "{bare:?}");
+    assert!(bare.exit == Exit::Usage && bare.stderr.contains("use `60s`"), "{bare:?}");
     assert_eq!(set("500ms").exit, Exit::Usage);
     for (leeway, seconds) in [("60s", 60), ("0", 0), ("30000", 30)] {
         assert_eq!(set(leeway).exit, Exit::Done);

@@ -44,7 +44,9 @@ fn a_large_change_says_whom_it_hits_and_asks() {
             );
             assert!(
                 no.stderr.contains(told)
-                    && no.stderr.contains("type `yes` to go on in org `acme` of cluster `test`"),
+                    && no.stderr.contains(
+                        "Type `yes` to apply the change to organisation `acme` on cluster `test`"
+                    ),
                 "{line}: {}",
                 no.stderr
             );
@@ -55,7 +57,7 @@ fn a_large_change_says_whom_it_hits_and_asks() {
         let back = fake.state.borrow().revision.0;
         let no = bailiwick_typing(&fake, &format!("undo {back}"), || Ok("\n".to_owned()));
         assert!(
-            no.exit == Exit::Failed && no.stderr.contains("type `yes`"),
+            no.exit == Exit::Failed && no.stderr.contains("Type `yes`"),
             "undo of {line}: {}",
             no.stderr
         );
@@ -87,7 +89,7 @@ fn an_import_is_confirmed_as_it_was_shown() {
         let seen = import();
         assert!(
             seen.exit == Exit::Failed
-                && seen.stderr.contains("no longer what was shown")
+                && seen.stderr.contains("differs from what you confirmed")
                 && fake.ids().len() == sent,
             "{}",
             seen.stderr
@@ -104,7 +106,7 @@ fn a_question_that_nobody_sees_demands_yes() {
     let seen = bailiwick_typing(&fake, "suspend zone north", reader(false));
     assert!(
         seen.exit == Exit::Usage
-            && seen.stderr.contains("give --yes")
+            && seen.stderr.contains("pass --yes")
             && fake.revision() == revision,
         "{}",
         seen.stderr
@@ -284,12 +286,12 @@ fn app_19_when_a_rotated_key_ends_is_shown() {
 #[test]
 fn app_19_a_new_key_lasts_as_long_as_the_one_before_unless_told_otherwise() {
     let mut fake = Fake::acme();
-    done(&fake, "application register erp --no-roles --key-lasts 90d");
+    done(&fake, "application register erp --no-roles --key-ttl 90d");
     for (flags, days) in [
         ("", Some(90)),
-        ("--key-lasts 30d", Some(30)),
+        ("--key-ttl 30d", Some(30)),
         ("", Some(30)),
-        ("--key-for-ever", None),
+        ("--key-no-expiry", None),
         ("", None),
     ] {
         fake = fake.later(60_000);
@@ -309,7 +311,7 @@ fn app_1_registering_without_roles_says_what_that_gives() {
     let seen = done(&fake, "application register erp");
     let role = fake.state.borrow().platform.default_role.clone().expect("a default role");
     for told in
-        [role.as_str(), "--role", "--no-roles", "may call", "what-can --subject application:erp"]
+        [role.as_str(), "--role", "--no-roles", "can call", "what-can --subject application:erp"]
     {
         assert!(seen.stderr.contains(told), "{told}: {}", seen.stderr);
     }
@@ -327,9 +329,12 @@ fn the_lint_gathers_findings_of_one_kind() {
         done(&fake, &format!("endpoint create GET /v2/things/{n} --resource Customer"));
     }
     let seen = done(&fake, "lint").stdout;
-    assert_eq!(seen.matches("it asks for no scope").count(), 1, "{seen}");
+    assert_eq!(seen.matches("the endpoint requires no scope").count(), 1, "{seen}");
     assert!(seen.contains("and 19 more"), "{seen}");
-    assert_eq!(done(&fake, "lint --all").stdout.matches("it asks for no scope").count(), 22);
+    assert_eq!(
+        done(&fake, "lint --all").stdout.matches("the endpoint requires no scope").count(),
+        22
+    );
     let json = done(&fake, "lint --json").json();
     assert_eq!(json.pointer("/counts/endpoint_scopeless"), Some(&22.into()));
     assert_eq!(

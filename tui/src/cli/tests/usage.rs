@@ -36,16 +36,16 @@ fn every_page_is_read_and_what_was_never_used_says_so() {
     assert!(has("never user user `bob`"), "{}", seen.stdout);
     assert!(has("never owner user `ada` as owner"), "{}", seen.stdout);
     assert!(
-        seen.stderr.contains("counted since 2023-11-14T22:13:19Z, by nodes 1, 2"),
+        seen.stderr.contains("counted since 2023-11-14T22:13:19Z on nodes 1, 2"),
         "{}",
         seen.stderr
     );
     assert!(
-        seen.stderr.contains("no answer from nodes 3: what was used there is missing"),
+        seen.stderr.contains("no response from node 3: usage recorded there is missing"),
         "{}",
         seen.stderr
     );
-    assert!(seen.stderr.contains("node 1 had no room for 3 uses"), "{}", seen.stderr);
+    assert!(seen.stderr.contains("node 1 dropped 3 usage records"), "{}", seen.stderr);
 }
 
 #[test]
@@ -83,10 +83,11 @@ fn what_is_no_object_is_refused_by_name() {
     let seen = bailiwick(&fake, "--org acme usage --of planet:mars");
     assert_eq!(seen.exit, Exit::Failed);
     assert!(
-        seen.stderr.contains("`planet:mars` is no object that grants are about"),
+        seen.stderr
+            .contains("invalid object `planet:mars`: expected KIND:ID, where KIND is one of"),
         "{}",
         seen.stderr
     );
     assert_eq!(bailiwick(&fake, "--org acme usage --unused soon").exit, Exit::Usage);
-    assert!(done(&fake, "--org acme usage --of user:nobody").stderr.starts_with("none\n"));
+    assert!(done(&fake, "--org acme usage --of user:nobody").stderr.starts_with("no results\n"));
 }

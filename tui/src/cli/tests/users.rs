@@ -39,14 +39,18 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
         .map(|line| line.trim_start_matches(&path).trim_start_matches(':').to_owned())
         .collect();
     let expected = [
-        "2: email: `no-address` is no address: it is NAME@DOMAIN",
-        "3: userRole: `Lead` is no designation: write NAME:LEVEL, where the level is org, zone, concept or store",
-        "4: groupName: there is no user group `Nobodies`: `bailiwick user-group create` makes one",
+        "2: email: invalid email address `no-address`: expected NAME@DOMAIN",
+        "3: userRole: invalid designation `Lead`: expected NAME:LEVEL, where LEVEL is org, zone, \
+         concept or store",
+        "4: groupName: user group `Nobodies` not found: create it with `bailiwick user-group \
+         create`",
         "5: accessibleEntities: there is no zone `nowhere`",
-        "6: accessibleEntities: `till:a/b` is no place: it is `org`, `zone:CODE`, `concept:CODE` or `store:CODE`",
-        "6: userType: `king` is no type of user: it is standard, admin or owner",
-        "7: email: `a@acme.example` stands on line 3 too, with another userRole, firstName, lastName",
-        "7 faults: nothing has been applied",
+        "6: accessibleEntities: invalid place `till:a/b`: expected `org`, `zone:CODE`, \
+         `concept:CODE` or `store:CODE`",
+        "6: userType: invalid user type `king`: expected standard, admin or owner",
+        "7: email: duplicate `a@acme.example`: line 3 has a different userRole, firstName, \
+         lastName",
+        "7 validation errors: nothing was applied",
     ];
     assert_eq!(told, expected);
     assert_eq!(
@@ -58,7 +62,9 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
     let seen = bailiwick(&fake, &format!("--org acme import users {path}"));
     assert!(
         seen.exit == Exit::Failed
-            && seen.stderr.contains("\ncolumn not read: places; `--map OURS=THEIRS` reads one"),
+            && seen
+                .stderr
+                .contains("\nignored column: places; use `--map COLUMN=HEADER` to import one"),
         "{}",
         seen.stderr
     );
@@ -97,7 +103,10 @@ fn um_18_who_was_removed_comes_back_by_import_under_an_id_of_their_own() {
     let seen = bailiwick(&fake, &format!("--org acme import users {path}"));
     assert!(
         seen.exit == Exit::Failed
-            && seen.stderr.contains("would get the id `bob-acme.example-4`, which `Rob` has"),
+            && seen.stderr.contains(
+                "the ID `bob-acme.example-4` derived from `bob@acme.example` is already used by \
+                 `Rob`"
+            ),
         "{}",
         seen.stderr
     );
@@ -109,7 +118,7 @@ fn um_18_who_was_removed_comes_back_by_import_under_an_id_of_their_own() {
     let seen = bailiwick(&fake, &format!("--org acme import users {path}"));
     assert!(
         seen.exit == Exit::Failed
-            && seen.stderr.contains("choose another: with a blank `id`, a new one is made"),
+            && seen.stderr.contains("choose another; leave `id` empty to generate a new ID"),
         "{}",
         seen.stderr
     );
@@ -121,8 +130,8 @@ fn um_18_a_user_without_an_address_needs_an_id() {
     let path = file(&fake, "email,id,name,accessibleEntities\n,kim,Kim,org\n,,Lee,org\n");
     let seen = bailiwick(&fake, &format!("--org acme import users {path}"));
     assert!(
-        seen.stderr.contains("3: email: the cell is blank: a user needs an address, or an `id`")
-            && seen.stderr.contains("1 fault"),
+        seen.stderr.contains("3: email: an email address or an `id` is required")
+            && seen.stderr.contains("1 validation error"),
         "{}",
         seen.stderr
     );
@@ -182,7 +191,7 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
     let invited = bailiwick(&fake, "--org acme user invite bob --lasts 3d");
     let code =
         invited.stdout.lines().find(|line| line.starts_with("bw_")).expect("a code").to_owned();
-    assert!(invited.stderr.contains("shown only now"), "{}", invited.stderr);
+    assert!(invited.stderr.contains("cannot be shown again"), "{}", invited.stderr);
     let hash = Secret::TokenHash(Token::parse(&code).expect("a token").hash());
     let invitation =
         fake.state.borrow().credential_with(&hash).cloned().expect("an invitation").id.clone();

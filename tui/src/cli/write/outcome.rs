@@ -129,8 +129,9 @@ impl Render for WriteResult {
             }
             SubmitOutcome::Rejected(body) => text.note(rejection(body)),
             SubmitOutcome::Unknown(message) => text.note(format!(
-                "outcome unknown: {message}; the same command with --request-id {} applies once \
-                 and tells, and `bailiwick cluster status` says how the nodes are",
+                "outcome unknown: {message}; retry the same command with --request-id {}, which \
+                 applies the change at most once and reports the result; run `bailiwick cluster \
+                 status` to check the nodes",
                 self.request_id
             )),
             SubmitOutcome::Failed(error) => text.note(format!("nothing was changed: {error}")),
@@ -138,13 +139,14 @@ impl Render for WriteResult {
         let proposals = self.proposals.as_deref().unwrap_or_default();
         for id in proposals {
             text.line(format!(
-                "proposal {id} waits: another person approves it with `bailiwick approve {id}`"
+                "proposal {id} is awaiting approval: another user must run `bailiwick approve \
+                 {id}`"
             ));
         }
         if proposals.len() > 1 {
             text.note(
-                "these are parts of one change: approve them in this order, since later ones may \
-                 need the earlier",
+                "these proposals are parts of one change: approve them in this order, because \
+                 later parts may depend on earlier ones",
             );
         }
     }
@@ -153,7 +155,7 @@ impl Render for WriteResult {
         let Some(BatchProgress { applied, batches, advice }) = &self.progress else {
             return Vec::new();
         };
-        vec![format!("{applied} of {batches} batches are applied; {advice}")]
+        vec![format!("{applied} of {batches} batches applied; {advice}")]
     }
 
     fn exit(&self) -> Exit {
@@ -174,7 +176,7 @@ impl Serialize for Refusal {
 impl Render for Refusal {
     fn render(&self, text: &mut Text) {
         text.note(rejection(&self.0));
-        text.note("nothing has been applied");
+        text.note("nothing was applied");
     }
 
     fn exit(&self) -> Exit {

@@ -64,7 +64,8 @@ impl Render for PreviewResult {
         let reply = &self.0;
         let revision = reply.revision;
         if let Some((_, body)) = &reply.rejected {
-            return text.note(format!("at revision {revision} this would be {}", rejection(body)));
+            return text
+                .note(format!("at revision {revision}, the change would be {}", rejection(body)));
         }
         let total = counted(reply.changes_total, "change");
         text.line(format!("preview at revision {revision}: {total}"));
@@ -77,7 +78,7 @@ impl Render for PreviewResult {
         for warning in &reply.warnings {
             text.note(format!("warning: {warning}"));
         }
-        text.line("nothing has been changed");
+        text.line("nothing was changed");
     }
 
     fn exit(&self) -> Exit {

@@ -31,35 +31,35 @@ pub fn rejection(body: &RejectionBody) -> String {
 /// Suggests a command for a rejection code. The cluster's message says what is wrong.
 fn remedy(code: &str) -> Option<&'static str> {
     match code {
-        "default_group_required" => Some("`bailiwick default set POS` sets one"),
-        "group_unknown" => Some("`bailiwick access-group list` shows those that there are"),
-        "org_unknown" => Some("`bailiwick org list` shows those that there are"),
-        "zone_unknown" => Some("`bailiwick zone list` shows those that there are"),
-        "concept_unknown" => Some("`bailiwick concept list` shows those that there are"),
-        "store_unknown" => {
-            Some("`bailiwick store list TEXT` finds one by a part of its code or name")
+        "default_group_required" => {
+            Some("set a default access group, such as with `bailiwick default set POS`")
         }
-        "till_unknown" => Some("`bailiwick till list --store STORE` shows those that there are"),
-        "resource_unknown" => Some("`bailiwick resource list` shows those that there are"),
-        "user_unknown" => {
-            Some("`bailiwick user list TEXT` finds one by a part of their id or name")
-        }
-        "application_unknown" => Some("`bailiwick application list` shows those that there are"),
-        "credential_unknown" => Some("`bailiwick credential list` shows those that there are"),
-        "set_unknown" => Some("`bailiwick permission-set list` shows those that there are"),
-        "place_required" => Some("name it by `--place`, as in `--place zone:north`"),
-        "issuer_unknown" => Some("`bailiwick issuer list` shows those that there are"),
+        "group_unknown" => Some("see `bailiwick access-group list`"),
+        "org_unknown" => Some("see `bailiwick org list`"),
+        "zone_unknown" => Some("see `bailiwick zone list`"),
+        "concept_unknown" => Some("see `bailiwick concept list`"),
+        "store_unknown" => Some("search by code or name with `bailiwick store list TEXT`"),
+        "till_unknown" => Some("see `bailiwick till list --store STORE`"),
+        "resource_unknown" => Some("see `bailiwick resource list`"),
+        "user_unknown" => Some("search by ID or name with `bailiwick user list TEXT`"),
+        "application_unknown" => Some("see `bailiwick application list`"),
+        "credential_unknown" => Some("see `bailiwick credential list`"),
+        "set_unknown" => Some("see `bailiwick permission-set list`"),
+        "place_required" => Some("specify a place with `--place`, such as `--place zone:north`"),
+        "issuer_unknown" => Some("see `bailiwick issuer list`"),
         "host_not_allowed" => {
-            Some("an operator of the platform runs `bailiwick catalogue allow-host HOST`")
+            Some("ask a platform operator to run `bailiwick catalogue allow-host HOST`")
         }
-        "request_expired" => Some("leave --request-id out"),
+        "request_expired" => Some("run the command without --request-id"),
         "approval_required" => Some(
-            "put `propose` before the command, as in `bailiwick propose default set POS`, and let another person `bailiwick approve` it",
+            "put `propose` before the command, as in `bailiwick propose default set POS`, then \
+             ask another user to run `bailiwick approve`",
         ),
-        "proposal_unknown" => Some("`bailiwick proposals` lists those that wait"),
-        "self_approval" => Some("`bailiwick withdraw` takes it away"),
+        "proposal_unknown" => Some("run `bailiwick proposals` to list pending proposals"),
+        "self_approval" => Some("to cancel your own proposal, run `bailiwick withdraw`"),
         "approvers_required" => Some(
-            "`bailiwick user edit USER --type owner` makes another owner, who signs in once `bailiwick user invite USER` has been done",
+            "add another owner with `bailiwick user edit USER --type owner`, then invite them to \
+             sign in with `bailiwick user invite USER`",
         ),
         _ => None,
     }

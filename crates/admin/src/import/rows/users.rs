@@ -130,11 +130,14 @@ impl Row for UserImport {
             let (code, message) = match &address {
                 Some(address) => (
                     RowErrorCode::InvalidValue,
-                    format!("no id can be made of `{}`: give one in a column `id`", shown(address)),
+                    format!(
+                        "cannot derive a user ID from `{}`: set one in an `id` column",
+                        shown(address)
+                    ),
                 ),
                 None => (
                     RowErrorCode::MissingValue,
-                    "the cell is blank: a user needs an address, or an `id`".to_owned(),
+                    "an email address or an `id` is required".to_owned(),
                 ),
             };
             cells.report("email", code, message);
@@ -204,7 +207,7 @@ impl std::str::FromStr for EmailAddress {
             .split_once('@')
             .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
         if !is_complete || text.contains(char::is_whitespace) {
-            return Err(format!("`{}` is no address: it is NAME@DOMAIN", shown(text)));
+            return Err(format!("invalid email address `{}`: expected NAME@DOMAIN", shown(text)));
         }
         Ok(Self(text.into()))
     }
