@@ -13,7 +13,7 @@ use crate::parse::{parse_lifetime, parse_switch};
 /// Options for a new key. The key is generated locally, and only its hash is sent to the cluster.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyFlags {
-    /// Time until the key expires, from 1d to 365d [default: the previous key's lifetime, or no
+    /// Time until the key expires, from 1d to 366d [default: the previous key's lifetime, or no
     /// expiry]
     #[arg(long = "key-ttl", alias = "key-lasts", value_name = "DURATION", value_parser = parse_lifetime)]
     pub key_lasts: Option<Duration>,
