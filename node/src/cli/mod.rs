@@ -70,7 +70,8 @@ enum Verb {
     #[command(after_help = "\
 Examples:
   # Create the CA, the first operator's certificate and three node certificates
-  bailiwick-node certs --dir certs --cluster shop --node 1=10.0.0.1 --node 2=10.0.0.2 --node 3=10.0.0.3
+  bailiwick-node certs --dir certs --cluster shop \\
+    --node 1=10.0.0.1 --node 2=10.0.0.2 --node 3=10.0.0.3
 
   # Issue a certificate for a new node from the same CA
   bailiwick-node certs --dir certs --node 4=10.0.0.4,db4.example
@@ -84,14 +85,14 @@ Examples:
     /// Create a platform operator credential, to recover access when no operator can sign in
     #[command(
         after_help = "Example, on the host of a running node:\n  bailiwick-node operator night-shift \
-            --config /etc/bailiwick/node.toml --token-out night-shift.token"
+            --config /etc/bailiwick/node.toml --token-out operator.token"
     )]
     Operator(operator::Options),
     /// Create a backup from a stopped node, verify a backup, or restore one into a new cluster
     #[command(subcommand, arg_required_else_help = true)]
     Backup(BackupVerb),
     /// Form a single-node cluster after quorum is permanently lost. CHANGES MAY BE LOST; without
-    /// --confirm, only report which
+    /// --confirm, only report what would be lost
     #[command(after_help = "\
 Examples:
   # Dry run: report what would happen
