@@ -74,9 +74,9 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect("2 tills gain Write on Customer (Data)");
     console.press("enter tab enter");
     console.expect("± 1 pending");
-    console.expect("nobody's access changes");
+    console.expect("no change in access");
     console.press("enter tab enter");
-    console.expect("nothing is staged");
+    console.expect("No pending changes");
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
     console.press("2 esc");
     console.expect("Night shift tills active custom");
@@ -91,7 +91,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.press("enter");
     console.expect("s12 Store s12");
     console.press("a");
-    console.expect("Allocate which group?");
+    console.expect("Select a group to allocate");
     console.type_text("instore");
     console.press("enter");
     console.expect("± 1 pending");
@@ -113,7 +113,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect("allocate Instore to 1 store");
     console.expect("1 till gains");
     console.press("enter tab enter");
-    console.expect("nothing is staged");
+    console.expect("No pending changes");
     answers(&cluster, ORG, "till:s12/t1", "GET", "/v2/tasks", "permit_group").await;
 
     story.phase("judge: it ends in order, and all nodes are the same");

@@ -72,7 +72,7 @@ async fn the_terminal_is_given_back_and_taken_again() {
     shell.type_text("fg\r");
     shell.expect("Kiosk (custom)");
     shell.expect("± 1 pending");
-    shell.expect("n none r read w write");
+    shell.expect("n None r Read w Write");
     shell.press("1");
     shell.expect(HOME);
     shell.resize(SIZE.0, SIZE.1);
@@ -102,9 +102,9 @@ async fn the_terminal_is_given_back_and_taken_again() {
 
     story.phase("Ctrl-L draws anew");
     shell.press("ctrl-l ?");
-    shell.expect("these keys");
+    shell.expect("Show this help");
     shell.press("esc");
-    shell.expect_gone("these keys");
+    shell.expect_gone("Show this help");
 
     story.phase("an end by the operator");
     shell.press("q");
@@ -154,7 +154,7 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     stage_a_cell(&console);
     // No shell is above this console: stopped, it would never go on.
     console.press("ctrl-z");
-    console.expect("not suspended");
+    console.expect("cannot suspend");
 
     story.phase("break: two hundred sizes as fast as they can be had");
     // A key right after every size: neither may make the console miss the other. Each press waits until it was read.
@@ -170,7 +170,7 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.resize(SIZE.0, SIZE.1);
     console.expect("Kiosk (custom)");
     console.expect("± 1 pending");
-    console.expect("n none r read w write");
+    console.expect("n None r Read w Write");
 
     story.phase("judge: what is on the screen is what a screen drawn anew has");
     // The header shows the age of the data, and the message disappears by itself. Both are left out.
@@ -179,9 +179,9 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     };
     let left = still(console.text());
     console.press("ctrl-l ?");
-    console.expect("these keys");
+    console.expect("Show this help");
     console.press("esc");
-    console.expect_gone("these keys");
+    console.expect_gone("Show this help");
     assert_eq!(left, still(console.text()));
     console.press("q tab enter");
     assert!(console.ended(BOUND).success());

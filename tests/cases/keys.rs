@@ -38,7 +38,7 @@ fn step(line: &str) -> Result<Option<Step>, String> {
     if line.is_empty() || line.starts_with('#') {
         return Ok(None);
     }
-    let (word, rest) = line.split_once(' ').ok_or_else(|| format!("`{line}` says nothing"))?;
+    let (word, rest) = line.split_once(' ').ok_or_else(|| format!("`{line}` has no argument"))?;
     let rest = rest.trim();
     Ok(Some(match word {
         "key" => Step::Press(rest.to_owned(), 1),
@@ -46,7 +46,7 @@ fn step(line: &str) -> Result<Option<Step>, String> {
             let (times, keys) = rest.split_once(' ').ok_or("write `repeat 10 space`")?;
             Step::Press(
                 keys.to_owned(),
-                times.parse().map_err(|_| format!("`{times}` is no number"))?,
+                times.parse().map_err(|_| format!("`{times}` is not a number"))?,
             )
         }
         "type" => Step::Type(rest.to_owned()),
@@ -67,7 +67,7 @@ fn step(line: &str) -> Result<Option<Step>, String> {
                 [subject, method, path.trim(), reason].map(str::to_owned);
             Step::Answer { subject, method, path, reason }
         }
-        other => return Err(format!("`{other}` is no word of these scripts")),
+        other => return Err(format!("unknown step `{other}`")),
     }))
 }
 
@@ -162,7 +162,7 @@ fn perform(cluster: &Cluster, org: &str, console: &Terminal, step: &Step) {
             }
             assert!(
                 file.is_file(),
-                "`{}` isn't there: `scripts/pictures` makes it",
+                "`{}` not found: run `scripts/pictures` to create it",
                 file.display()
             );
         }
@@ -189,10 +189,7 @@ fn a_line_that_means_nothing_is_named() {
     assert_eq!(step("# a comment").and_then(|_| step("")), Ok(None));
     assert_eq!(step("key 2 enter"), Ok(Some(Step::Press("2 enter".to_owned(), 1))));
     assert_eq!(step("repeat 10 space"), Ok(Some(Step::Press("space".to_owned(), 10))));
-    assert_eq!(
-        steps("key 2\npress 3\n"),
-        Err("line 2: `press` is no word of these scripts".to_owned())
-    );
+    assert_eq!(steps("key 2\npress 3\n"), Err("line 2: unknown step `press`".to_owned()));
     assert!(
         step("answer till:a/b GET").is_err()
             && step("repeat many space").is_err()
