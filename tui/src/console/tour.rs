@@ -44,8 +44,7 @@ const STEPS: &[Step] = &[
         |model| explain::reply(model).is_some(),
     ),
     (
-        "Press 4 for users (again for groups, applications, credentials). 5 has permission sets \
-         and roles.",
+        "Press 4 for users, and again for groups and applications. 5 lists permission sets.",
         |model| model.view == View::Users,
     ),
     (
