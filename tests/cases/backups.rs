@@ -96,9 +96,9 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
     std::fs::write(file("rotten"), rotten).expect("written");
     std::fs::write(file("foreign"), "org: acme\nthis is no backup\n").expect("written");
     for (name, node, why) in [
-        ("cut", 1, "ends"),
+        ("cut", 1, "truncated"),
         ("rotten", 1, "checksum"),
-        ("foreign", 1, "no snapshot"),
+        ("foreign", 1, "not a snapshot file"),
         ("quiet", 2, "restore on node 1"),
     ] {
         let refused = restore(name, node);
@@ -114,7 +114,7 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
     let restored = restore("quiet", 1);
     assert_eq!(restored.code, 0, "{restored}");
     let twice = restore("quiet", 1);
-    assert!(twice.code == 1 && twice.stderr.contains("there is data of a node already"), "{twice}");
+    assert!(twice.code == 1 && twice.stderr.contains("already contains a node's data"), "{twice}");
     for node in [3, 2, 1] {
         cluster.start_node(node).await;
     }
@@ -131,7 +131,7 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
         let told = told_of(&cluster, node, &lost).await;
         assert!(
             told.contains(ApiError::BAD_REQUEST)
-                && told.contains("from before a backup was restored"),
+                && told.contains("issued before the cluster was restored"),
             "{told}"
         );
     }
@@ -188,7 +188,7 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     let force = ["force-new-cluster", "--config", &config];
     let node_cli = cluster.node_cli();
     let running = node_cli.expect(1, &force);
-    assert!(running.stderr.contains("a node runs on"), "{running}");
+    assert!(running.stderr.contains("in use by a running node"), "{running}");
     cluster.node(3).process.kill();
     for words in [&force[..], &[&force[..], &["--confirm", "other"]].concat()] {
         let warned = node_cli.expect(1, words);
@@ -214,7 +214,9 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     cluster.fresh_node(3).await;
     let status = cluster.node(3).caller.status(true).await.expect("its status");
     assert_eq!((status.revision.0, status.content_hash), (revision.0 + 1, Some(content)));
-    assert!(told_of(&cluster, 3, &receipt).await.contains("from before a backup was restored"));
+    assert!(
+        told_of(&cluster, 3, &receipt).await.contains("issued before the cluster was restored")
+    );
     let (_, changed) =
         cluster.node(3).caller.change(&seed::allocate(ORG, &["s2"], Some("Instore"))).await;
 
@@ -326,7 +328,8 @@ async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
             .flat_map(|node| node.alarms)
             .collect();
         let told = alarms.iter().any(|alarm| {
-            alarm.contains("history") && alarm.contains(&format!("cluster remove {wrong}"))
+            alarm.starts_with("state diverged: ")
+                && alarm.contains(&format!("cluster remove {wrong}"))
         });
         if told { Ok(()) } else { Err(format!("{alarms:?}")) }
     })
@@ -402,7 +405,10 @@ async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
     ] {
         let told = cluster.node_cli().run(command);
         assert!(
-            told.code == 1 && told.stderr.contains("is wrong: use another remaining node"),
+            told.code == 1
+                && told
+                    .stderr
+                    .contains("has diverged from the cluster's: use another surviving node"),
             "{told:?}"
         );
     }

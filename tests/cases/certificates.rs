@@ -73,12 +73,13 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     let short = since(90);
     short.write(folder, "n1").expect("written");
     alarms(&cluster, 1, |all| {
-        all.iter().any(|one| one.contains("n1.pem` ends in ") && one.contains("--renew --node 1"))
+        all.iter()
+            .any(|one| one.contains("n1.pem` expires in ") && one.contains("--renew --node 1"))
     })
     .await;
     until("the log to tell it too", BOUND, async || {
         let log = cluster.node(1).process.log_text();
-        if log.contains("n1.pem` ends in ") { Ok(()) } else { Err(log) }
+        if log.contains("n1.pem` expires in ") { Ok(()) } else { Err(log) }
     })
     .await;
 
@@ -86,7 +87,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     std::fs::write(folder.join("n1.pem"), "rubbish").expect("written");
     signal(cluster.node(1).process.pid().expect("it runs"), libc::SIGHUP);
     alarms(&cluster, 1, |all| {
-        all.iter().any(|one| one.contains("the old one stays in use") && one.contains("n1.pem"))
+        all.iter().any(|one| one.contains("the old one remains in use") && one.contains("n1.pem"))
     })
     .await;
     cluster.node(1).caller.forget().await;
@@ -159,8 +160,7 @@ async fn reread(cluster: &Cluster, node: u64) {
             .log_text()
             .lines()
             .filter(|line| {
-                line.contains("new connections use the new certificate")
-                    || line.contains("has not changed")
+                line.contains("certificate reloaded") || line.contains("certificate unchanged")
             })
             .count()
     };
@@ -213,7 +213,8 @@ async fn a_learner_is_given_the_right_address_after_a_wrong_one() {
     };
     let wrong = add("127.0.0.1:9");
     assert!(
-        wrong.stdout.contains("doesn't answer yet") || wrong.stderr.contains("doesn't answer yet"),
+        wrong.stdout.contains("is not reachable yet")
+            || wrong.stderr.contains("is not reachable yet"),
         "{wrong}"
     );
     add(&peer);

@@ -109,7 +109,8 @@ async fn a_leader_whose_disk_hangs_gives_leadership_away() {
         let all =
             cluster.node(1).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
         let alarms: Vec<&String> = all.nodes.iter().flat_map(|node| &node.alarms).collect();
-        let told = alarms.iter().any(|alarm| alarm.contains("the disk of node 3 has not answered"));
+        let told =
+            alarms.iter().any(|alarm| alarm.contains("the disk of node 3 has not responded"));
         if told { Ok(()) } else { Err(format!("{alarms:?}")) }
     })
     .await;
@@ -121,7 +122,7 @@ async fn a_leader_whose_disk_hangs_gives_leadership_away() {
     // in the node's log that it ends, and then lets the disk go on.
     until("the end", STOPPED_WITHIN, async || {
         let log = process.log_text();
-        if process.ended().is_some() || log.contains("this node ends as it is") {
+        if process.ended().is_some() || log.contains("aborting without a clean shutdown") {
             Ok(())
         } else {
             Err("it runs".to_owned())

@@ -37,7 +37,7 @@ async fn full_disks_end_no_node() {
             status
                 .alarms
                 .iter()
-                .any(|alarm| alarm.contains("no new snapshot") && alarm.contains("MiB are free"))
+                .any(|alarm| alarm.contains("snapshot failed") && alarm.contains("MiB free"))
         };
         if all.iter().all(told) {
             Ok(())

@@ -116,7 +116,7 @@ async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
     .await;
     let told = cluster.node(2).process.log_text();
     assert!(
-        told.contains("has forgotten what it acknowledged") && told.contains("cluster remove 2"),
+        told.contains("has lost writes that it acknowledged") && told.contains("cluster remove 2"),
         "{told}"
     );
 
@@ -174,7 +174,7 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
     until("the copy to end", BOUND, async || beside.ended().map(drop).ok_or_else(|| beside.tail()))
         .await;
     assert!(
-        beside.log_text().contains(&format!("node {} runs already", node.id)),
+        beside.log_text().contains(&format!("node {} is already running", node.id)),
         "{}",
         beside.tail()
     );
@@ -241,7 +241,7 @@ async fn a_node_is_fresh_soon_after_a_silent_cut() {
             .await
             .map_err(|why| why.to_string())?;
         let is_silent = seen.nodes.iter().any(|node| node.id == cut && node.error.is_some());
-        if is_silent && seen.quorum.contains("tolerates no failure now") {
+        if is_silent && seen.quorum.contains("tolerates no failures now") {
             Ok(())
         } else {
             Err(format!("{seen:#?}"))

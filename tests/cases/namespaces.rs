@@ -174,7 +174,7 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
         }
     })
     .await;
-    assert_eq!(status.quorum, "2 voters, 2 must agree; tolerates no failure");
+    assert_eq!(status.quorum, "2 voters, quorum 2; tolerates no failures");
     let mut members: Vec<u64> = status.nodes.iter().map(|node| node.id).collect();
     members.sort_unstable();
     assert_eq!(members, cluster.nodes().iter().map(|node| node.id).collect::<Vec<_>>());
@@ -248,8 +248,14 @@ async fn refusals(cluster: &Cluster) {
         );
     }
     let dry = cluster.cli(ORG).expect(0, &["cluster", "remove", "2", "--dry-run"]);
-    assert!(dry.stdout.contains("3 voters, 2 must agree → 2 voters, 2 must agree; tolerates no failure, 1 failure before"), "{dry}");
-    assert!(dry.stdout.ends_with("nothing has been changed\n"), "{dry}");
+    assert!(
+        dry.stdout.contains(
+            "3 voters, quorum 2 → 2 voters, quorum 2; tolerates no failures (previously \
+             1 failure)"
+        ),
+        "{dry}"
+    );
+    assert!(dry.stdout.ends_with("nothing was changed\n"), "{dry}");
     assert_eq!(status(cluster, 1).await.members.len(), 3);
 }
 

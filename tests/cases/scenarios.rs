@@ -284,7 +284,7 @@ impl<'a> Scenario<'a> {
             }
             lines.push(local.sentence.clone());
             lines.extend(
-                local.remedies.iter().map(|remedy| format!("would allow it: {}", remedy.text)),
+                local.remedies.iter().map(|remedy| format!("suggested fix: {}", remedy.text)),
             );
         }
         Ok(self.shown(&lines.join("\n")))

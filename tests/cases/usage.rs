@@ -215,7 +215,7 @@ tests:\n\
         (Some(&true), Some(&false))
     );
     let text = only(3).expect(0, &["usage"]);
-    assert!(text.stderr.contains("no answer from nodes 2"), "{text}");
+    assert!(text.stderr.contains("no response from node 2"), "{text}");
     cluster.node(2).process.resume();
     cluster.fresh().await;
 

@@ -386,7 +386,7 @@ async fn strike(
             // Errors are short.
             let text =
                 if answer.len() < 512 { String::from_utf8_lossy(&answer) } else { "".into() };
-            assert!(!text.contains("could not be understood"), "{text}");
+            assert!(!text.contains("cannot decode the message"), "{text}");
             counts
                 .overloaded
                 .update(|count| count + u64::from(text.contains(ApiError::OVERLOADED)));
