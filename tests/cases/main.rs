@@ -1,5 +1,9 @@
 //! The test cases, one file per subject. A case that needs a cluster starts its own; clusters run one at a time.
 
+mod denials;
+mod holders;
+mod matrices;
+mod overview;
 mod support;
 
 mod apart;

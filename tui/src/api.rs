@@ -7,12 +7,15 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply, CheckRequest,
-    ClusterStatus, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldingsReply,
-    HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest, OutcomeReply,
-    PreviewReply, PreviewRequest, RowFault, ScopesReply, ScopesRequest, SubmitRequest,
-    SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
-    WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, BackupReply,
+    BackupRequest, CheckReply, CheckRequest, ClusterStatus, DenialsReply, DenialsRequest,
+    DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest,
+    HoldingsReply, HoldingsRequest, LintReply, ListReply, MatrixReply, MatrixRequest,
+    MemberChangeReply, MemberChangeRequest, OutcomeReply, OverviewReply, OverviewRequest,
+    PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
+    RowFault, ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UsageReply,
+    UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
+    WhoCanRequest,
 };
 use tokio::sync::watch;
 
@@ -118,6 +121,41 @@ pub trait Api: Send + Sync + 'static {
         &self,
         request: HoldingsRequest,
     ) -> impl Future<Output = Result<HoldingsReply, CallError>> + Send;
+    /// A window of a permission matrix.
+    fn matrix(
+        &self,
+        request: MatrixRequest,
+    ) -> impl Future<Output = Result<MatrixReply, CallError>> + Send;
+    /// Everyone who may do something within a place, with where, through what and until when.
+    fn holders(
+        &self,
+        request: HoldersRequest,
+    ) -> impl Future<Output = Result<HoldersReply, CallError>> + Send;
+    /// The revision that was current at a time.
+    fn revision_at(
+        &self,
+        request: RevisionAtRequest,
+    ) -> impl Future<Output = Result<RevisionAtReply, CallError>> + Send;
+    /// Recently denied requests that the caller may see, with their revisions.
+    fn denials(
+        &self,
+        request: DenialsRequest,
+    ) -> impl Future<Output = Result<DenialsReply, CallError>> + Send;
+    /// The rights of one subject, with where, through what and until when.
+    fn rights(
+        &self,
+        request: RightsRequest,
+    ) -> impl Future<Output = Result<RightsReply, CallError>> + Send;
+    /// What the caller may change and assign.
+    fn abilities(
+        &self,
+        request: AbilitiesRequest,
+    ) -> impl Future<Output = Result<AbilitiesReply, CallError>> + Send;
+    /// An organisation's key figures.
+    fn overview(
+        &self,
+        request: OverviewRequest,
+    ) -> impl Future<Output = Result<OverviewReply, CallError>> + Send;
     fn cluster_status(
         &self,
         hashes: bool,

@@ -9,12 +9,15 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    ApiError, At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply,
-    CheckRequest, ClusterStatus, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply,
-    HoldingsReply, HoldingsRequest, LintReply, ListReply, MemberChangeReply, MemberChangeRequest,
-    OutcomeReply, PreviewReply, PreviewRequest, RowFault, ScopesReply, ScopesRequest,
-    SubmitRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply,
-    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
+    AbilitiesReply, AbilitiesRequest, ApiError, At, AuditEntry, AuditQuery, AuditReply,
+    BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus, DenialsReply,
+    DenialsRequest, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply,
+    HoldersRequest, HoldingsReply, HoldingsRequest, LintReply, ListReply, MatrixReply,
+    MatrixRequest, MemberChangeReply, MemberChangeRequest, OutcomeReply, OverviewReply,
+    OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply,
+    RightsRequest, RowFault, ScopesReply, ScopesRequest, SubmitRequest, SuggestReply,
+    SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
+    WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
 };
 use tokio::sync::watch;
 
@@ -166,6 +169,34 @@ impl Api for Remote {
 
     async fn effective_scopes(&self, request: ScopesRequest) -> Result<ScopesReply, CallError> {
         self.client.effective_scopes(request).await.map_err(call_error)
+    }
+
+    async fn matrix(&self, request: MatrixRequest) -> Result<MatrixReply, CallError> {
+        self.client.matrix(request).await.map_err(call_error)
+    }
+
+    async fn holders(&self, request: HoldersRequest) -> Result<HoldersReply, CallError> {
+        self.client.holders(request).await.map_err(call_error)
+    }
+
+    async fn revision_at(&self, request: RevisionAtRequest) -> Result<RevisionAtReply, CallError> {
+        self.client.revision_at(request).await.map_err(call_error)
+    }
+
+    async fn denials(&self, request: DenialsRequest) -> Result<DenialsReply, CallError> {
+        self.client.denials(request).await.map_err(call_error)
+    }
+
+    async fn rights(&self, request: RightsRequest) -> Result<RightsReply, CallError> {
+        self.client.rights(request).await.map_err(call_error)
+    }
+
+    async fn abilities(&self, request: AbilitiesRequest) -> Result<AbilitiesReply, CallError> {
+        self.client.abilities(request).await.map_err(call_error)
+    }
+
+    async fn overview(&self, request: OverviewRequest) -> Result<OverviewReply, CallError> {
+        self.client.overview(request).await.map_err(call_error)
     }
 
     async fn holdings(&self, request: HoldingsRequest) -> Result<HoldingsReply, CallError> {

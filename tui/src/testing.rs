@@ -1,6 +1,14 @@
 //! A cluster in memory, for tests of the console and the command line. It runs the real `plan`, `list` and `explain` on one
 //! state, and fails on demand.
 
+mod abilities;
+mod denials;
+mod history;
+mod holders;
+mod matrix;
+mod overview;
+mod rights;
+
 use std::collections::VecDeque;
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -885,6 +893,41 @@ impl Api for Fake {
             revision: state.revision,
             staleness_ms: STALENESS_MS,
         })
+    }
+
+    async fn matrix(&self, request: MatrixRequest) -> Result<MatrixReply, CallError> {
+        self.answers().await?;
+        matrix::answer(self, request)
+    }
+
+    async fn holders(&self, request: HoldersRequest) -> Result<HoldersReply, CallError> {
+        self.answers().await?;
+        holders::answer(self, request)
+    }
+
+    async fn revision_at(&self, request: RevisionAtRequest) -> Result<RevisionAtReply, CallError> {
+        self.answers().await?;
+        history::answer(self, request)
+    }
+
+    async fn denials(&self, request: DenialsRequest) -> Result<DenialsReply, CallError> {
+        self.answers().await?;
+        denials::answer(self, request)
+    }
+
+    async fn rights(&self, request: RightsRequest) -> Result<RightsReply, CallError> {
+        self.answers().await?;
+        rights::answer(self, request)
+    }
+
+    async fn abilities(&self, request: AbilitiesRequest) -> Result<AbilitiesReply, CallError> {
+        self.answers().await?;
+        abilities::answer(self, request)
+    }
+
+    async fn overview(&self, request: OverviewRequest) -> Result<OverviewReply, CallError> {
+        self.answers().await?;
+        overview::answer(self, request)
     }
 
     async fn holdings(&self, request: HoldingsRequest) -> Result<HoldingsReply, CallError> {

@@ -1,4 +1,4 @@
-//! The calls of the four services, each with a time limit that suits it. `Client::read` takes any other.
+//! The calls of the services, each with a time limit that suits it. `Client::read` takes any other.
 
 use std::time::Duration;
 
@@ -6,19 +6,21 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    At, AuditEntry, AuditQuery, AuditReply, BackupReply, BackupRequest, CheckManyReply,
-    CheckManyRequest, CheckReply, CheckRequest, ClusterStatus, DeniesReply, DeniesRequest,
-    DiffReply, ExplainReply, GetReply, HoldingsReply, HoldingsRequest, LONG_POLL_SLACK_MS,
-    LintReply, ListReply, MemberChangeReply, MemberChangeRequest, NodeStatus, OutcomeReply,
-    PreviewReply, PreviewRequest, RowFault, ScopesReply, ScopesRequest, SuggestReply,
-    SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
+    AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, BackupReply,
+    BackupRequest, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest, ClusterStatus,
+    DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply,
+    HoldersReply, HoldersRequest, HoldingsReply, HoldingsRequest, LONG_POLL_SLACK_MS, LintReply,
+    ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest, NodeStatus,
+    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
+    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
+    SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
     WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, encode_command,
 };
 use serde_bytes::ByteBuf;
 
 use crate::client::{Client, TimeLimits};
 use crate::error::ClientError;
-use crate::pool::{Browsing, Changes, Checks, Members};
+use crate::pool::{Browsing, Changes, Checks, Members, Reporting};
 
 /// How long a node waits for a revision or a read index before it answers that it can't tell.
 const NODE_WAIT: Duration = Duration::from_secs(2);
@@ -112,6 +114,47 @@ impl Client {
     /// Returns the command that would undo an entry of the audit, encoded.
     pub async fn inverse(&self, of: Revision) -> Result<ByteBuf, ClientError> {
         self.read::<Changes, _, _, _>(self.slow(), call!(inverse, of)).await
+    }
+
+    /// A window of a permission matrix.
+    pub async fn matrix(&self, request: MatrixRequest) -> Result<MatrixReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(matrix, request)).await
+    }
+
+    /// Everyone who may do something within a place, with where, through what and until when.
+    pub async fn holders(&self, request: HoldersRequest) -> Result<HoldersReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(holders, request)).await
+    }
+
+    /// The revision that was current at a time.
+    pub async fn revision_at(
+        &self,
+        request: RevisionAtRequest,
+    ) -> Result<RevisionAtReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(revision_at, request)).await
+    }
+
+    /// Recently denied requests that the caller may see, with their revisions.
+    pub async fn denials(&self, request: DenialsRequest) -> Result<DenialsReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(denials, request)).await
+    }
+
+    /// The rights of one subject, with where, through what and until when.
+    pub async fn rights(&self, request: RightsRequest) -> Result<RightsReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(rights, request)).await
+    }
+
+    /// What the caller may change and assign.
+    pub async fn abilities(
+        &self,
+        request: AbilitiesRequest,
+    ) -> Result<AbilitiesReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(abilities, request)).await
+    }
+
+    /// An organisation's key figures.
+    pub async fn overview(&self, request: OverviewRequest) -> Result<OverviewReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(overview, request)).await
     }
 
     /// A page of the audit.

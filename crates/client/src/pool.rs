@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bailiwick_rpc::api::{AdminClient, BrowseClient, CheckClient, ClusterClient};
+use bailiwick_rpc::api::{AdminClient, BrowseClient, CheckClient, ClusterClient, ReportsClient};
 use bailiwick_rpc::connect::Connected;
 use bailiwick_rpc::pool::{self, Link};
 use bailiwick_rpc::preface::Accepted;
@@ -88,6 +88,8 @@ services! {
     Changes, "admin", true, AdminClient, admin;
     /// The service for lists, objects and reports.
     Browsing, "browse", true, BrowseClient, browse;
+    /// The service for reports across many objects.
+    Reporting, "reports", true, ReportsClient, reports;
     /// The service for the cluster and its members.
     Members, "cluster", true, ClusterClient, cluster;
 }

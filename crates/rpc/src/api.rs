@@ -1,4 +1,4 @@
-//! What callers and nodes say to each other: the messages of the four services.
+//! What callers and nodes say to each other: the messages of the client services.
 //!
 //! The wire is lenient: fields have defaults, unknown ones are ignored, reasons and codes are open strings, so that
 //! a newer node and an older console understand each other. A command is the exception: it travels as bytes that the
@@ -13,25 +13,42 @@ use bailiwick_policy::query::{Item, Window};
 use serde::de::{IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
+mod abilities;
 mod backup;
 mod change;
 mod check;
+mod denials;
+mod history;
+mod holders;
+mod matrix;
 mod members;
+mod overview;
+mod rights;
 mod usage;
 
+pub use abilities::*;
 pub use backup::*;
 pub use change::*;
 pub use check::*;
+pub use denials::*;
+pub use history::*;
+pub use holders::*;
+pub use matrix::*;
 pub use members::*;
+pub use overview::*;
+pub use rights::*;
 pub use usage::*;
 
 pub use crate::reports::*;
 pub use crate::services::{
-    Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient,
+    Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient, Reports,
+    ReportsClient,
 };
 
-/// Names of the services, as the preface gives them.
+/// The services that every release offers, as the preface names them.
 pub const SERVICES: [&str; 4] = ["check", "admin", "browse", "cluster"];
+/// The name of the [`Reports`] service. Nodes up to release 4a0de200 do not offer it.
+pub const REPORTS_SERVICE: &str = "reports";
 
 /// Milliseconds by which the deadline of a long poll exceeds its wait.
 pub const LONG_POLL_SLACK_MS: u64 = 3_000;

@@ -1,5 +1,5 @@
-//! The four services of the callers' port. Apart from their messages, since each brings a type of requests with it
-//! that bears the service's name.
+//! The services of the client listener. They are separate from their messages because each generates
+//! a request type that is named after the service.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
@@ -74,6 +74,30 @@ pub trait Browse {
     async fn holdings(request: api::HoldingsRequest) -> Result<api::HoldingsReply, api::ApiError>;
     /// What is lawful in an org and still most likely a mistake.
     async fn lint(org: Option<OrgCode>) -> Result<api::LintReply, api::ApiError>;
+}
+
+/// Reports across many objects. This is a service of its own because the requests of [`Browse`] are
+/// a released enum, which cannot gain variants.
+#[tarpc::service]
+pub trait Reports {
+    /// A window of a permission matrix.
+    async fn matrix(request: api::MatrixRequest) -> Result<api::MatrixReply, api::ApiError>;
+    /// Everyone who may do something within a place, with where, through what and until when.
+    async fn holders(request: api::HoldersRequest) -> Result<api::HoldersReply, api::ApiError>;
+    /// The revision that was current at a time.
+    async fn revision_at(
+        request: api::RevisionAtRequest,
+    ) -> Result<api::RevisionAtReply, api::ApiError>;
+    /// Recently denied requests that the caller may see, with their revisions.
+    async fn denials(request: api::DenialsRequest) -> Result<api::DenialsReply, api::ApiError>;
+    /// The rights of one subject, with where, through what and until when.
+    async fn rights(request: api::RightsRequest) -> Result<api::RightsReply, api::ApiError>;
+    /// What the caller may change and assign.
+    async fn abilities(
+        request: api::AbilitiesRequest,
+    ) -> Result<api::AbilitiesReply, api::ApiError>;
+    /// An organisation's key figures.
+    async fn overview(request: api::OverviewRequest) -> Result<api::OverviewReply, api::ApiError>;
 }
 
 /// The cluster.

@@ -4,16 +4,23 @@
 //! `access`, which authenticates, applies quotas and authorizes. The handlers in the other modules
 //! need the [`access::Context`] that only this step produces, so no API can skip it.
 
+mod abilities;
 mod access;
 mod advice;
 mod audit;
 mod browse;
+mod denials;
 mod denies;
+mod history;
+mod holders;
+mod matrix;
 mod metrics;
+mod overview;
 mod peer_requests;
 mod preview;
 mod redact;
 mod reports;
+mod rights;
 mod status;
 #[cfg(test)]
 pub(crate) mod testing;

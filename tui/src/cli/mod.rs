@@ -5,6 +5,8 @@
 //! and prints results through `render` and `out`. `answer` does the same for the console.
 
 pub mod args;
+pub(crate) mod as_of;
+pub(crate) mod matrix;
 
 mod action;
 mod build;

@@ -4,9 +4,12 @@
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::{Item, ListQuery};
 use bailiwick_rpc::api::{
-    At, AuditEntry, AuditQuery, AuditReply, CheckRequest, ClusterStatus, DeniesReply,
-    DeniesRequest, ExplainReply, GetReply, LintReply, ListReply, OutcomeReply, PreviewReply,
-    PreviewRequest, SubmitRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, CheckRequest,
+    ClusterStatus, DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, ExplainReply,
+    GetReply, HoldersReply, HoldersRequest, LintReply, ListReply, MatrixReply, MatrixRequest,
+    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
+    RevisionAtRequest, RightsReply, RightsRequest, SubmitRequest, WatchReply, WatchRequest, WhoAmI,
+    WhoCanReply, WhoCanRequest,
 };
 use crossterm::event::Event;
 
@@ -36,6 +39,13 @@ pub enum Read {
     AuditEntry(Revision),
     Denies(DeniesRequest),
     Lint(Option<OrgCode>),
+    Matrix(MatrixRequest),
+    Holders(HoldersRequest),
+    RevisionAt(RevisionAtRequest),
+    Denials(DenialsRequest),
+    Rights(RightsRequest),
+    Abilities(AbilitiesRequest),
+    Overview(OverviewRequest),
     /// The result of a subcommand, or the change that it asks for.
     Answer(Request),
 }
@@ -58,6 +68,13 @@ pub enum Response {
     AuditEntry(Box<AuditEntry>),
     Denies(DeniesReply),
     Lint(LintReply),
+    Matrix(Box<MatrixReply>),
+    Holders(Box<HoldersReply>),
+    RevisionAt(Box<RevisionAtReply>),
+    Denials(Box<DenialsReply>),
+    Rights(Box<RightsReply>),
+    Abilities(Box<AbilitiesReply>),
+    Overview(Box<OverviewReply>),
     Answer(Answer),
 }
 
@@ -101,6 +118,8 @@ pub enum Effect {
     /// Write the screen to a file.
     Dump,
     Redraw,
+    /// Capture the mouse, or leave it to the terminal.
+    CaptureMouse(bool),
     /// Suspend the console until the shell resumes it with `fg`.
     Suspend,
 }

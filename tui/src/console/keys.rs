@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
+use super::abilities;
 use super::effect::{Effect, Effects};
 use super::model::{Model, Tone};
+use super::mouse::toggle_mouse;
 use super::navigation::*;
 use super::query::QueryKey;
-use super::screen::{Screen, View, go, open_digit, travel};
+use super::screen::{Screen, View, go, open_section, travel};
 use super::screens::records::has_record;
-use super::screens::{answers, audit, explain, matrix};
+use super::screens::{answers, audit, explain, matrix, who_can};
 use super::stage::pipeline::preview_again;
 use super::widgets::dialog::{Overlay, ask_to_quit};
 
@@ -74,13 +76,14 @@ fn check_name(name: &str) -> Result<(), String> {
 pub struct Binding {
     /// The action's name, by which the configuration can remap it.
     pub name: &'static str,
-    /// The action's keys, separated by spaces. The first one is shown.
+    /// The action's keys, separated by spaces. The first one is shown. An action without keys is
+    /// reached through the palette.
     pub keys: &'static str,
     /// One or two words for the key bar; empty keeps it out of the bar.
     pub label: &'static str,
     /// A line for the help and the palette.
     pub help: &'static str,
-    /// Whether the action changes something. It is greyed out where the caller may change nothing.
+    /// Whether the action changes something.
     writes: bool,
     /// Whether the action only moves a cursor. The palette leaves it out.
     pub moves: bool,
@@ -174,12 +177,19 @@ impl Binding {
 
     /// Whether the action is available now; the error says why not. Key bar, help and dispatch all follow this answer.
     pub fn availability(&self, model: &Model) -> Result<(), &'static str> {
-        let administers = model.who.as_ref().and_then(|who| who.administers) != Some(false);
         match self.writes {
             true if model.read_only => Err("read-only"),
-            true if !administers => Err("you have no permission to make changes"),
+            true if !self.is_offered(model, model.view) => {
+                Err("you have no permission to make this change")
+            }
             _ => (self.can)(model),
         }
+    }
+
+    /// Whether the user may perform the action in a view at all, whatever is selected. Other actions
+    /// are left out of the key bar, the help and the palette.
+    pub fn is_offered(&self, model: &Model, view: View) -> bool {
+        !self.writes || (!model.read_only && abilities::allows(model, view, self.name))
     }
 
     /// Performs the action, or shows why it isn't available.
@@ -225,9 +235,9 @@ pub static EVERYWHERE: &[Binding] = &[
     .rowless(),
     Binding::lead(
         "palette",
-        ": ctrl-p /",
+        ": ctrl-p",
         "Search",
-        "Search for a screen, action, group, store or user",
+        "Search for a screen, an action or an object",
         |model, _| {
             model.overlay = Some(Overlay::Palette { input: Default::default(), cursor: 0 });
         },
@@ -250,45 +260,48 @@ pub static EVERYWHERE: &[Binding] = &[
             Ok(())
         }
     }),
-    Binding::lead("go-pulse", "1", "", "Pulse (home)", |model, _| open_digit(model, "1")),
-    Binding::lead("go-groups", "2", "", "Access groups (repeat: Places, Resources)", |model, _| {
-        open_digit(model, "2")
+    Binding::lead("go-pulse", "1", "", "Home", |model, _| open_section(model, "1")),
+    Binding::lead("go-groups", "2", "", "Groups: access groups, places, resources", |model, _| {
+        open_section(model, "2")
     }),
     Binding::lead(
         "go-allocate",
         "3",
         "",
-        "Allocate (repeat: Stores, Tills, Zones, Concepts)",
-        |model, _| open_digit(model, "3"),
+        "Stores: allocation, stores, tills, zones, concepts",
+        |model, _| open_section(model, "3"),
     ),
     Binding::lead(
         "go-users",
         "4",
         "",
-        "Users (repeat: User groups, Applications, Credentials)",
-        |model, _| open_digit(model, "4"),
+        "Users: users, user groups, applications, credentials",
+        |model, _| open_section(model, "4"),
     ),
     Binding::lead(
         "go-bundles",
         "5",
         "",
-        "Permission sets (repeat: Controls, Roles, Scopes, Entities)",
-        |model, _| open_digit(model, "5"),
+        "Sets: permission sets, access controls, roles, scopes",
+        |model, _| open_section(model, "5"),
     ),
-    Binding::lead("go-explain", "6", "", "Explain (repeat: Results)", |model, _| {
-        open_digit(model, "6")
+    Binding::lead("go-matrices", "6", "", "Matrix: the permission matrices", |model, _| {
+        open_section(model, "6")
     }),
-    Binding::lead("go-denials", "7", "", "Denials: recently denied requests", |model, _| {
-        open_digit(model, "7")
+    Binding::lead("go-denials", "7", "", "Checks: denials, explain, who can", |model, _| {
+        open_section(model, "7")
     }),
-    Binding::lead("go-cluster", "8", "", "Cluster (repeat: Organisations)", |model, _| {
-        open_digit(model, "8")
+    Binding::lead("go-cluster", "8", "", "Cluster: nodes, organisations", |model, _| {
+        open_section(model, "8")
     }),
     Binding::lead("go-audit", "9", "", "Audit log: review and undo changes", |model, _| {
-        open_digit(model, "9")
+        open_section(model, "9")
     }),
-    Binding::lead("go-proposals", "0", "", "Proposals (repeat: Jobs)", |model, _| {
-        open_digit(model, "0")
+    Binding::lead("go-proposals", "0", "", "Tasks: proposals, imports and exports", |model, _| {
+        open_section(model, "0")
+    }),
+    Binding::lead("go-explain", "", "", "Show the last explanation", |model, _| {
+        go(model, View::Explain)
     }),
     Binding::new(
         "matrix",
@@ -302,12 +315,12 @@ pub static EVERYWHERE: &[Binding] = &[
     }),
     Binding::new(
         "who-can",
-        "w",
+        "W",
         "",
         "List who can access the selected endpoint, scope or place",
-        |model, _| answers::who_can(model),
+        |model, _| who_can::open(model),
     ),
-    Binding::new("what-can", "W", "", "List what the selected subject can do", |model, _| {
+    Binding::new("what-can", "Q", "", "List what the selected subject can do", |model, _| {
         answers::what_can(model)
     }),
     Binding::new("compare", "c", "", "Compare the access of two subjects", |model, _| {
@@ -359,9 +372,9 @@ pub static EVERYWHERE: &[Binding] = &[
     .moves(),
     Binding::new("first", "home", "", "Go to the first row", |model, _| edge(model, true)).moves(),
     Binding::new("last", "end G", "", "Go to the last row", |model, _| edge(model, false)).moves(),
-    Binding::lead("next-pane", "tab", "", "Next pane or tab", |model, _| next_pane(model, true)),
-    Binding::lead("previous-pane", "backtab", "", "Previous pane or tab", |model, _| {
-        next_pane(model, false)
+    Binding::lead("next-pane", "tab", "", "Next tab", |model, _| next_tab(model, true)),
+    Binding::lead("previous-pane", "backtab", "", "Previous tab", |model, _| {
+        next_tab(model, false)
     }),
     Binding::new("sort", "s", "", "Sort by the next column", |model, _| sort_next(model, false))
         .when(can_sort),
@@ -398,6 +411,14 @@ pub static EVERYWHERE: &[Binding] = &[
         );
     })
     .rowless(),
+    Binding::new(
+        "toggle-mouse",
+        "M",
+        "",
+        "Turn the mouse off to select text, or on again",
+        toggle_mouse,
+    )
+    .rowless(),
     Binding::new("redraw", "ctrl-l", "", "Redraw the screen", |_, fx| fx.push(Effect::Redraw))
         .rowless(),
     Binding::new(
@@ -411,7 +432,7 @@ pub static EVERYWHERE: &[Binding] = &[
     Binding::new(
         "quit",
         "q ctrl-c",
-        "",
+        "Quit",
         "Quit (asks for confirmation if changes are pending)",
         ask_to_quit,
     )
@@ -440,6 +461,7 @@ impl Keymap {
     /// Creates a keymap with changed keys: by an action's name its keys, separated by spaces.
     pub fn remapped(changes: &BTreeMap<String, String>) -> Result<Self, String> {
         let mut map = Self::default();
+        let mut configured = BTreeSet::new();
         for (name, keys) in changes {
             keys.split_whitespace().try_for_each(check_name)?;
             let name = ALIASES
@@ -459,8 +481,27 @@ impl Keymap {
                 ));
             }
             named.for_each(|(.., of)| *of = keys.trim().to_owned());
+            configured.insert(name);
         }
+        map.drop_overridden_defaults(&configured);
         map.check().map(|()| map)
+    }
+
+    /// Takes the keys of configured actions away from the actions that have them by default. A
+    /// configuration thus stays valid when a release changes the defaults.
+    fn drop_overridden_defaults(&mut self, configured: &BTreeSet<&str>) {
+        let taken: BTreeSet<(Option<View>, String)> = self
+            .rows
+            .iter()
+            .filter(|(_, row, _)| configured.contains(row.name))
+            .flat_map(|(view, _, keys)| keys.split_whitespace().map(|key| (*view, key.to_owned())))
+            .collect();
+        for (view, row, keys) in &mut self.rows {
+            if !configured.contains(row.name) {
+                let is_free = |key: &&str| !taken.contains(&(*view, (*key).to_owned()));
+                *keys = keys.split_whitespace().filter(is_free).collect::<Vec<_>>().join(" ");
+            }
+        }
     }
 
     /// Checks that each key has one action in each view, and that there is a key to quit.
@@ -527,11 +568,39 @@ mod tests {
         assert_eq!(map.check(), Ok(()));
         for (_, row, keys) in &map.rows {
             assert_eq!(keys.split_whitespace().try_for_each(check_name), Ok(()), "{}", row.name);
-            assert!(!keys.is_empty() && !row.help.is_empty(), "{}", row.name);
+            assert!(!row.help.is_empty(), "{}", row.name);
         }
         for name in NAMED.into_iter().chain(["a", "A", "?", "ctrl-l"]) {
             let Event::Key(key) = event_of(name) else { panic!("{name} is a key") };
             assert_eq!(name_of(&key), name);
+        }
+    }
+
+    #[test]
+    fn a_global_key_means_the_same_on_every_screen() {
+        // A screen may replace a global action only with its own form of that action.
+        let same = [
+            ("compare-matrix", "compare"),
+            ("pick-group", "matrix"),
+            ("again", "refresh"),
+            ("open", "explain"),
+        ];
+        let map = Keymap::default();
+        for (view, own, keys) in map.rows.iter().filter(|(view, ..)| view.is_some()) {
+            let shares_a_key = |global: &&Binding| {
+                global
+                    .keys
+                    .split_whitespace()
+                    .any(|key| keys.split_whitespace().any(|own| own == key))
+            };
+            for global in EVERYWHERE.iter().filter(shares_a_key) {
+                assert!(
+                    own.name == global.name || same.contains(&(own.name, global.name)),
+                    "{view:?}: `{}` hides `{}`",
+                    own.name,
+                    global.name
+                );
+            }
         }
     }
 
@@ -579,7 +648,11 @@ mod tests {
             "{unknown}"
         );
         assert!(remapped("mark", "hyper-m").is_err());
-        let wrong = remapped("mark", "a").err();
+        let overriding = remapped("mark", "a").expect("a configured key replaces a default");
+        assert_eq!(overriding.binding(View::Allocate, "a").map(|row| row.name), Some("mark"));
+        assert_eq!(overriding.key(Some(View::Allocate), "allocate"), "");
+        let both = ["mark", "allocate"].map(|name| (name.to_owned(), "a".to_owned()));
+        let wrong = Keymap::remapped(&BTreeMap::from(both)).err();
         assert_eq!(
             wrong.as_deref(),
             Some("key `a` is bound to both `mark` and `allocate` in Allocate: rebind one of them")

@@ -6,12 +6,14 @@
 //! the changes that are made on a screen. Read the modules in this order: `screen`, `keys`, `query`, `stage`, `model`,
 //! `update`, one of `screens`, `runtime`.
 
+mod abilities;
 mod command_line;
 mod effect;
 mod filter;
 mod keys;
 mod listing;
 mod model;
+mod mouse;
 mod navigation;
 mod places;
 mod query;

@@ -121,6 +121,8 @@ pub struct Model {
     /// The query for all stores that are to be marked, while it is under way.
     pub marking: Option<ListQuery>,
     pub matrix: matrix::Matrix,
+    pub matrices: matrices::Matrices,
+    pub who_can: who_can::WhoCan,
     /// The resource whose endpoints are shown.
     pub resource: Option<ResourceId>,
     pub tree: tree::Tree,
@@ -139,6 +141,8 @@ pub struct Model {
     pub tour: Option<usize>,
     /// Whether the screen is being written to a file, so that secrets must be hidden.
     pub masked: bool,
+    /// Whether the mouse is left to the terminal, for selecting text.
+    pub mouse_released: bool,
     pub quit: bool,
 }
 
@@ -179,6 +183,7 @@ impl Model {
             requests,
             who,
             cluster,
+            mouse_released,
             ..
         } = old;
         let new = Self::new(Some(org), &old.environment, old.read_only, old.theme, old.keymap);
@@ -193,6 +198,7 @@ impl Model {
             requests,
             who,
             cluster,
+            mouse_released,
             ..new
         };
     }
@@ -223,8 +229,15 @@ impl Model {
 
     /// The part of the screen that a view has to itself.
     pub fn body(&self) -> Rect {
-        let others = 4 + if self.tour.is_some() { tour::LINES } else { 0 };
-        Rect { x: 0, y: 2, width: self.size.0, height: self.size.1.saturating_sub(others) }
+        let above = 2 + u16::from(self.shows_sections());
+        let below = 2 + if self.tour.is_some() { tour::LINES } else { 0 };
+        let height = self.size.1.saturating_sub(above + below);
+        Rect { x: 0, y: above, width: self.size.0, height }
+    }
+
+    /// Whether the terminal is tall enough to spare a line for the sections.
+    pub fn shows_sections(&self) -> bool {
+        self.size.1 >= 20
     }
 
     /// The approximate number of rows that a list shows: the body without frame and headings.

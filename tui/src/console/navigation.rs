@@ -6,7 +6,7 @@ use ratatui::buffer::Buffer;
 use super::effect::{Effect, Effects};
 use super::model::{Model, WAIT_CANCEL_MS};
 use super::query::{self, QueryKey};
-use super::screen::{Focus, View, go, travel};
+use super::screen::{Focus, View, go, open_tab, travel};
 use super::screens::records::listed_in;
 use super::update::on_response;
 use super::widgets::canvas::Canvas;
@@ -56,10 +56,23 @@ fn scroll_lines(model: &Model) -> (usize, (usize, usize)) {
     (canvas.scroll_end, canvas.scroll_chosen)
 }
 
-/// Tab: goes to the next pane or column, or to the one before. The first follows the last.
-pub fn next_pane(model: &mut Model, forward: bool) {
-    let (pane, last) = (model.view.screen().pane)(model);
-    *pane = (*pane + if forward { 1 } else { last }) % (last + 1);
+/// Tab: moves along the tabs that are in focus. These are the tabs of an open record, or else the
+/// views of the section. A view outside the sections has only its own panes or columns.
+pub fn next_tab(model: &mut Model, forward: bool) {
+    let view = model.view;
+    let (pane, last) = (view.screen().pane)(model);
+    match view.section() {
+        None => *pane = (*pane + if forward { 1 } else { last }) % (last + 1),
+        Some(_) if *pane > 0 && last > 1 => {
+            *pane = 1 + (*pane - 1 + if forward { 1 } else { last - 1 }) % last;
+        }
+        Some(section) => {
+            let views = section.views;
+            let at = views.iter().position(|other| *other == view).unwrap_or(0);
+            let next = (at + if forward { 1 } else { views.len() - 1 }) % views.len();
+            open_tab(model, views.get(next).copied().unwrap_or(view));
+        }
+    }
 }
 
 /// Moves to the first or the last row of the whole list.
@@ -116,7 +129,9 @@ pub fn back(model: &mut Model, fx: &mut Effects) {
         model.filters.remove(&model.view);
         return;
     }
-    if matches!(model.view, View::Pending | View::Explain | View::Answers) && model.history_at > 0 {
+    if matches!(model.view, View::Pending | View::Explain | View::WhoCan | View::Answers)
+        && model.history_at > 0
+    {
         // These are opened from anywhere.
         travel(model, model.history_at - 1);
     } else if let Some(parent) = (model.view.screen().parent)(model) {

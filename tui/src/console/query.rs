@@ -9,7 +9,6 @@ use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::WatchRequest;
 
-use super::command_line;
 use super::effect::{Effect, Effects, Read, Response};
 use super::listing::{Listing, PAGE_ROWS};
 use super::model::Model;
@@ -18,6 +17,7 @@ use super::screens::pulse::CHANGES_MAX;
 use super::screens::records;
 use super::widgets::dialog;
 use super::widgets::table::{Cell, first_shown, natural};
+use super::{abilities, command_line};
 use crate::api::CallError;
 
 /// Milliseconds that a query waits for the next key while something is being typed, and a detail for the cursor to rest.
@@ -43,6 +43,7 @@ pub enum QueryKey {
     WhoAmI,
     /// The org that the console shows, or the first one.
     Org,
+    Abilities,
     Status,
     Watch,
     Zones,
@@ -334,6 +335,7 @@ fn always(model: &Model) -> Vec<Query> {
             Query::read(QueryKey::Watch, Read::Watch(request), Fresh::Every(WATCH_REST_MS))
         }));
     }
+    queries.extend(abilities::queries(model));
     queries.extend(command_line::queries(model));
     queries
 }

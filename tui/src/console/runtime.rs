@@ -49,6 +49,8 @@ const GRACE: Duration = Duration::from_secs(1);
 pub trait Host {
     /// Puts a text on the clipboard.
     fn copy(&mut self, text: &str);
+    /// Captures the mouse, or leaves it to the terminal.
+    fn capture_mouse(&mut self, _capture: bool) {}
     /// Writes a screen to a file and returns the file's name.
     fn dump(&mut self, screen: &str) -> Result<String, String>;
     /// Draws a frame, which then appears as a whole.
@@ -243,6 +245,7 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                     }
                 }
                 Effect::Redraw => self.redraw()?,
+                Effect::CaptureMouse(capture) => self.host.capture_mouse(capture),
                 Effect::Suspend => self.suspend()?,
             }
         }
@@ -254,6 +257,7 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
             self.model.notify(Tone::Warn, why);
             return Ok(());
         }
+        self.host.capture_mouse(!self.model.mouse_released);
         // The size may have changed while the console was stopped, without an event.
         let size = self.terminal.size()?;
         self.take(Msg::Input(Event::Resize(size.width, size.height)))?;
@@ -321,6 +325,19 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
             api.audit_entry(revision).await.map(|entry| Response::AuditEntry(Box::new(entry)))
         }
         Read::Denies(request) => api.denies(request).await.map(Response::Denies),
+        Read::Matrix(request) => api.matrix(request).await.map(Box::new).map(Response::Matrix),
+        Read::Holders(request) => api.holders(request).await.map(Box::new).map(Response::Holders),
+        Read::RevisionAt(request) => {
+            api.revision_at(request).await.map(Box::new).map(Response::RevisionAt)
+        }
+        Read::Denials(request) => api.denials(request).await.map(Box::new).map(Response::Denials),
+        Read::Rights(request) => api.rights(request).await.map(Box::new).map(Response::Rights),
+        Read::Abilities(request) => {
+            api.abilities(request).await.map(Box::new).map(Response::Abilities)
+        }
+        Read::Overview(request) => {
+            api.overview(request).await.map(Box::new).map(Response::Overview)
+        }
         Read::Lint(org) => api.lint(org).await.map(Response::Lint),
         // Command lines are answered on a thread of their own.
         Read::Answer(_) => Err(CallError::Refused(

@@ -1,6 +1,6 @@
 //! The `Screen` type, the list of all screens, and the history of visited ones.
 //!
-//! To add a screen, add a file to `screens`, and its view to a digit of `views!` below.
+//! To add a screen, add a file to `screens`, and its view to a section of `views!` below.
 
 use bailiwick_policy::query::{Item, List};
 use ratatui::layout::Rect;
@@ -13,9 +13,18 @@ use super::screens::*;
 use super::widgets::canvas::Canvas;
 use crate::api::CallError;
 
-/// Declares the enum `View`: for each digit key the views that it opens, with their screens, then the views that no digit opens.
+/// A group of views that one digit key opens. Tab moves among them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Section {
+    pub digit: &'static str,
+    pub name: &'static str,
+    pub views: &'static [View],
+}
+
+/// Declares the enum `View`: each section with its views and their screens, then the views that
+/// belong to no section.
 macro_rules! views {
-    ($($digit:literal: $($(#[$default:ident])? $view:ident => $screen:expr),+;)+ none: $($other:ident => $of:expr),+;) => {
+    ($($digit:literal $name:literal: $($(#[$default:ident])? $view:ident => $screen:expr),+;)+ none: $($other:ident => $of:expr),+;) => {
         /// The name of a screen.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
         pub enum View {
@@ -26,8 +35,9 @@ macro_rules! views {
         impl View {
             pub const ALL: &'static [Self] = &[$($(Self::$view,)+)+ $(Self::$other,)+];
 
-            /// The digit keys with their views. Pressing a digit again opens the next of its views.
-            pub const DIGITS: &'static [(&'static str, &'static [Self])] = &[$(($digit, &[$(Self::$view,)+]),)+];
+            pub const SECTIONS: &'static [Section] = &[
+                $(Section { digit: $digit, name: $name, views: &[$(Self::$view,)+] },)+
+            ];
 
             /// The screen of this view.
             pub fn screen(self) -> &'static Screen {
@@ -41,23 +51,34 @@ macro_rules! views {
 }
 
 views! {
-    "1": #[default] Pulse => pulse::SCREEN;
-    "2": Groups => access_groups::SCREEN, Tree => tree::SCREEN, Resources => catalogue::RESOURCES;
-    "3": Allocate => allocate::SCREEN, Stores => stores::SCREEN, Tills => places::TILLS, Zones => places::ZONES, Concepts => places::CONCEPTS;
-    "4": Users => users::USERS, UserGroups => users::GROUPS, Applications => users::APPLICATIONS, Credentials => credentials::SCREEN;
-    "5": Sets => bundles::SETS, Controls => bundles::CONTROLS, Roles => bundles::ROLES, Scopes => catalogue::SCOPES, Entities => catalogue::ENTITIES;
-    "6": Explain => explain::SCREEN, Answers => answers::ANSWERS;
-    "7": Denies => denies::SCREEN;
-    "8": Cluster => cluster::SCREEN, Orgs => orgs::SCREEN;
-    "9": Audit => audit::SCREEN;
-    "0": Proposals => proposals::SCREEN, Jobs => answers::JOBS;
+    "1" "Home": #[default] Pulse => pulse::SCREEN;
+    "2" "Groups":
+        Groups => access_groups::SCREEN, Tree => tree::SCREEN, Resources => catalogue::RESOURCES;
+    "3" "Stores":
+        Allocate => allocate::SCREEN, Stores => stores::SCREEN, Tills => places::TILLS,
+        Zones => places::ZONES, Concepts => places::CONCEPTS;
+    "4" "Users":
+        Users => users::USERS, UserGroups => users::GROUPS, Applications => users::APPLICATIONS,
+        Credentials => credentials::SCREEN;
+    "5" "Sets":
+        Sets => bundles::SETS, Controls => bundles::CONTROLS, Roles => bundles::ROLES,
+        Scopes => catalogue::SCOPES, Entities => catalogue::ENTITIES;
+    "6" "Matrix":
+        GroupMatrix => matrices::GROUPS, SetMatrix => matrices::SETS, UserMatrix => matrices::USERS,
+        ControlMatrix => matrices::CONTROLS, RoleMatrix => matrices::ROLES;
+    "7" "Checks":
+        Denies => denies::SCREEN, Explain => explain::SCREEN, WhoCan => who_can::SCREEN,
+        Answers => answers::ANSWERS;
+    "8" "Cluster": Cluster => cluster::SCREEN, Orgs => orgs::SCREEN;
+    "9" "Audit": Audit => audit::SCREEN;
+    "0" "Tasks": Proposals => proposals::SCREEN, Jobs => answers::JOBS;
     none: Matrix => matrix::SCREEN, Endpoints => endpoints::SCREEN, Pending => pending::SCREEN;
 }
 
 impl View {
-    /// The digit that opens this view, with all views that it opens.
-    pub fn digit(self) -> Option<(&'static str, &'static [Self])> {
-        Self::DIGITS.iter().find(|(_, views)| views.contains(&self)).copied()
+    /// The section that has this view as a tab.
+    pub fn section(self) -> Option<&'static Section> {
+        Self::SECTIONS.iter().find(|section| section.views.contains(&self))
     }
 
     /// The view's name, as the header shows it.
@@ -115,7 +136,7 @@ pub struct Screen {
     pub item: fn(&Model) -> Option<&Item>,
     /// What `y` copies.
     pub copied: fn(&Model) -> Option<String>,
-    /// Opens the screen by its digit or from the palette.
+    /// Opens the screen from the palette.
     pub open: fn(&mut Model, View),
     /// The pane or column that has the focus, and the last one.
     pub pane: fn(&mut Model) -> (&mut u8, u8),
@@ -216,13 +237,17 @@ pub fn travel(model: &mut Model, to: usize) {
     model.view = view;
 }
 
-/// Opens the first screen of a digit, or the next one if the console already shows one of them.
-pub fn open_digit(model: &mut Model, digit: &str) {
-    let views =
-        View::DIGITS.iter().find(|(of, _)| *of == digit).map_or(&[][..], |(_, views)| views);
-    let next =
-        views.iter().position(|view| *view == model.view).map_or(0, |at| (at + 1) % views.len());
-    if let Some(view) = views.get(next) {
-        (view.screen().open)(model, *view);
+/// Opens the first view of a section, with the focus on its list.
+pub fn open_section(model: &mut Model, digit: &str) {
+    let section = View::SECTIONS.iter().find(|section| section.digit == digit);
+    if let Some(view) = section.and_then(|section| section.views.first()) {
+        open_tab(model, *view);
     }
+}
+
+/// Shows a view of a section, with the focus on its list. It opens no dialog, so that Tab can move
+/// past the view.
+pub fn open_tab(model: &mut Model, view: View) {
+    go(model, view);
+    model.panes.remove(&view);
 }

@@ -7,6 +7,7 @@ use std::thread;
 
 use base64::Engine;
 use crossterm::event::{DisableBracketedPaste, EnableBracketedPaste};
+use crossterm::style::Print;
 use crossterm::terminal::{
     BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen,
     disable_raw_mode, enable_raw_mode,
@@ -27,10 +28,15 @@ pub const SUSPEND: SignalKind = SignalKind::from_raw(Signal::TSTP.as_raw());
 /// Panics of other threads, to be printed when the terminal is given back: printing them at once would garble the screen.
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Takes the terminal: raw mode, alternate screen, bracketed paste.
+/// Turns reports of mouse buttons and the wheel on, in SGR encoding. Crossterm's own command would
+/// also report every movement, which floods a slow link.
+const MOUSE_ON: Print<&str> = Print("\x1b[?1000h\x1b[?1006h");
+const MOUSE_OFF: Print<&str> = Print("\x1b[?1006l\x1b[?1000l");
+
+/// Takes the terminal: raw mode, alternate screen, bracketed paste, mouse.
 pub fn take() -> std::io::Result<()> {
     enable_raw_mode()?;
-    execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, cursor::Hide)
+    execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, MOUSE_ON, cursor::Hide)
 }
 
 /// Restores the terminal, and prints the panics that were kept until then.
@@ -39,6 +45,7 @@ pub fn give_back() {
     let _left = execute!(
         stdout(),
         EndSynchronizedUpdate,
+        MOUSE_OFF,
         DisableBracketedPaste,
         LeaveAlternateScreen,
         cursor::Show
@@ -75,6 +82,10 @@ impl Host for SystemHost {
             let mut out = stdout();
             let _copied = write!(out, "\x1b]52;c;{encoded}\x07").and_then(|()| out.flush());
         }
+    }
+
+    fn capture_mouse(&mut self, capture: bool) {
+        let _switched = execute!(stdout(), if capture { MOUSE_ON } else { MOUSE_OFF });
     }
 
     fn dump(&mut self, screen: &str) -> Result<String, String> {

@@ -1,7 +1,7 @@
 //! Themes: styles by role. Screens name a role, never a colour.
 //!
-//! Whatever a colour distinguishes is also distinguished by a word or a shape. The default palette stays within colours that
-//! the common kinds of colour blindness keep apart (blue, orange, vermilion, purple; never red against green).
+//! Whatever a colour distinguishes is also distinguished by a word or a shape. The default palette
+//! is based on Okabe and Ito's, which stays distinct under the common kinds of colour blindness.
 
 pub use bailiwick_client::profile::ThemeName;
 use ratatui::style::{Color, Modifier, Style};
@@ -14,7 +14,11 @@ pub struct Theme {
     pub text: Style,
     pub dim: Style,
     pub heading: Style,
-    /// Text that stands out: keys, the present view.
+    /// The title of the pane with the focus, and the name of an open record.
+    pub title: Style,
+    /// A key that can be pressed.
+    pub key: Style,
+    /// The active tab, and other text that stands out.
     pub accent: Style,
     /// Plain text of the header, with its background.
     pub header: Style,
@@ -24,8 +28,14 @@ pub struct Theme {
     pub marked: Style,
     /// Staged changes.
     pub changed: Style,
+    /// A Read grant, shown as `R`.
+    pub read: Style,
+    /// A Write grant, shown as `W`.
+    pub write: Style,
+    /// A permit, a held right, gained access or a success, shown with `✓` or `+`.
     pub good: Style,
     pub warn: Style,
+    /// A denial, lost access or an error, shown with `✗` or `-`.
     pub bad: Style,
     /// The name of a production environment.
     pub production: Style,
@@ -47,7 +57,7 @@ impl Theme {
         };
         let [dim, accent, bad] = [
             colour(0x8a8f98, Color::Reset),
-            colour(0x56b4e9, Color::Cyan),
+            colour(0xa5a8f5, Color::LightBlue),
             colour(0xeb6e32, Color::LightRed),
         ];
         let [on_bad, on_cursor] = [colour(0x141414, Color::Black), colour(0xf0f2f5, Color::White)];
@@ -65,6 +75,8 @@ impl Theme {
             text: Style::new().fg(Color::Reset),
             dim: role(dim, faint, faint),
             heading: role(dim, bold, underlined),
+            title: role(Color::Reset, bold, bold),
+            key: role(accent, bold, bold),
             accent: role(accent, bold, bold),
             header: role(colour(0xf0f2f5, Color::Reset), none, reversed)
                 .bg(colour(0x242933, Color::Reset)),
@@ -73,8 +85,10 @@ impl Theme {
                 .remove_modifier(Modifier::DIM | Modifier::CROSSED_OUT),
             cursor_off: Style::new().add_modifier(underlined),
             marked: role(accent, none, bold),
-            changed: role(colour(0xcc79a7, Color::Yellow), bold, bold | underlined),
-            good: role(accent, none, none),
+            changed: role(colour(0xcc79a7, Color::LightMagenta), bold, bold | underlined),
+            read: role(colour(0x56b4e9, Color::Cyan), bold, none),
+            write: role(colour(0xe8d44d, Color::LightYellow), bold, bold),
+            good: role(colour(0x2fbf9a, Color::Green), none, none),
             warn: role(colour(0xe69f00, Color::Yellow), none, bold),
             bad: role(bad, bold, bold | reversed),
             production: role(on_bad, bold, bold | reversed).bg(bad),
@@ -89,7 +103,10 @@ impl Theme {
 /// The console's own signs, and below each what stands for it in ASCII. A sign stands beside a word, never instead of one: `✓` good,
 /// `▲` warning, `✗` bad, `◌` waiting, `±` staged, `●` marked, `★` the default, `◑` in part. Names keep their letters: there is no
 /// other way to write them.
-const SIGNS: (&str, &str) = ("▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓", ">>>*~~=%+++++!x?--|||..::##u^v");
+const SIGNS: (&str, &str) = (
+    "▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓▾◦×▏▎▍▌▋▊▉░┃┼┬┴├┤↳←",
+    ">>>*~~=%+++++!x?--|||..::##u^vvox|||####.|+++++><",
+);
 
 /// What stands for a sign in ASCII.
 pub fn ascii(sign: &str) -> Option<char> {

@@ -20,7 +20,7 @@ use super::stage::pipeline;
 use super::text_input::LINE_CHARS_MAX;
 use super::widgets::dialog::{self, Overlay};
 use super::widgets::table::first_shown;
-use super::{command_line, tour};
+use super::{command_line, mouse, tour};
 use crate::api::{CallError, Health};
 use crate::cli::args::Subcommand;
 use crate::cli::invocation::Invocation;
@@ -181,15 +181,21 @@ fn on_org(model: &mut Model, item: Option<Item>) {
 }
 
 fn on_event(model: &mut Model, event: &Event, fx: &mut Effects) {
+    let (view, toast) = (model.view, model.toast.clone());
     match event {
         Event::Resize(columns, rows) => model.size = (*columns, *rows),
         Event::Key(key) if key.kind != KeyEventKind::Release => on_key(model, key, fx),
-        // A paste mustn't overtake the keys typed before it: they may open the line that it is meant for.
+        // A paste must not overtake the keys typed before it: they may open the field it is for.
         Event::Paste(_) if !model.typeahead.is_empty() && is_expected(model) => {
             model.typeahead.push(event.clone())
         }
         Event::Paste(text) => on_paste(model, text),
-        Event::Key(_) | Event::FocusGained | Event::FocusLost | Event::Mouse(_) => {}
+        Event::Mouse(event) => mouse::on_mouse(model, event, fx),
+        Event::Key(_) | Event::FocusGained | Event::FocusLost => {}
+    }
+    // A message is about the screen on which it appeared.
+    if model.view != view && model.toast == toast {
+        model.toast = None;
     }
 }
 

@@ -1,15 +1,20 @@
 //! Answers questions about the policy other than checks: lists, who can do something, what a subject can do, the impact of a
 //! change, and likely mistakes.
 
+pub mod abilities;
 pub mod audit;
 pub mod compare;
 pub mod document;
 pub mod entitlements;
 pub mod explain;
+pub mod holders;
 pub mod impact;
 pub mod lint;
 pub mod list;
+pub mod matrix;
+pub mod overview;
 pub mod preview;
+pub mod rights;
 pub mod suggest;
 pub mod usage;
 pub mod what_can;

@@ -7,6 +7,9 @@
 )]
 
 #[path = "../support/mod.rs"]
+mod matrix;
+mod holders;
+mod rights;
 mod support;
 
 mod agreement;

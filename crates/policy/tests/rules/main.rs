@@ -7,6 +7,7 @@
 )]
 
 #[path = "../support/answers.rs"]
+mod abilities;
 mod answers;
 #[path = "../support/year/dice.rs"]
 #[expect(dead_code, reason = "the year uses more of it")]

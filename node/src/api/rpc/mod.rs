@@ -1,4 +1,4 @@
-//! The tarpc API: the four services of `bailiwick_rpc::api`.
+//! The tarpc API: the services of `bailiwick_rpc::api`.
 
 use std::pin::pin;
 
@@ -22,7 +22,7 @@ impl Handler<CallerIdentity> for RpcApi {
     type Admitted = Session;
 
     fn services(&self) -> &[&'static str] {
-        &SERVICES
+        &["check", "admin", "browse", "cluster", REPORTS_SERVICE]
     }
 
     fn admit(&self, _: &ClientHello, who: &CallerIdentity) -> Result<Session, Refusal> {
@@ -75,7 +75,8 @@ impl Adapter {
             "check" => connection.run(Check::serve(self)).await,
             "admin" => connection.run(Admin::serve(self)).await,
             "browse" => connection.run(Browse::serve(self)).await,
-            // The listener has refused any name that is not in `SERVICES`.
+            REPORTS_SERVICE => connection.run(Reports::serve(self)).await,
+            // The listener has refused any name that `services` does not list.
             _ => connection.run(Cluster::serve(self)).await,
         }
     }
@@ -207,6 +208,48 @@ impl Browse for Adapter {
 
     async fn lint(self, _: Context, org: Option<OrgCode>) -> Result<LintReply, ApiError> {
         Ok(self.service.lint(&self.caller, org).await?)
+    }
+}
+
+impl Reports for Adapter {
+    async fn matrix(self, _: Context, request: MatrixRequest) -> Result<MatrixReply, ApiError> {
+        Ok(self.service.matrix(&self.caller, request).await?)
+    }
+
+    async fn holders(self, _: Context, request: HoldersRequest) -> Result<HoldersReply, ApiError> {
+        Ok(self.service.holders(&self.caller, request).await?)
+    }
+
+    async fn revision_at(
+        self,
+        _: Context,
+        request: RevisionAtRequest,
+    ) -> Result<RevisionAtReply, ApiError> {
+        Ok(self.service.revision_at(&self.caller, request).await?)
+    }
+
+    async fn denials(self, _: Context, request: DenialsRequest) -> Result<DenialsReply, ApiError> {
+        Ok(self.service.denials(&self.caller, request).await?)
+    }
+
+    async fn rights(self, _: Context, request: RightsRequest) -> Result<RightsReply, ApiError> {
+        Ok(self.service.rights(&self.caller, request).await?)
+    }
+
+    async fn abilities(
+        self,
+        _: Context,
+        request: AbilitiesRequest,
+    ) -> Result<AbilitiesReply, ApiError> {
+        Ok(self.service.abilities(&self.caller, request).await?)
+    }
+
+    async fn overview(
+        self,
+        _: Context,
+        request: OverviewRequest,
+    ) -> Result<OverviewReply, ApiError> {
+        Ok(self.service.overview(&self.caller, request).await?)
     }
 }
 

@@ -2,6 +2,8 @@
 //! is in memory, and follows the real rules.
 
 mod files;
+mod holders;
+mod matrix;
 
 mod backups;
 mod batches;

@@ -60,7 +60,7 @@ pub static SCREEN: Screen = Screen {
         .rowless(),
         Binding::new(
             "filter-status",
-            "t",
+            "f",
             "Status",
             "Show all, active or inactive groups",
             |model, _| {
@@ -152,7 +152,7 @@ pub const MAKE_DEFAULT: Binding = Binding::change(
 )
 .when(|model| match group(model) {
     None if model.view == View::Allocate && pane(model) == 0 => {
-        Err("press tab and select a group first")
+        Err("press right and select a group first")
     }
     None => Err("no group selected"),
     Some(group) if !group.active => Err("the group is inactive"),

@@ -93,10 +93,9 @@ pub static ANSWERS: Screen = Screen {
     filter: Some("any text in a line"),
     draw: |model, canvas, area| {
         let empty = match (model.answers.words.is_empty(), model.asked.contains_key(&ANSWER)) {
-            (true, _) => (
-                "No results yet",
-                "Press w (who can), W (what can), c (compare) or ! (run a command).",
-            ),
+            (true, _) => {
+                ("No results yet", "Press Q (what can), c (compare) or ! (run a command).")
+            }
             (false, true) => ("Loading…", ""),
             (false, false) => ("No output", "Press R to retry."),
         };
@@ -185,7 +184,7 @@ const KEYS: &[Binding] = &[
             "press i to start a dry run first"
         })
     }),
-    Binding::change("resume", "r", "Resume", "Resume an interrupted import", |model, _| {
+    Binding::change("resume", "ctrl-r", "Resume", "Resume an interrupted import", |model, _| {
         resume_form(model)
     })
     .when(none_runs),

@@ -56,7 +56,7 @@ const KEYS: &[Binding] = &[
     .when(can_change),
     Binding::change(
         "promote-member",
-        "P",
+        "U",
         "Promote",
         "Promote the learner to a voter",
         |model, _| {
@@ -78,7 +78,7 @@ const KEYS: &[Binding] = &[
     .when(|model| can_change(model).and_then(|()| role(model).map(|_| ()))),
     Binding::change(
         "transfer-leadership",
-        "t",
+        "m",
         "Make leader",
         "Transfer leadership to the node",
         |model, _| {

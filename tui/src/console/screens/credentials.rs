@@ -20,14 +20,14 @@ pub static SCREEN: Screen = Screen {
         ),
         Binding::create(
             "new-login",
-            "u",
+            "K",
             "New user",
             "Create a user credential (or invite the user from Users)",
             |model, _| new_user_credential(model),
         ),
         Binding::create(
             "new-operator",
-            "O",
+            "N",
             "New operator",
             "Create a platform operator credential (full access)",
             |model, _| new_operator(model),
@@ -117,7 +117,7 @@ fn new_enforcement_point(model: &mut Model) {
 }
 
 fn new_user_credential(model: &mut Model) {
-    let note = "Enter the user's ID under user. To issue a one-time sign-in code instead, press i \
+    let note = "Enter the user's ID under user. To issue a one-time sign-in code instead, press K \
         in Users.";
     let words = ["credential", "create", "user"];
     let lines = [("id", ""), ("--user", ""), ("--label", "")];

@@ -72,7 +72,7 @@ const KEYS: &[Binding] = &[
     MARK.when(has_item),
     editing(
         "narrow-only",
-        "o",
+        "O",
         "Only marked",
         "Grant only the marked endpoints (excludes future ones)",
         |model, _| {
@@ -81,7 +81,7 @@ const KEYS: &[Binding] = &[
     ),
     editing(
         "narrow-except",
-        "b",
+        "E",
         "Exclude",
         "Exclude the marked endpoints from the grant",
         |model, _| {
@@ -90,7 +90,7 @@ const KEYS: &[Binding] = &[
     ),
     editing(
         "widen",
-        "w",
+        "b",
         "Include all",
         "Grant all of the resource's endpoints again",
         |model, _| narrow(model, |_| None),

@@ -98,7 +98,7 @@ const KEYS: &[Binding] = &[
     .when(can_remedy),
     Binding::new(
         "as-if",
-        "i",
+        "P",
         "What if",
         "Toggle evaluation with pending changes applied",
         |model, _| model.explain.as_if = !model.explain.as_if,

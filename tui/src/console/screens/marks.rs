@@ -49,7 +49,7 @@ pub const UNMARK: Binding = Binding::new(
 .rowless();
 
 fn is_in_list(model: &Model) -> Result<(), &'static str> {
-    if pane(model) > 0 { Err("press tab to return to the list") } else { Ok(()) }
+    if pane(model) > 0 { Err("press left to return to the list") } else { Ok(()) }
 }
 
 /// Fails if the start of a range isn't loaded: the marks then aren't what the operator means.

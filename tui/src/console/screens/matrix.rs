@@ -168,7 +168,7 @@ pub static SCREEN: Screen = Screen {
 
 const KEYS: &[Binding] = &[
     EDIT,
-    editing("set-none", "n", "None", "Set the selected cells to None", |model, _| {
+    editing("set-none", "d delete", "None", "Set the selected cells to None", |model, _| {
         set(model, Some(0))
     }),
     editing("set-read", "r", "Read", "Set the selected cells to Read", |model, _| {
@@ -213,7 +213,7 @@ const KEYS: &[Binding] = &[
     .when(can_edit),
     Binding::new(
         "select-column",
-        "C",
+        "|",
         "Column",
         "Select the column in all rows that match the filter",
         |model, _| select(model, Selection::Column),

@@ -13,6 +13,7 @@ pub mod endpoints;
 pub mod explain;
 pub mod getting_started;
 pub mod marks;
+pub mod matrices;
 pub mod matrix;
 pub mod orgs;
 pub mod pending;
@@ -24,6 +25,7 @@ pub mod stores;
 pub mod tree;
 mod user_forms;
 pub mod users;
+pub mod who_can;
 
 /// What screens are made with.
 mod prelude {
@@ -65,7 +67,7 @@ use self::prelude::*;
 use super::model::SMALLEST;
 use super::theme::ascii;
 use super::tour;
-use super::widgets::{dialog, header};
+use super::widgets::{dialog, header, key_bar, tabs};
 
 /// Draws a screen, or a part of one.
 pub type Draw = fn(&Model, &mut Canvas<'_>, Rect);
@@ -89,8 +91,21 @@ pub fn panes(
 }
 
 pub fn view(model: &Model, frame: &mut Frame<'_>) {
-    let area = frame.area();
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.theme);
+    draw_all(model, &mut canvas);
+    for cell in canvas.buffer.content.iter_mut().filter(|_| model.theme.is_ascii) {
+        if let Some(plain) = ascii(cell.symbol()) {
+            cell.set_char(plain);
+        }
+    }
+    if let Some(cursor) = canvas.cursor {
+        frame.set_cursor_position(cursor);
+    }
+}
+
+/// Draws the current screen with everything around it and on top of it.
+pub fn draw_all(model: &Model, canvas: &mut Canvas<'_>) {
+    let area = canvas.buffer.area;
     if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
         let text = format!(
             "Terminal too small: {}x{} (minimum {}x{})",
@@ -106,26 +121,24 @@ pub fn view(model: &Model, frame: &mut Frame<'_>) {
     }
     let line = Constraint::Length(1);
     let touring = Constraint::Length(if model.tour.is_some() { tour::LINES } else { 0 });
-    let [top, crumbs, body, next, toast, bar] =
-        Layout::vertical([line, line, Constraint::Min(1), touring, line, line]).areas(area);
-    tour::draw(model, &mut canvas, next);
-    header::header(model, &mut canvas, top);
-    header::crumbs(model, &mut canvas, crumbs);
+    let menu = Constraint::Length(u16::from(model.shows_sections()));
+    let [top, sections, views, body, next, toast, bar] =
+        Layout::vertical([line, menu, line, Constraint::Min(1), touring, line, line]).areas(area);
+    tour::draw(model, canvas, next);
+    header::header(model, canvas, top);
+    tabs::sections(model, canvas, sections);
+    tabs::views(model, canvas, views);
     let screen = model.view.screen();
     if model.no_org && screen.needs_org {
-        getting_started::draw(model, &mut canvas, body);
+        getting_started::draw(model, canvas, body);
     } else {
-        (screen.draw)(model, &mut canvas, body);
+        (screen.draw)(model, canvas, body);
     }
-    header::toast(model, &mut canvas, toast);
-    header::key_bar(model, &mut canvas, bar);
-    dialog::draw(model, &mut canvas, body);
-    for cell in canvas.buffer.content.iter_mut().filter(|_| model.theme.is_ascii) {
-        if let Some(plain) = ascii(cell.symbol()) {
-            cell.set_char(plain);
-        }
+    header::toast(model, canvas, toast);
+    key_bar::draw(model, canvas, bar);
+    if model.overlay.is_some() {
+        // Only the dialog can be clicked.
+        canvas.targets.clear();
     }
-    if let Some(cursor) = canvas.cursor {
-        frame.set_cursor_position(cursor);
-    }
+    dialog::draw(model, canvas, body);
 }

@@ -23,7 +23,7 @@ pub static SCREEN: Screen = Screen {
         OPEN,
         Binding::new(
             "work-here",
-            "w",
+            "=",
             "Switch",
             "Switch the console to this organisation",
             |model, _| {
@@ -38,21 +38,21 @@ pub static SCREEN: Screen = Screen {
         Binding::change_record("edit", "e", "Rename", "Rename the organisation", EDIT.run),
         Binding::change_record(
             "settings",
-            "s",
+            ",",
             "Settings",
             "Edit the contact, approval and registration settings",
             |model, _| edit_settings(model),
         ),
         Binding::change_record(
             "trust-issuer",
-            "i",
+            "a",
             "Trust issuer",
             "Trust a token issuer, or update a trusted issuer",
             |model, _| set_issuer(model),
         ),
         Binding::change_record(
             "remove-issuer",
-            "I",
+            "t",
             "",
             "Remove a trusted token issuer",
             |model, _| remove_issuer(model),
@@ -63,7 +63,7 @@ pub static SCREEN: Screen = Screen {
     list: |text| only(List::Orgs, text),
     empty: (
         "No organisations are visible to you",
-        "Press 6 twice to see your permissions and whom to contact.",
+        "Press ! and run `whoami` to see your permissions and whom to contact.",
     ),
     fields: &[
         own(text("code", 10, 24, 0), |model, item| {

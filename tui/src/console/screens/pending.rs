@@ -79,7 +79,7 @@ const KEYS: &[Binding] = &[
     }),
     Binding::new(
         "rebase",
-        "b",
+        "m",
         "Rebase",
         "Rebase the change on the latest state; skip deleted stores",
         |model, _| pipeline::rebase(model),
@@ -87,7 +87,7 @@ const KEYS: &[Binding] = &[
     .when(|model| if gone(model).is_empty() { in_conflict(model) } else { Ok(()) }),
     Binding::new(
         "keep",
-        "s",
+        "ctrl-k",
         "Keep",
         "Keep a conflicting change pending and go back",
         |model, _| {
@@ -100,7 +100,7 @@ const KEYS: &[Binding] = &[
         pipeline::discard(model)
     })
     .when(not_sent),
-    Binding::change("reason", "m", "Reason", "Add a reason for the audit log", |model, _| {
+    Binding::change("reason", "e", "Reason", "Add a reason for the audit log", |model, _| {
         let reason = current(model).and_then(|staged| staged.reason.clone()).unwrap_or_default();
         Form::new(
             "Reason for the change",
@@ -120,7 +120,7 @@ const KEYS: &[Binding] = &[
     .when(not_sent),
     Binding::new(
         "resend",
-        "r",
+        "ctrl-r",
         "",
         "Resend a change with an unknown outcome (applied only once)",
         pipeline::resend,
@@ -255,7 +255,7 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
             out.extend([(text, theme.warn), (format!("  request {}", sent.id), theme.dim)]);
             out.extend(not_applied.then(|| {
                 (
-                    "  Press r to resend. The request ID ensures it is applied only once."
+                    "  Press ctrl-r to resend. The request ID ensures it is applied only once."
                         .to_owned(),
                     theme.text,
                 )

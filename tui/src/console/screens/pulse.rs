@@ -146,7 +146,7 @@ const KEYS: &[Binding] = &[
     NEW_ORG,
     Binding::change(
         "suspend-or-resume-org",
-        "O",
+        "A",
         "",
         "Suspend the organisation (deny all requests) or resume it",
         |model, _| {
@@ -162,7 +162,7 @@ const KEYS: &[Binding] = &[
 
 pub const NEW_ORG: Binding = Binding::create(
     "new-org",
-    "N",
+    "n",
     "",
     "Create an organisation and its first owner",
     |model, _| new_org(model),

@@ -180,7 +180,7 @@ const KEYS: &[Binding] = &[
     .when(|model| current(model).map(|_| ()).ok_or("no row selected")),
     Binding::new(
         "tree-mode",
-        "m",
+        "T",
         "By group/zone",
         "Group the tree by zone or by access group",
         |model, _| {

@@ -28,7 +28,7 @@ pub static USERS: Screen = Screen {
         ),
         Binding::change_record(
             "join-group",
-            "g",
+            "+",
             "Add to group",
             "Add the user to a user group",
             |model, _| {
@@ -42,7 +42,7 @@ pub static USERS: Screen = Screen {
         ),
         Binding::change_record(
             "give-role",
-            "r",
+            "I",
             "Assign role",
             "Assign an internal role to the user",
             |model, _| {
@@ -70,7 +70,7 @@ pub static USERS: Screen = Screen {
         ),
         Binding::change_record(
             "invite",
-            "i",
+            "K",
             "Invite",
             "Invite the user: create a one-time `bailiwick login` code",
             |model, _| forms::invite(model),
@@ -133,7 +133,7 @@ pub static GROUPS: Screen = Screen {
         }),
         Binding::change_record(
             "add-member",
-            "m",
+            "+",
             "Add member",
             "Add a user to the group",
             |model, _| {
@@ -174,7 +174,7 @@ pub static GROUPS: Screen = Screen {
                 }
             },
             fields: &[field("id", 10, 20, 0), field("name", 12, 30, 1), field("type", 8, 8, 2)],
-            empty: ("No members", "Press m to add a member."),
+            empty: ("No members", "Press + to add a member."),
         },
         GRANTS,
         HISTORY,

@@ -212,7 +212,7 @@ impl Driver {
                 self.wake();
             }
             Effect::Copy(text) => self.copied.push(text),
-            Effect::Dump | Effect::Redraw | Effect::Suspend => {}
+            Effect::Dump | Effect::Redraw | Effect::CaptureMouse(_) | Effect::Suspend => {}
         }
     }
 

@@ -1,18 +1,24 @@
 //! Tests of the whole console with a cluster in memory: what it shows, what it allows, and what it sends.
 
+mod changes;
+mod details;
 pub mod driver;
 mod few_rights;
 mod first_day;
 mod forms;
+mod home;
 mod jobs;
 mod looped;
+mod matrices;
 mod meanwhile;
 mod random;
 mod records;
 mod reports;
 mod screens;
+mod shell;
 mod speed;
 mod stories;
 mod themes;
 mod together;
+mod who_can;
 mod world;

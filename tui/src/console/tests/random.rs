@@ -153,7 +153,12 @@ fn carry(driver: &mut Driver, effect: Effect) {
             send(driver, Msg::Outcome { id, result });
         }
         Effect::Run(_) => send(driver, Msg::Ended(Ok(Exit::Done))),
-        Effect::Cancel(_) | Effect::Copy(_) | Effect::Dump | Effect::Redraw | Effect::Suspend => {}
+        Effect::Cancel(_)
+        | Effect::Copy(_)
+        | Effect::Dump
+        | Effect::Redraw
+        | Effect::CaptureMouse(_)
+        | Effect::Suspend => {}
     }
 }
 

@@ -12,6 +12,7 @@ use ratatui::text::{Line, Span};
 
 pub(crate) use crate::cli::wrap;
 use crate::console::model::Tone;
+use crate::console::mouse::Target;
 use crate::console::theme::Theme;
 
 pub type TextLine = (String, Style);
@@ -26,11 +27,25 @@ pub struct Canvas<'a> {
     pub scroll_end: usize,
     /// The first and the last line from which that text can start so that the line chosen in it is seen.
     pub scroll_chosen: (usize, usize),
+    /// The clickable areas, in the order in which they were drawn.
+    pub targets: Vec<(Rect, Target)>,
 }
 
 impl<'a> Canvas<'a> {
     pub fn new(buffer: &'a mut Buffer, theme: &'a Theme) -> Self {
-        Self { buffer, theme, cursor: None, scroll_end: 0, scroll_chosen: (0, usize::MAX) }
+        Self {
+            buffer,
+            theme,
+            cursor: None,
+            scroll_end: 0,
+            scroll_chosen: (0, usize::MAX),
+            targets: Vec::new(),
+        }
+    }
+
+    /// Makes an area clickable.
+    pub fn target(&mut self, area: Rect, target: Target) {
+        self.targets.push((area, target));
     }
 
     /// Writes a text in at most `width` columns. A longer one is cut with an ellipsis.
@@ -103,7 +118,7 @@ impl<'a> Canvas<'a> {
             (area.x + 1, area.y),
             area.width - 2,
             &title,
-            if focused { theme.accent } else { theme.heading },
+            if focused { theme.title } else { theme.heading },
         );
         let (named, noted) = (width(&title), width(note) + 2);
         if !note.is_empty() && named + noted + 3 < area.width {
@@ -112,12 +127,12 @@ impl<'a> Canvas<'a> {
         Rect { y: area.y + 1, height: area.height - 1, ..area }
     }
 
-    /// Draws a rule down the left edge. Returns the area on its right.
+    /// Draws a rule down the left edge. Returns the padded area on its right.
     pub fn left_border(&mut self, area: Rect) -> Rect {
         for y in area.top()..area.bottom() {
             self.text((area.x, y), 1, "│", self.theme.frame);
         }
-        Rect { x: area.x + 1, width: area.width.saturating_sub(1), ..area }
+        Rect { x: area.x + 2, width: area.width.saturating_sub(2), ..area }
     }
 
     /// A sentence in the middle of an area, with a second one below.

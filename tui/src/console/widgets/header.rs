@@ -1,15 +1,15 @@
-//! The parts around every screen: header, breadcrumb with the filter, message, key bar.
+//! The status lines of every screen: the header at the top, and the message at the bottom.
 
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::canvas::{Canvas, tone, width};
-use super::dialog::{hints, typed};
+
 use super::figures::span_of;
 use crate::console::model::{Model, WAIT_CANCEL_MS, WAIT_MARK_MS};
 use crate::console::query::QueryKey;
-use crate::console::screen::View;
+use crate::console::screens::pulse::is_operator;
 
 /// Draws the header: the org, the environment, the node that answers, and the age of the data.
 pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
@@ -89,6 +89,8 @@ fn right_parts(model: &Model) -> Vec<(String, Style)> {
         ("◌ connecting".to_owned(), theme.dim)
     } else if !health.connected {
         ("✗ not connected".to_owned(), theme.bad)
+    } else if is_operator(model).is_err() {
+        ("● connected".to_owned(), theme.good)
     } else {
         let terms =
             model.cluster.status.iter().flat_map(|status| &status.nodes).map(|node| node.term);
@@ -134,66 +136,6 @@ fn age(model: &Model) -> Option<(String, Style)> {
     })
 }
 
-/// Draws the path to this screen, and the filter.
-pub fn crumbs(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
-    let filter = model
-        .filters
-        .get(&model.view)
-        .filter(|filter| model.is_filtering || !filter.value().is_empty());
-    let between = Span::styled(" › ", theme.dim);
-    let trail = (model.view.screen().trail)(model).into_iter();
-    let mut parts: Vec<Span<'_>> = trail
-        .flat_map(|crumb| [between.clone(), Span::styled(crumb, theme.accent)])
-        .skip(1)
-        .collect();
-    // Pressing the same digit again leads to the other screens of that digit. A filter needs their room.
-    if let Some((digit, views)) =
-        model.view.digit().filter(|(_, views)| views.len() > 1 && filter.is_none())
-    {
-        let at = views.iter().position(|view| *view == model.view).unwrap_or(0);
-        let others: Vec<&str> = views
-            .iter()
-            .cycle()
-            .skip(at + 1)
-            .take(views.len() - 1)
-            .map(|view| view.title())
-            .collect();
-        parts.push(Span::styled(format!("   {digit}: {}", others.join(", ")), theme.dim));
-    }
-    let wide = parts.iter().map(|part| width(&part.content)).sum::<u16>();
-    // A long path leaves up to half of the line to the filter.
-    let wanted = filter.map_or(1, |filter| (width(filter.value()) + 9).min(area.width / 2));
-    let used = wide.min(area.width.saturating_sub(wanted));
-    canvas.spans(Rect { x: area.x + 1, width: used, ..area }, parts);
-    if used < wide {
-        canvas.text((area.x + used, area.y), 1, "…", theme.dim);
-    }
-    let Some(filter) = filter else { return digits(canvas, area, used) };
-    let left = area.x + used + 4;
-    canvas.text((left, area.y), 1, "/", theme.accent);
-    let line = Rect { x: left + 1, width: area.right().saturating_sub(left + 2), ..area };
-    let style = match (model.is_filtering, filter.selected) {
-        (true, true) => theme.cursor,
-        (true, false) => theme.text,
-        (false, _) => theme.changed,
-    };
-    typed(canvas, line, filter, style, model.is_filtering);
-}
-
-/// Draws the digits and the screens that they open, if there is room beside the path.
-fn digits(canvas: &mut Canvas<'_>, area: Rect, used: u16) {
-    // The last word of each title is enough.
-    let names = View::DIGITS.iter().filter_map(|(digit, views)| {
-        Some(format!("{digit} {}", views.first()?.title().rsplit(' ').next()?.to_lowercase()))
-    });
-    let line = names.collect::<Vec<_>>().join("  ");
-    let wide = width(&line) + 1;
-    if used + wide + 4 <= area.width {
-        canvas.text((area.right() - wide, area.y), wide, &line, canvas.theme.dim);
-    }
-}
-
 pub fn toast(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if let Some(toast) = model.toast.as_ref().filter(|toast| toast.until_ms > model.now_ms) {
         let (glyph, style) = tone(&model.theme, toast.tone);
@@ -204,57 +146,4 @@ pub fn toast(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             style,
         );
     }
-}
-
-/// Draws the key bar. Actions that aren't available are shown with the reason.
-pub fn key_bar(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
-    let mut rows: Vec<(String, &str, Option<&str>)> = match &model.overlay {
-        Some(overlay) => {
-            hints(overlay).into_iter().map(|(key, label)| (key.to_owned(), label, None)).collect()
-        }
-        None if model.is_filtering => [("enter", "Apply"), ("esc", "Clear"), ("up/down", "Move")]
-            .map(|(key, label)| (key.to_owned(), label, None))
-            .to_vec(),
-        None => {
-            let shown = model.keymap.pressed_in(model.view).filter(|(_, row, _)| {
-                !row.label.is_empty() && (row.name != "back" || model.view != View::Pulse)
-            });
-            // The keys for help and for staged edits are always shown.
-            let (last, first): (Vec<_>, Vec<_>) =
-                shown.partition(|(_, row, _)| matches!(row.name, "help" | "pending"));
-            let all = last.into_iter().chain(first);
-            all.filter_map(|(_, row, keys)| {
-                Some((
-                    keys.split_whitespace().next()?.to_owned(),
-                    row.label,
-                    row.availability(model).err(),
-                ))
-            })
-            .collect()
-        }
-    };
-    // Available actions come first.
-    rows.sort_by_key(|(.., reason)| reason.is_some());
-    let mut parts = vec![Span::raw(" ")];
-    let mut used = 1;
-    for (key, label, reason) in rows {
-        let (on_key, on_label, on_note) = if reason.is_some() {
-            (theme.dim, theme.disabled, theme.dim)
-        } else {
-            (theme.accent, theme.text, theme.text)
-        };
-        let note = reason.map_or("  ".to_owned(), |reason| format!(" ({reason})  "));
-        let row = [
-            Span::styled(key, on_key),
-            Span::styled(format!(" {label}"), on_label),
-            Span::styled(note, on_note),
-        ];
-        let wide = row.iter().map(|part| width(&part.content)).sum::<u16>();
-        if used + wide <= area.width {
-            used += wide;
-            parts.extend(row);
-        }
-    }
-    canvas.spans(area, parts);
 }

@@ -4,39 +4,48 @@
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, TextLine, folded};
+use super::canvas::{Canvas, TextLine, folded, wrap};
 use super::dialog::{Overlay, boxed};
 use crate::console::command_line::quoted;
 use crate::console::effect::{Effect, Effects};
 use crate::console::model::{Model, Tone};
 
+/// The width of the dialog at most.
+const COLUMNS_MAX: u16 = 110;
+/// The width of the column of keys.
+const KEY_COLUMNS: usize = 13;
+
 fn text(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
+    // The frame, its padding and a margin take six columns.
+    let columns = usize::from(model.size.0.min(COLUMNS_MAX).saturating_sub(6));
     let mut out = Vec::new();
     for (of_view, heading) in
         [(true, format!("{} keys", model.view.title())), (false, "Global keys".to_owned())]
     {
-        out.push((heading, theme.heading));
+        out.push((heading, theme.title));
+        let rows = model.keymap.pressed_in(model.view);
         for (_, row, keys) in
-            model.keymap.pressed_in(model.view).filter(|(own, ..)| *own == of_view)
+            rows.filter(|(own, row, _)| *own == of_view && row.is_offered(model, model.view))
         {
-            let line = format!("{keys:<12} {}", row.help);
-            out.push(row.availability(model).map_or_else(
-                |reason| (format!("{line} ({reason})"), theme.dim),
-                |()| (line.clone(), theme.text),
-            ));
+            let (help, style) = match row.availability(model) {
+                Ok(()) => (row.help.to_owned(), theme.text),
+                Err(reason) => (format!("{} ({reason})", row.help), theme.dim),
+            };
+            let mut keys = if keys.is_empty() { "(palette)" } else { keys };
+            for line in wrap(&help, columns.saturating_sub(KEY_COLUMNS).max(1)) {
+                out.push((format!("{:<KEY_COLUMNS$}{line}", std::mem::take(&mut keys)), style));
+            }
         }
         out.push((String::new(), theme.text));
     }
     if let Some(line) = command_line(model) {
-        out.extend([
-            ("Equivalent command".to_owned(), theme.heading),
-            (format!("  {line}"), theme.text),
-        ]);
+        out.push(("Equivalent command".to_owned(), theme.title));
+        out.extend(folded([(format!("  {line}"), theme.text)], columns));
     }
-    if let Some(columns) = model.view.screen().filter {
-        out.push(("Filter: part of a name, or".to_owned(), theme.heading));
-        out.extend(folded([(format!("  {columns}"), theme.text)], 90));
+    if let Some(filter) = model.view.screen().filter {
+        out.push(("Filter: part of a name, or".to_owned(), theme.title));
+        out.extend(folded([(format!("  {filter}"), theme.text)], columns));
     }
     out
 }
@@ -75,6 +84,6 @@ pub fn on_key(
 }
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, scroll: usize) {
-    let inner = boxed(canvas, area, (96, area.height), "Help");
+    let inner = boxed(canvas, area, (COLUMNS_MAX, area.height), "Help");
     canvas.scrolled(inner, &text(model), scroll);
 }

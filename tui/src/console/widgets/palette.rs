@@ -1,4 +1,4 @@
-//! The palette: every screen, everything that can be done from here, and groups, stores and users by name, best match first.
+//! The palette: finds every screen, every action of any screen, and objects by name or ID.
 
 use std::collections::BTreeSet;
 
@@ -9,19 +9,33 @@ use ratatui::layout::Rect;
 use super::canvas::{Canvas, width};
 use super::dialog::{Overlay, boxed, field};
 use crate::console::effect::Effects;
+use crate::console::keys::Binding;
 use crate::console::listing::Listing;
-use crate::console::model::Model;
+use crate::console::model::{Model, Tone};
+use crate::console::mouse::Target;
 use crate::console::query::{Query, QueryKey};
-use crate::console::screen::View;
+use crate::console::screen::{View, open_tab};
 use crate::console::screens::matrix;
 use crate::console::screens::records::{name_of, show_filtered};
 use crate::console::text_input::TextInput;
 
-/// What the cluster searches: the query, the screen that lists the same, and the word for what is in it.
-const SEARCHED: [(QueryKey, View, &str); 3] = [
-    (QueryKey::Palette(0), View::Groups, "access group"),
-    (QueryKey::Palette(1), View::Allocate, "store"),
-    (QueryKey::Palette(2), View::Users, "user"),
+/// The lists that the cluster searches: the view that shows each, and the name of its objects.
+const SEARCHED: [(View, &str); 15] = [
+    (View::Groups, "access group"),
+    (View::Allocate, "store"),
+    (View::Users, "user"),
+    (View::Sets, "permission set"),
+    (View::Applications, "application"),
+    (View::UserGroups, "user group"),
+    (View::Zones, "zone"),
+    (View::Concepts, "concept"),
+    (View::Controls, "access control"),
+    (View::Roles, "role"),
+    (View::Resources, "resource"),
+    (View::Tills, "till"),
+    (View::Credentials, "credential"),
+    (View::Entities, "entity"),
+    (View::Scopes, "scope"),
 ];
 /// Maximum number of rows that are found in each list.
 const FOUND_MAX: usize = 8;
@@ -52,64 +66,138 @@ impl Entry {
     }
 }
 
+/// The searched lists, each with the key of its query.
+fn searched() -> impl Iterator<Item = (QueryKey, View, &'static str)> {
+    (0..).zip(SEARCHED).map(|(at, (view, kind))| (QueryKey::Palette(at), view, kind))
+}
+
 /// The queries that search the cluster for the typed text.
 pub fn queries(model: &Model, text: &str) -> Vec<Query> {
-    let searched = SEARCHED.into_iter().filter(|_| !text.is_empty() && model.org.is_some());
-    let listed =
-        searched.filter_map(|(key, view, _)| Some((key, (view.screen().list)("").ok()?.0)));
-    listed
+    if text.is_empty() || model.org.is_none() {
+        return Vec::new();
+    }
+    searched()
+        .filter_map(|(key, view, _)| Some((key, (view.screen().list)("").ok()?.0)))
         .map(|(key, list)| Query::rows(model, key, list, text).with(|list| list.limit = FOUND_MAX))
         .collect()
 }
 
-/// The screens and all that can be done from here: those whose labels contain the text, and looser matches.
-fn actions(model: &Model, text: &str) -> (Vec<Entry>, Vec<Entry>) {
-    let screens = View::ALL.iter().filter_map(|view| {
-        Some(Entry::new(view.title(), view.digit()?.0, move |model, _| {
-            (view.screen().open)(model, *view)
-        }))
-    });
+/// A view's name. The matrices are named after lists that have screens of their own.
+fn label_of(view: View) -> String {
+    match view.section() {
+        Some(section) if section.views.contains(&View::GroupMatrix) => {
+            format!("{} › {}", section.name, view.title())
+        }
+        _ => view.title().to_owned(),
+    }
+}
+
+fn first_key(keys: &str) -> &str {
+    keys.split_whitespace().next().unwrap_or_default()
+}
+
+fn screens() -> impl Iterator<Item = Entry> {
+    View::ALL.iter().filter_map(|view| {
+        let open = move |model: &mut Model, _: &mut Effects| (view.screen().open)(model, *view);
+        Some(Entry::new(label_of(*view), view.section()?.digit, open))
+    })
+}
+
+/// The actions of the current screen, and the global ones.
+fn actions_here(model: &Model) -> Vec<Entry> {
     let mut names = BTreeSet::new();
-    let rows =
-        model.keymap.of_view(model.view).filter(|(_, row, _)| !row.moves && names.insert(row.name));
-    let rows = rows.map(|(_, row, keys)| {
+    let rows = model.keymap.of_view(model.view).filter(|(_, row, _)| {
+        !row.moves && row.is_offered(model, model.view) && names.insert(row.name)
+    });
+    let entry = |(_, row, keys): (bool, &'static Binding, &str)| {
         let reason = row.availability(model).err();
-        let note = reason.map_or_else(
-            || keys.split_whitespace().next().unwrap_or_default().to_owned(),
-            |reason| format!("({reason})"),
-        );
+        let note = reason.map_or_else(|| first_key(keys).to_owned(), |why| format!("({why})"));
         Entry {
             is_available: reason.is_none(),
             ..Entry::new(row.help, note, move |model, fx| row.perform(model, fx))
         }
-    });
-    let mut found: Vec<Entry> =
-        screens.chain(rows).filter(|entry| is_found(text, &entry.label)).collect();
+    };
+    rows.map(entry).collect()
+}
+
+/// The actions of the other screens.
+fn actions_elsewhere(model: &Model) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    let views = View::SECTIONS.iter().flat_map(|section| section.views);
+    for &view in views.filter(|view| **view != model.view) {
+        for (is_own, row, keys) in model.keymap.of_view(view) {
+            let is_generic = row.moves || matches!(row.name, "open" | "filter");
+            if is_own && !is_generic && row.is_offered(model, view) {
+                let label = format!("{}: {}", label_of(view), row.help);
+                let run = move |model: &mut Model, fx: &mut Effects| run_in(model, view, row, fx);
+                entries.push(Entry::new(label, first_key(keys), run));
+            }
+        }
+    }
+    entries
+}
+
+/// Performs an action of another screen. One that needs a row is not applied to whichever row
+/// happens to be selected there: the user is told how to continue.
+fn run_in(model: &mut Model, view: View, action: &'static Binding, fx: &mut Effects) {
+    open_tab(model, view);
+    if action.rowless {
+        return action.perform(model, fx);
+    }
+    let how = match model.keymap.key(Some(view), action.name) {
+        key if key.is_empty() => "choose the action in the palette again".to_owned(),
+        key => format!("press {key}"),
+    };
+    model.notify(Tone::Plain, format!("select a row, then {how}: {}", action.help));
+}
+
+/// The screens and actions whose labels contain the text, and those that match it loosely.
+fn actions(model: &Model, text: &str) -> (Vec<Entry>, Vec<Entry>) {
+    let mut found: Vec<Entry> = screens().chain(actions_here(model)).collect();
+    found.retain(|entry| is_found(text, &entry.label));
     found.sort_by_key(|entry| entry.place(text));
-    found.into_iter().partition(|entry| entry.place(text).is_some())
+    let (mut exact, mut loose): (Vec<_>, Vec<_>) =
+        found.into_iter().partition(|entry| entry.place(text).is_some());
+    let mut elsewhere = actions_elsewhere(model);
+    elsewhere.retain(|entry| is_found(text, &entry.label));
+    // An action whose description starts with the text is meant more likely than an object.
+    let verb = format!(": {text}");
+    for entry in elsewhere {
+        if entry.place(&verb).is_some() { exact.push(entry) } else { loose.push(entry) }
+    }
+    (exact, loose)
+}
+
+/// The objects that the cluster has found, those with exactly this name or ID first.
+fn objects(model: &Model, text: &str) -> Vec<Entry> {
+    let (mut exact, mut others) = (Vec::new(), Vec::new());
+    for (key, view, kind) in searched().filter(|_| !text.is_empty()) {
+        for item in model.rows(key) {
+            let (id, name) = (item.key(), name_of(item));
+            let is_exact = id.eq_ignore_ascii_case(text) || name.eq_ignore_ascii_case(text);
+            let entry = if let Item::Group { .. } = item {
+                let item = item.clone();
+                Entry::new(name, kind, move |model, _| matrix::open_item(model, &item))
+            } else {
+                let label = if name == id { name } else { format!("{id} {name}") };
+                Entry::new(label, kind, move |model, _| show_filtered(model, view, &id))
+            };
+            if is_exact { exact.push(entry) } else { others.push(entry) }
+        }
+        if model.lists.get(&key).is_some_and(|list| list.more_after) {
+            let text = text.to_owned();
+            let label = format!("{}: show all matches", view.title());
+            others
+                .push(Entry::new(label, "more", move |model, _| show_filtered(model, view, &text)));
+        }
+    }
+    exact.append(&mut others);
+    exact
 }
 
 fn entries(model: &Model, text: &str) -> Vec<Entry> {
-    // An action named in so many words comes first; objects found by the cluster before loose matches.
     let (mut found, loose) = actions(model, text);
-    for (key, view, kind) in SEARCHED.into_iter().filter(|_| !text.is_empty()) {
-        found.extend(model.rows(key).iter().cloned().map(|item| match item {
-            Item::Group { .. } => {
-                Entry::new(name_of(&item), kind, move |model, _| matrix::open_item(model, &item))
-            }
-            _ => Entry::new(format!("{} {}", item.key(), name_of(&item)), kind, move |model, _| {
-                show_filtered(model, view, &item.key())
-            }),
-        }));
-        if model.lists.get(&key).is_some_and(|list| list.more_after) {
-            let text = text.to_owned();
-            found.push(Entry::new(
-                format!("{}: show all matches", view.title()),
-                "more",
-                move |model, _| show_filtered(model, view, &text),
-            ));
-        }
-    }
+    found.extend(objects(model, text));
     found.extend(loose);
     found
 }
@@ -117,7 +205,7 @@ fn entries(model: &Model, text: &str) -> Vec<Entry> {
 /// Whether the entry under the cursor may still change, because the cluster is being searched.
 pub fn is_expected(model: &Model, text: &str, cursor: usize) -> bool {
     let is_searching =
-        SEARCHED.iter().filter_map(|(key, ..)| model.lists.get(key)).any(Listing::is_expected);
+        searched().filter_map(|(key, ..)| model.lists.get(&key)).any(Listing::is_expected);
     !text.is_empty() && is_searching && cursor >= actions(model, text).0.len()
 }
 
@@ -165,7 +253,7 @@ pub fn on_key(
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, input: &TextInput, cursor: usize) {
     let theme = &model.theme;
-    let inner = boxed(canvas, area, (78, 20), "Command palette");
+    let inner = boxed(canvas, area, (96, 22), "Command palette");
     field(canvas, inner, ":", input, true);
     let found = entries(model, input.value().trim());
     let rows = usize::from(inner.height.saturating_sub(1)).max(1);
@@ -178,6 +266,8 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, input: &TextInpu
             (if entry.is_available { theme.text } else { theme.disabled }, width(&entry.note));
         canvas.text((inner.x + 2, y), inner.width.saturating_sub(noted + 4), &entry.label, style);
         canvas.text((inner.right().saturating_sub(noted), y), noted, &entry.note, theme.dim);
+        let rows = at as isize - cursor as isize;
+        canvas.target(Rect { y, height: 1, ..inner }, Target::Cursor { rows, columns: 0 });
         if at == cursor {
             canvas.select(Rect { y, height: 1, ..inner }, true);
         }

@@ -9,6 +9,7 @@ use super::canvas::{Canvas, width};
 use super::figures::{ago, count, span_of};
 use crate::console::listing::Listing;
 use crate::console::model::{Cursor, Model};
+use crate::console::mouse::Target;
 use crate::console::query::{Load, QueryKey};
 use crate::console::theme::Theme;
 
@@ -175,6 +176,14 @@ impl<'a> Table<'a> {
                     canvas.text((table.x, y), table.width, &cell.text, cell.style)
                 }
                 cells => self.cells(canvas, (table.x, y), &places, cells),
+            }
+            if let Some(cursor) = cursor {
+                let target = if self.focused {
+                    Target::Cursor { rows: at as isize - cursor.at as isize, columns: 0 }
+                } else {
+                    Target::Sideways { right: area.x > 2 }
+                };
+                canvas.target(Rect { y, height: 1, ..inner }, target);
             }
             if cursor.is_some_and(|cursor| cursor.at == at) {
                 canvas.select(Rect { y, height: 1, ..inner }, self.focused);

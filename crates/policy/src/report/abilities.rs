@@ -1,0 +1,1 @@
+//! What the caller may change and assign.

@@ -1,0 +1,1 @@
+//! The rights of one subject, with where, through what and until when.

@@ -1,0 +1,1 @@
+//! The grid: a matrix with frozen headers that scrolls in both directions.

@@ -1,0 +1,86 @@
+//! The key bar: the actions that are available now. Those of the screen are on the left, and the
+//! most important global ones on the right.
+
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+
+use super::canvas::{Canvas, width};
+use super::dialog::hints;
+use crate::console::keys::Binding;
+use crate::console::model::Model;
+use crate::console::mouse::Target;
+
+/// The actions on the right, which are shown however many the screen has.
+const PINNED: [&str; 5] = ["pending", "filter", "palette", "help", "quit"];
+
+/// The columns between two hints.
+const GAP: u16 = 2;
+
+struct Hint<'a> {
+    key: &'a str,
+    label: &'a str,
+    action: Option<&'static Binding>,
+}
+
+impl Hint<'_> {
+    fn width(&self) -> u16 {
+        width(self.key) + 1 + width(self.label) + GAP
+    }
+}
+
+pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let plain = |(key, label)| Hint { key, label, action: None };
+    let (own, pinned) = match &model.overlay {
+        Some(overlay) => (hints(overlay).into_iter().map(plain).collect(), Vec::new()),
+        None if model.is_filtering => {
+            let keys = [("enter", "Apply"), ("esc", "Clear"), ("up/down", "Move")];
+            (keys.into_iter().map(plain).collect(), Vec::new())
+        }
+        None => available(model),
+    };
+    let right = pinned.iter().map(Hint::width).sum::<u16>().min(area.width);
+    let left = area.width.saturating_sub(right + 1);
+    row(canvas, Rect { x: area.x + 1, width: left, ..area }, &own);
+    row(canvas, Rect { x: area.right() - right + 1, width: right, ..area }, &pinned);
+}
+
+/// The screen's available actions, and the pinned ones.
+fn available(model: &Model) -> (Vec<Hint<'_>>, Vec<Hint<'_>>) {
+    let (mut own, mut pinned) = (Vec::new(), Vec::new());
+    for (_, binding, keys) in model.keymap.pressed_in(model.view) {
+        let Some(key) = keys.split_whitespace().next() else { continue };
+        let is_idle = match binding.name {
+            "pending" => model.stage.edits.is_empty(),
+            "palette" => model.is_narrow(),
+            _ => false,
+        };
+        if is_idle || binding.label.is_empty() || binding.availability(model).is_err() {
+            continue;
+        }
+        let hint = Hint { key, label: binding.label, action: Some(binding) };
+        match PINNED.iter().position(|name| *name == binding.name) {
+            Some(rank) => pinned.push((rank, hint)),
+            None => own.push(hint),
+        }
+    }
+    pinned.sort_by_key(|(rank, _)| *rank);
+    (own, pinned.into_iter().map(|(_, hint)| hint).collect())
+}
+
+/// Draws the hints that fit.
+fn row(canvas: &mut Canvas<'_>, area: Rect, hints: &[Hint<'_>]) {
+    let theme = canvas.theme;
+    let mut x = area.x;
+    for hint in hints {
+        if x + hint.width() > area.right() {
+            continue;
+        }
+        let place = Rect { x, width: hint.width() - GAP, ..area };
+        let label = Span::styled(format!(" {}", hint.label), theme.text);
+        canvas.spans(place, vec![Span::styled(hint.key, theme.key), label]);
+        if let Some(action) = hint.action {
+            canvas.target(place, Target::Action(action));
+        }
+        x += hint.width();
+    }
+}

@@ -1,0 +1,104 @@
+//! The navigation lines: the sections with their digits, and below them the views of the current
+//! section or the path to the current screen, with the filter.
+
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+
+use super::canvas::{Canvas, width};
+use super::dialog::typed;
+use crate::console::model::Model;
+use crate::console::mouse::Target;
+use crate::console::screen::{Section, View};
+
+/// Draws a row of tabs, with the active one in brackets. If they don't fit, the first ones scroll
+/// out of view. Returns the width used.
+pub fn draw(canvas: &mut Canvas<'_>, area: Rect, tabs: &[(&str, Target)], active: usize) -> u16 {
+    let needed = |first: usize| -> u16 {
+        tabs.iter().take(active + 1).skip(first).map(|(name, _)| width(name) + 2).sum()
+    };
+    let first = (0..active).find(|first| needed(*first) <= area.width).unwrap_or(active);
+    let mut x = area.x;
+    for (at, (name, target)) in tabs.iter().enumerate().skip(first) {
+        let (text, style) = if at == active {
+            (format!("[{name}]"), canvas.theme.accent)
+        } else {
+            (format!(" {name} "), canvas.theme.dim)
+        };
+        let wide = width(&text).min(area.right() - x);
+        canvas.text((x, area.y), wide, &text, style);
+        canvas.target(Rect { x, width: wide, height: 1, ..area }, *target);
+        x += wide;
+    }
+    x - area.x
+}
+
+/// Draws the sections. In a narrow terminal they lose their spacing, and then the names of all but
+/// the current one.
+pub fn sections(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    if area.height == 0 {
+        return;
+    }
+    let theme = canvas.theme;
+    let current = current_section(model);
+    let tight: u16 = View::SECTIONS.iter().map(|section| width(section.name) + 2).sum();
+    let is_roomy = tight + 2 * View::SECTIONS.len() as u16 <= area.width;
+    let mut x = area.x + u16::from(!is_roomy);
+    for section in View::SECTIONS {
+        let is_current = current == Some(section);
+        let name = if is_current || tight < area.width { section.name } else { "" };
+        let (digit, name) = if is_roomy {
+            (format!(" {} ", section.digit), format!("{name} "))
+        } else {
+            (section.digit.to_owned(), name.to_owned())
+        };
+        let label = Rect { x, width: width(&digit) + width(&name), ..area }.intersection(area);
+        let styles = if is_current { [theme.cursor; 2] } else { [theme.key, theme.text] };
+        canvas.spans(label, vec![Span::styled(digit, styles[0]), Span::styled(name, styles[1])]);
+        if let Some(view) = section.views.first() {
+            canvas.target(label, Target::View(*view));
+        }
+        x += label.width + u16::from(!is_roomy);
+    }
+}
+
+/// The section of the current view, or of the view that it was opened from.
+fn current_section(model: &Model) -> Option<&'static Section> {
+    let parent = || (model.view.screen().parent)(model)?.section();
+    model.view.section().or_else(parent).filter(|_| model.view != View::Pending)
+}
+
+/// Draws the views of the section, or the path to a screen below one, and the filter.
+pub fn views(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let theme = canvas.theme;
+    let filter = model
+        .filters
+        .get(&model.view)
+        .filter(|filter| model.is_filtering || !filter.value().is_empty());
+    // A filter gets up to half of the line.
+    let reserved = filter.map_or(1, |filter| (width(filter.value()) + 9).min(area.width / 2));
+    let room = Rect { x: area.x + 1, width: area.width.saturating_sub(reserved), ..area };
+    let trail = (model.view.screen().trail)(model);
+    let used = match model.view.section() {
+        Some(section) if trail.len() <= 1 => {
+            let tabs: Vec<_> =
+                section.views.iter().map(|view| (view.title(), Target::View(*view))).collect();
+            let active = section.views.iter().position(|view| *view == model.view).unwrap_or(0);
+            draw(canvas, room, &tabs, active)
+        }
+        _ => {
+            let path = trail.join(" › ");
+            canvas.text((room.x, room.y), room.width, &path, theme.accent);
+            width(&path).min(room.width)
+        }
+    };
+    let Some(filter) = filter else { return };
+    let left = room.x + used + 3;
+    canvas.text((left, area.y), 1, "/", theme.key);
+    let line = Rect { x: left + 1, width: area.right().saturating_sub(left + 2), ..area };
+    let style = match (model.is_filtering, filter.selected) {
+        (true, true) => theme.cursor,
+        (true, false) => theme.text,
+        (false, _) => theme.accent,
+    };
+    typed(canvas, line, filter, style, model.is_filtering);
+}
