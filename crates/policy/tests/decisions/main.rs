@@ -7,21 +7,21 @@
 )]
 
 #[path = "../support/mod.rs"]
-mod matrix;
-mod holders;
-mod rights;
 mod support;
 
 mod agreement;
 mod equivalence;
 mod explanations;
 mod files;
+mod holders;
 mod impact;
+mod matrix;
 mod million;
 mod paths;
 mod peers;
 mod people;
 mod reasons;
+mod rights;
 mod sizes;
 mod usage;
 mod whatcan;

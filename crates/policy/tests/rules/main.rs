@@ -7,7 +7,6 @@
 )]
 
 #[path = "../support/answers.rs"]
-mod abilities;
 mod answers;
 #[path = "../support/year/dice.rs"]
 #[expect(dead_code, reason = "the year uses more of it")]
@@ -15,6 +14,7 @@ mod dice;
 mod people;
 mod world;
 
+mod abilities;
 mod ac;
 mod ac_decisions;
 mod ac_undo;
