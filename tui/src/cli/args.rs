@@ -9,6 +9,7 @@ mod assign;
 mod bundles;
 mod catalogue;
 mod changes;
+mod common;
 mod files;
 mod issuers;
 mod people;
@@ -20,12 +21,8 @@ mod reports;
 mod scopes;
 mod users;
 
-use std::path::PathBuf;
-use std::time::Duration;
-
 use bailiwick_policy::ids::RequestId;
-use bailiwick_rpc::api::At;
-use clap::{Args, Parser};
+use clap::Parser;
 use clap_complete::Shell;
 
 pub use self::applications::*;
@@ -33,6 +30,7 @@ pub use self::assign::*;
 pub use self::bundles::*;
 pub use self::catalogue::*;
 pub use self::changes::*;
+pub use self::common::*;
 pub use self::files::*;
 pub use self::issuers::*;
 pub use self::people::*;
@@ -43,7 +41,6 @@ pub use self::questions::*;
 pub use self::reports::*;
 pub use self::scopes::*;
 pub use self::users::*;
-use crate::parse::{parse_at, parse_duration};
 
 /// The exit codes and an example, printed after the top-level help.
 const AFTER_HELP: &str = "\
@@ -80,90 +77,6 @@ impl Cli {
         let words = words.into_iter().map(String::as_str);
         Self::try_parse_from(std::iter::once("bailiwick").chain(words))
     }
-}
-
-impl Common {
-    /// The flags that select the same cluster and organisation again, each followed by a space.
-    pub fn target_flags(&self) -> String {
-        let org = self.org.iter().flat_map(|org| ["--org".to_owned(), org.clone()]);
-        self.flags().into_iter().chain(org).map(|word| format!("{word} ")).collect()
-    }
-
-    /// The flags that select the same cluster again.
-    pub fn flags(&self) -> Vec<String> {
-        let nodes = Some(self.nodes.join(",")).filter(|nodes| !nodes.is_empty());
-        let file = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
-        let named = [
-            ("--profile", self.profile.clone()),
-            ("--nodes", nodes),
-            ("--ca", file(&self.ca)),
-            ("--certificate", file(&self.certificate)),
-            ("--key", file(&self.key)),
-            ("--token-file", file(&self.token_file)),
-        ];
-        let dev = self.dev.then(|| "--dev".to_owned());
-        dev.into_iter()
-            .chain(
-                named
-                    .into_iter()
-                    .flat_map(|(flag, value)| value.map(|value| [flag.to_owned(), value]))
-                    .flatten(),
-            )
-            .collect()
-    }
-}
-
-/// The flags that every subcommand accepts.
-#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
-#[command(next_help_heading = "Common flags")]
-pub struct Common {
-    /// Organisation to operate on [default: the caller's own, or the profile's]
-    #[arg(long, global = true, value_name = "ORG")]
-    pub org: Option<String>,
-    /// Profile in `~/.config/bailiwick/config.toml` that provides the nodes, credential and
-    /// organisation
-    #[arg(long, global = true, value_name = "NAME", env = "BAILIWICK_PROFILE", hide_env = true)]
-    pub profile: Option<String>,
-    /// Connect to the local development cluster started by `bailiwick-node dev`
-    #[arg(long, global = true)]
-    pub dev: bool,
-    /// Client addresses of the nodes, as a comma-separated list of HOST:PORT
-    #[arg(long, global = true, value_name = "NODES", value_delimiter = ',')]
-    pub nodes: Vec<String>,
-    /// CA certificate of the cluster (PEM)
-    #[arg(long, global = true, value_name = "FILE")]
-    pub ca: Option<PathBuf>,
-    /// Client certificate to authenticate with (PEM)
-    #[arg(long, global = true, value_name = "FILE")]
-    pub certificate: Option<PathBuf>,
-    /// Private key of the client certificate (PEM)
-    #[arg(long, global = true, value_name = "FILE")]
-    pub key: Option<PathBuf>,
-    /// Authenticate with the token in this file instead of a certificate
-    #[arg(long, global = true, value_name = "FILE")]
-    pub token_file: Option<PathBuf>,
-    /// Print output as JSON
-    #[arg(long, global = true)]
-    pub json: bool,
-    /// Reject any command that would make a change
-    #[arg(long, global = true)]
-    pub read_only: bool,
-    /// Consistency level for reads: local, max_staleness=DURATION, at_least=RECEIPT, linearizable
-    /// or at_exactly=REVISION [default: local]
-    #[arg(long, global = true, value_name = "LEVEL", value_parser = parse_at)]
-    pub at: Option<At>,
-    /// Request timeout, such as 500ms, 10s or 2m
-    #[arg(long, global = true, value_name = "DURATION", value_parser = parse_duration)]
-    pub deadline: Option<Duration>,
-    /// Idempotency key for a change: retries with the same ID are applied only once
-    #[arg(long, global = true, value_name = "ULID")]
-    pub request_id: Option<RequestId>,
-    /// Skip confirmation prompts for wide-reaching changes and cluster membership changes
-    #[arg(long, global = true)]
-    pub yes: bool,
-    /// Reason for the change, recorded in the audit log
-    #[arg(long, global = true, value_name = "TEXT")]
-    pub reason: Option<String>,
 }
 
 /// The top-level subcommands.
