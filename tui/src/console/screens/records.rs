@@ -113,6 +113,19 @@ pub const GRANTS: Tab = Tab::Asked("Last used", |model, item| {
     tab_request(model, Subcommand::Usage(args))
 });
 
+/// The tabs of a user or an application.
+pub const SUBJECT_TABS: &[Tab] = &[ABOUT, MAY_DO, GRANTS, HISTORY];
+
+/// The columns of the user list.
+pub const USER_FIELDS: &[Field] = &[
+    field("id", 10, 24, 0),
+    field("name", 14, 30, 1),
+    field("type", 8, 8, 2),
+    own(text("status", 9, 9, 3), status),
+    field("places", 10, 40, 4),
+    field("email", 12, 40, 5),
+];
+
 /// Requests the result of a subcommand, as wide as a tab.
 pub fn tab_request(model: &Model, command: impl Into<Invocation>) -> Option<Read> {
     let columns = if model.is_narrow() { model.size.0 } else { model.size.0 * 2 / 5 - 2 };

@@ -82,15 +82,8 @@ pub static USERS: Screen = Screen {
     new: forms::new_user,
     edit: forms::edit_user,
     list: |text| only(List::Users, text),
-    fields: &[
-        field("id", 10, 24, 0),
-        field("name", 14, 30, 1),
-        field("type", 8, 8, 2),
-        own(text("status", 9, 9, 3), status),
-        field("places", 10, 40, 4),
-        field("email", 12, 40, 5),
-    ],
-    tabs: &[ABOUT, MAY_DO, GRANTS, HISTORY],
+    fields: USER_FIELDS,
+    tabs: SUBJECT_TABS,
     ..RECORDS
 };
 
@@ -247,6 +240,6 @@ pub static APPLICATIONS: Screen = Screen {
         field("roles", 12, 50, 2),
         field("keys", 4, 5, 4),
     ],
-    tabs: &[ABOUT, MAY_DO, GRANTS, HISTORY],
+    tabs: SUBJECT_TABS,
     ..RECORDS
 };
