@@ -1,13 +1,33 @@
 //! The messages of `Reports::matrix`.
 
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::report::matrix::{MatrixQuery, MatrixWindow};
 use serde::{Deserialize, Serialize};
 
-/// A request for `Reports::matrix`.
+use super::At;
+
+/// A request for a window of a permission matrix.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct MatrixRequest {}
+pub struct MatrixRequest {
+    /// The organisation. Defaults to the caller's own.
+    pub org: Option<OrgCode>,
+    /// The matrix, its filters and the window.
+    pub query: MatrixQuery,
+    /// The state to read.
+    pub at: At,
+    /// An earlier revision to compare with.
+    pub compare_with: Option<Revision>,
+}
 
 /// A window of a permission matrix.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct MatrixReply {}
+pub struct MatrixReply {
+    /// The headings and cells that the caller may see.
+    pub window: MatrixWindow,
+    /// The revision that the window shows.
+    pub revision: Revision,
+    /// How stale the node's state may be, in milliseconds.
+    pub staleness_ms: u64,
+}
