@@ -29,7 +29,7 @@ fn stage_a_cell(console: &Terminal) {
     console.press("enter enter");
     console.expect("Kiosk (custom)");
     console.expect("Customer [Read]");
-    console.press("C w");
+    console.press("| w");
     console.expect("± 1 pending");
 }
 

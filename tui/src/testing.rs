@@ -973,7 +973,7 @@ impl Api for Fake {
         self.answers().await?;
         let asked = self.asked.get();
         self.asked.set(asked + 1);
-        let quorum = "3 voters, 2 must agree; tolerates 1 failure".to_owned();
+        let quorum = "3 voters, quorum 2; tolerates 1 failure".to_owned();
         let is_operator = Viewer::of_credential(&self.state.borrow(), &self.actor)
             .is_none_or(|viewer| viewer.org().is_none());
         let seen = |node: NodeStatus| {

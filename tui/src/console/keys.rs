@@ -235,7 +235,7 @@ pub static EVERYWHERE: &[Binding] = &[
     .rowless(),
     Binding::lead(
         "palette",
-        ": ctrl-p",
+        ": ctrl-p /",
         "Search",
         "Search for a screen, an action or an object",
         |model, _| {
@@ -584,6 +584,7 @@ mod tests {
             ("pick-group", "matrix"),
             ("again", "refresh"),
             ("open", "explain"),
+            ("filter", "palette"),
         ];
         let map = Keymap::default();
         for (view, own, keys) in map.rows.iter().filter(|(view, ..)| view.is_some()) {
@@ -611,9 +612,9 @@ mod tests {
             let does = |row: &Binding, key: &str| {
                 map.binding(*view, key).is_some_and(|binding| binding.name == row.name)
             };
-            let wanted = map
-                .of_view(*view)
-                .filter(|(_, row, keys)| keys.split_whitespace().any(|key| does(row, key)));
+            let wanted = map.of_view(*view).filter(|(_, row, keys)| {
+                keys.is_empty() || keys.split_whitespace().any(|key| does(row, key))
+            });
             assert!(
                 map.pressed_in(*view)
                     .map(|(_, row, _)| row.name)

@@ -174,7 +174,7 @@ mod tests {
             ),
             ("[console]\ncolour = 1", "line 2: unknown field `colour`, expected `theme` or `keys`"),
             (
-                "[console.keys]\ndump = \"q\"",
+                "[console.keys]\ndump = \"q\"\nquit = \"q\"",
                 "[console.keys]: key `q` is bound to both `dump` and `quit` on all screens: \
                  rebind one of them",
             ),

@@ -39,7 +39,7 @@ fn a_place_is_in_the_tree_though_the_one_above_it_is_not_shown() {
     for (place, named) in [("zone:dales", "The Dales"), ("store:north-4", "not in a visible zone")]
     {
         let mut driver = admin_of(place);
-        driver.press("2 2 down enter").seconds(1);
+        driver.press("2 tab down enter").seconds(1);
         let screen = driver.screen();
         assert!(screen.contains(named) && screen.contains("north-4"), "{screen}");
     }
@@ -79,7 +79,7 @@ fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
 fn explain_does_not_say_nobody_where_it_is_not_told_who() {
     let mut driver = admin_of("zone:dales");
     driver
-        .press("6")
+        .press("x")
         .type_text("store:north-4")
         .press("enter")
         .type_text("GET")
@@ -94,7 +94,7 @@ fn explain_does_not_say_nobody_where_it_is_not_told_who() {
 #[test]
 fn a_list_that_is_empty_to_somebody_may_not_be_so_to_others() {
     let mut driver = admin_of("zone:dales");
-    driver.press("2 2 2").seconds(1);
+    driver.press("2 tab tab").seconds(1);
     assert!(driver.screen().contains("No items are visible to you"), "{}", driver.screen());
 }
 

@@ -98,7 +98,7 @@ fn what_people_lose_is_counted_and_wants_a_capital_y() {
 /// A credential is created, and its token comes while Pending is left.
 fn with_token() -> Driver {
     let mut driver = Driver::settled();
-    driver.press("4 4 4 4 n").type_text("edge-1").press("enter enter enter tab enter");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter tab enter");
     assert!(driver.screen().contains("bw_"), "{}", driver.screen());
     driver
 }
@@ -182,7 +182,7 @@ fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
 fn quitting_over_a_token_while_more_is_staged_shows_it_again() {
     let mut driver = Driver::settled();
     driver
-        .press("3 A 4 4 4 4 n")
+        .press("3 A 4 tab tab tab n")
         .type_text("edge-1")
         .press("enter enter enter tab enter esc ctrl-c");
     assert!(driver.screen().contains("Quit?"), "{}", driver.screen());
@@ -200,7 +200,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
     // It may have come into force.
     let mut driver = Driver::settled();
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
-    driver.press("4 4 4 4 n").type_text("edge-1").press("enter enter enter tab enter");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter tab enter");
     assert!(
         told(&driver).contains(" is unknown: ") && told(&driver).contains("edge-1: bw_"),
         "{}",
@@ -211,7 +211,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
 #[test]
 fn a_credential_for_everything_wants_its_id_typed() {
     let mut driver = Driver::settled();
-    driver.press("4 4 4 4 O").type_text("night").press("enter enter enter");
+    driver.press("4 tab tab tab N").type_text("night").press("enter enter enter");
     assert_eq!(risk(&driver), Some(Risk::Typed("night".to_owned())), "{}", driver.screen());
 }
 
@@ -419,7 +419,7 @@ fn esc_only_stops_waiting_and_leaves_filter_and_view_alone() {
 #[test]
 fn a_zone_and_a_store_in_it_are_suspended_each_by_itself() {
     let mut driver = Driver::settled();
-    driver.press("2 2 down A right down A");
+    driver.press("2 tab down A right down A");
     assert_eq!(driver.model.stage.edits.len(), 2, "{}", driver.screen());
     let titles: Vec<String> =
         driver.model.stage.edits.iter().map(|staged| staged.title()).collect();
@@ -469,7 +469,7 @@ fn an_arrow_with_alt_that_comes_as_three_keys_stages_nothing() {
 #[test]
 fn a_key_right_after_esc_that_comes_as_several_stages_nothing() {
     // F1, Shift and an arrow, and F1 on the console of Linux.
-    for keys in ["1 esc O P", "2 end esc [ 1 ; 2 A", "3 ? esc [ [ A"] {
+    for keys in ["1 esc O A", "2 end esc [ 1 ; 2 A", "3 ? esc [ [ A"] {
         let mut driver = Driver::settled();
         driver.press(keys);
         assert!(driver.model.stage.edits.is_empty(), "{keys}: {}", driver.screen());
@@ -482,7 +482,7 @@ fn a_key_right_after_esc_that_comes_as_several_stages_nothing() {
         );
     }
     let mut driver = Driver::settled();
-    driver.press("1 esc").seconds(1).press("O");
+    driver.press("1 esc").seconds(1).press("A");
     assert_eq!(
         driver.model.stage.edits.len(),
         1,
@@ -631,7 +631,7 @@ fn the_matrix_is_of_the_group_in_force_at_the_store() {
         let mut driver = Driver::settled();
         driver.press("3 /").type_text("group:=self-checkout").press("enter").press(keys);
         assert_eq!(driver.sheet(), Some("self-checkout".to_owned()), "{}", driver.screen());
-        driver.press("2 2 down right down down right down g");
+        driver.press("2 tab down right down down right down g");
         assert_eq!(driver.sheet(), Some("POS".to_owned()), "of a till: {}", driver.screen());
     }
 }
@@ -648,8 +648,8 @@ fn esc_leads_from_pending_to_where_one_came_from() {
 #[test]
 fn a_slash_where_nothing_is_filtered_types_no_commands() {
     let mut driver = Driver::settled();
-    driver.press("2 2 /").type_text("north-7");
-    assert_eq!(driver.model.view, View::Tree);
+    driver.press("8 /").type_text("north-7");
+    assert_eq!(driver.model.view, View::Cluster);
     assert!(matches!(driver.model.overlay, Some(Overlay::Palette { .. })), "{}", driver.screen());
 }
 
@@ -705,30 +705,30 @@ fn the_same_on_the_command_line_is_a_command_line() {
         "3",
         "2 end enter",
         "2 end enter enter",
-        "2 2",
-        "2 2 down",
-        "2 2 down right down down",
+        "2 tab",
+        "2 tab down",
+        "2 tab down right down down",
         "6",
         "7",
         "8",
         "9",
         "0",
-        "0 0",
-        "2 2 2",
-        "3 3",
-        "3 3 3",
-        "3 3 3 3",
+        "0 tab",
+        "2 tab tab",
+        "3 tab",
+        "3 tab tab",
+        "3 tab tab tab",
         "4",
         "4 tab",
-        "4 4",
-        "4 4 4",
-        "4 4 4 4",
+        "4 tab",
+        "4 tab tab",
+        "4 tab tab tab",
         "5",
         "5 enter",
-        "5 5",
-        "5 5 enter",
-        "5 5 5",
-        "5 5 5 5",
+        "5 tab",
+        "5 tab enter",
+        "5 tab tab",
+        "5 tab tab tab",
         "3 A p",
         "3 a enter p",
         "2 end = p",
@@ -744,7 +744,7 @@ fn the_same_on_the_command_line_is_a_command_line() {
         ("3", "concept:outlet group:pos"),
         ("9", "actor:ops object:store:north-4 since:2h"),
         ("7", "till:north-4 redeem"),
-        ("4 4 4 4", "edge"),
+        ("4 tab tab tab", "edge"),
         ("4", "kind:admin mia"),
         ("2 end enter enter", "coupons"),
     ];
@@ -833,6 +833,6 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
             "{screen}"
         );
     }
-    driver.press("6 6");
+    driver.press("7 backtab");
     assert!(driver.screen().contains("Ines, 0191 555 0100"), "{}", driver.screen());
 }

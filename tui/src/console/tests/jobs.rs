@@ -18,7 +18,7 @@ fn name_file(driver: &mut Driver, rows: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("stores.csv");
     std::fs::write(&file, rows).expect("written");
-    driver.press("0 0");
+    driver.press("0 tab");
     assert_eq!(driver.model.view, View::Jobs);
     driver.press("i enter").type_text(file.to_str().expect("a path")).press("enter enter");
     folder
@@ -116,7 +116,7 @@ fn an_import_and_another_form_keep_what_was_typed_in_each() {
         _ => panic!("a form: {}", driver.screen()),
     };
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
-    driver.press("4 n").type_text("nell").press("esc 0 0 i");
+    driver.press("4 n").type_text("nell").press("esc 0 tab i");
     assert!(text(&driver, 1).ends_with("stores.csv"), "{}", driver.screen());
     driver.press("esc enter tab enter");
     assert!(has_store(&driver, "pier-1"), "{}", driver.screen());
@@ -164,7 +164,7 @@ fn a_long_trial_goes_on_beside_other_work() {
         "{}",
         driver.screen()
     );
-    driver.press("esc 0 0");
+    driver.press("esc 0 tab");
     assert!(driver.screen().contains("press enter to import"), "{}", driver.screen());
 }
 
@@ -186,7 +186,7 @@ fn an_export_replaces_no_file() {
     let file = folder.path().join("stores.csv");
     std::fs::write(&file, "mine").expect("written");
     let path = file.to_str().expect("a path");
-    driver.press("0 0 X enter").type_text(path).press("enter");
+    driver.press("0 tab X enter").type_text(path).press("enter");
     assert!(
         matches!(driver.model.overlay, Some(Overlay::Form(_)))
             && driver.screen().contains("already"),
@@ -205,7 +205,7 @@ fn an_import_that_takes_access_wants_a_capital_y() {
     let file = folder.path().join("one.csv");
     std::fs::write(&file, "store,access_group\neast-1,Pop-up\n").expect("written");
     driver
-        .press("0 0 i")
+        .press("0 tab i")
         .type_text("allocations")
         .press("enter")
         .type_text(file.to_str().expect("a path"))

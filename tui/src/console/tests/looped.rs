@@ -126,7 +126,7 @@ async fn an_import_goes_through_the_loop() {
         file.to_str().expect("a path").chars().flat_map(|letter| [letter, ' ']).collect();
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
-        press(&keys, &format!("0 0 i enter {path} enter enter enter enter tab enter")).await;
+        press(&keys, &format!("0 tab i enter {path} enter enter enter enter tab enter")).await;
         drop(keys);
     })
     .await;

@@ -179,7 +179,7 @@ fn a_tick_leaves_alone_what_others_have_ticked_since() {
     driver.world.given(widen("orders", "loyalty.loyalty_manageOwn"));
     driver.press("tab enter Y");
     assert!(driver.screen().contains("Rebase your change on theirs"), "{}", driver.screen());
-    driver.press("b");
+    driver.press("m");
     apply(&mut driver);
     assert_eq!(scopes(&driver).len(), 6, "{}", driver.screen());
 }
@@ -223,7 +223,7 @@ fn a_group_is_given_to_the_store_that_it_was_picked_for() {
 fn a_late_answer_takes_nobody_from_what_they_type() {
     let mut driver = Driver::over(staffed());
     driver.press("4");
-    quickly(&mut driver, "W");
+    quickly(&mut driver, "Q");
     let late = driver.hold(answers::ANSWER);
     driver.press("3 /").type_text("zone:east");
     driver.waiting.extend(late);
@@ -247,11 +247,11 @@ fn a_late_answer_takes_nobody_from_what_they_type() {
 fn a_second_question_takes_the_place_of_the_first() {
     let mut driver = Driver::over(staffed());
     driver.press("4");
-    quickly(&mut driver, "W");
+    quickly(&mut driver, "Q");
     let first = driver.hold(answers::ANSWER);
     driver.press("4 down");
     let second = driver.model.item().expect("a user").key();
-    driver.press("W");
+    driver.press("Q");
     driver.waiting.extend(first);
     driver.settle();
     assert!(
@@ -303,7 +303,7 @@ fn the_cursor_stays_on_its_edit_when_another_is_made() {
 #[test]
 fn the_cursor_stays_on_its_store_when_another_comes_before_it() {
     let mut driver = Driver::settled();
-    driver.press("2 2 down right down down");
+    driver.press("2 tab down right down down");
     let here = driver.model.item().expect("a store").key();
     let zone = here.split('-').next().expect("a zone").to_owned();
     let mut row = StoreRow::new(format!("{zone}-0").parse::<StoreCode>().expect("a code"));
@@ -357,8 +357,8 @@ fn the_group_in_force_at_a_till_is_found_by_its_store() {
 fn changes_of_one_org_are_not_shown_under_the_name_of_another() {
     let mut driver = Driver::over(staffed());
     assert!(!pulse::changes(&driver.model).is_empty());
-    driver.press("8 8 end");
-    quickly(&mut driver, "w");
+    driver.press("8 tab end");
+    quickly(&mut driver, "=");
     assert!(pulse::changes(&driver.model).is_empty());
 }
 
@@ -461,7 +461,7 @@ fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
     let is_limited = |subcommand: &Subcommand| {
         matches!(subcommand, Subcommand::WhoCan(WhoCan { limit: Some(100), .. }))
     };
-    driver.press("3 3 tab tab tab").wait(6_000);
+    driver.press("3 tab right tab tab").wait(6_000);
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {
             Effect::Read { ticket, read, .. } if ticket.key == managers => {
@@ -618,7 +618,7 @@ fn a_key_behind_the_opening_of_a_sheet_waits_for_its_bundle() {
     driver
         .press("2 /")
         .type_text("pop")
-        .press("enter enter 3 3 /")
+        .press("enter enter 3 tab /")
         .type_text("group:=self-checkout")
         .press("enter");
     quickly(&mut driver, "enter r");
@@ -634,7 +634,7 @@ fn a_key_behind_the_opening_of_a_sheet_waits_for_its_bundle() {
 #[test]
 fn keys_behind_the_opening_of_a_zone_wait_for_its_stores() {
     let mut driver = Driver::settled();
-    driver.press("2 2 down");
+    driver.press("2 tab down");
     quickly(&mut driver, "right down down");
     driver.settle();
     assert_eq!(
@@ -650,7 +650,7 @@ fn keys_in_the_tree_wait_only_for_what_is_under_the_cursor_and_not_for_ever() {
     let mut driver = Driver::settled();
     let state =
         |driver: &Driver| (driver.model.cursor(View::Tree).at, driver.model.typeahead.len());
-    driver.press("2 2 down");
+    driver.press("2 tab down");
     quickly(&mut driver, "right");
     driver.model.cursors.remove(&View::Tree);
     quickly(&mut driver, "down");
@@ -667,7 +667,7 @@ fn only_the_branches_on_the_screen_are_read_again() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
     // Opens all four zones, the last one first.
-    driver.press("2 2 end enter up enter up enter up enter");
+    driver.press("2 tab end enter up enter up enter up enter");
     driver.wait(6_000);
     let is_branch = |effect: &&Effect| matches!(effect, Effect::Read { ticket, .. } if matches!(ticket.key, QueryKey::Branch(_)));
     assert_eq!(driver.waiting.iter().filter(is_branch).count(), 1, "{}", driver.screen());
@@ -761,7 +761,7 @@ fn the_audit_has_all_that_is_older_than_its_filter_says() {
 fn a_till_says_that_its_store_is_closed() {
     let mut driver = Driver::settled();
     driver.world.given(Command::Suspend { target: ObjectId::Zone(id(ORG), id("north")) });
-    driver.press("3 3 3 /").type_text("status:inactive north-4/t1").press("enter");
+    driver.press("3 tab tab /").type_text("status:inactive north-4/t1").press("enter");
     assert!(
         driver.screen().lines().any(|line| line.contains("north-4/t1 ") && line.contains("closed")),
         "{}",
@@ -854,7 +854,7 @@ fn what_an_entry_has_changed_is_read_once_and_cut() {
     assert!(reads(&mut driver).iter().any(is_entry));
     driver.wait(6_000);
     assert!(!reads(&mut driver).iter().any(is_entry), "what was written never changes");
-    driver.press("tab end");
+    driver.press("right end");
     assert!(driver.screen().contains("and 336 more"), "{}", driver.screen());
 }
 

@@ -198,10 +198,10 @@ fn who_may_see_little_is_told_so() {
 fn another_org_is_entered_when_nothing_is_staged() {
     let mut driver = Driver::over(staffed());
     driver.press("3 space down").seconds(1);
-    driver.press("A 8 8 end w");
+    driver.press("A 8 tab end =");
     assert!(driver.screen().contains("discard the pending changes first"), "{}", driver.screen());
     assert_eq!(driver.model.org.as_ref().map(OrgCode::as_str), Some(ORG));
-    driver.press("p d 3 space 8 8 end w").seconds(2);
+    driver.press("p d 3 space 8 tab end =").seconds(2);
     assert_eq!(driver.model.org.as_ref().map(OrgCode::as_str), Some("quay"));
     driver.press("3").seconds(1);
     let screen = driver.screen();
@@ -234,11 +234,11 @@ fn case_openclaw_104824_answers_that_come_after_another_org_was_entered_are_drop
 fn switches_of_an_org_are_changed_from_its_row() {
     let mut driver = Driver::over(staffed());
     driver
-        .press("8 8 end s")
+        .press("8 tab end ,")
         .type_text("Lena, 0191 555 0199")
-        .press("enter enter enter p enter")
+        .press("enter enter enter p enter tab enter")
         .seconds(1);
-    driver.press("esc 8 8 end tab tab").seconds(1);
+    driver.press("8 tab end right tab").seconds(1);
     assert!(driver.screen().contains("Lena, 0191 555 0199"), "{}", driver.screen());
     assert!(driver.world.org(ORG).settings.is_none(), "the org that is looked at keeps its own");
 }

@@ -112,7 +112,7 @@ fn the_audit_shows_before_and_after_and_undoes_what_others_did() {
     driver.wake();
     driver.seconds(2);
     assert!(
-        driver.screen().contains("│ ~ store:west-7"),
+        driver.screen().contains("│  ~ store:west-7"),
         "the cursor stays on its entry: {}",
         driver.screen()
     );
@@ -254,7 +254,7 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
         driver.screen()
     );
     apply(&mut driver);
-    driver.press("6 e enter enter enter");
+    driver.press("7 tab e enter enter enter");
     let reply = explain::reply(&driver.model).expect("an answer");
     assert_eq!(reply.reply.decision, "permit");
 }
@@ -299,13 +299,13 @@ fn questions_are_about_the_call_on_the_screen() {
     let mut driver = Driver::settled();
     driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     for place in ["7", "7 x"] {
-        driver.press(place).press("w");
+        driver.press(place).press("W");
         assert!(
             driver.screen().contains("who-can --action POST --resource /v2/points/7/redeem"),
             "{}",
             driver.screen()
         );
-        driver.press(place).press("W");
+        driver.press(place).press("Q");
         assert!(
             driver.screen().contains("what-can --subject till:north-4/t1"),
             "{}",
@@ -319,7 +319,7 @@ fn questions_are_about_the_call_on_the_screen() {
         driver.press("esc");
     }
     driver.world.call(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
-    driver.press("7 /").type_text("nothing").press("enter 6");
+    driver.press("7 /").type_text("nothing").press("enter x");
     assert_eq!(driver.model.explain.question.resource, "/v2/nothing");
 }
 
@@ -396,7 +396,7 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
     for _ in 0..data.expect("an endpoint of Data") {
         driver.press("down");
     }
-    driver.press("space o");
+    driver.press("space O");
     assert!(driver.screen().contains("Data: Read+Write, only"), "{}", driver.screen());
     driver.press("p");
     apply(&mut driver);
@@ -420,7 +420,7 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
     for _ in 0..data.expect("an endpoint of Data") {
         driver.press("down");
     }
-    driver.press("w p");
+    driver.press("b p");
     apply(&mut driver);
     assert_eq!(narrow(&driver), None, "{}", driver.screen());
 }
@@ -453,13 +453,13 @@ fn ag_6_endpoints_are_left_out_one_after_the_other() {
             .and_then(|cells| cells.cells.values().next())
             .map(|cell| (cell.to, cell.narrow.clone()))
     };
-    driver.press("b down b");
+    driver.press("E down E");
     assert!(
         matches!(edit(&driver), Some((_, Some(Some(Narrow::Except(out))))) if out.len() == 2),
         "{}",
         driver.screen()
     );
-    driver.press("o b");
+    driver.press("O E");
     assert_eq!(edit(&driver), Some((0, None)), "nothing is left of it: {}", driver.screen());
 }
 
@@ -492,9 +492,9 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
     }
     driver.press("enter");
     assert_eq!(driver.sent.len(), 1, "nothing is sent from a conflict");
-    driver.press("s");
+    driver.press("ctrl-k");
     assert_eq!((driver.model.stage.edits.len(), driver.model.view), (1, View::Groups));
-    driver.press("p b");
+    driver.press("p m");
     assert!(matches!(
         driver.model.stage.edits.first().map(|s| &s.phase),
         Some(Phase::Previewed(_))
@@ -602,7 +602,7 @@ fn ag_32_the_stores_of_a_group_are_written_to_a_file() {
 #[test]
 fn the_tree_opens_zones_stores_and_tills_by_page() {
     let mut driver = Driver::settled();
-    driver.press("2 2 down right");
+    driver.press("2 tab down right");
     assert!(
         matches!((View::Tree.screen().focus)(&driver.model), Focus::Rows(54..)),
         "the stores of a zone have come"
@@ -613,17 +613,17 @@ fn the_tree_opens_zones_stores_and_tills_by_page() {
     driver.press("a");
     let code = driver.model.filter_text(View::Allocate).to_owned();
     assert!(code.starts_with("east-"), "a store leads to itself: {code}");
-    driver.press("2 2 left left left");
+    driver.press("2 tab left left left");
     driver.press("a");
     assert_eq!(driver.model.filter_text(View::Allocate), "zone:east");
-    driver.press("2 2 m down down right");
+    driver.press("2 tab T down down right");
     assert!(driver.screen().contains("By access group"), "{}", driver.screen());
 }
 
 #[test]
 fn a_branch_that_could_not_be_read_again_is_said_to_be_out_of_date() {
     let mut driver = Driver::settled();
-    driver.press("2 2 down right");
+    driver.press("2 tab down right");
     driver.world.down.set(Some(CallError::new("invalid", "the node won't")));
     driver.press("R");
     let screen = driver.screen();
@@ -636,7 +636,7 @@ fn a_branch_that_could_not_be_read_again_is_said_to_be_out_of_date() {
 #[test]
 fn ag_37_a_zone_is_suspended_by_one_command_and_its_stores_are_closed() {
     let mut driver = Driver::settled();
-    driver.press("2 2 down down A");
+    driver.press("2 tab down down A");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
     driver.press("p");
     driver.settle();
@@ -645,7 +645,7 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_its_stores_are_closed() {
     let sent = driver.sent.first().expect("it was sent");
     let zone = ObjectId::Zone(org(), "north".parse().expect("a code"));
     assert_eq!(decode_command(&sent.command), Ok(Command::Suspend { target: zone }));
-    driver.press("2 2 right").seconds(3);
+    driver.press("2 tab right").seconds(3);
     let screen = driver.screen();
     assert!(screen.contains("suspended") && screen.contains("closed"), "{screen}");
 }
@@ -654,7 +654,7 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_its_stores_are_closed() {
 fn a_token_is_shown_once_copied_and_in_no_dump() {
     let mut driver = Driver::settled();
     driver
-        .press("4 4 4 4 n")
+        .press("4 tab tab tab n")
         .type_text("edge-1")
         .press("enter")
         .type_text("Edge gateway")
@@ -672,16 +672,16 @@ fn a_token_is_shown_once_copied_and_in_no_dump() {
     driver.press("y esc esc");
     assert!(driver.copied.iter().any(|text| text.starts_with("bw_")));
     assert!(!driver.screen().contains("bw_") && driver.model.secrets.is_empty());
-    driver.press("4 4 4 4");
+    driver.press("4 tab tab tab");
     assert!(driver.screen().contains("gateway"), "{}", driver.screen());
 }
 
 #[test]
 fn a_credential_is_revoked_by_typing_its_id() {
     let mut driver = Driver::settled();
-    driver.press("4 4 4 4 n").type_text("edge-1").press("enter enter");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter");
     apply(&mut driver);
-    driver.press("esc esc 1 4 4 4 4 /");
+    driver.press("esc esc 1 4 tab tab tab /");
     driver.type_text("edge-1").press("enter d enter").type_text("edge-1").press("enter");
     assert!(
         driver
@@ -694,7 +694,7 @@ fn a_credential_is_revoked_by_typing_its_id() {
         "{}",
         driver.screen()
     );
-    driver.press("1 4 4 4 4");
+    driver.press("1 4 tab tab tab");
     assert!(driver.screen().contains("revoked"), "{}", driver.screen());
 }
 
@@ -717,7 +717,7 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
         kind,
         secret: Secret::TokenHash([7; 32]),
     });
-    driver.press("4 4 4 4 /").type_text("stolen").press("enter d p");
+    driver.press("4 tab tab tab /").type_text("stolen").press("enter d p");
     let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command line");
     assert_eq!(words, ["preview", "credential", "revoke", "stolen"], "{}", driver.screen());
     driver.press("enter").type_text("stolen").press("enter");
@@ -737,9 +737,9 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
 #[test]
 fn a_key_whose_time_is_over_has_ended() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 4 4 K tab").type_text("1d").press("enter");
+    driver.press("4 tab tab K tab").type_text("1d").press("enter");
     apply(&mut driver);
-    driver.press("esc esc 4 4 4 4");
+    driver.press("esc esc 4 tab tab tab");
     assert!(!driver.screen().contains(" expired"), "{}", driver.screen());
     driver.now_ms += 90_000_000;
     driver.seconds(1);
@@ -795,7 +795,7 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
         .world
         .down
         .set(Some(CallError::new("quorum_at_risk", "too few voters were heard lately")));
-    driver.press("t");
+    driver.press("m");
     assert!(
         driver.screen().contains(" rejected: quorum_at_risk: too few voters were heard lately"),
         "{}",
@@ -819,7 +819,7 @@ fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
             && !screen.contains("stopped"),
         "{screen}"
     );
-    driver.press("0 0");
+    driver.press("0 tab");
     assert!(
         driver.screen().contains("outcome unknown: the leader went away"),
         "{}",
@@ -852,9 +852,9 @@ fn a_change_of_members_is_told_where_there_is_no_org() {
     let mut driver = Driver::new(bare(), false);
     driver.model.org = None;
     driver.settle();
-    driver.seconds(3).press("0 0");
+    driver.seconds(3).press("0 tab");
     assert!(driver.screen().contains("This cluster has no organisation"), "{}", driver.screen());
-    driver.press("8 down down d").type_text("3").press("enter 0 0");
+    driver.press("8 down down d").type_text("3").press("enter 0 tab");
     assert!(driver.screen().contains("members: voters 1, 2"), "{}", driver.screen());
 }
 
@@ -885,7 +885,7 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     driver.seconds(3);
     assert!(driver.screen().contains("This cluster has no organisation"), "{}", driver.screen());
     driver
-        .press("N")
+        .press("n")
         .type_text("acme")
         .press("enter")
         .type_text("Acme")
@@ -954,7 +954,7 @@ fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done()
     // The allocation alone would deny this, as would the sheet alone; the question asks about both.
     let ask = |driver: &mut Driver, method: &str, path: &str| {
         // It asks by itself where nothing was asked yet.
-        driver.press(if driver.model.view == View::Explain { "e" } else { "6" });
+        driver.press(if driver.model.view == View::Explain { "e" } else { "x" });
         driver
             .type_text(&format!("store:{store}"))
             .press("enter")
@@ -966,7 +966,7 @@ fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done()
     };
     let screen = ask(&mut driver, "POST", "/v2/otp");
     assert!(screen.contains("PERMIT"), "{screen}");
-    driver.press("i");
+    driver.press("P");
     let screen = driver.screen();
     assert!(screen.contains("DENY") && screen.contains("With pending changes"), "{screen}");
     let screen = ask(&mut driver, "GET", "/v2/points/7");

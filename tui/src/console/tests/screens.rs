@@ -68,7 +68,7 @@ const WAYS: [Way; 12] = [
     Way {
         name: "tree",
         go: |d| {
-            d.press("2 2 down right down down right");
+            d.press("2 tab down right down down right");
         },
         slots: &[QueryKey::Zones, QueryKey::Concepts],
     },
@@ -90,7 +90,7 @@ const WAYS: [Way; 12] = [
     Way {
         name: "credentials",
         go: |d| {
-            d.press("4 4 4 4");
+            d.press("4 tab tab tab");
         },
         slots: &[QueryKey::Rows(View::Credentials, 0)],
     },
@@ -150,7 +150,7 @@ fn with_data_at_four_sizes() {
 
 #[test]
 fn empty() {
-    for name in ["2", "3", "g", "8", "p", "6", "4", "5", "7", "9", "0", "0 0"] {
+    for name in ["2", "3", "g", "8", "p", "6", "4", "5", "7", "9", "0", "0 tab"] {
         let world = bare();
         world.given(bailiwick_policy::command::Command::CreateOrg {
             org: super::world::ORG.parse().expect("a code"),
@@ -240,10 +240,10 @@ fn failed() {
             "matrix" => "g",
             "endpoints" => "2",
             "cluster" => "8",
-            "tree" => "2 2",
+            "tree" => "2 tab",
             "denies" => "7",
             "audit" => "9",
-            "credentials" => "4 4 4 4",
+            "credentials" => "4 tab tab tab",
             "narrowed" => continue,
             _ => "R",
         };
@@ -305,7 +305,11 @@ fn every_view_is_drawn_at_every_size() {
 fn a_filter_in_force_is_always_seen() {
     let check = |driver: &Driver, text: &str| {
         assert!(
-            driver.screen().lines().nth(1).is_some_and(|line| line.contains(text)),
+            driver
+                .screen()
+                .lines()
+                .nth(usize::from(driver.model.body().y) - 1)
+                .is_some_and(|line| line.contains(text)),
             "{text}: {}",
             driver.screen()
         )
@@ -364,7 +368,7 @@ fn states() {
             d.press("8 down down d");
         }),
         ("new-credential", |d| {
-            d.press("4 4 4 4 n");
+            d.press("4 tab tab tab n");
         }),
         ("endpoints-marked", |d| {
             narrowed(d);
@@ -377,7 +381,7 @@ fn states() {
             d.press("3 enter tab tab tab");
         }),
         ("tree-groups", |d| {
-            d.press("2 2 m down down right");
+            d.press("2 tab m down down right");
         }),
     ];
     for (name, go) in shots {

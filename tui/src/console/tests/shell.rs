@@ -1,1 +1,154 @@
-//! Tests of the console: shell.
+//! What surrounds every screen: sections and tabs, the key bar, help, the palette and the mouse.
+
+use crossterm::event::{Event, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
+
+use super::driver::{Driver, STORES};
+use crate::console::effect::Msg;
+use crate::console::model::Tone;
+use crate::console::screen::View;
+use crate::console::screens::records;
+use crate::console::widgets::dialog::Overlay;
+
+fn mouse(driver: &mut Driver, kind: MouseEventKind, (column, row): (u16, u16)) {
+    let event = MouseEvent { kind, column, row, modifiers: KeyModifiers::NONE };
+    driver.send(Msg::Input(Event::Mouse(event)));
+    driver.settle();
+}
+
+/// Clicks the first occurrence of a text on the screen.
+pub fn click(driver: &mut Driver, text: &str) {
+    let screen = driver.screen();
+    let found = screen.lines().enumerate().find_map(|(row, line)| {
+        let (before, _) = line.split_once(text)?;
+        Some((before.chars().count() as u16, row as u16))
+    });
+    let at = found.unwrap_or_else(|| panic!("no `{text}` on the screen:\n{screen}"));
+    mouse(driver, MouseEventKind::Down(MouseButton::Left), at);
+}
+
+fn key_bar(driver: &Driver) -> String {
+    driver.screen().lines().last().unwrap_or_default().to_owned()
+}
+
+#[test]
+fn a_digit_always_opens_the_same_view_and_tab_visits_the_others() {
+    let mut driver = Driver::settled();
+    for section in View::SECTIONS {
+        driver.press(section.digit).press(section.digit);
+        for view in section.views.iter().chain(section.views.first()) {
+            assert_eq!(driver.model.view, *view);
+            assert!(driver.model.overlay.is_none(), "{view:?} opened a dialog");
+            assert!(
+                driver.screen().contains(&format!("[{}]", view.title())),
+                "{}",
+                driver.screen()
+            );
+            driver.press("tab");
+        }
+    }
+}
+
+#[test]
+fn every_section_is_named_at_80_columns() {
+    let mut driver = Driver::settled();
+    driver.size(80, 24);
+    let screen = driver.screen();
+    for section in View::SECTIONS {
+        assert!(screen.contains(&format!("{}{}", section.digit, section.name)), "{screen}");
+    }
+}
+
+#[test]
+fn the_key_bar_keeps_filter_help_and_quit_and_omits_what_is_unavailable() {
+    let mut driver = Driver::settled();
+    driver.size(80, 24);
+    driver.press("3");
+    let bar = key_bar(&driver);
+    assert!(["/ Filter", "? Help", "q Quit"].iter().all(|hint| bar.contains(hint)), "{bar}");
+    assert!(!bar.contains("Pending") && !bar.contains('('), "{bar}");
+    driver.press("A");
+    assert!(key_bar(&driver).contains("p Pending"), "{}", key_bar(&driver));
+}
+
+#[test]
+fn help_wraps_its_lines() {
+    for size in [(60, 15), (80, 24), (160, 45)] {
+        let mut driver = Driver::settled();
+        driver.size(size.0, size.1);
+        driver.press("4 ?");
+        for _ in 0..12 {
+            let screen = driver.screen();
+            assert!(!screen.contains("… │") && !screen.contains("…│"), "{screen}");
+            driver.press("pgdn");
+        }
+    }
+}
+
+#[test]
+fn a_message_does_not_follow_to_another_screen() {
+    let mut driver = Driver::settled();
+    driver.model.notify(Tone::Good, "all is well");
+    assert!(driver.press("down").screen().contains("all is well"));
+    assert!(!driver.press("4").screen().contains("all is well"));
+}
+
+#[test]
+fn the_palette_finds_the_actions_of_other_screens() {
+    for text in ["import", "export", "invite", "revoke", "settings"] {
+        let mut driver = Driver::settled();
+        driver.press("8 :").type_text(text).press("enter");
+        assert_ne!(driver.model.view, View::Cluster, "{text}: {}", driver.screen());
+        assert!(driver.model.stage.edits.is_empty(), "{text} was applied to an arbitrary row");
+        let shown = driver.screen().to_lowercase();
+        assert!(shown.contains(text), "{text}: {shown}");
+    }
+}
+
+#[test]
+fn the_palette_finds_objects_of_every_kind() {
+    for (text, view) in
+        [("north-4/t1", View::Tills), ("flagship", View::Concepts), ("POS", View::Matrix)]
+    {
+        let mut driver = Driver::settled();
+        driver.press("8 :").type_text(text).press("enter");
+        assert_eq!(driver.model.view, view, "{text}: {}", driver.screen());
+    }
+}
+
+#[test]
+fn the_mouse_switches_sections_and_tabs() {
+    let mut driver = Driver::settled();
+    click(&mut driver, "3 Stores");
+    assert_eq!(driver.model.view, View::Allocate);
+    click(&mut driver, "Tills");
+    assert_eq!(driver.model.view, View::Tills);
+    click(&mut driver, "? Help");
+    assert!(matches!(driver.model.overlay, Some(Overlay::Help { .. })));
+    click(&mut driver, "4 Users");
+    assert_eq!(driver.model.view, View::Tills, "a dialog takes all clicks");
+}
+
+#[test]
+fn the_mouse_selects_scrolls_and_opens_rows() {
+    let mut driver = Driver::settled();
+    let selected = |driver: &Driver| driver.model.row(STORES).map(|store| store.key());
+    driver.press("3");
+    click(&mut driver, "east-17 ");
+    assert_eq!(selected(&driver).as_deref(), Some("east-17"));
+    mouse(&mut driver, MouseEventKind::ScrollUp, (10, 10));
+    assert_eq!(selected(&driver).as_deref(), Some("east-5"));
+    click(&mut driver, "Instore");
+    assert_eq!(records::pane(&driver.model), 1, "the click moves the focus to the groups");
+    assert_eq!(driver.model.item().map(records::name_of).as_deref(), Some("Instore"));
+    click(&mut driver, "Instore");
+    assert_eq!(driver.model.view, View::Matrix, "a second click opens the row");
+}
+
+#[test]
+fn the_mouse_runs_a_palette_entry() {
+    let mut driver = Driver::settled();
+    driver.press(":").type_text("access");
+    click(&mut driver, "Matrix › Access groups");
+    click(&mut driver, "Matrix › Access groups");
+    assert_eq!(driver.model.view, View::GroupMatrix);
+}

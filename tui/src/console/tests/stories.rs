@@ -134,7 +134,7 @@ fn a_loss_wants_a_capital_y() {
         .type_text("self")
         .press("enter enter /")
         .type_text("coupon")
-        .press("enter n p enter");
+        .press("enter d p enter");
     driver.press("y enter");
     assert!(driver.sent.is_empty(), "a small y is not enough, and Enter is on Cancel");
     driver.press("enter Y");
@@ -239,7 +239,7 @@ fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
         .and_then(|staged| staged.phase.request())
         .expect("it was sent");
     driver.write_fate = None;
-    driver.press("r");
+    driver.press("ctrl-r");
     assert_eq!(driver.sent.iter().map(|r| r.request_id).collect::<Vec<_>>(), [id]);
     assert!(driver.model.stage.edits.is_empty());
 }
@@ -413,15 +413,15 @@ fn a_range_marks_both_ends_and_what_lies_between() {
 #[test]
 fn rows_columns_and_ranges_of_the_matrix_are_filled() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter C w");
+    driver.press("2 end enter | w");
     let staged = |driver: &Driver| {
         let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
         cells.map_or(0, |cells| cells.cells.len())
     };
     let whole = driver.model.rows(RESOURCES).len();
     assert_eq!(staged(&driver), whole - 1, "one holds just that already: it is no change");
-    driver.press("C u u");
-    driver.press("C u esc home v down down right r");
+    driver.press("| u u");
+    driver.press("| u esc home v down down right r");
     assert!(staged(&driver) >= 5, "{:?}", driver.model.stage.edits);
 }
 
@@ -433,7 +433,7 @@ fn a_selected_row_or_column_is_that_of_the_cursor() {
         let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
         cells.into_iter().flat_map(|cells| cells.cells.keys().cloned()).collect()
     };
-    let columns: Vec<u8> = edited("C right w").into_iter().map(|(_, column)| column).collect();
+    let columns: Vec<u8> = edited("| right w").into_iter().map(|(_, column)| column).collect();
     assert_eq!(columns, [1; 8], "Config alone");
     assert_eq!(edited("V down down r"), [("OTP".to_owned(), 0), ("OTP".to_owned(), 1)]);
 }
@@ -546,7 +546,7 @@ fn suspending_a_store_is_staged_and_taken_back_by_the_same_key() {
 
 #[test]
 fn what_is_to_be_suspended_says_so_in_its_row() {
-    for view in ["3 3", "3 3 3", "4"] {
+    for view in ["3 tab", "3 tab tab", "4"] {
         let mut driver = Driver::settled();
         driver.press(view).press("A");
         let screen = driver.screen();
@@ -565,7 +565,7 @@ fn a_store_that_is_to_be_moved_says_so_in_its_row() {
         driver.screen().lines().find(|line| line.contains("± east-1 ")).map(str::to_owned)
     };
     assert!(row(&driver).is_some_and(|row| row.contains("→ west")), "{}", driver.screen());
-    driver.press("3");
+    driver.press("tab");
     assert!(driver.model.view == View::Stores && row(&driver).is_some(), "{}", driver.screen());
 }
 
@@ -675,7 +675,7 @@ fn a_long_list_is_a_window() {
         assert!(list.rows.len() <= 600 && list.cursor < list.rows.len());
     }
     let list = driver.model.lists.get(&STORES).expect("the stores");
-    assert_eq!((list.position(), list.total), (Some(60 * 32 + 1), Some(2_112)));
+    assert_eq!((list.position(), list.total), (Some(60 * 31 + 1), Some(2_112)));
     let here = list.current().map(|row| row.key());
     driver.press("end");
     assert_eq!(driver.model.lists.get(&STORES).and_then(|list| list.position()), Some(2_112));
@@ -695,8 +695,8 @@ fn a_long_branch_of_the_tree_is_a_window_too() {
     let mut driver = Driver::over(with_stores(3_000));
     let here = |driver: &Driver| driver.model.item().map(|row| row.key());
     // The stores in no zone.
-    driver.press("2 2 end enter down");
-    for (key, times, store) in [("pgdn", 90, "bulk-02880"), ("pgup", 45, "bulk-01440")] {
+    driver.press("2 tab end enter down");
+    for (key, times, store) in [("pgdn", 90, "bulk-02790"), ("pgup", 45, "bulk-01395")] {
         for _ in 0..times {
             driver.press(key);
         }
@@ -927,7 +927,7 @@ fn a_store_has_a_page_of_its_own() {
         "{}",
         driver.screen()
     );
-    driver.press("tab tab");
+    driver.press("right tab");
     assert!(driver.screen().contains("Front till 1"), "{}", driver.screen());
     driver.press("tab");
     assert!(driver.screen().contains("user:ines"), "the owner may manage it: {}", driver.screen());
@@ -936,7 +936,7 @@ fn a_store_has_a_page_of_its_own() {
 #[test]
 fn enter_goes_from_a_group_to_the_tills_of_its_store() {
     let mut driver = Driver::settled();
-    driver.press("2 end tab tab enter");
+    driver.press("2 end right tab enter");
     assert!(
         driver.model.view == View::Groups && driver.screen().contains("Tills of north-4"),
         "{}",
@@ -948,7 +948,7 @@ fn enter_goes_from_a_group_to_the_tills_of_its_store() {
 fn a_till_is_made_where_the_tills_of_a_store_are() {
     let mut driver = Driver::settled();
     driver
-        .press("3 enter tab tab n")
+        .press("3 enter right tab n")
         .type_text("t9")
         .press("enter")
         .type_text("Back till")
@@ -965,7 +965,7 @@ fn a_till_is_made_where_the_tills_of_a_store_are() {
 fn who_could_do_something_then_is_asked_by_its_revision() {
     let mut driver = Driver::settled();
     driver
-        .press("1 w")
+        .press("1 W")
         .type_text("GET")
         .press("enter")
         .type_text("/v2/customers/42")

@@ -44,11 +44,11 @@ fn an_edit_of_ticks_names_only_those_that_it_changes() {
         }
     };
     assert_eq!(
-        named("5 5 / o r d e r s enter enter /", "notes.mine", "enter space p"),
+        named("5 tab / o r d e r s enter enter /", "notes.mine", "enter space p"),
         (Verb::Add, 1)
     );
-    assert_eq!(named("5 5 e", "Orders and notes", "enter enter p"), (Verb::Add, 0));
-    assert_eq!(named("5 5 enter /", "notes.mine", "enter space p"), (Verb::Remove, 1));
+    assert_eq!(named("5 tab e", "Orders and notes", "enter enter p"), (Verb::Add, 0));
+    assert_eq!(named("5 tab enter /", "notes.mine", "enter space p"), (Verb::Remove, 1));
 }
 
 #[test]
@@ -77,10 +77,10 @@ fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
     let screen = driver.screen();
     assert!(
         screen.contains("there is no store `east-1`")
-            && screen.contains("Press b to continue without the deleted stores"),
+            && screen.contains("Press m to continue without the deleted stores"),
         "{screen}"
     );
-    driver.press("b");
+    driver.press("m");
     assert!(driver.screen().contains("skipped deleted stores: east-1"), "{}", driver.screen());
     apply(&mut driver);
     let org = driver.world.org(ORG);
@@ -100,7 +100,7 @@ fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
             &mut driver,
             Command::Remove { target: ObjectId::Store(id(ORG), id("east-1")), force: true },
         );
-        driver.press("p b");
+        driver.press("p m");
         let title =
             driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
         assert!(

@@ -60,9 +60,14 @@ impl Entry {
         Self { label: label.into(), note: note.into(), is_available: true, run: Box::new(run) }
     }
 
-    /// The place of the typed text in the label; none if the label doesn't contain it.
+    /// Where a word of the label starts with the typed text; `None` if none does.
     fn place(&self, text: &str) -> Option<usize> {
-        self.label.to_lowercase().find(&text.to_lowercase())
+        let (label, text) = (self.label.to_lowercase(), text.to_lowercase());
+        let starts_a_word = |at: &usize| {
+            let before = label.get(..*at).unwrap_or_default();
+            !before.ends_with(char::is_alphanumeric) || !text.starts_with(char::is_alphanumeric)
+        };
+        label.match_indices(&text).map(|(at, _)| at).find(starts_a_word)
     }
 }
 
