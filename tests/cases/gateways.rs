@@ -695,7 +695,9 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
         let unknown = Identity::new("https://login.example/", &format!("{says:?}"));
         becomes("a key that isn't published", &unknown.bearer(600, till("t1")), 401).await;
         until("the address to be asked again", BOUND, async || {
-            drop(of(&unknown.bearer(600, till("t1"))).await);
+            // One protocol only: the status changes from 401 to 503 when the next fetch starts.
+            let token = unknown.bearer(600, till("t1"));
+            gateway.nginx(Asked { authorization: Some(&token), ..call }).await?;
             if publisher.asked() > before {
                 Ok(())
             } else {
