@@ -14,6 +14,7 @@ use bailiwick_rpc::connect::{ConnectError, connect};
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::preface::ClientHello;
 use bailiwick_rpc::tls::{KeyFiles, caller_client_config, server_name_of};
+use bailiwick_rpc::token::Token;
 use tokio::time::interval;
 
 use crate::error::BoxError;
@@ -24,25 +25,33 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// A client that calls whichever node is reachable.
 pub struct Calls {
     tls: Arc<rustls::ClientConfig>,
+    /// The configuration without a certificate, for callers that present a token.
+    token_tls: Arc<rustls::ClientConfig>,
     addresses: Vec<String>,
 }
 
 impl Calls {
     /// Creates a client that authenticates as the dev operator.
     pub fn new(ca: &Path, operator: &KeyFiles, addresses: Vec<String>) -> Result<Self, BoxError> {
-        Ok(Self { tls: caller_client_config(ca, Some(operator))?, addresses })
+        Ok(Self {
+            tls: caller_client_config(ca, Some(operator))?,
+            token_tls: caller_client_config(ca, None)?,
+            addresses,
+        })
     }
 
     async fn connect_to(
         &self,
         addr: &str,
         service: &str,
+        token: Option<&Token>,
     ) -> Result<bailiwick_rpc::connect::Connected, ConnectError> {
         let name = server_name_of(addr)
             .map_err(|e| ConnectError::Tls { addr: addr.to_owned(), cause: e.to_string() })?;
         let hello =
             ClientHello::new(service, concat!("bailiwick-node dev ", env!("CARGO_PKG_VERSION")));
-        connect(&Tcp, addr, self.tls.clone(), name, &hello).await
+        let tls = if token.is_some() { &self.token_tls } else { &self.tls };
+        connect(&Tcp, addr, tls.clone(), name, &hello.with_token(token.cloned())).await
     }
 
     /// Waits until every node is fresh and knows a leader.
@@ -69,7 +78,8 @@ impl Calls {
 
     async fn ensure_all_fresh(&self) -> Result<(), String> {
         for addr in &self.addresses {
-            let connected = self.connect_to(addr, "cluster").await.map_err(|e| e.to_string())?;
+            let connected =
+                self.connect_to(addr, "cluster", None).await.map_err(|e| e.to_string())?;
             let client =
                 ClusterClient::new(connected.client_config(), connected.transport()).spawn();
             let status = client
@@ -86,10 +96,23 @@ impl Calls {
         Ok(())
     }
 
-    async fn admin(&self) -> Result<AdminClient, BoxError> {
+    /// The number of nodes.
+    pub(super) fn nodes(&self) -> usize {
+        self.addresses.len()
+    }
+
+    /// Connects to the check service of the node at `index`.
+    pub(super) async fn checker(&self, index: usize) -> Result<CheckClient, BoxError> {
+        let addr = self.addresses.get(index).ok_or("no such node")?;
+        let connected = self.connect_to(addr, "check", None).await?;
+        Ok(CheckClient::new(connected.client_config(), connected.transport()).spawn())
+    }
+
+    /// Connects as the holder of `token`, or as the operator.
+    pub(super) async fn admin(&self, token: Option<&Token>) -> Result<AdminClient, BoxError> {
         let mut last = None;
         for addr in &self.addresses {
-            match self.connect_to(addr, "admin").await {
+            match self.connect_to(addr, "admin", token).await {
                 Ok(connected) => {
                     return Ok(
                         AdminClient::new(connected.client_config(), connected.transport()).spawn()
@@ -101,10 +124,22 @@ impl Calls {
         Err(last.map_or_else(|| "no node addresses are configured".into(), Into::into))
     }
 
+    /// Waits until every node has applied all acknowledged changes.
+    pub(super) async fn wait_until_applied(&self, org: &OrgCode) -> Result<(), BoxError> {
+        for addr in &self.addresses {
+            self.org_name_on(addr, org).await?;
+        }
+        Ok(())
+    }
+
     /// The name of an org, if the org exists.
     pub async fn org_name(&self, org: &OrgCode) -> Result<Option<String>, BoxError> {
         let addr = self.addresses.first().ok_or("no node addresses are configured")?;
-        let connected = self.connect_to(addr, "browse").await?;
+        self.org_name_on(addr, org).await
+    }
+
+    async fn org_name_on(&self, addr: &str, org: &OrgCode) -> Result<Option<String>, BoxError> {
+        let connected = self.connect_to(addr, "browse", None).await?;
         let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
         match client
             .get(context_within(CALL_TIMEOUT), ObjectId::Org(org.clone()), At::Linearizable)
@@ -116,30 +151,27 @@ impl Calls {
             Err(error) => Err(error.into()),
         }
     }
+}
 
-    /// Submits a command. A rejection with one of the `ignored_codes` counts as success.
-    pub async fn submit(&self, command: &Command, ignored_codes: &[&str]) -> Result<(), BoxError> {
-        let request = SubmitRequest {
-            request_id: RequestId(ulid::Ulid::new().0),
-            command: encode_command(command)?,
-            reads: Vec::new(),
-            expect: None,
-            reason: Some("demo organisation".to_owned()),
-            job: None,
-        };
-        match self.admin().await?.submit(context_within(CALL_TIMEOUT), request).await?? {
-            SubmitReply::Committed { .. } => Ok(()),
-            SubmitReply::Rejected(rejection)
-                if ignored_codes.contains(&rejection.code.as_str()) =>
-            {
-                Ok(())
-            }
-            SubmitReply::Rejected(rejection) => {
-                Err(format!("{}: {rejection}", command.name()).into())
-            }
-            SubmitReply::Unknown { message } => {
-                Err(format!("{}: outcome unknown: {message}", command.name()).into())
-            }
+/// Submits a command. Returns the rejection, if it was rejected.
+pub(super) async fn submit(
+    client: &AdminClient,
+    command: &Command,
+    reason: &str,
+) -> Result<Option<RejectionBody>, BoxError> {
+    let request = SubmitRequest {
+        request_id: RequestId(ulid::Ulid::new().0),
+        command: encode_command(command)?,
+        reads: Vec::new(),
+        expect: None,
+        reason: Some(reason.to_owned()),
+        job: None,
+    };
+    match client.submit(context_within(CALL_TIMEOUT), request).await?? {
+        SubmitReply::Committed { .. } => Ok(None),
+        SubmitReply::Rejected(rejection) => Ok(Some(rejection)),
+        SubmitReply::Unknown { message } => {
+            Err(format!("{}: outcome unknown: {message}", command.name()).into())
         }
     }
 }

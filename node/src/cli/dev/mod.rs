@@ -1,7 +1,7 @@
 //! `dev`: runs a three-node cluster as three processes on loopback, with generated certificates and
 //! a demo organisation. It is meant for trying Bailiwick out, and the scripts use it too.
 
-mod calls;
+pub mod calls;
 pub mod demo;
 
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::tls::KeyFiles;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal as Signals, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 use tracing::{info, warn};
 
@@ -48,6 +48,9 @@ pub struct Options {
     /// Do not load the demo organisation
     #[arg(long)]
     no_demo: bool,
+    /// Do not send sample checks to the demo organisation
+    #[arg(long)]
+    no_traffic: bool,
 }
 
 /// The contents of `dev.json`, which `bailiwick --dev` reads.
@@ -122,7 +125,7 @@ async fn run_until_signal(options: Options) -> Result<(), BoxError> {
     // The file is written early, so that scripts/down can stop a cluster that is still starting.
     cluster.write(&dev_json, &operator)?;
     let result = tokio::select! {
-        result = supervise(&dev_json, &operator, &mut cluster, !options.no_demo) => result,
+        result = supervise(&dev_json, &operator, &mut cluster, &options) => result,
         () = wait_for_shutdown_signal() => Ok(()),
     };
     info!("stopping the cluster");
@@ -137,18 +140,32 @@ async fn supervise(
     dev_json: &Path,
     operator: &KeyFiles,
     cluster: &mut Running,
-    demo: bool,
+    options: &Options,
 ) -> Result<(), BoxError> {
-    let mut restart = signal(SignalKind::user_defined1())?;
+    let restart = signal(SignalKind::user_defined1())?;
     let addresses: Vec<String> =
         cluster.configs.iter().map(|(_, config)| config.client_listen.clone()).collect();
     let calls = calls::Calls::new(&cluster.home.join("ca.pem"), operator, addresses)?;
     calls.wait_until_ready(READY_TIMEOUT, || cluster.first_exit()).await?;
-    if demo {
-        demo::load(&calls).await?;
+    if !options.no_demo {
+        demo::load(&calls, &demo::ORG.parse()?).await?;
     }
     cluster.write(dev_json, operator)?;
     println!("ready: {NODES} nodes, org {}, {}", demo::ORG, dev_json.display());
+    let has_traffic = !options.no_demo && !options.no_traffic;
+    tokio::select! {
+        result = watch_nodes(dev_json, operator, cluster, restart) => result,
+        result = demo::send_traffic(&calls), if has_traffic => result,
+    }
+}
+
+/// Reports nodes that exit, and restarts them on the `restart` signal.
+async fn watch_nodes(
+    dev_json: &Path,
+    operator: &KeyFiles,
+    cluster: &mut Running,
+    mut restart: Signals,
+) -> Result<(), BoxError> {
     let mut ticks = interval(Duration::from_millis(500));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut reported = std::collections::BTreeSet::new();

@@ -1,5 +1,4 @@
-//! The demo organisation: a fictional retailer, defined in `node/demo/` and loaded with ordinary
-//! commands.
+//! The parts of the demo that are defined in `node/demo/`.
 //!
 //! The files are compiled into the binary, so an invalid row is a bug. The error names the file and
 //! the row.
@@ -13,65 +12,29 @@ use bailiwick_policy::access::{Grant, Levels};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::place::Place;
 use serde::Deserialize;
 
-use super::calls::Calls;
 use crate::error::BoxError;
 
-/// The org's code.
-pub const ORG: &str = "harbour";
+const DEFAULT_GROUP: &str = "POS";
 
 macro_rules! demo_file {
     ($name:literal) => {
-        ($name, include_str!(concat!("../../../demo/", $name)))
+        ($name, include_str!(concat!("../../../../demo/", $name)))
     };
 }
 
-/// The org's name during and after loading. The last command renames the org, which distinguishes a
-/// complete load from an interrupted one.
-const LOADING: &str = "Harbour & Field (loading)";
-const LOADED: &str = "Harbour & Field";
-
-/// Loads the demo organisation unless it already exists. Completes an interrupted load.
-pub(super) async fn load(calls: &Calls) -> Result<(), BoxError> {
-    let org: OrgCode = ORG.parse()?;
-    let name = calls.org_name(&org).await?;
-    if name.as_deref().is_some_and(|name| name != LOADING) {
-        return Ok(());
-    }
-    for command in commands(&org)? {
-        match (&command, &name) {
-            (Command::CreateOrg { .. }, Some(_)) => {}
-            (
-                Command::CreateGroup { .. }
-                | Command::CreateUserGroup { .. }
-                | Command::RegisterApplication { .. },
-                _,
-            ) => calls.submit(&command, &["name_taken"]).await?,
-            (_any_other, _) => calls.submit(&command, &[]).await?,
-        }
-    }
-    Ok(())
-}
-
-/// The commands that create the demo under the given org code, in order.
-pub fn commands(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
+/// The commands that load the files into an org, in order.
+pub(super) fn commands(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
     let mode = PutMode::Import;
     let mut commands = vec![
-        Command::CreateOrg {
-            org: org.clone(),
-            name: LOADING.parse()?,
-            owner: "ada".parse()?,
-            owner_name: "Ada Marsh".parse()?,
-        },
         Command::PutEndpoints {
             org: org.clone(),
             mode,
             rows: rows(demo_file!("endpoints.csv"), endpoint)?,
         },
-        Command::SetDefault { org: org.clone(), group: Some("POS".into()), observe: false },
+        Command::SetDefault { org: org.clone(), group: Some(DEFAULT_GROUP.into()), observe: false },
         Command::PutZones { org: org.clone(), mode, rows: rows(demo_file!("zones.csv"), zone)? },
         Command::PutConcepts {
             org: org.clone(),
@@ -92,8 +55,24 @@ pub fn commands(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
     });
     commands.extend(allocations(org)?);
     commands.extend(users(org)?);
-    commands.push(Command::EditOrg { org: org.clone(), name: LOADED.parse()? });
     Ok(commands)
+}
+
+/// Each store's code and zone.
+pub(super) fn stores() -> Result<Vec<(StoreCode, String)>, BoxError> {
+    rows(demo_file!("stores.csv"), |line: StoreLine| Ok((line.code, line.zone)))
+}
+
+/// Each till as the subject of a check, with the name of its access group.
+pub(super) fn tills() -> Result<Vec<(String, String)>, BoxError> {
+    let allocations = rows(demo_file!("allocations.csv"), |line: AllocationLine| {
+        Ok((line.store, line.access_group))
+    })?;
+    let groups: BTreeMap<StoreCode, String> = allocations.into_iter().collect();
+    rows(demo_file!("tills.csv"), |line: TillLine| {
+        let group = groups.get(&line.store).map_or(DEFAULT_GROUP, String::as_str);
+        Ok((format!("till:{}/{}", line.store, line.code), group.to_owned()))
+    })
 }
 
 fn rows<R: for<'de> Deserialize<'de>, T>(
@@ -292,7 +271,7 @@ struct UserLine {
     group: String,
 }
 
-/// The commands for the back-office users, their grants, and one application.
+/// The commands for the users that the guides refer to, and for their grants.
 fn users(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
     let lines =
         rows(demo_file!("users.csv"), |line: UserLine| Ok((line.place.parse::<Place>()?, line)))?;
@@ -345,69 +324,12 @@ fn users(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
         sets: vec![Assign::new(line.set).at(vec![place])],
         permissions: Vec::new(),
     }));
-    commands.push(Command::RegisterApplication {
-        org: org.clone(),
-        id: "stock-sync".parse()?,
-        name: "Stock sync".parse()?,
-        kind: ApplicationType::Application,
-        roles: None,
-        scopes: Vec::new(),
-        group: None,
-        source: Some("the warehouse's system".into()),
-        external: false,
-        key: None,
-    });
     Ok(commands)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bailiwick_policy::execute::execute;
-    use bailiwick_policy::object::Secret;
-    use bailiwick_policy::outcome::Outcome;
-    use bailiwick_policy::state::State;
-
-    /// Every demo command is committed, and a till of north-7 may then post to a customer.
-    #[test]
-    fn the_demo_is_valid() {
-        let org: OrgCode = ORG.parse().expect("a code");
-        let mut state = State::default();
-        let init =
-            Command::InitCluster { cluster: "t".into(), operator: Secret::TokenHash([1; 32]) };
-        let operator = Actor::Credential("operator-1".parse().expect("an id"));
-        let all = std::iter::once((Actor::System, init))
-            .chain(commands(&org).expect("readable").into_iter().map(|c| (operator.clone(), c)));
-        for (index, (actor, command)) in all.enumerate() {
-            let name = command.name();
-            let now = Tick(1_000_000_000_000 + index as u64);
-            let envelope = Envelope {
-                request_id: RequestId((u128::from(now.0) << 80) + 1),
-                actor,
-                proposed_at: now,
-                reads: Vec::new(),
-                reason: None,
-                job: None,
-                command,
-            };
-            let outcome = execute(&mut state, &envelope).outcome;
-            assert!(
-                matches!(outcome, Outcome::Committed { changed: true, .. }),
-                "{name}: {outcome:?}"
-            );
-        }
-        let harbour = state.orgs.get(&org).expect("exists");
-        assert!(
-            harbour.stores.len() >= 190 && harbour.zones.len() >= 5 && harbour.tills.len() >= 400
-        );
-        let till = bailiwick_policy::decision::Subject::Till("north-7/t1");
-        let request =
-            bailiwick_policy::decision::Request::call(ORG, till, "POST", "/v2/customers/42");
-        assert_eq!(
-            bailiwick_policy::reference::decide(&state, &request).reason.as_str(),
-            "permit_default_group"
-        );
-    }
 
     #[test]
     fn degrees_are_parsed_as_integers() {

@@ -1,0 +1,108 @@
+//! The demo organisation: a fictional retailer that is loaded with ordinary commands.
+//!
+//! The demo is the same on every run, except that its secrets are random and its time limits count
+//! from the time of loading.
+
+mod files;
+mod head_office;
+mod history;
+mod script;
+mod staff;
+mod traffic;
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{OrgCode, Tick};
+use bailiwick_policy::object::ApplicationType;
+
+pub(super) use traffic::send_traffic;
+
+use super::calls::{Calls, submit};
+use crate::error::BoxError;
+use script::{OPERATOR, OWNER, Script};
+
+/// The org's code.
+pub const ORG: &str = "harbour";
+
+/// The org's name during and after loading. The last command renames the org, which distinguishes a
+/// complete load from an interrupted one.
+const LOADING: &str = "Harbour & Field (loading)";
+const LOADED: &str = "Harbour & Field";
+
+/// Loads the demo under the given org code unless it already exists. Completes an interrupted load.
+pub async fn load(calls: &Calls, org: &OrgCode) -> Result<(), BoxError> {
+    let is_resuming = match calls.org_name(org).await?.as_deref() {
+        None => false,
+        Some(LOADING) => true,
+        Some(_) => return Ok(()),
+    };
+    let script = script(org, wall_clock())?;
+    let mut clients = BTreeMap::new();
+    for step in &script.steps {
+        // The tokens of an interrupted load are lost, so the operator completes it.
+        let actor = if is_resuming { OPERATOR } else { step.actor };
+        let client = match clients.entry(actor) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                // A node accepts a new token only after it has applied the credential.
+                calls.wait_until_applied(org).await?;
+                entry.insert(calls.admin(script.tokens.get(actor)).await?)
+            }
+        };
+        let rejection = submit(client, &step.command, &step.reason).await?;
+        // An interrupted load has already created some of the objects.
+        if let Some(rejection) = rejection
+            && !is_resuming
+        {
+            return Err(format!("{}: {rejection}", step.command.name()).into());
+        }
+    }
+    calls.wait_until_applied(org).await
+}
+
+/// The commands that create the demo under the given org code, in order. A platform operator may
+/// submit all of them.
+pub fn commands(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
+    Ok(script(org, wall_clock())?.steps.into_iter().map(|step| step.command).collect())
+}
+
+fn script(org: &OrgCode, now: Tick) -> Result<Script, BoxError> {
+    let mut script = Script::new(org.clone(), now);
+    let create = Command::CreateOrg {
+        org: org.clone(),
+        name: LOADING.parse()?,
+        owner: OWNER.parse()?,
+        owner_name: "Ada Marsh".parse()?,
+    };
+    script.push(OPERATOR, "demo organisation", create);
+    for command in files::commands(org)? {
+        script.push(OPERATOR, "demo organisation", command);
+    }
+    script.sign_in(OWNER, "Ada Marsh")?;
+    head_office::add(&mut script)?;
+    let staff = staff::generate()?;
+    staff::add(&mut script, &staff)?;
+    history::add(&mut script, &staff)?;
+    let register = Command::RegisterApplication {
+        org: org.clone(),
+        id: "stock-sync".parse()?,
+        name: "Stock sync".parse()?,
+        kind: ApplicationType::Application,
+        roles: None,
+        scopes: Vec::new(),
+        group: None,
+        source: Some("the warehouse's system".into()),
+        external: false,
+        key: None,
+    };
+    script.push(OWNER, "new warehouse system", register);
+    let rename = Command::EditOrg { org: org.clone(), name: LOADED.parse()? };
+    script.push(OPERATOR, "demo loaded", rename);
+    Ok(script)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,185 @@
+//! The demo's generated staff: zone admins, head office teams, and people who work in stores.
+
+use std::collections::BTreeMap;
+
+use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
+use bailiwick_policy::ids::UserId;
+use bailiwick_policy::object::UserType;
+use bailiwick_policy::place::{Bounds, Place};
+
+use super::files;
+use super::script::{OWNER, Script};
+use crate::error::BoxError;
+
+/// The list lengths are coprime, so stepping through both yields no name twice.
+const FIRST_NAMES: [&str; 41] = [
+    "Alice", "Hamid", "Freya", "Owen", "Priya", "Callum", "Lena", "Jonas", "Maeve", "Ravi",
+    "Elsie", "Tom", "Zofia", "Dylan", "Chloe", "Felix", "Grace", "Yusuf", "Isla", "Ben", "Sofia",
+    "Hugo", "Niamh", "Leo", "Esme", "Victor", "Ruth", "Emil", "Poppy", "Sean", "Hana", "George",
+    "Lucy", "Pavel", "Julia", "Colin", "Anouk", "Rhys", "Daisy", "Noel", "Vera",
+];
+const LAST_NAMES: [&str; 37] = [
+    "Ashby",
+    "Okoro",
+    "Pike",
+    "Duval",
+    "Fenwick",
+    "Novak",
+    "Quill",
+    "Rowe",
+    "Singh",
+    "Thorne",
+    "Weber",
+    "Yates",
+    "Birch",
+    "Costa",
+    "Doyle",
+    "Ellery",
+    "Frost",
+    "Gill",
+    "Holm",
+    "Irwin",
+    "Joyce",
+    "Lowell",
+    "Moss",
+    "Nash",
+    "Oakes",
+    "Petit",
+    "Reed",
+    "Sousa",
+    "Teal",
+    "Underhill",
+    "Vogel",
+    "Wynn",
+    "Bloom",
+    "Crane",
+    "Dunn",
+    "Finch",
+    "Greer",
+];
+
+/// Each zone's admin: the zone, the user ID and the name. Scotland's admin is in `users.csv`.
+const ZONE_ADMINS: [(&str, &str, &str); 7] = [
+    ("north", "nell.rigby", "Nell Rigby"),
+    ("east", "evan.sedge", "Evan Sedge"),
+    ("south", "sara.downs", "Sara Downs"),
+    ("west", "will.penny", "Will Penny"),
+    ("ireland", "erin.roche", "Erin Roche"),
+    ("germany", "greta.falk", "Greta Falk"),
+    ("france", "luc.perrin", "Luc Perrin"),
+];
+
+/// The permission set that approves goodwill points.
+pub(super) const AUTHORISE: &str = "membercare-authorise";
+pub(super) const SHOP_FLOOR: &str = "shop-floor";
+pub(super) const STORE_MANAGER: &str = "store-manager";
+/// An admin can delegate only rights that they hold.
+const ADMIN_SETS: &[&str] =
+    &["zone-administration", STORE_MANAGER, SHOP_FLOOR, "membercare-create", AUTHORISE];
+
+/// Head office jobs: the user group, the permission sets and the number of people.
+const HEAD_OFFICE: [(&str, &[&str], usize); 6] = [
+    ("finance", &["finance-manager", "insights-reports"], 4),
+    ("marketing", &["engage-authorize", "promotion-manager", "program-manager"], 2),
+    ("marketing", &["engage-activate", "insights-segments"], 4),
+    ("marketing", &["engage-explore", "loyalty-explore"], 2),
+    ("merchandising", &["data-import", "insights-export"], 4),
+    ("customer-service", &["membercare-create", "member-care-goodwill-explore"], 4),
+];
+
+pub(super) struct Person {
+    pub id: UserId,
+    name: String,
+    pub place: Place,
+    pub sets: &'static [&'static str],
+    group: Option<&'static str>,
+    /// The user who hires and manages this person.
+    pub manager: &'static str,
+}
+
+/// Generates the standard users.
+pub(super) fn generate() -> Result<Vec<Person>, BoxError> {
+    let mut jobs: Vec<(Place, &[&str], Option<&str>, &str)> = Vec::new();
+    for (group, sets, count) in HEAD_OFFICE {
+        jobs.extend(std::iter::repeat_n((Place::Org, sets, Some(group), OWNER), count));
+    }
+    for (index, (store, zone)) in files::stores()?.into_iter().enumerate() {
+        let admin = ZONE_ADMINS.iter().find(|(of, ..)| *of == zone);
+        let admin = admin.map_or(OWNER, |(_, id, _)| *id);
+        let place = Place::Store(store);
+        if index % 2 == 0 {
+            let approves = index % if zone == "north" { 6 } else { 10 } == 0;
+            let sets: &[&str] =
+                if approves { &[STORE_MANAGER, AUTHORISE] } else { &[STORE_MANAGER] };
+            jobs.push((place.clone(), sets, Some("store-managers"), admin));
+        }
+        if index % 3 == 1 {
+            let sets: &[&str] =
+                if index % 4 == 0 { &[SHOP_FLOOR, "membercare-create"] } else { &[SHOP_FLOOR] };
+            jobs.push((place, sets, None, admin));
+        }
+    }
+    let names = FIRST_NAMES.iter().cycle().zip(LAST_NAMES.iter().cycle());
+    let mut staff = Vec::new();
+    for ((place, sets, group, manager), (first, last)) in jobs.into_iter().zip(names) {
+        let id = format!("{first}.{last}").to_lowercase().parse()?;
+        staff.push(Person { id, name: format!("{first} {last}"), place, sets, group, manager });
+    }
+    Ok(staff)
+}
+
+/// Adds the zone admins, who then add their staff.
+pub(super) fn add(script: &mut Script, staff: &[Person]) -> Result<(), BoxError> {
+    add_admins(script)?;
+    let mut by_manager: BTreeMap<&str, Vec<UserRow>> = BTreeMap::new();
+    let mut by_group: BTreeMap<&str, Vec<UserId>> = BTreeMap::new();
+    for person in staff {
+        let row = row(&person.id, &person.name, UserType::Standard, &person.place)?;
+        by_manager.entry(person.manager).or_default().push(row);
+        if let Some(group) = person.group {
+            by_group.entry(group).or_default().push(person.id.clone());
+        }
+    }
+    for (manager, rows) in by_manager {
+        let command = Command::PutUsers { org: script.org.clone(), mode: PutMode::Import, rows };
+        script.push(manager, "staff list from payroll", command);
+    }
+    let reasons = ["induction completed", "new starter", "requested by line manager", "new job"];
+    for (person, reason) in staff.iter().zip(reasons.iter().cycle()) {
+        let command = script.assign_sets(&person.id, Verb::Add, at(person.sets, &person.place));
+        script.push(person.manager, reason, command);
+    }
+    for (group, users) in by_group {
+        let command = script.add_members(group, users, Bounds::ALWAYS);
+        script.push(OWNER, "team list from payroll", command);
+    }
+    Ok(())
+}
+
+fn add_admins(script: &mut Script) -> Result<(), BoxError> {
+    for (zone, user, name) in ZONE_ADMINS {
+        let (id, place): (UserId, _) = (user.parse()?, Place::Zone(zone.parse()?));
+        let rows = vec![row(&id, name, UserType::Admin, &place)?];
+        let create = Command::PutUsers { org: script.org.clone(), mode: PutMode::Import, rows };
+        script.push(OWNER, "new zone admin", create);
+        let assign = script.assign_sets(&id, Verb::Add, at(ADMIN_SETS, &place));
+        script.push(OWNER, "new zone admin", assign);
+        script.sign_in(user, name)?;
+    }
+    Ok(())
+}
+
+/// Assignments of permission sets at one place.
+pub(super) fn at(sets: &[&str], place: &Place) -> Vec<Assign> {
+    sets.iter().map(|set| Assign::new(*set).at(vec![place.clone()])).collect()
+}
+
+fn row(id: &UserId, name: &str, user_type: UserType, place: &Place) -> Result<UserRow, BoxError> {
+    Ok(UserRow {
+        name: Some(name.parse()?),
+        user_type: Some(user_type),
+        email: Field::To(format!("{id}@harbour.example").into()),
+        places: Field::To(vec![place.clone()]),
+        ..UserRow::new(id.clone())
+    })
+}
