@@ -10,6 +10,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 
+use bailiwick_node::cli::dev::calls::Calls;
 use bailiwick_node::cli::dev::demo;
 use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::*;
@@ -99,14 +100,13 @@ async fn every_script_is_done_by_keys_alone() {
     scripts.sort();
     assert!(!scripts.is_empty() && (only.is_some() || scripts.len() >= 6), "scripts: {scripts:?}");
     let cluster = Cluster::start(settings()).await;
+    let calls = Calls::new(&cluster.ca(), cluster.operator(), cluster.addresses()).expect("TLS");
     let mut failed = Vec::new();
     for script in &scripts {
         let name = script.file_stem().and_then(|name| name.to_str()).expect("a name of ASCII");
         story.phase(name);
         let org = format!("keys-{}", name.replace('_', "-"));
-        for command in demo::commands(&code(&org)).unwrap_or_else(|why| panic!("the demo: {why}")) {
-            cluster.node(1).caller.change(&command).await;
-        }
+        demo::load(&calls, &code(&org)).await.unwrap_or_else(|why| panic!("the demo: {why}"));
         cluster.equal().await;
         // A script is synchronous: its calls block this thread, and other threads of the runtime carry them. A script
         // that fails has printed why, and the remaining ones are still run.
