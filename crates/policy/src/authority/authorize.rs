@@ -73,6 +73,27 @@ pub(crate) fn may(powers: &AdminRights<'_>, command: &Command) -> bool {
         && judge.judge(&requirements(powers.org, command)).is_ok()
 }
 
+/// Like `may`, for any zone, concept, store or user in place of those that the command names.
+pub(crate) fn may_somewhere(powers: &AdminRights<'_>, command: &Command) -> bool {
+    match requirements(powers.org, command) {
+        Requirements::Holds(all) => all.iter().all(|need| match need.at {
+            Some(Place::Org) => powers.holds(need.sub, need.action, &Place::Org),
+            Some(_) | None => powers.holds_anywhere(need.sub, need.action),
+        }),
+        Requirements::Manages(_, or) => {
+            let edits = |sub| powers.holds_anywhere(sub, crate::model::permission::Action::Edit);
+            powers.is_owner() || powers.is_admin() || or.is_some_and(edits)
+        }
+        Requirements::Cluster
+        | Requirements::Operator
+        | Requirements::Owner
+        | Requirements::Invitation
+        | Requirements::MakesUsers(_)
+        | Requirements::Revokes(_)
+        | Requirements::All(_) => may(powers, command),
+    }
+}
+
 /// Checks that a command is about the user's own org. Other orgs are reported as unknown.
 fn in_own_org(state: &State, command: &Command, own: &OrgCode) -> Result<(), Rejection> {
     let named = match command {

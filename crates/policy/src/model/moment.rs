@@ -1,6 +1,9 @@
 //! Moments, as people write them and as they are shown. Pure: a moment relative to now is computed from a time that the
 //! caller gives, which is the cluster's.
 
+mod days;
+
+pub use self::days::{Direction, date_of, describe_day, describe_end};
 use crate::model::ids::Tick;
 
 const SECOND_MS: u64 = 1_000;
@@ -83,17 +86,20 @@ fn end_of_day(text: &str, moment: Moment) -> Moment {
     }
 }
 
-/// Milliseconds of a length of time: `90s`, `30m`, `2h`, `7d`, `2w`.
+/// Milliseconds of a length of time: `90s`, `30m`, `2h`, `7d`, `2w`, `3mo`, `1y` or `3 months`. A
+/// month has 30 days and a year 365.
 pub fn length_ms(text: &str) -> Option<u64> {
     let unit = text
         .strip_prefix(|c: char| c.is_ascii_digit())?
         .trim_start_matches(|c: char| c.is_ascii_digit());
-    let scale = match unit {
-        "s" => 1,
-        "m" | "min" => 60,
-        "h" => 3_600,
-        "d" => 86_400,
-        "w" => 7 * 86_400,
+    let scale = match unit.trim_start() {
+        "s" | "second" | "seconds" => 1,
+        "m" | "min" | "minute" | "minutes" => 60,
+        "h" | "hour" | "hours" => 3_600,
+        "d" | "day" | "days" => 86_400,
+        "w" | "week" | "weeks" => 7 * 86_400,
+        "mo" | "month" | "months" => 30 * 86_400,
+        "y" | "year" | "years" => 365 * 86_400,
         _other => return None,
     };
     let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
@@ -242,6 +248,10 @@ mod tests {
             [("90s", 90_000), ("2h", 7_200_000), ("7d", 604_800_000), ("1w", 604_800_000)]
         {
             assert_eq!(length_ms(text), Some(ms), "{text}");
+        }
+        for (text, same) in [("3mo", "90d"), ("3 months", "90d"), ("1y", "365d"), ("2 hours", "2h")]
+        {
+            assert_eq!(length_ms(text), length_ms(same), "{text}");
         }
         assert_eq!(length_ms("99999999999999999999d"), None);
     }

@@ -1,1 +1,295 @@
-//! What the caller may change and assign.
+//! What a viewer may change anywhere in their organisation, so that a user interface can leave out
+//! the rest. The answer is advisory: every command is still authorized when it is applied.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::authority::authorize::may_somewhere;
+use crate::authority::delegation::Giver;
+use crate::authority::rights::AdminRights;
+use crate::authority::visibility::{Viewer, visible};
+use crate::model::command::{Command, PutMode, StoreRow, UserRow, Verb, ZoneRow};
+use crate::model::ids::{ObjectId, UserId};
+use crate::model::name::Name;
+use crate::model::object::{ApplicationType, CredentialKind, Secret};
+use crate::model::place::Place;
+use crate::model::state::State;
+
+/// Declares [`Ability`] with the name of each variant on the wire.
+macro_rules! abilities {
+    ($($variant:ident $name:literal,)+) => {
+        /// A kind of change.
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        #[non_exhaustive]
+        pub enum Ability {
+            $($variant,)+
+        }
+
+        impl Ability {
+            pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
+
+            pub fn as_str(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $name,)+
+                }
+            }
+        }
+    };
+}
+
+abilities! {
+    OperatePlatform "operate_platform",
+    EditOrg "edit_org",
+    CreateCredential "create_credential",
+    CreatePlace "create_place",
+    EditPlace "edit_place",
+    DeletePlace "delete_place",
+    CreateStore "create_store",
+    EditStore "edit_store",
+    DeleteStore "delete_store",
+    Allocate "allocate",
+    CreateAccessGroup "create_access_group",
+    EditAccessGroup "edit_access_group",
+    DeleteAccessGroup "delete_access_group",
+    CreateResource "create_resource",
+    EditResource "edit_resource",
+    DeleteResource "delete_resource",
+    CreateScope "create_scope",
+    DeleteScope "delete_scope",
+    CreateControl "create_control",
+    EditControl "edit_control",
+    DeleteControl "delete_control",
+    CreateUserGroup "create_user_group",
+    EditUserGroup "edit_user_group",
+    DeleteUserGroup "delete_user_group",
+    AssignControls "assign_controls",
+    AssignMembers "assign_members",
+    CreateUser "create_user",
+    EditUser "edit_user",
+    ManageUser "manage_user",
+    EditSet "edit_set",
+    CreateRole "create_role",
+    EditRole "edit_role",
+    DeleteRole "delete_role",
+    CreateApplication "create_application",
+    EditApplication "edit_application",
+    DeleteApplication "delete_application",
+}
+
+/// What a viewer may change and assign. The default has no restrictions.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Abilities {
+    /// The names of the abilities that the viewer has nowhere. A name that a node doesn't know is
+    /// absent, so a newer client offers that change.
+    pub refused: BTreeSet<String>,
+    /// What the viewer may assign to others; `None` if that is everything.
+    pub assignable: Option<Assignable>,
+}
+
+/// The IDs of what a user other than an owner may assign (UM-4), and where.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Assignable {
+    /// The user's own places.
+    pub places: Vec<Place>,
+    pub sets: BTreeSet<String>,
+    pub controls: BTreeSet<String>,
+    pub roles: BTreeSet<String>,
+    pub user_groups: BTreeSet<String>,
+}
+
+impl Abilities {
+    /// Whether the viewer may make this kind of change to at least one object.
+    pub fn has(&self, ability: Ability) -> bool {
+        !self.refused.contains(ability.as_str())
+    }
+}
+
+/// Returns the abilities of a viewer.
+pub fn abilities(state: &State, viewer: &Viewer) -> Abilities {
+    if viewer.kind == CredentialKind::Operator {
+        return Abilities::default();
+    }
+    let rights = viewer.powers(state);
+    let is_allowed = |ability: Ability| {
+        rights.is_some_and(|rights| {
+            sample_command(&rights, ability).is_some_and(|command| may_somewhere(&rights, &command))
+        })
+    };
+    let refused = Ability::ALL.iter().filter(|ability| !is_allowed(**ability));
+    Abilities {
+        refused: refused.map(|ability| ability.as_str().to_owned()).collect(),
+        assignable: match rights {
+            Some(rights) if rights.is_owner() => None,
+            Some(rights) => Some(assignable(viewer, &rights)),
+            None => Some(Assignable::default()),
+        },
+    }
+}
+
+fn assignable(viewer: &Viewer, rights: &AdminRights<'_>) -> Assignable {
+    let AdminRights { state, org, user } = *rights;
+    let (giver, code, platform) = (Giver::new(rights), &org.org.org, &state.platform);
+    let sees = |id: ObjectId| visible(viewer, state, &id);
+    let sets = org.sets.keys().chain(platform.sets.iter().map(|set| &set.id));
+    let controls = org.controls.keys().chain(platform.controls.iter().map(|control| &control.id));
+    let roles = org.roles.keys().chain(platform.roles.iter().map(|role| &role.id));
+    Assignable {
+        places: user.more().places.clone(),
+        sets: sets
+            .filter(|id| sees(ObjectId::Set(code.clone(), (*id).clone())) && giver.holds_set(id))
+            .map(ToString::to_string)
+            .collect(),
+        controls: controls
+            .filter(|id| sees(ObjectId::Control(code.clone(), (*id).clone())))
+            .filter(|id| giver.holds_control(id))
+            .map(ToString::to_string)
+            .collect(),
+        roles: roles
+            .filter(|id| sees(ObjectId::Role(code.clone(), (*id).clone())) && giver.holds_role(id))
+            .map(ToString::to_string)
+            .collect(),
+        user_groups: org
+            .user_groups
+            .values()
+            .filter(|group| sees(ObjectId::UserGroup(code.clone(), group.id.clone())))
+            .filter(|group| giver.holds_user_group(group))
+            .map(|group| group.id.to_string())
+            .collect(),
+    }
+}
+
+/// A command that needs an ability. It is only authorized, never planned, so the objects that it
+/// names need not exist.
+fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command> {
+    let state = rights.org;
+    let (org, me) = (state.org.org.clone(), rights.user.id.clone());
+    let unused = (0..).map(|n: u64| format!("sample{n}")).find(|id| {
+        let id = id.as_str();
+        !(state.users.contains_key(id)
+            || state.stores.contains_key(id)
+            || state.zones.contains_key(id))
+    })?;
+    let id = unused.as_str();
+    let (name, description): (Name, _) = (id.parse().ok()?, "".into());
+    let remove = |target| Command::Remove { target, force: false };
+    let put_user = |org, id: UserId| Command::PutUsers {
+        org,
+        mode: PutMode::Import,
+        rows: vec![UserRow::new(id)],
+    };
+    Some(match ability {
+        Ability::OperatePlatform => Command::RetireNode { node: 0 },
+        Ability::EditOrg => Command::EditOrg { org, name },
+        Ability::CreateCredential => Command::CreateCredential {
+            id: id.parse().ok()?,
+            label: name,
+            kind: CredentialKind::EnforcementPoint { org },
+            secret: Secret::TokenHash([0; 32]),
+        },
+        Ability::CreatePlace => {
+            let row = ZoneRow { code: id.parse().ok()?, name: None, parent: Default::default() };
+            Command::PutZones { org, mode: PutMode::Create, rows: vec![row] }
+        }
+        Ability::EditPlace => Command::Suspend { target: ObjectId::Zone(org, id.parse().ok()?) },
+        Ability::DeletePlace => remove(ObjectId::Zone(org, id.parse().ok()?)),
+        Ability::CreateStore => {
+            let row = StoreRow::new(id.parse().ok()?);
+            Command::PutStores { org, mode: PutMode::Create, rows: vec![row] }
+        }
+        Ability::EditStore => Command::Suspend { target: ObjectId::Store(org, id.parse().ok()?) },
+        Ability::DeleteStore => remove(ObjectId::Store(org, id.parse().ok()?)),
+        Ability::Allocate => Command::Allocate {
+            org,
+            stores: vec![id.parse().ok()?],
+            tills: Vec::new(),
+            group: None,
+            observe: false,
+        },
+        Ability::CreateAccessGroup => {
+            Command::CreateGroup { org, name, description, grants: Vec::new() }
+        }
+        Ability::EditAccessGroup => Command::DeactivateGroup { org, group: id.into() },
+        Ability::DeleteAccessGroup => remove(ObjectId::Group(org, id.parse().ok()?)),
+        Ability::CreateResource => {
+            Command::CreateResource { org, id: id.parse().ok()?, description }
+        }
+        Ability::EditResource => {
+            Command::PutEndpoints { org, mode: PutMode::Edit, rows: Vec::new() }
+        }
+        Ability::DeleteResource => remove(ObjectId::Resource(org, id.parse().ok()?)),
+        Ability::CreateScope => Command::CreateEntity { org, id: id.parse().ok()?, name },
+        Ability::DeleteScope => remove(ObjectId::Entity(org, id.parse().ok()?)),
+        Ability::CreateControl => {
+            Command::CreateControl { org, name, description, audience: None, scopes: Vec::new() }
+        }
+        Ability::EditControl => Command::EditControl {
+            org,
+            control: id.into(),
+            name: None,
+            description: None,
+            verb: Verb::Add,
+            scopes: Vec::new(),
+            audience: None,
+        },
+        Ability::DeleteControl => remove(ObjectId::Control(org, id.parse().ok()?)),
+        Ability::CreateUserGroup => {
+            Command::CreateUserGroup { org, name, description, audience: Default::default() }
+        }
+        Ability::EditUserGroup => {
+            Command::EditUserGroup { org, group: id.into(), name: None, description: None }
+        }
+        Ability::DeleteUserGroup => remove(ObjectId::UserGroup(org, id.parse().ok()?)),
+        Ability::AssignControls => Command::AssignControls {
+            org,
+            group: id.into(),
+            verb: Verb::Add,
+            controls: Vec::new(),
+            users: Vec::new(),
+        },
+        Ability::AssignMembers => Command::AssignMembers {
+            org,
+            group: id.into(),
+            verb: Verb::Add,
+            users: vec![me],
+            bounds: Default::default(),
+            applications: Vec::new(),
+        },
+        Ability::CreateUser => put_user(org, id.parse().ok()?),
+        Ability::EditUser => put_user(org, me),
+        Ability::ManageUser => remove(ObjectId::User(org, me)),
+        Ability::EditSet => {
+            Command::CreateSet { org, name, description, grants: Vec::new(), clone_of: None }
+        }
+        Ability::CreateRole => {
+            Command::CreateRole { org, id: id.parse().ok()?, name, description, rights: Vec::new() }
+        }
+        Ability::EditRole => Command::EditRole {
+            org,
+            role: id.into(),
+            name: None,
+            description: None,
+            verb: Verb::Add,
+            rights: Vec::new(),
+        },
+        Ability::DeleteRole => remove(ObjectId::Role(org, id.parse().ok()?)),
+        Ability::CreateApplication => Command::RegisterApplication {
+            org,
+            id: id.parse().ok()?,
+            name,
+            kind: ApplicationType::Application,
+            roles: None,
+            scopes: Vec::new(),
+            group: None,
+            source: None,
+            external: false,
+            key: None,
+        },
+        Ability::EditApplication => {
+            Command::Suspend { target: ObjectId::Application(org, id.parse().ok()?) }
+        }
+        Ability::DeleteApplication => remove(ObjectId::Application(org, id.parse().ok()?)),
+    })
+}

@@ -99,6 +99,31 @@ pub struct ImpactRow {
     pub org: Option<OrgCode>,
 }
 
+impl ImpactRow {
+    /// Describes the class and its change: `3 stores and 9 tills: POS → Kiosk: …`, or `1 till in
+    /// Kiosk: …` if the group stays the same.
+    pub fn heading(&self) -> String {
+        let [from, to] = [&self.from, &self.to].map(|group| group.as_deref().unwrap_or("no group"));
+        let groups = if from == to { format!(" in {to}") } else { format!(": {from} → {to}") };
+        format!(
+            "{}{}{}{groups}: {} gained, {} lost",
+            prefix(self.org.as_ref()),
+            if self.later { "later, " } else { "" },
+            stores_and_tills(self.stores, self.tills),
+            counted(self.endpoints_gained, "endpoint"),
+            counted(self.endpoints_lost, "endpoint"),
+        )
+    }
+
+    /// The tills of the class with a verb, as in `1 till loses`. A store can send requests itself,
+    /// so the stores are named if they have no tills.
+    pub fn clause(&self, verb: &str) -> String {
+        let (count, noun) =
+            if self.tills > 0 { (self.tills, "till") } else { (self.stores, "store") };
+        format!("{} {verb}{}", counted(count, noun), if count == 1 { "s" } else { "" })
+    }
+}
+
 impl Impact {
     /// Whether nobody's access changes.
     pub fn is_none(&self) -> bool {
@@ -119,28 +144,10 @@ impl Impact {
         }
         let mut lines = Vec::new();
         for row in &self.rows {
-            let name = |group: &Option<Arc<str>>| group.as_deref().unwrap_or("no group").to_owned();
-            lines.push(format!(
-                "{}{}{} and {}: {} → {}: {} gained, {} lost",
-                prefix(row.org.as_ref()),
-                if row.later { "later, " } else { "" },
-                counted(row.stores, "store"),
-                counted(row.tills, "till"),
-                name(&row.from),
-                name(&row.to),
-                counted(row.endpoints_gained, "endpoint"),
-                counted(row.endpoints_lost, "endpoint"),
-            ));
-            // A store can send requests itself, and may have no tills yet.
-            let (count, noun) =
-                if row.tills > 0 { (row.tills, "till") } else { (row.stores, "store") };
-            let s = if count == 1 { "s" } else { "" };
-            for (word, cells) in [("lose", &row.cells_lost), ("gain", &row.cells_gained)] {
+            lines.push(row.heading());
+            for (verb, cells) in [("lose", &row.cells_lost), ("gain", &row.cells_gained)] {
                 for (resource, class, levels) in cells {
-                    lines.push(format!(
-                        "  {} {word}{s} {levels} on {resource} ({class})",
-                        counted(count, noun)
-                    ));
+                    lines.push(format!("  {} {levels} on {resource} ({class})", row.clause(verb)));
                 }
             }
         }
@@ -166,6 +173,15 @@ fn prefix(org: Option<&OrgCode>) -> String {
 /// `1 store`, `2 stores`.
 pub fn counted(n: u64, noun: &str) -> String {
     if n == 1 { format!("1 {noun}") } else { format!("{n} {noun}s") }
+}
+
+/// `2 stores and 1 till`, without a count of zero.
+pub fn stores_and_tills(stores: u64, tills: u64) -> String {
+    match (stores, tills) {
+        (_, 0) => counted(stores, "store"),
+        (0, _) => counted(tills, "till"),
+        _ => format!("{} and {}", counted(stores, "store"), counted(tills, "till")),
+    }
 }
 
 /// Lists some of many names: `a, b, c and 12 more`.

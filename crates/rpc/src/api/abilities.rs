@@ -1,8 +1,9 @@
 //! The messages of `Reports::abilities`.
 
+use bailiwick_policy::report::abilities::Abilities;
 use serde::{Deserialize, Serialize};
 
-/// A request for `Reports::abilities`.
+/// A request for the abilities of the caller, in the state of the node that answers.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AbilitiesRequest {}
@@ -10,4 +11,6 @@ pub struct AbilitiesRequest {}
 /// What the caller may change and assign.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct AbilitiesReply {}
+pub struct AbilitiesReply {
+    pub abilities: Abilities,
+}

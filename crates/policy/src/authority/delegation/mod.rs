@@ -28,12 +28,14 @@
 
 mod coverage;
 mod endpoints;
+mod giver;
 mod holder;
 mod users;
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+pub(crate) use self::giver::Giver;
 use self::holder::Holder;
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::model::ids::{ApplicationId, GroupId, ObjectId, UserGroupId, UserId};
