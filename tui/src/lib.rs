@@ -8,6 +8,7 @@ use bailiwick_policy::moment as time;
 
 mod api;
 mod remote;
+mod sentence;
 mod show;
 #[cfg(test)]
 mod testing;

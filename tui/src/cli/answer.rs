@@ -2,13 +2,15 @@
 //! result is rendered to lines.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_rpc::api::{At, MemberChange, MemberChangeRequest};
 use bailiwick_rpc::token::Token;
+use futures::future::join_all;
 
 use super::action::{Action, Download, Plan};
 use super::args::{Apply, Common, Import, Subcommand};
@@ -20,7 +22,11 @@ use super::out::{Out, to_lines};
 use super::render::Report;
 use super::{build, dispatch, members, run};
 use crate::api::{Api, CallError};
+use crate::sentence::{self, Names};
 use crate::show;
+
+/// The most objects whose names are looked up for one change.
+const NAMES_MAX: usize = 12;
 
 /// A subcommand, and the console's defaults for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,6 +55,8 @@ pub enum Answer {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Change {
     pub commands: Vec<Command>,
+    /// The names of the objects that the descriptions of the commands mention.
+    pub names: Names,
     pub warnings: Vec<String>,
     /// The reason for the audit log.
     pub reason: Option<String>,
@@ -159,7 +167,18 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
     let context = context(api, request, common)?;
     let (Plan { commands, warnings }, secret) = dispatch::plan_of(&context, subcommand).await?;
     let secret = secret.map(|secret| (secret.description(), secret.token));
-    Ok(Change { commands, warnings, reason: common.reason.clone(), secret })
+    let names = look_up_names(api, &commands, &request.at).await;
+    Ok(Change { commands, names, warnings, reason: common.reason.clone(), secret })
+}
+
+/// Looks up the names for the descriptions of commands. An object that can't be read keeps its ID.
+async fn look_up_names<A: Api>(api: &A, commands: &[Command], at: &At) -> Names {
+    let ids: BTreeSet<_> = commands.iter().flat_map(sentence::mentioned).collect();
+    let look_up = async |id: ObjectId| {
+        let item = api.get(id.clone(), at.clone()).await.ok()?.item;
+        Some((id, show::item(&item).get("name")?.as_str()?.to_owned()))
+    };
+    join_all(ids.into_iter().take(NAMES_MAX).map(look_up)).await.into_iter().flatten().collect()
 }
 
 /// Previews a membership change, which the user then confirms by typing the node's ID.

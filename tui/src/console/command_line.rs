@@ -1,7 +1,9 @@
 //! Runs subcommands from the console: stages their changes and shows their results. Also builds the
 //! command lines that are equivalent to a screen, and splits those that are typed after `!`.
 
-use bailiwick_policy::ids::{ConceptCode, ObjectId, OrgCode, ResourceId, StoreCode, ZoneCode};
+use bailiwick_policy::ids::{
+    ConceptCode, ObjectId, OrgCode, ResourceId, StoreCode, Tick, ZoneCode,
+};
 use bailiwick_policy::query::{GroupFilter, List};
 use crossterm::event::KeyCode;
 
@@ -9,7 +11,7 @@ use super::effect::{Read, Response};
 use super::model::{Model, Tone};
 use super::query::{Fresh, Query, QueryKey, cancelled};
 use super::screens::answers;
-use super::stage::{Phase, Staged, pipeline};
+use super::stage::{Baseline, Phase, Staged, pipeline};
 use super::widgets::dialog::Form;
 use crate::api::CallError;
 use crate::cli::answer::{Answer, Change, Request};
@@ -17,13 +19,15 @@ use crate::cli::args::{AuditVerb, Subcommand};
 use crate::cli::exit::Exit;
 use crate::cli::invocation::Invocation;
 pub(crate) use crate::cli::quoted;
+use crate::sentence;
+use crate::show::object_of;
 
 /// A subcommand whose answer is awaited.
 #[derive(Clone, Debug)]
 pub struct Asked {
     /// What was asked. It stays the same when the terminal's width or the newest revision changes.
     pub request: Request,
-    /// The description of what it changes; none is the command line itself.
+    /// The description of what it changes; by default, a sentence made from the command.
     pub title: Option<String>,
     /// The object that the command is about, so that its row is marked.
     about: Option<ObjectId>,
@@ -149,9 +153,8 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
 }
 
 fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked, change: Change) {
-    let Change { commands, warnings, reason, mut secret } = change;
+    let Change { commands, names, warnings, reason, mut secret } = change;
     let words = request.command.words;
-    let title = title.unwrap_or_else(|| quoted(&words));
     if commands.is_empty() {
         model.notify(Tone::Plain, "nothing to change");
     } else if let Some(refused) = form.as_ref().and_then(|form| form.corrects)
@@ -162,10 +165,20 @@ fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked
     {
         pipeline::keeping_cursor(model, |stage| stage.remove(refused));
     }
-    let ready = commands.into_iter().map(|command| Staged {
-        target: about.clone(),
-        words: Some(words.clone()),
-        ..Staged::new(title.clone(), command)
+    let now = Tick(model.wall_ms);
+    // The operator saw the record as it was when the form was opened.
+    let mut baseline = Baseline::default();
+    if let Some(object) = form.as_ref().and_then(|form| object_of(form.about.clone()?)) {
+        baseline.record(object);
+    }
+    let ready = commands.into_iter().map(|command| {
+        let title = title.clone().unwrap_or_else(|| sentence::describe(&command, &names, now));
+        Staged {
+            target: about.clone(),
+            words: Some(words.clone()),
+            baseline: baseline.clone(),
+            ..Staged::new(title, command)
+        }
     });
     for id in pipeline::stage(model, ready) {
         if let Some(staged) = model.stage.get_mut(id) {

@@ -110,6 +110,7 @@ pub struct Model {
     pub frozen: bool,
     pub toast: Option<Toast>,
     pub stage: Stage,
+    pub pending: pending::Pending,
     /// The staged edit that is to be confirmed as soon as its preview is there, unless another key is pressed before.
     pub confirming: Option<StagedId>,
     /// The last change made from this console, which can be undone, and its title.

@@ -1,21 +1,29 @@
 //! Pending changes: the staged edits, and exactly what the one under the cursor would do. If others have changed its objects, their
 //! version stands beside the operator's, who applies the edit on top of it, keeps it staged, or drops it.
 
-use bailiwick_policy::impact::Impact;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
 use super::prelude::*;
+use crate::console::effect::Effects;
 use crate::console::model::Cursor;
 use crate::console::stage::pipeline::{
     PREVIEW, TOGETHER, TOGETHER_MAX, current, current_mut, gone, unsent,
 };
-use crate::console::stage::{Phase, Previewed};
+use crate::console::stage::{Phase, Previewed, summary};
 use crate::console::theme::Theme;
-use crate::show::{changes_lines, three_way_diff, total};
+use crate::show::three_way_diff;
 
-const LINES_MAX: usize = 200;
+/// How many edits by others the preview mentions.
+const KEPT_EDITS_SHOWN: usize = 3;
+
+/// The state of this screen.
+#[derive(Clone, Debug, Default)]
+pub struct Pending {
+    /// Whether the preview lists every right and every object.
+    is_full: bool,
+}
 
 pub static SCREEN: Screen = Screen {
     title: "Pending changes",
@@ -24,37 +32,12 @@ pub static SCREEN: Screen = Screen {
     // The edit that comes with an answer is the one that the keys are for.
     awaits: |model| model.asked.contains_key(&QueryKey::Words).then_some(QueryKey::Words),
     queries: |model| Ok(pipeline::queries(model)),
-    respond: |model, key, read, result| match read {
-        Read::Preview(request) if key == PREVIEW => pipeline::on_preview(model, request, result),
-        _ => (BLANK.respond)(model, key, read, result),
-    },
-    refresh_derived: |model| {
-        // What is being asked may be about the edit under the cursor: that one stays there.
-        let latest = model.stage.latest.take().filter(|_| model.overlay.is_none());
-        if let Some(at) =
-            latest.and_then(|id| model.stage.edits.iter().position(|staged| staged.id == id))
-        {
-            model.cursors.insert(View::Pending, Cursor { at, ..Cursor::default() });
-        }
-        let is_unknown = current(model).is_some_and(|staged| match &staged.phase {
-            Phase::Conflict { theirs, .. } => theirs.is_none(),
-            phase => *phase == Phase::Staged,
-        });
-        // Ask again, even if the same question was answered before.
-        if is_unknown && model.requests.since(PREVIEW).is_none() {
-            model.requests.forget(PREVIEW);
-        }
-    },
+    respond,
+    refresh_derived,
     focus: |model| Focus::RowsOverText(model.stage.edits.len()),
     copied: |model| Some(current(model)?.phase.request()?.to_string()),
     draw,
-    command_line: |model| {
-        let staged = current(model)?;
-        let mut words =
-            of_org(staged.command.org(), &[if staged.propose { "propose" } else { "preview" }]);
-        words.extend(staged.words()?);
-        Some(words)
-    },
+    command_line: equivalent_command,
     ..BLANK
 };
 
@@ -64,19 +47,9 @@ const KEYS: &[Binding] = &[
         "enter",
         "Apply",
         "Apply the change, or list the stores that block it",
-        |model, _| match allocated_group(model) {
-            // Show the stores that prevent the change.
-            Some(group) => show_filtered(model, View::Allocate, &format!("group:={group}")),
-            None => pipeline::confirm(model),
-        },
+        apply,
     )
-    .when(|model| match current(model).map(|staged| &staged.phase) {
-        Some(Phase::Conflict { .. }) => Err("rebase or discard the conflicting change"),
-        Some(Phase::Refused(_) | Phase::Failed(_)) if allocated_group(model).is_none() => {
-            Err("press R to preview the change again")
-        }
-        _ => not_sent(model),
-    }),
+    .when(can_apply),
     Binding::new(
         "rebase",
         "m",
@@ -85,39 +58,22 @@ const KEYS: &[Binding] = &[
         |model, _| pipeline::rebase(model),
     )
     .when(|model| if gone(model).is_empty() { in_conflict(model) } else { Ok(()) }),
-    Binding::new(
-        "keep",
-        "ctrl-k",
-        "Keep",
-        "Keep a conflicting change pending and go back",
-        |model, _| {
-            model.notify(Tone::Plain, "the change is still pending; press p to return to it");
-            go(model, model.last_view.unwrap_or_default());
-        },
-    )
-    .when(in_conflict),
+    Binding::new("keep", "ctrl-k", "Keep", "Keep a conflicting change pending and go back", keep)
+        .when(in_conflict),
     Binding::new("discard", "d delete", "Discard", "Discard the selected change", |model, _| {
         pipeline::discard(model)
     })
     .when(not_sent),
-    Binding::change("reason", "e", "Reason", "Add a reason for the audit log", |model, _| {
-        let reason = current(model).and_then(|staged| staged.reason.clone()).unwrap_or_default();
-        Form::new(
-            "Reason for the change",
-            "The reason is recorded with the change in the audit log.",
-            &[("reason", &*reason)],
-            |model, form, _| {
-                if let Some(staged) = current_mut(model) {
-                    staged.reason =
-                        Some(form.text(0).to_owned()).filter(|reason| !reason.is_empty());
-                }
-                Ok(())
-            },
-        )
-        // Every edit has a reason of its own.
-        .reopen(model);
-    })
-    .when(not_sent),
+    Binding::new(
+        "preview-details",
+        "T",
+        "Details",
+        "Show the full or the short preview",
+        toggle_details,
+    )
+    .when(has_preview),
+    Binding::change("reason", "e", "Reason", "Add a reason for the audit log", ask_for_reason)
+        .when(not_sent),
     Binding::new(
         "resend",
         "ctrl-r",
@@ -125,14 +81,97 @@ const KEYS: &[Binding] = &[
         "Resend a change with an unknown outcome (applied only once)",
         pipeline::resend,
     )
-    .when(|model| match current(model).map(|staged| &staged.phase) {
+    .when(can_resend),
+];
+
+fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
+    match read {
+        Read::Preview(request) if key == PREVIEW => pipeline::on_preview(model, request, result),
+        _ => (BLANK.respond)(model, key, read, result),
+    }
+}
+
+fn refresh_derived(model: &mut Model) {
+    // An open dialog may be about the edit under the cursor, so the cursor stays there.
+    let latest = model.stage.latest.take().filter(|_| model.overlay.is_none());
+    if let Some(at) = model.stage.edits.iter().position(|staged| Some(staged.id) == latest) {
+        model.cursors.insert(View::Pending, Cursor { at, ..Cursor::default() });
+    }
+    let is_unknown = current(model).is_some_and(|staged| match &staged.phase {
+        Phase::Conflict { theirs, .. } => theirs.is_none(),
+        phase => *phase == Phase::Staged,
+    });
+    // Ask again, even if the same question was answered before.
+    if is_unknown && model.requests.since(PREVIEW).is_none() {
+        model.requests.forget(PREVIEW);
+    }
+}
+
+fn equivalent_command(model: &Model) -> Option<Vec<String>> {
+    let staged = current(model)?;
+    let verb = if staged.propose { "propose" } else { "preview" };
+    let mut words = of_org(staged.command.org(), &[verb]);
+    words.extend(staged.words()?);
+    Some(words)
+}
+
+fn apply(model: &mut Model, _: &mut Effects) {
+    match allocated_group(model) {
+        // Show the stores that prevent the change.
+        Some(group) => show_filtered(model, View::Allocate, &format!("group:={group}")),
+        None => pipeline::confirm(model),
+    }
+}
+
+fn can_apply(model: &Model) -> Result<(), &'static str> {
+    match current(model).map(|staged| &staged.phase) {
+        Some(Phase::Conflict { .. }) => Err("rebase or discard the conflicting change"),
+        Some(Phase::Refused(_) | Phase::Failed(_)) if allocated_group(model).is_none() => {
+            Err("press R to preview the change again")
+        }
+        _ => not_sent(model),
+    }
+}
+
+fn keep(model: &mut Model, _: &mut Effects) {
+    model.notify(Tone::Plain, "the change is still pending; press p to return to it");
+    go(model, model.last_view.unwrap_or_default());
+}
+
+fn toggle_details(model: &mut Model, _: &mut Effects) {
+    model.pending.is_full = !model.pending.is_full;
+}
+
+fn has_preview(model: &Model) -> Result<(), &'static str> {
+    match current(model).map(|staged| &staged.phase) {
+        Some(Phase::Staged | Phase::Previewed(_)) => Ok(()),
+        _ => Err("the change has no preview"),
+    }
+}
+
+fn ask_for_reason(model: &mut Model, _: &mut Effects) {
+    let reason = current(model).and_then(|staged| staged.reason.clone()).unwrap_or_default();
+    // Every edit has a reason of its own, so no earlier text is restored.
+    Form::new("Reason for the change", "", &[("reason", &reason)], set_reason).reopen(model);
+}
+
+fn set_reason(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    if let Some(staged) = current_mut(model) {
+        let reason = form.text(0);
+        staged.reason = (!reason.is_empty()).then(|| reason.to_owned());
+    }
+    Ok(())
+}
+
+fn can_resend(model: &Model) -> Result<(), &'static str> {
+    match current(model).map(|staged| &staged.phase) {
         Some(Phase::Sent { not_applied: true, .. }) => Ok(()),
         Some(Phase::Sent { unknown: Some(_), .. }) => {
             Err("no node has confirmed that the change was not applied")
         }
         Some(_) | None => Err("the change has no unknown outcome"),
-    }),
-];
+    }
+}
 
 fn in_conflict(model: &Model) -> Result<(), &'static str> {
     if matches!(current(model), Some(Staged { phase: Phase::Conflict { .. }, .. })) {
@@ -216,16 +255,7 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
     let mut out = Vec::new();
     match &staged.phase {
         Phase::Staged => out.push(("◌ Loading the preview…".to_owned(), theme.dim)),
-        Phase::Previewed(previewed) => {
-            let reply = &previewed.reply;
-            out.extend(reply.warnings.iter().map(|warning| (format!("▲ {warning}"), theme.warn)));
-            out.extend(impact_lines(theme, &reply.impact));
-            let objects = match reply.changes_total {
-                0 => "nothing to change: the policy is already in this state".to_owned(),
-                n => format!("{} will be written", counted(n, "object")),
-            };
-            out.push((objects, theme.dim));
-        }
+        Phase::Previewed(previewed) => out.extend(preview_lines(model, staged, &previewed.reply)),
         Phase::Conflict { message, sent, theirs } => {
             out.extend(conflict_lines(model, message, sent, theirs.as_ref()))
         }
@@ -262,18 +292,43 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
             }));
         }
     }
-    out.extend([(String::new(), theme.text), ("Changes".to_owned(), theme.heading)]);
     // The preview describes a change better than the console can.
-    let edit = match &staged.phase {
+    match &staged.phase {
         Phase::Previewed(sent) | Phase::Sent { sent, .. } | Phase::Conflict { sent, .. }
             if !sent.reply.changes.is_empty() =>
         {
-            changes_lines(&sent.reply.changes, sent.reply.changes_total, LINES_MAX)
+            let title = format!("Changes to {}", counted(sent.reply.changes_total, "object"));
+            let changes = summary::changes(theme, &sent.reply, model.pending.is_full);
+            out.extend(section(theme, title, changes));
         }
-        _ => vec![staged.text()],
-    };
-    out.extend(edit.into_iter().map(|line| (format!("  {line}"), theme.changed)));
+        _ => out.extend(section(theme, "Changes".to_owned(), vec![(staged.text(), theme.text)])),
+    }
     out.extend(together(model));
+    out
+}
+
+/// The summary of a preview, its warnings, and its impact in detail.
+fn preview_lines(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<TextLine> {
+    let theme = &model.theme;
+    let mut out = summary::outcome(theme, &staged.command, reply);
+    if reply.changes_total == 0 {
+        out.push(("nothing to change: the policy is already in this state".to_owned(), theme.dim));
+    }
+    out.extend(summary::warnings(theme, &reply.warnings));
+    for edit in staged.baseline.kept.iter().take(KEPT_EDITS_SHOWN) {
+        out.push((format!("· Meanwhile, {edit}. Your change keeps that edit."), theme.accent));
+    }
+    if !reply.impact.is_none() {
+        let details = summary::details(theme, &reply.impact, model.pending.is_full);
+        out.extend(section(theme, "Access".to_owned(), details));
+    }
+    out
+}
+
+/// Indented lines below a heading.
+fn section(theme: &Theme, title: String, lines: Vec<TextLine>) -> Vec<TextLine> {
+    let mut out = vec![(String::new(), theme.text), (title, theme.heading)];
+    out.extend(lines.into_iter().map(|(line, style)| (format!("  {line}"), style)));
     out
 }
 
@@ -349,25 +404,6 @@ fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLin
     out
 }
 
-fn impact_lines(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
-    let (mark, style) = match (impact.takes_access(), impact.is_none()) {
-        (true, _) => ("▲", theme.warn),
-        (false, false) => ("·", theme.accent),
-        (false, true) => return vec![("✓ no change in access".to_owned(), theme.good)],
-    };
-    let mut out = vec![(format!("{mark} {}", total(impact)), style)];
-    out.extend(impact.lines().into_iter().map(|line| {
-        (format!("  {line}"), if line.contains(" lose ") { theme.warn } else { theme.text })
-    }));
-    for row in impact.rows.iter().filter(|row| !row.examples.is_empty()) {
-        let some: Vec<&str> = row.examples.iter().map(|code| code.as_str()).collect();
-        let rest = row.stores.saturating_sub(some.len() as u64);
-        let more = if rest > 0 { format!(" and {} more", count(rest)) } else { String::new() };
-        out.push((format!("  affected stores: {}{more}", some.join(", ")), theme.dim));
-    }
-    out
-}
-
 /// What all edits would do as one change, if there are several.
 fn together(model: &Model) -> Vec<TextLine> {
     let (theme, requests, several) = (&model.theme, &model.requests, unsent(model).count());
@@ -404,7 +440,11 @@ fn together(model: &Model) -> Vec<TextLine> {
                 theme.warn,
             ));
         }
-        None => out.extend(impact_lines(theme, &reply.impact)),
+        None => {
+            out.extend(summary::headline(theme, &reply.impact));
+            let details = summary::details(theme, &reply.impact, model.pending.is_full);
+            out.extend(details.into_iter().map(|(line, style)| (format!("  {line}"), style)));
+        }
     }
     out
 }

@@ -121,7 +121,7 @@ pub const USER_FIELDS: &[Field] = &[
     field("id", 10, 24, 0),
     field("name", 14, 30, 1),
     field("type", 8, 8, 2),
-    own(text("status", 9, 9, 3), status),
+    own(text("status", 9, 9, 3), super::allocate::status),
     field("places", 10, 40, 4),
     field("email", 12, 40, 5),
 ];

@@ -4,36 +4,25 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use bailiwick_admin::results::object::ObjectRecord;
 use bailiwick_policy::access::Narrow;
 use bailiwick_policy::command::{Command, Verb};
-use bailiwick_policy::ids::{GroupId, ObjectId, Revision, StoreCode};
+use bailiwick_policy::ids::{GroupId, ObjectId, Revision, StoreCode, Tick};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::query::Item;
 use bailiwick_rpc::api::{PreviewReply, encode_command};
 use serde_bytes::ByteBuf;
 
-use super::{Phase, Secret, StagedId};
+use super::{Baseline, Phase, Secret, StagedId};
 use crate::cli::{quoted, to_words};
 use crate::console::screens::matrix::{Sheet, bundle_of, item_of};
 use crate::console::screens::{access_groups, bundles};
-use crate::show::object_of;
+use crate::sentence::{self, Names};
+use crate::show::{fields, object_of};
 
 /// A group by id, with the name for people.
 pub type GroupLabel = (GroupId, Arc<str>);
-
-/// The risk of a change, which decides how it is confirmed.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Risk {
-    /// Nobody loses access. Enter on Apply confirms it.
-    Plain,
-    /// Somebody loses access. A capital Y confirms it.
-    Loss,
-    /// The change reaches far. Typing this text confirms it.
-    Typed(String),
-}
 
 /// A change that is staged: an allocation, an undo, a remedy, a new org, an edit of a bundle.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -57,6 +46,7 @@ pub struct Staged {
     pub reason: Option<String>,
     /// The secret that comes into force with the change.
     pub secret: Option<Secret>,
+    pub baseline: Baseline,
 }
 
 impl Staged {
@@ -74,6 +64,7 @@ impl Staged {
             propose: false,
             reason: None,
             secret: None,
+            baseline: Baseline::default(),
         }
     }
 
@@ -123,7 +114,7 @@ impl Staged {
         } else {
             self.title.replacen("{}", &counted(stores, "store"), 1)
         };
-        format!("{}{title}", if self.propose { "propose: " } else { "" })
+        format!("{}{}", if self.propose { "Propose: " } else { "" }, sentence::capitalised(&title))
     }
 
     /// The command line that makes the same change; none if there isn't one.
@@ -141,30 +132,26 @@ impl Staged {
         }
     }
 
-    /// The risk of the change, as its preview shows it. For some commands the impact alone doesn't show how serious they are: those
-    /// that affect everything below a place, create an operator or revoke a credential.
-    pub fn risk(&self, reply: &PreviewReply) -> Risk {
-        // What touches the org itself (its default, its suspension) reaches everything that inherits.
-        let org = |change: &Change| {
-            if let Some(ObjectId::Org(org)) = change.id() { Some(org.to_string()) } else { None }
-        };
-        let typed = match &self.command {
-            Command::Suspend { target: ObjectId::Zone(_, zone) } => Some(zone.to_string()),
-            Command::Suspend { target: ObjectId::Concept(_, concept) } => Some(concept.to_string()),
-            Command::Suspend { target: ObjectId::Org(org) } | Command::SetDefault { org, .. } => {
-                Some(org.to_string())
-            }
-            Command::CreateCredential { id, kind: CredentialKind::Operator, .. }
-            | Command::RevokeCredential { id } => Some(id.to_string()),
-            Command::Revert { changes, .. } => changes.iter().find_map(org),
-            // An approval is as grave as what it lets happen.
-            Command::Approve { .. } => reply.changes.iter().find_map(org),
-            _ => None,
-        };
-        match typed {
-            Some(text) => Risk::Typed(text),
-            None if reply.impact.takes_access() => Risk::Loss,
-            None => Risk::Plain,
+    /// Replaces the target's ID in the title with its name, which a preview has read.
+    pub fn name_target(&mut self, reply: &PreviewReply) {
+        let Some(target) = &self.target else { return };
+        let Some(verb) = self.title.strip_suffix(&format!(" {target}")) else { return };
+        let read = reply.changes.iter().filter_map(|change| change.before.as_ref());
+        let names = read.filter(|object| object.id() == *target).filter_map(|object| {
+            let fields = fields(&ObjectRecord::from(object));
+            Some((target.clone(), fields.get("name")?.as_str()?.to_owned()))
+        });
+        self.title = format!("{verb} {}", sentence::object(target, &names.collect()));
+    }
+
+    /// Takes over from the edit that this one replaces everything that isn't made from its cells.
+    pub(super) fn succeeding(self, earlier: &Self) -> Self {
+        Self {
+            id: earlier.id,
+            propose: earlier.propose,
+            reason: earlier.reason.clone(),
+            baseline: earlier.baseline.clone(),
+            ..self
         }
     }
 
@@ -180,7 +167,7 @@ impl Staged {
             Cells { bundle: bundle_of(&item_of(read)?)?, ..cells.clone() }.ready()
         });
         let Some(rebased) = rebased else { return false };
-        *self = Self { id: self.id, propose: self.propose, reason: self.reason.take(), ..rebased };
+        *self = rebased.succeeding(self);
         true
     }
 
@@ -246,28 +233,15 @@ impl Cells {
             cell.narrow = cell.narrow.take().filter(|narrow| *narrow != was);
             cell.narrow.is_some() || cell.to != (sheet.value)(item, row, *column)
         });
-        let ready = Staged::new(
-            self.title(),
-            (sheet.command)(&self, id.org()?.clone(), self.name.clone(), self.description.clone())?,
-        );
+        let org = id.org()?.clone();
+        let command = (sheet.command)(&self, org, self.name.clone(), self.description.clone())?;
+        let names = Names::from([(id.clone(), self.bundle.name.to_string())]);
+        // The edit of a bundle has no dates.
+        let mut ready = Staged::new(sentence::describe(&command, &names, Tick(0)), command);
+        if let Some(object) = object_of(item.clone()).filter(|_| !self.bundle.is_new) {
+            ready.baseline.record(object);
+        }
         Some(Staged { target: Some(id.clone()), cells: Some(self), ..ready })
-    }
-
-    fn title(&self) -> String {
-        let Self { bundle, name, description, cells } = self;
-        let what = match name {
-            Some(name) if bundle.is_new => {
-                format!("create {} {name}", bundle.id.kind().replace('-', " "))
-            }
-            _ => format!("edit {}", bundle.name),
-        };
-        let parts = [
-            name.as_ref().filter(|_| !bundle.is_new).map(|name| format!("rename to `{name}`")),
-            description.as_ref().filter(|_| !bundle.is_new).map(|_| "new description".to_owned()),
-            (!cells.is_empty()).then(|| counted(cells.len() as u64, "cell")),
-        ];
-        let parts: Vec<String> = parts.into_iter().flatten().collect();
-        if parts.is_empty() { what } else { format!("{what}: {}", parts.join(", ")) }
     }
 
     /// The revision that changed the bundle last when it was read.

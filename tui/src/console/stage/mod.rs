@@ -4,21 +4,27 @@
 //! Invariants: an edit that has been sent can't be touched until its outcome is known; the command that is sent is the one
 //! that was previewed last; a write whose outcome is unknown is never forgotten and never taken for cancelled.
 
+mod baseline;
 pub mod draft;
 pub mod pipeline;
+mod risk;
+pub mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use std::sync::OnceLock;
 
 use bailiwick_policy::command::{Command, GroupRef};
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, StoreCode, ZoneCode};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, StoreCode, ZoneCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
+use bailiwick_policy::object::Object;
 use bailiwick_rpc::api::{PreviewReply, RejectionBody};
 use bailiwick_rpc::token::Token;
 use serde_bytes::ByteBuf;
 
-pub use draft::{Bundle, CellEdit, Cells, GroupLabel, Risk, Staged};
+pub use baseline::Baseline;
+pub use draft::{Bundle, CellEdit, Cells, GroupLabel, Staged};
+pub use risk::Risk;
 
 /// A new token, key or code, with its description. It is shown once and then forgotten; the cluster knows only its hash.
 pub type Secret = (String, Token);
@@ -87,6 +93,8 @@ pub struct Stage {
     /// The edit that was staged or extended last, until Pending has moved its cursor there.
     pub latest: Option<StagedId>,
     next: u64,
+    /// The revisions that this console has made. They are never reported as conflicts.
+    own: BTreeSet<Revision>,
     /// The stores that the commands name, sorted, each with the place of its edit and its own place in the command. Each visible row
     /// of a list looks for its store here. Every change of the edits empties it, and the next look fills it again.
     stores: OnceLock<Vec<(StoreCode, usize, usize)>>,
@@ -175,6 +183,21 @@ impl Stage {
         found.filter_map(move |(_, at, place)| Some((self.edits.get(*at)?, *place)))
     }
 
+    /// Records an object in the baselines of the edits that are about it.
+    fn record(&mut self, object: &Object) {
+        let id = object.id();
+        let naming: Vec<StagedId> = match object {
+            Object::Store(store) => self.naming(&store.code).map(|(staged, _)| staged.id).collect(),
+            _ => Vec::new(),
+        };
+        for staged in &mut self.edits {
+            let is_new = staged.cells.as_ref().is_some_and(|cells| cells.bundle.is_new);
+            if !is_new && (staged.target.as_ref() == Some(&id) || naming.contains(&staged.id)) {
+                staged.baseline.record(object.clone());
+            }
+        }
+    }
+
     /// Whether anything is staged that is about an object.
     pub fn touches(&self, id: &ObjectId) -> bool {
         let is_named =
@@ -247,12 +270,7 @@ impl Stage {
             Some(staged) if staged.phase.is_under_way() => return Err(UNDER_WAY),
             Some(staged) => {
                 self.latest = Some(staged.id);
-                *staged = Staged {
-                    id: staged.id,
-                    propose: staged.propose,
-                    reason: staged.reason.take(),
-                    ..ready
-                };
+                *staged = ready.succeeding(staged);
             }
             None => _ = self.push(ready),
         }
@@ -349,8 +367,6 @@ impl Stage {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::impact::{Impact, PeopleRow, PlacesRow};
-
     use super::*;
 
     #[test]
@@ -396,35 +412,6 @@ mod tests {
         stage.put(Staged::new("allocate group `POS` to store `north-1`", command)).expect("staged");
         stage.allocate(&org, Some(&pos), false, vec![other]).expect("staged");
         let titles: Vec<String> = stage.edits.iter().map(Staged::title).collect();
-        assert_eq!(titles, ["allocate group `POS` to store `north-1`", "allocate POS to 1 store"]);
-    }
-
-    #[test]
-    fn whoever_loses_something_is_worth_a_capital_y() {
-        let target =
-            ObjectId::Zone("acme".parse().expect("a code"), "north".parse().expect("a code"));
-        let ready = Staged::new("resume", Command::Resume { target });
-        let asks = |impact: Impact| ready.risk(&PreviewReply { impact, ..PreviewReply::default() });
-        let people = |lost| PeopleRow {
-            subjects: 1,
-            examples: vec!["user:mia".into()],
-            gained: 1,
-            lost,
-            gained_examples: vec![],
-            lost_examples: vec![],
-            later: false,
-            org: None,
-        };
-        assert_eq!(asks(Impact::default()), Risk::Plain);
-        assert_eq!(asks(Impact { people: vec![people(0)], ..Impact::default() }), Risk::Plain);
-        assert_eq!(asks(Impact { people: vec![people(2)], ..Impact::default() }), Risk::Loss);
-        let closes = PlacesRow {
-            opens: false,
-            places: 1,
-            examples: vec!["store:north-1".into()],
-            org: None,
-        };
-        assert_eq!(asks(Impact { places: vec![closes], ..Impact::default() }), Risk::Loss);
-        assert_eq!(asks(Impact { lost: 1, ..Impact::default() }), Risk::Loss);
+        assert_eq!(titles, ["Allocate group `POS` to store `north-1`", "Allocate POS to 1 store"]);
     }
 }

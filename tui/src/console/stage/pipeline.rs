@@ -3,23 +3,25 @@
 //! The command that is sent is the one that was previewed, with the objects that the preview read and the preview's digest.
 //! Only `send` sends a new write, and only a confirmation calls it. `resend` repeats a write under its old id.
 
-use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{RequestId, StoreCode};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest,
 };
 
-use super::{Phase, Previewed, Stage, Staged, StagedId};
+use super::{Phase, Previewed, Risk, Stage, Staged, StagedId, summary};
 use crate::api::{CallError, SubmitOutcome};
 use crate::console::command_line::quoted;
 use crate::console::effect::{Effect, Effects, Read, Response};
 use crate::console::model::{Model, Tone};
 use crate::console::query::{Fresh, Query, QueryKey};
-use crate::console::screen::{View, go};
+use crate::console::screen::{View, travel};
+use crate::console::theme::Theme;
+use crate::console::widgets::canvas::TextLine;
 use crate::console::widgets::dialog::{Act, Confirm, Overlay};
-use crate::show::total;
+use crate::show::object_of;
 
 /// Milliseconds before an unknown outcome is asked for the first time, and the longest pause between later questions.
 const ASK_MS: (u64, u64) = (300, 5_000);
@@ -48,40 +50,45 @@ pub fn keeping_cursor(model: &mut Model, change: impl FnOnce(&mut Stage)) {
     }
 }
 
-/// Stages the steps of a change, and shows the first unless something is being typed. Returns those that could be staged.
+/// Stages the steps of a change. Like every other change, they wait until the operator opens the
+/// preview. Returns those that could be staged.
 pub fn stage(
     model: &mut Model,
     steps: impl IntoIterator<Item = Staged, IntoIter: ExactSizeIterator>,
 ) -> Vec<StagedId> {
     let steps = steps.into_iter();
     let count = steps.len();
-    let busy = model.overlay.is_some() || model.is_filtering;
+    let hint = match model.view {
+        View::Pending => String::new(),
+        _ => format!("; press {} to preview", model.keymap.key(None, "pending")),
+    };
     let mut ids = Vec::new();
     for (mut ready, at) in steps.zip(1..) {
         if count > 1 {
             ready.title.push_str(&format!(" ({at} of {count})"));
         }
-        let text =
-            format!("staged: {}{}", ready.title, if busy { "; press p to preview" } else { "" });
+        let text = format!("staged: {}{hint}", ready.title());
         let put = model.stage.put(ready);
         ids.extend(put.ok());
         staged(model, put.map(|_| ()), text);
     }
     if let Some(first) = ids.first() {
         model.stage.latest = Some(*first);
-        if !busy {
-            go(model, View::Pending);
-        }
     }
     ids
 }
 
-/// Shows the result of staging something.
+/// Shows the result of staging something, and records what the screen shows of the staged objects.
 pub fn staged(model: &mut Model, result: Result<(), &'static str>, text: impl Into<String>) {
-    match result {
-        Ok(()) => model.notify(Tone::Plain, text),
-        Err(why) => model.notify(Tone::Warn, why),
+    if let Err(why) = result {
+        return model.notify(Tone::Warn, why);
     }
+    let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().cloned().filter_map(object_of);
+    let shown: Vec<Object> = rows.chain(model.org_record.clone().map(Object::Org)).collect();
+    for object in &shown {
+        model.stage.record(object);
+    }
+    model.notify(Tone::Plain, text);
 }
 
 /// The edits that can still be sent, in their order.
@@ -143,6 +150,9 @@ pub fn rebase(model: &mut Model) {
     let gone = gone(model);
     let Some(staged) = current_mut(model) else { return };
     staged.retain_stores(|code| !gone.contains(code));
+    if let Phase::Conflict { theirs: Some(Ok(theirs)), .. } = &staged.phase {
+        staged.baseline.accept(theirs);
+    }
     staged.phase = Phase::Staged;
     keeping_cursor(model, Stage::drop_empty);
     if gone.is_empty() {
@@ -182,10 +192,18 @@ pub fn on_preview(
     // What is being asked may be about the edit.
     if !is_busy && staged.cells.as_ref().is_some_and(|cells| cells.is_made(&reply)) {
         let (id, title) = (staged.id, staged.title());
-        keeping_cursor(model, |stage| stage.remove(id));
+        remove(model, id);
         return model.notify(Tone::Warn, format!("this change has already been made: {title}"));
     }
+    staged.name_target(&reply);
     let is_behind = staged.rebase(&reply);
+    if !is_behind
+        && let Some((message, earlier)) = staged.baseline.compare(&reply, &model.stage.own)
+    {
+        let sent = Box::new(Previewed { id, command: command.clone(), reply: earlier });
+        staged.phase = Phase::Conflict { message, sent, theirs: Some(Ok(Box::new(reply))) };
+        return;
+    }
     staged.phase = match &reply.rejected {
         // The edit becomes a proposal, which is previewed next; the same key then sends it.
         Some((_, body))
@@ -211,19 +229,25 @@ pub fn confirm(model: &mut Model) {
     let id = staged.id;
     match &staged.phase {
         Phase::Previewed(previewed) => {
-            let (mut text, risk) = (
-                vec![staged.title(), total(&previewed.reply.impact)],
-                staged.risk(&previewed.reply),
-            );
-            text.extend(
-                matches!(staged.command, Command::Remove { .. })
-                    .then(|| "The ID cannot be reused.".to_owned()),
-            );
-            Confirm::open(model, text, risk, Act::Send(id));
+            let text = confirmation(&model.theme, staged, &previewed.reply);
+            let risk = Risk::of(&staged.command, &previewed.reply);
+            Confirm::open_styled(model, text, risk, Act::Send(id));
         }
         Phase::Staged => model.confirming = Some(id),
         _ => {}
     }
+}
+
+/// What a change does, who loses and gains access by it, and its warnings.
+fn confirmation(theme: &Theme, staged: &Staged, reply: &PreviewReply) -> Vec<TextLine> {
+    let blank = || (String::new(), theme.text);
+    let mut text = vec![(staged.title(), theme.title), blank()];
+    text.extend(summary::outcome(theme, &staged.command, reply));
+    if !reply.warnings.is_empty() {
+        text.push(blank());
+        text.extend(summary::warnings(theme, &reply.warnings));
+    }
+    text
 }
 
 /// Sends an edit that the operator has confirmed, exactly as it was previewed.
@@ -278,6 +302,15 @@ fn remove(model: &mut Model, id: StagedId) {
             .for_each(|view| *view = list);
     }
     keeping_cursor(model, |stage| stage.remove(id));
+    leave_if_done(model);
+}
+
+/// Returns to the screen that Pending was opened from, once nothing is pending any more.
+fn leave_if_done(model: &mut Model) {
+    let is_done = model.stage.edits.is_empty() && !model.asked.contains_key(&QueryKey::Words);
+    if is_done && model.view == View::Pending && model.overlay.is_none() {
+        travel(model, model.history_at.saturating_sub(1));
+    }
 }
 
 /// Discards the edit under the cursor. One that has been sent stays.
@@ -307,6 +340,9 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             let is_last = model.last_commit.as_ref().is_none_or(|(last, _)| *last < revision);
             if changed && is_last {
                 model.last_commit = (can_undo && !proposed).then(|| (revision, title.clone()));
+            }
+            if changed {
+                model.stage.own.insert(revision);
             }
             model.revision = model.revision.max(revision);
             // What is shown is read back at the receipt, also by a frozen console.

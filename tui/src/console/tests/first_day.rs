@@ -54,7 +54,7 @@ fn risk(driver: &Driver) -> Option<Risk> {
 }
 
 #[test]
-fn what_people_lose_is_counted_and_wants_a_capital_y() {
+fn what_people_lose_is_counted_and_starts_on_cancel() {
     let mut driver = Driver::settled();
     driver.world.given(user("mia", UserType::Standard));
     driver.world.given(Command::CreateUserGroup {
@@ -86,19 +86,15 @@ fn what_people_lose_is_counted_and_wants_a_capital_y() {
         users: Vec::new(),
     });
     driver.world.given(members(Verb::Add));
-    driver.press("9 z enter");
-    assert!(
-        driver.screen().contains("1 user or application: 0 rights gained, "),
-        "{}",
-        driver.screen()
-    );
+    driver.press("9 z p enter");
+    assert!(driver.screen().contains("✗ 1 user loses access"), "{}", driver.screen());
     assert_eq!(risk(&driver), Some(Risk::Loss), "{}", driver.screen());
 }
 
 /// A credential is created, and its token comes while Pending is left.
 fn with_token() -> Driver {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter tab enter");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter p enter y");
     assert!(driver.screen().contains("bw_"), "{}", driver.screen());
     driver
 }
@@ -184,7 +180,7 @@ fn quitting_over_a_token_while_more_is_staged_shows_it_again() {
     driver
         .press("3 A 4 tab tab tab n")
         .type_text("edge-1")
-        .press("enter enter enter tab enter esc ctrl-c");
+        .press("enter enter p enter y esc ctrl-c");
     assert!(driver.screen().contains("Quit?"), "{}", driver.screen());
     driver.press("enter");
     assert!(!driver.model.quit && driver.screen().contains("bw_"), "{}", driver.screen());
@@ -200,7 +196,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
     // It may have come into force.
     let mut driver = Driver::settled();
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter tab enter");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter p enter y");
     assert!(
         told(&driver).contains(" is unknown: ") && told(&driver).contains("edge-1: bw_"),
         "{}",
@@ -209,10 +205,11 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
 }
 
 #[test]
-fn a_credential_for_everything_wants_its_id_typed() {
+fn a_credential_for_everything_is_confirmed_with_a_warning() {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab N").type_text("night").press("enter enter enter");
-    assert_eq!(risk(&driver), Some(Risk::Typed("night".to_owned())), "{}", driver.screen());
+    driver.press("4 tab tab tab N").type_text("night").press("enter enter p enter");
+    assert_eq!(risk(&driver), Some(Risk::Plain), "{}", driver.screen());
+    assert!(driver.screen().contains("full access to every organisation"), "{}", driver.screen());
 }
 
 #[test]
@@ -226,7 +223,7 @@ fn a_staged_name_stays_when_the_description_is_edited() {
         .press("enter enter e tab")
         .type_text("In summer.")
         .press("enter");
-    driver.press("p enter tab enter");
+    driver.press("p enter y");
     let org = driver.world.org(ORG);
     let group = org.groups.get("pop-up").expect("the group");
     assert_eq!((group.name.as_str(), &*group.description), ("Stalls", "In summer."));
@@ -267,7 +264,7 @@ fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
     );
     driver.press("d 4 n");
     assert_eq!(texts(&driver), ["ines", "Ines Vale"]);
-    driver.type_text("vale").press("enter enter enter enter enter p enter tab enter 4 n");
+    driver.type_text("vale").press("enter enter enter enter enter p enter y 4 n");
     assert_eq!(texts(&driver), ["", ""], "it is in force: {}", driver.screen());
     // A form about another user is another form.
     driver
@@ -290,7 +287,7 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
     };
     driver.press("4 n").type_text("nell").press("esc n");
     assert_eq!(first(&driver), "nell");
-    driver.press("enter").type_text("Nell Dale").press("enter enter enter enter d 4 n");
+    driver.press("enter").type_text("Nell Dale").press("enter enter enter enter p d 4 n");
     assert_eq!(first(&driver), "nell", "it was discarded");
     driver.press("enter enter enter enter enter");
     apply(&mut driver);
@@ -351,8 +348,8 @@ fn where_the_org_wants_approval_the_same_key_proposes() {
     driver.model.flags = vec!["--dev".to_owned()];
     driver.press("2 end enter down b p");
     let screen = driver.screen();
-    assert!(screen.contains("propose: edit Self-checkout"), "{screen}");
-    driver.press("enter tab enter");
+    assert!(screen.contains("Propose: Set "), "{screen}");
+    driver.press("enter y");
     let sent = driver.sent.first().map(|sent| decode_command(&sent.command));
     assert!(
         matches!(&sent, Some(Ok(Command::Propose { command, .. })) if matches!(**command, Command::EditGroup { .. })),
@@ -423,7 +420,7 @@ fn a_zone_and_a_store_in_it_are_suspended_each_by_itself() {
     assert_eq!(driver.model.stage.edits.len(), 2, "{}", driver.screen());
     let titles: Vec<String> =
         driver.model.stage.edits.iter().map(|staged| staged.title()).collect();
-    assert!(titles.iter().all(|title| title.starts_with("suspend ")), "{titles:?}");
+    assert!(titles.iter().all(|title| title.starts_with("Suspend ")), "{titles:?}");
     driver.press("A");
     assert_eq!(driver.model.stage.edits.len(), 1);
 }
@@ -436,7 +433,7 @@ fn esc_and_a_letter_in_one_go_do_neither() {
     driver.send(alt('d'));
     assert_eq!(driver.model.stage.edits.len(), 1, "nothing was discarded");
     driver.press("enter");
-    driver.send(alt('Y'));
+    driver.send(alt('y'));
     driver.settle();
     assert!(driver.sent.is_empty(), "and nothing was sent");
 }

@@ -53,9 +53,9 @@ fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
         screen.contains("dry run: press enter to import") && !has_store(&driver, "pier-1"),
         "{screen}"
     );
-    driver.press("enter enter");
-    assert!(!has_store(&driver, "pier-1"), "the answer that has the focus is no");
-    driver.press("enter tab enter");
+    driver.press("enter n");
+    assert!(!has_store(&driver, "pier-1"), "it was cancelled");
+    driver.press("enter y");
     assert!(has_store(&driver, "pier-1") && has_store(&driver, "pier-2"), "{}", driver.screen());
     assert!(driver.screen().contains("the import finished"), "{}", driver.screen());
 }
@@ -77,7 +77,7 @@ fn an_import_that_was_typed_is_confirmed_for_the_org_it_names_and_after_a_dry_ru
         driver
             .press("!")
             .type_text(&format!("import stores {} {flag}", file.display()))
-            .press("enter enter tab enter");
+            .press("enter enter y");
         let holders = [ORG, "rival"]
             .into_iter()
             .filter(|org| driver.world.org(org).stores.contains_key("pier-1"));
@@ -101,7 +101,7 @@ fn a_faulty_file_is_tried_again_without_typing_its_name_again() {
     let folder = try_file(&mut driver, "code,name,zone\npier-1,Pier One,nowhere\n");
     std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-1,Pier One,north\n")
         .expect("written");
-    driver.press("i enter enter enter enter enter tab enter");
+    driver.press("i enter enter enter enter enter y");
     assert!(has_store(&driver, "pier-1"), "{}", driver.screen());
     driver.press("i");
     let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
@@ -118,7 +118,7 @@ fn an_import_and_another_form_keep_what_was_typed_in_each() {
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("4 n").type_text("nell").press("esc 0 tab i");
     assert!(text(&driver, 1).ends_with("stores.csv"), "{}", driver.screen());
-    driver.press("esc enter tab enter");
+    driver.press("esc enter y");
     assert!(has_store(&driver, "pier-1"), "{}", driver.screen());
     driver.press("4 n");
     assert_eq!(text(&driver, 0), "nell");
@@ -135,18 +135,18 @@ fn the_file_before_cannot_be_imported_while_another_is_tried() {
         "{}",
         driver.screen()
     );
-    driver.press("enter tab enter");
+    driver.press("enter y");
     assert!(driver.model.overlay.is_none() && !has_store(&driver, "pier-1"), "{}", driver.screen());
     driver.waiting.extend(trial);
     driver.settle();
-    driver.press("enter tab enter");
+    driver.press("enter y");
     assert!(has_store(&driver, "pier-2") && !has_store(&driver, "pier-1"), "{}", driver.screen());
 }
 
 #[test]
 fn a_long_trial_goes_on_beside_other_work() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab enter");
+    driver.press("2 end enter down b p enter y");
     let (_file, trial) = begin_trial(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("1 z");
     apply(&mut driver);
@@ -174,7 +174,7 @@ fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
     let folder = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-9,Pier Nine,north\n")
         .expect("written");
-    driver.press("enter tab enter");
+    driver.press("enter y");
     assert!(!has_store(&driver, "pier-1") && !has_store(&driver, "pier-9"));
     assert!(driver.screen().contains("has changed since the dry run"), "{}", driver.screen());
 }
@@ -199,7 +199,7 @@ fn an_export_replaces_no_file() {
 }
 
 #[test]
-fn an_import_that_takes_access_wants_a_capital_y() {
+fn an_import_that_takes_access_starts_on_cancel() {
     let mut driver = Driver::settled();
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("one.csv");
@@ -219,9 +219,9 @@ fn an_import_that_takes_access_wants_a_capital_y() {
 #[test]
 fn the_change_before_an_import_is_not_undone_in_its_place() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab enter");
+    driver.press("2 end enter down b p enter y");
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
-    driver.press("enter tab enter z");
+    driver.press("enter y z");
     assert!(
         has_store(&driver, "pier-1") && driver.model.stage.edits.is_empty(),
         "{}",
@@ -234,7 +234,7 @@ fn the_change_before_an_import_is_not_undone_in_its_place() {
 fn quitting_asks_while_an_import_is_under_way() {
     let mut driver = Driver::settled();
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
-    driver.press("enter tab");
+    driver.press("enter");
     ["enter", "q"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     assert!(
         !driver.model.quit && driver.screen().contains("The running import will stop"),

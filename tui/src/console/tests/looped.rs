@@ -103,7 +103,7 @@ async fn the_first_frame_is_painted_before_anybody_answers() {
 async fn a_change_goes_through_the_loop() {
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
-        press(&keys, "2 end enter down b p enter tab enter").await;
+        press(&keys, "2 end enter down b p enter y").await;
         press(&keys, "D 2 y q").await;
     })
     .await;
@@ -111,7 +111,7 @@ async fn a_change_goes_through_the_loop() {
     assert!(ran.model.quit && ran.model.stage.edits.is_empty());
     assert_eq!(ran.host.copied, ["self-checkout"]);
     assert!(
-        ran.host.dumped.first().is_some_and(|screen| screen.contains("No pending changes")),
+        ran.host.dumped.first().is_some_and(|screen| screen.contains("press z to undo")),
         "{:?}",
         ran.host.dumped
     );
@@ -126,7 +126,7 @@ async fn an_import_goes_through_the_loop() {
         file.to_str().expect("a path").chars().flat_map(|letter| [letter, ' ']).collect();
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
-        press(&keys, &format!("0 tab i enter {path} enter enter enter enter tab enter")).await;
+        press(&keys, &format!("0 tab i enter {path} enter enter enter enter y")).await;
         drop(keys);
     })
     .await;

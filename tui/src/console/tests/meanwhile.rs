@@ -39,7 +39,7 @@ fn a_group_like_another_is_made_as_its_sheet_shows() {
         .type_text("Night")
         .press("enter enter /")
         .type_text("coupon")
-        .press("enter left r p enter tab enter");
+        .press("enter left r p enter y");
     assert!(
         cell(&driver, "night", "Coupon").expect("a cell").narrow.is_some(),
         "it reaches what the sheet said"
@@ -73,7 +73,7 @@ fn a_new_group_that_is_named_again_shows_what_it_grants() {
 #[test]
 fn the_sheet_of_a_discarded_group_is_closed() {
     let mut driver = Driver::settled();
-    driver.press("2 n").type_text("Ghost").press("enter enter b p d esc");
+    driver.press("2 n").type_text("Ghost").press("enter enter b p d");
     assert_eq!(
         (driver.model.view, &driver.model.matrix.open),
         (View::Groups, &None),
@@ -177,7 +177,7 @@ fn a_tick_leaves_alone_what_others_have_ticked_since() {
     open(&mut driver, View::Controls);
     driver.press("enter esc /").type_text("loyalty_readOwn").press("enter space p enter");
     driver.world.given(widen("orders", "loyalty.loyalty_manageOwn"));
-    driver.press("tab enter Y");
+    driver.press("y");
     assert!(driver.screen().contains("Rebase your change on theirs"), "{}", driver.screen());
     driver.press("m");
     apply(&mut driver);
@@ -289,7 +289,7 @@ fn no_verdict_stands_under_another_question() {
 fn the_cursor_stays_on_its_edit_when_another_is_made() {
     let mut driver = Driver::settled();
     driver.press("3 A down A down A p up up enter");
-    quickly(&mut driver, "Y down");
+    quickly(&mut driver, "y down");
     driver.settle();
     let second = driver.model.stage.edits.first().expect("two are left").title();
     driver.press("d");
@@ -542,7 +542,7 @@ fn the_audit_shows_and_undoes_nothing_outside_its_filter() {
     let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
     driver.press("9");
     let newest =
-        audit::rows(&driver.model).first().map(|entry| format!("undo r{}:", entry.revision));
+        audit::rows(&driver.model).first().map(|entry| format!("Undo r{}:", entry.revision));
     assert!(
         newest.is_some_and(|newest| title.starts_with(&newest)),
         "{title}: {}",
@@ -570,7 +570,7 @@ fn a_key_behind_the_filter_of_the_audit_waits_for_its_entries() {
     quickly(&mut driver, "o b j e c t : s t o r e : n o r t h - 8 enter z");
     driver.settle();
     let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
-    assert!(title.starts_with(&format!("undo r{wanted}:")), "{title}: {}", driver.screen());
+    assert!(title.starts_with(&format!("Undo r{wanted}:")), "{title}: {}", driver.screen());
 }
 
 #[test]

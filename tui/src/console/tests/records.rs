@@ -236,8 +236,9 @@ fn switches_of_an_org_are_changed_from_its_row() {
     driver
         .press("8 tab end ,")
         .type_text("Lena, 0191 555 0199")
-        .press("enter enter enter p enter tab enter")
+        .press("enter enter enter p enter y")
         .seconds(1);
+    driver.size(160, 40);
     driver.press("8 tab end right tab").seconds(1);
     assert!(driver.screen().contains("Lena, 0191 555 0199"), "{}", driver.screen());
     assert!(driver.world.org(ORG).settings.is_none(), "the org that is looked at keeps its own");

@@ -32,15 +32,14 @@ fn rename(group: &str, text: &str) -> Command {
     }
 }
 
-/// Confirms the edit under the cursor of Pending, in the way that the dialog asks for.
+/// Opens Pending and confirms the edit under its cursor, in the way that the dialog asks for.
 pub fn apply(driver: &mut Driver) {
-    driver.press("enter");
+    driver.press("p enter");
     let Some(Overlay::Confirm(confirm)) = driver.model.overlay.clone() else {
         panic!("a confirmation:\n{}", driver.screen())
     };
     match confirm.risk {
-        Risk::Plain => driver.press("tab enter"),
-        Risk::Loss => driver.press("Y"),
+        Risk::Plain | Risk::Loss => driver.press("y"),
         Risk::Typed(text) => driver.type_text(&text).press("enter"),
     };
 }
@@ -61,19 +60,19 @@ pub fn cell(
 #[test]
 fn what_was_committed_here_is_undone_by_z_and_z_again_takes_that_back() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter / ").type_text("points").press("enter b p enter tab enter");
+    driver.press("2 end enter / ").type_text("points").press("enter b p enter y");
     assert_eq!(
         cell(&driver, "self-checkout", "Points").map(|cell| cell.levels),
         Some(Levels::all())
     );
-    driver.press("1 z");
+    driver.press("1 z p");
     assert_eq!(driver.model.view, View::Pending);
     let screen = driver.screen();
     assert!(
-        screen.contains("undo r") && screen.contains("lose Read+Write on Points (Data)"),
+        screen.contains("Undo r") && screen.contains("lose Read+Write on Points (Data)"),
         "{screen}"
     );
-    // It takes access away: the confirmation asks for a capital Y.
+    // It takes access away: the confirmation starts on Cancel.
     apply(&mut driver);
     assert_eq!(cell(&driver, "self-checkout", "Points"), None);
     driver.press("z");
@@ -177,7 +176,7 @@ fn the_undo_of_a_default_wants_the_org_typed() {
         group: Some("Admin".into()),
         observe: false,
     });
-    driver.press("9 z enter");
+    driver.press("9 z p enter");
     let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else { panic!("a confirmation") };
     assert_eq!(confirm.risk, Risk::Typed(ORG.to_owned()));
 }
@@ -246,7 +245,7 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
     );
     let screen = driver.screen();
     assert!(screen.contains("suggested fixes:"), "{screen}");
-    driver.press("a");
+    driver.press("a p");
     assert_eq!(driver.model.view, View::Pending);
     assert!(
         matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Previewed(_))),
@@ -288,7 +287,7 @@ fn a_remedy_is_seen_before_it_is_staged() {
     driver.press("enter");
     assert_eq!(
         (driver.model.view, driver.model.stage.edits.len()),
-        (View::Pending, 1),
+        (View::Explain, 1),
         "{}",
         driver.screen()
     );
@@ -362,7 +361,7 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
 #[test]
 fn ag_33_the_default_observes() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pos").press("enter o p enter").type_text(ORG).press("enter");
+    driver.press("2 /").type_text("pos").press("enter o p enter y");
     let org = driver.world.org(ORG);
     assert!(org.org.default_observe && org.org.default_group.is_some());
     driver.press("2");
@@ -403,7 +402,7 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
     let narrow =
         |driver: &Driver| cell(driver, "self-checkout", "Coupon").and_then(|cell| cell.narrow);
     assert!(matches!(narrow(&driver), Some(Narrow::Only(endpoints)) if endpoints.len() == 1));
-    driver.press("g");
+    driver.press("esc");
     assert!(
         driver.screen().contains("Coupon (Data): Read+Write, only 1 of 2 endpoints"),
         "{}",
@@ -416,7 +415,7 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
         cell(&driver, "self-checkout", "Coupon").map(|cell| (cell.levels, cell.narrow.is_some())),
         Some((Levels::R, true))
     );
-    driver.press("g enter home");
+    driver.press("enter home");
     for _ in 0..data.expect("an endpoint of Data") {
         driver.press("down");
     }
@@ -471,7 +470,7 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
         .type_text("self")
         .press("enter e tab")
         .type_text(" Mine.")
-        .press("enter p enter tab");
+        .press("enter p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter");
     let Some(Phase::Conflict { theirs, .. }) =
@@ -507,7 +506,7 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
 #[test]
 fn what_others_alone_have_changed_is_not_marked_as_changed_by_both() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter");
     let screen = driver.screen();
@@ -517,7 +516,7 @@ fn what_others_alone_have_changed_is_not_marked_as_changed_by_both() {
 #[test]
 fn after_a_conflict_a_silent_node_is_no_refusal() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".to_owned())));
     driver.press("enter");
@@ -532,7 +531,7 @@ fn after_a_conflict_a_silent_node_is_no_refusal() {
 #[test]
 fn mine_is_dropped_after_a_conflict() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter d");
     assert!(driver.model.stage.edits.is_empty());
@@ -658,7 +657,7 @@ fn a_token_is_shown_once_copied_and_in_no_dump() {
         .type_text("edge-1")
         .press("enter")
         .type_text("Edge gateway")
-        .press("enter");
+        .press("enter p");
     assert_eq!(driver.model.view, View::Pending, "{}", driver.screen());
     assert!(!driver.screen().contains("bw_"));
     apply(&mut driver);
@@ -682,7 +681,7 @@ fn a_credential_is_revoked_by_typing_its_id() {
     driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter");
     apply(&mut driver);
     driver.press("esc esc 1 4 tab tab tab /");
-    driver.type_text("edge-1").press("enter d enter").type_text("edge-1").press("enter");
+    driver.type_text("edge-1").press("enter d p enter").type_text("edge-1").press("enter");
     assert!(
         driver
             .world
@@ -806,7 +805,7 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
 #[test]
 fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab enter 8 down down d").type_text("3");
+    driver.press("2 end enter down b p enter y 8 down down d").type_text("3");
     driver
         .world
         .faults
@@ -861,7 +860,7 @@ fn a_change_of_members_is_told_where_there_is_no_org() {
 #[test]
 fn whoever_removes_something_is_told_that_its_id_is_gone_for_good() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 /").type_text("tess").press("enter d enter");
+    driver.press("4 /").type_text("tess").press("enter d p enter");
     assert!(driver.screen().contains("The ID cannot be reused"), "{}", driver.screen());
 }
 
@@ -893,7 +892,7 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
         .type_text("ines")
         .press("enter")
         .type_text("Ines")
-        .press("enter");
+        .press("enter p");
     assert_eq!(driver.model.view, View::Pending, "{}", driver.screen());
     apply(&mut driver);
     driver.seconds(3);
@@ -928,13 +927,10 @@ fn an_org_that_is_not_there_says_so_and_can_be_created() {
 #[test]
 fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done() {
     let mut driver = Driver::settled();
-    driver.press("3 a").type_text("pop-up").press("enter p");
+    driver.press("3 a").type_text("pop-up").press("enter p T");
     let store = driver.world.org(ORG).stores.keys().next().expect("a store").to_string();
     let screen = driver.screen();
-    assert!(
-        screen.contains("lose Read+Write on Points (Data)") && !screen.contains("Combined impact"),
-        "{screen}"
-    );
+    assert!(screen.contains("Points (Data)") && !screen.contains("Combined impact"), "{screen}");
     // The sheet alone touches nobody: no store has the group.
     driver
         .press("2 /")
@@ -944,11 +940,11 @@ fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done()
         .press("enter b p down");
     let screen = driver.screen();
     assert!(
-        screen.contains("no change in access") && screen.contains("Combined impact of 2 changes"),
+        screen.contains("No change in access") && screen.contains("Combined impact of 2 changes"),
         "{screen}"
     );
     assert!(
-        screen.contains("1 store and 3 tills") && !screen.contains("on Points (Data)"),
+        screen.contains("1 store and 3 tills") && !screen.contains(", Points (Data)"),
         "{screen}"
     );
     // The allocation alone would deny this, as would the sheet alone; the question asks about both.

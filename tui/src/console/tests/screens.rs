@@ -329,7 +329,7 @@ fn a_filter_in_force_is_always_seen() {
     driver
         .press("2 end enter e")
         .type_text("Weekend stalls at the harbour and at the summer fair")
-        .press("enter enter p enter tab enter");
+        .press("enter enter p enter y");
     driver
         .press("2 /")
         .type_text("weekend")

@@ -48,9 +48,9 @@ fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
     driver.press("p");
     assert!(driver.screen().contains("gain Read+Write on Points (Data)"), "{}", driver.screen());
     // Nobody loses anything: Enter on Apply, with Cancel focused first.
-    driver.press("enter enter");
-    assert!(driver.sent.is_empty(), "Cancel had the focus");
-    driver.press("enter tab enter");
+    driver.press("enter n");
+    assert!(driver.sent.is_empty(), "it was cancelled");
+    driver.press("enter y");
     assert_eq!(driver.sent.len(), 1);
     assert_eq!(levels(&driver, "self-checkout", "Points", Class::Data), Levels::all());
     assert!(driver.model.stage.edits.is_empty());
@@ -73,7 +73,7 @@ fn ag_16_ten_marked_stores_of_one_zone_are_one_change() {
     }
     driver.press("a").type_text("click").press("enter");
     assert_eq!(driver.model.stage.edits.len(), 1);
-    driver.press("p enter Y");
+    driver.press("p enter y");
     let sent = driver.sent.first().expect("it was sent");
     match decode_command(&sent.command).expect("it decodes") {
         Command::Allocate { stores, group: Some(to), .. } => {
@@ -91,7 +91,7 @@ fn what_is_sent_is_what_was_previewed() {
     driver.press("2 end enter down b p");
     let staged = driver.model.stage.edits.first().expect("staged").clone();
     let Phase::Previewed(previewed) = staged.phase else { panic!("{:?}", staged.phase) };
-    driver.press("enter tab enter");
+    driver.press("enter y");
     let sent = driver.sent.first().expect("sent");
     assert_eq!((&sent.command, &sent.reads), (&previewed.command, &previewed.reply.reads));
     assert_eq!(sent.expect.as_ref(), Some(&previewed.reply.digest));
@@ -127,7 +127,7 @@ fn enter_before_the_preview_is_there_confirms_once_it_is() {
 }
 
 #[test]
-fn a_loss_wants_a_capital_y() {
+fn a_loss_starts_on_cancel() {
     let mut driver = Driver::settled();
     driver
         .press("2 /")
@@ -135,9 +135,9 @@ fn a_loss_wants_a_capital_y() {
         .press("enter enter /")
         .type_text("coupon")
         .press("enter d p enter");
-    driver.press("y enter");
-    assert!(driver.sent.is_empty(), "a small y is not enough, and Enter is on Cancel");
-    driver.press("enter Y");
+    driver.press("enter");
+    assert!(driver.sent.is_empty(), "Enter is on Cancel");
+    driver.press("enter y");
     assert_eq!(driver.sent.len(), 1);
 }
 
@@ -164,7 +164,7 @@ fn ag_11_a_built_in_shows_why_it_cannot_be_edited() {
 #[test]
 fn nothing_is_sent_from_a_read_only_console() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     // Even a confirmation that was open already stops at the boundary.
     driver.model.read_only = true;
     driver.press("enter");
@@ -176,7 +176,7 @@ fn nothing_is_sent_from_a_read_only_console() {
 #[test]
 fn a_conflict_keeps_the_edit() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     let other = Command::EditGroup {
         widen: Vec::new(),
         org: ORG.parse().expect("a code"),
@@ -200,7 +200,7 @@ fn a_conflict_keeps_the_edit() {
 #[test]
 fn an_unknown_outcome_is_asked_for_until_it_is_known() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let staged = driver.model.stage.edits.first().expect("it isn't forgotten").clone();
@@ -228,7 +228,7 @@ fn an_unknown_outcome_is_asked_for_until_it_is_known() {
 #[test]
 fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let id = driver
@@ -332,7 +332,7 @@ fn enter_typed_ahead_in_a_picker_chooses_what_was_typed() {
     assert!(driver.model.stage.edits.is_empty(), "the list still has every group, Admin on top");
     driver.settle();
     assert_eq!(driver.model.view, View::Pending, "what was typed behind it came behind it");
-    assert!(driver.screen().contains("allocate Instore to 1 store"), "{}", driver.screen());
+    assert!(driver.screen().contains("Allocate Instore to 1 store"), "{}", driver.screen());
     // Esc gives up waiting, and nothing is chosen later.
     driver.press("3 a");
     for key in ["p", "o", "s", "enter", "esc"] {
@@ -540,7 +540,7 @@ fn suspending_a_store_is_staged_and_taken_back_by_the_same_key() {
     assert_eq!(driver.model.stage.edits.len(), 1);
     driver.press("A");
     assert!(driver.model.stage.edits.is_empty());
-    driver.press("A p enter Y");
+    driver.press("A p enter y");
     assert_eq!(driver.sent.len(), 1);
 }
 
@@ -640,7 +640,7 @@ fn quitting_asks_while_anything_is_staged() {
     assert!(!driver.model.quit);
     driver.press("enter");
     assert!(!driver.model.quit, "Cancel has the focus");
-    driver.press("q tab enter");
+    driver.press("q y");
     assert!(driver.model.quit);
 }
 
@@ -848,7 +848,7 @@ fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
 fn a_refused_receipt_is_dropped_whatever_the_message_says() {
     let keeps_receipt = |code: &str, message: &str| {
         let mut driver = Driver::settled();
-        driver.press("2 end enter down b p enter tab enter");
+        driver.press("2 end enter down b p enter y");
         assert!(driver.model.receipt.is_some());
         driver.world.down.set(Some(crate::api::CallError::new(code, message)));
         driver.press("4");
@@ -861,7 +861,7 @@ fn a_refused_receipt_is_dropped_whatever_the_message_says() {
 #[test]
 fn what_is_committed_is_read_back_at_its_receipt() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab enter");
+    driver.press("2 end enter down b p enter y");
     let receipt = driver.model.receipt.clone().expect("a receipt");
     let effects = update(&mut driver.model, Msg::Input(event_of("3")));
     let mut lists = effects.iter().filter_map(|effect| match effect {
@@ -955,7 +955,7 @@ fn a_till_is_made_where_the_tills_of_a_store_are() {
         .press("enter");
     let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
     assert!(
-        title.contains("till create") && title.contains("east-1/t9"),
+        title.starts_with("Create till") && title.contains("east-1/t9"),
         "{title}: {}",
         driver.screen()
     );

@@ -156,7 +156,7 @@ fn after_a_proposal_z_undoes_nothing_older() {
 #[test]
 fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     driver.write_fate = None;
@@ -195,7 +195,9 @@ fn an_edit_that_others_have_made_already_does_not_vanish_without_a_word() {
     driver.press("p");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
     assert!(
-        driver.screen().contains("this change has already been made: edit Self-checkout: 1 cell"),
+        driver.screen().contains(
+            "this change has already been made: Set Points (Data) to Read in Self-checkout"
+        ),
         "{}",
         driver.screen()
     );
@@ -215,14 +217,14 @@ fn a_late_answer_cancels_no_confirmation() {
     assert!(matches!(driver.model.overlay, Some(Overlay::Confirm(_))), "{}", driver.screen());
     driver.world.given(edit_self_checkout(Some("Theirs."), Vec::new()));
     driver.waiting.extend(late);
-    driver.press("tab enter");
+    driver.press("y");
     assert_eq!(driver.sent.len(), 1, "{}", driver.screen());
 }
 
 #[test]
 fn a_confirmation_that_sends_nothing_says_so() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("2 end enter down b p enter");
     driver.model.stage.edits[0].phase = Phase::Staged;
     driver.press("enter");
     assert!(
@@ -253,7 +255,7 @@ fn an_edit_is_proposed_only_while_the_org_wants_that() {
     driver.press("3 A");
     driver.model.stage.edits[0].propose = true;
     driver.press("p");
-    assert!(driver.screen().contains("propose: suspend"), "{}", driver.screen());
+    assert!(driver.screen().contains("Propose: Suspend"), "{}", driver.screen());
     driver.press("R");
-    assert!(!driver.screen().contains("propose: suspend"), "{}", driver.screen());
+    assert!(!driver.screen().contains("Propose: Suspend"), "{}", driver.screen());
 }

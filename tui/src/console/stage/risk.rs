@@ -1,0 +1,126 @@
+//! How much a confirmation asks for. That depends only on the access that is lost.
+
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::impact::Impact;
+use bailiwick_policy::object::{CredentialKind, Object};
+use bailiwick_policy::outcome::Change;
+use bailiwick_policy::plan::is_undoable;
+use bailiwick_rpc::api::PreviewReply;
+
+/// A loss is large if it affects this many stores, places, or users and applications.
+const LARGE_LOSS: u64 = 25;
+
+/// The risk of a change, which decides how it is confirmed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Risk {
+    /// Nobody loses access.
+    Plain,
+    /// Somebody loses access. The dialog starts on Cancel.
+    Loss,
+    /// The loss is large or irreversible. Typing this name confirms it.
+    Typed(String),
+}
+
+impl Risk {
+    pub fn of(command: &Command, reply: &PreviewReply) -> Self {
+        let suspends_org = matches!(command, Command::Suspend { target: ObjectId::Org(_) });
+        if suspends_org || is_large(&reply.impact) || is_irreversible(command, reply) {
+            Self::Typed(name_to_type(command, reply))
+        } else if reply.impact.takes_access() {
+            Self::Loss
+        } else {
+            Self::Plain
+        }
+    }
+}
+
+/// Whether a change takes away access that an undo can't restore.
+pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
+    match command {
+        // The impact doesn't count credentials.
+        Command::RevokeCredential { .. } => true,
+        // This revokes only keys that have expired.
+        Command::RotateKey { overlap_ms: Some(1..), .. } => false,
+        _ => {
+            reply.changes.iter().any(ends_sign_in)
+                || (reply.impact.takes_access() && !is_undoable(command, &reply.changes))
+        }
+    }
+}
+
+/// Whether a change revokes a key or a token. An unused invitation can simply be issued again.
+fn ends_sign_in(change: &Change) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
+            !before.revoked
+                && after.revoked
+                && !matches!(after.kind, CredentialKind::Invitation { .. })
+        }
+        _ => false,
+    }
+}
+
+fn is_large(impact: &Impact) -> bool {
+    let stores = impact.rows.iter().filter(|row| row.endpoints_lost > 0).map(|row| row.stores);
+    let people = impact.people.iter().filter(|row| row.lost > 0).map(|row| row.subjects);
+    let places = impact.places.iter().filter(|row| !row.opens).map(|row| row.places);
+    stores.sum::<u64>().max(people.sum()).max(places.sum()) >= LARGE_LOSS
+}
+
+/// The ID of the one object that a command is about, or else the code of its organisation.
+fn name_to_type(command: &Command, reply: &PreviewReply) -> String {
+    match command {
+        Command::RevokeCredential { id } => id.to_string(),
+        Command::RotateKey { application, .. } => application.to_string(),
+        Command::Suspend { target } | Command::Remove { target, .. } => {
+            let text = target.to_string();
+            text.split_once(':').map_or(text.as_str(), |(_, key)| key).to_owned()
+        }
+        _ => command
+            .org()
+            .or_else(|| reply.changes.iter().find_map(Change::org))
+            .map_or_else(|| "platform".to_owned(), ToString::to_string),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bailiwick_policy::impact::{PeopleRow, PlacesRow};
+
+    use super::*;
+
+    #[test]
+    fn the_risk_grows_with_the_loss_and_never_with_the_gain() {
+        let org = "acme".parse().expect("a code");
+        let command = Command::SetDefault { org, group: None, observe: false };
+        let risk = |impact| Risk::of(&command, &PreviewReply { impact, ..Default::default() });
+        let people = |subjects, lost| {
+            let row = PeopleRow {
+                subjects,
+                examples: vec!["user:mia".into()],
+                gained: 1,
+                lost,
+                gained_examples: vec![],
+                lost_examples: vec![],
+                later: false,
+                org: None,
+            };
+            Impact { people: vec![row], ..Impact::default() }
+        };
+        let places = |places, opens| {
+            let row = PlacesRow { opens, places, examples: vec![], org: None };
+            Impact { places: vec![row], ..Impact::default() }
+        };
+        for gain in [Impact::default(), people(10_000, 0), places(10_000, true)] {
+            assert_eq!(risk(gain), Risk::Plain);
+        }
+        let endpoints = Impact { lost: 1, ..Impact::default() };
+        for loss in [endpoints, people(LARGE_LOSS - 1, 2), places(1, false)] {
+            assert_eq!(risk(loss), Risk::Loss);
+        }
+        for large in [people(LARGE_LOSS, 1), places(LARGE_LOSS, false)] {
+            assert_eq!(risk(large), Risk::Typed("acme".to_owned()));
+        }
+    }
+}

@@ -1,0 +1,290 @@
+//! The text of a preview: who gains and loses access, the warnings, and the changed objects.
+
+use bailiwick_policy::access::{Class, Levels};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::ResourceId;
+use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, among, counted, stores_and_tills};
+use bailiwick_policy::object::CredentialKind;
+use bailiwick_rpc::api::PreviewReply;
+use ratatui::style::Style;
+
+use super::risk::is_irreversible;
+use crate::console::theme::Theme;
+use crate::console::widgets::canvas::TextLine;
+use crate::sentence::capitalised;
+use crate::show::{change_lines, changes_lines};
+
+/// The classes of stores, or of people, that the short form describes.
+const SHORT_ROWS: usize = 4;
+/// The rights that the short form lists for a class of people.
+const SHORT_RIGHTS: usize = 3;
+/// The most lines about changed objects, in the short and in the full form.
+const CHANGE_LINES: (usize, usize) = (16, 200);
+
+/// What to do about a warning, by a fragment of its text: warnings have no codes.
+const FIXES: &[(&str, &str)] = &[
+    ("outside their own places", "add the place to the user's own places (Users, Edit) first"),
+    ("is an owner and holds everything", "discard this change, or make the user an admin first"),
+    ("still has permission set", "remove the set at the other places too (Users, Remove set)"),
+    ("default group", "set a default (Groups, Default), or allocate a group (Stores, Allocate)"),
+    ("has no contact", "enter a contact (Organisations, Settings)"),
+    ("is suspended", "resume the user (Users, Suspend/resume)"),
+    ("goes on letting in", "if the key has leaked, rotate it again and choose Revoke now"),
+    ("never ends", "rotate the key again and fill in Key lifetime"),
+    ("goes back by itself", "to keep the group, allocate it instead (Stores, Allocate)"),
+    ("neither roles, scopes", "assign a role to it (Applications, Assign role)"),
+    ("doesn't narrow what role", "remove the role (Applications, Remove role)"),
+    ("setting the roles takes away", "add the new role instead (Applications, Assign role)"),
+    ("tokens of an identity provider", "suspend the application (Applications, Suspend/resume)"),
+    ("invit", "issue a new sign-in code (Users, Invite)"),
+    ("can sign in already", "revoke the credentials that are not needed (Credentials, Revoke)"),
+    ("rotate or revoke", "revoke those credentials (Credentials, Revoke)"),
+    ("rotate-key", "issue a key for each (Applications, Rotate key)"),
+    ("have cells on resource", "check those groups in the matrix, or choose another name"),
+    ("could sign in as", "pass the secret on without keeping a copy"),
+];
+const GENERAL_FIX: &str = "if you don't intend this, discard the change and stage a corrected one";
+
+/// The headline of a change, and the consequences that its impact doesn't show.
+pub fn outcome(theme: &Theme, command: &Command, reply: &PreviewReply) -> Vec<TextLine> {
+    let revoked = match command {
+        Command::RevokeCredential { .. } => Some("✗ The credential stops working at once"),
+        Command::RotateKey { overlap_ms: None | Some(0), .. }
+            if is_irreversible(command, reply) =>
+        {
+            Some("✗ The old keys stop working at once")
+        }
+        _ => None,
+    };
+    let mut lines = Vec::from_iter(revoked.map(|text| (text.to_owned(), theme.bad)));
+    if let Command::CreateCredential { kind: CredentialKind::Operator, .. } = command {
+        lines.push(("▲ Its holder gets full access to every organisation".to_owned(), theme.warn));
+    }
+    if lines.is_empty() || !reply.impact.is_none() {
+        lines.extend(headline(theme, &reply.impact));
+    }
+    if is_irreversible(command, reply) {
+        lines.push(("▲ An undo cannot restore all of this access".to_owned(), theme.warn));
+    }
+    if matches!(command, Command::Remove { .. }) {
+        lines.push(("▲ The ID cannot be reused.".to_owned(), theme.warn));
+    }
+    lines
+}
+
+/// Who loses and who gains access, in at most a line each.
+pub fn headline(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
+    if impact.is_none() {
+        return vec![("✓ No change in access".to_owned(), theme.good)];
+    }
+    let lost = affected(impact, "lose", |row| row.endpoints_lost, |row| row.lost);
+    let gained = affected(impact, "gain", |row| row.endpoints_gained, |row| row.gained);
+    let places = |opens: bool, verb: &str| {
+        let count: u64 =
+            impact.places.iter().filter(|row| row.opens == opens).map(|row| row.places).sum();
+        let ending = if count == 1 { "s" } else { "" };
+        (count > 0).then(|| format!("{} {verb}{ending}", counted(count, "place")))
+    };
+    let join = |parts: [Option<String>; 2]| parts.into_iter().flatten().collect::<Vec<_>>();
+    let (lost, gained) =
+        (join([lost, places(false, "close")]), join([gained, places(true, "open")]));
+    let mut lines = Vec::new();
+    if !lost.is_empty() {
+        lines.push((format!("✗ {}", lost.join("; ")), theme.bad));
+    }
+    if !gained.is_empty() {
+        lines.push((format!("+ {}", gained.join("; ")), theme.good));
+    }
+    if lost.is_empty() {
+        lines.push(("✓ Nobody loses access".to_owned(), theme.good));
+    }
+    lines
+}
+
+/// `2 stores and 6 tills lose access`; `None` if nobody does.
+fn affected(
+    impact: &Impact,
+    verb: &str,
+    endpoints: fn(&ImpactRow) -> u64,
+    rights: fn(&PeopleRow) -> u64,
+) -> Option<String> {
+    let rows = || impact.rows.iter().filter(|row| endpoints(row) > 0);
+    let (stores, tills) = (rows().map(|row| row.stores).sum(), rows().map(|row| row.tills).sum());
+    let people = || impact.people.iter().filter(|row| rights(row) > 0);
+    let count: u64 = people().map(|row| row.subjects).sum();
+    let mut subjects = Vec::new();
+    if stores + tills > 0 {
+        subjects.push(stores_and_tills(stores, tills));
+    }
+    if count > 0 {
+        let examples = || people().flat_map(|row| &row.examples);
+        let are_all =
+            |kind| examples().count() as u64 == count && examples().all(|id| id.starts_with(kind));
+        subjects.push(if are_all("user:") {
+            counted(count, "user")
+        } else if are_all("application:") {
+            counted(count, "application")
+        } else {
+            format!("{count} users or applications")
+        });
+    }
+    let ending = if stores + tills + count == 1 { "s" } else { "" };
+    (!subjects.is_empty()).then(|| format!("{} {verb}{ending} access", subjects.join(", ")))
+}
+
+/// Each warning, followed by its fix.
+pub fn warnings(theme: &Theme, warnings: &[String]) -> Vec<TextLine> {
+    let mut lines = Vec::new();
+    for warning in warnings {
+        let known = FIXES.iter().find(|(fragment, _)| warning.contains(fragment));
+        let fix = known.map_or(GENERAL_FIX, |(_, fix)| fix);
+        lines.push((format!("▲ {}", capitalised(warning)), theme.warn));
+        lines.push((format!("  ↳ Fix: {fix}"), theme.text));
+    }
+    lines
+}
+
+/// What each class of stores and of people gains and loses. The short form has the largest
+/// classes, losses first, and names only some rights.
+pub fn details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
+    let most = if is_full { usize::MAX } else { SHORT_ROWS };
+    let mut lines = Vec::new();
+    let mut rows: Vec<&ImpactRow> = impact.rows.iter().collect();
+    rows.sort_by_key(|row| row.endpoints_lost == 0);
+    for row in rows.iter().take(most) {
+        lines.extend(store_lines(theme, row, is_full));
+    }
+    let mut people: Vec<&PeopleRow> = impact.people.iter().collect();
+    people.sort_by_key(|row| row.lost == 0);
+    for row in people.iter().take(most) {
+        lines.extend(people_lines(theme, row, is_full));
+    }
+    let rest = rows.iter().skip(most).map(|row| row.stores).sum::<u64>();
+    if rest > 0 {
+        lines.push((format!("and {}", counted(rest, "more store")), theme.dim));
+    }
+    let rest = people.iter().skip(most).map(|row| row.subjects).sum::<u64>();
+    if rest > 0 {
+        lines.push((format!("and {rest} more among users and applications"), theme.dim));
+    }
+    for row in &impact.places {
+        let only = Impact { places: vec![row.clone()], ..Impact::default() };
+        let style = if row.opens { theme.good } else { theme.bad };
+        lines.extend(only.lines().into_iter().map(|line| (line, style)));
+    }
+    lines
+}
+
+fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
+    let mut lines = vec![(row.heading(), theme.text)];
+    for (sign, verb, cells, style) in
+        [("-", "lose", &row.cells_lost, theme.bad), ("+", "gain", &row.cells_gained, theme.good)]
+    {
+        for levels in [Levels::all(), Levels::W, Levels::R] {
+            let names = cell_names(cells, levels);
+            if !names.is_empty() {
+                let list = list(&names, names.len() as u64, is_full);
+                lines.push((format!("  {sign} {} {levels} on {list}", row.clause(verb)), style));
+            }
+        }
+    }
+    if !row.examples.is_empty() {
+        let stores = list(&row.examples, row.stores.max(row.examples.len() as u64), is_full);
+        lines.push((format!("  affected stores: {stores}"), theme.dim));
+    }
+    lines
+}
+
+fn cell_names(cells: &[(ResourceId, Class, Levels)], wanted: Levels) -> Vec<String> {
+    let cells = cells.iter().filter(|(.., levels)| *levels == wanted);
+    cells.map(|(resource, class, _)| format!("{resource} ({class})")).collect()
+}
+
+/// The first names out of `count`; in the full form, all that are known.
+fn list(names: &[impl std::fmt::Display], count: u64, is_full: bool) -> String {
+    if !is_full {
+        return among(names, count);
+    }
+    let all = names.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    match count.saturating_sub(names.len() as u64) {
+        0 => all,
+        rest => format!("{all} and {rest} more"),
+    }
+}
+
+fn people_lines(theme: &Theme, row: &PeopleRow, is_full: bool) -> Vec<TextLine> {
+    let mut row = row.clone();
+    if !is_full {
+        row.lost_examples.truncate(SHORT_RIGHTS);
+        row.gained_examples.truncate(SHORT_RIGHTS);
+    }
+    let line = |line: String| match line.strip_prefix("  ") {
+        Some(right) if right.starts_with("lose") => (format!("  - {right}"), theme.bad),
+        Some(right) => (format!("  + {right}"), theme.good),
+        None => (line, theme.text),
+    };
+    row.lines().into_iter().map(line).collect()
+}
+
+/// The changed objects. The short form describes objects with the same differences together.
+pub fn changes(theme: &Theme, reply: &PreviewReply, is_full: bool) -> Vec<TextLine> {
+    let lines = if is_full {
+        changes_lines(&reply.changes, reply.changes_total, CHANGE_LINES.1)
+    } else {
+        grouped_changes(reply)
+    };
+    lines.into_iter().map(|line| (line.clone(), change_style(theme, &line))).collect()
+}
+
+fn grouped_changes(reply: &PreviewReply) -> Vec<String> {
+    /// Objects with the same sign and the same differences.
+    struct Group {
+        sign: String,
+        objects: Vec<String>,
+        differences: Vec<String>,
+    }
+    let mut groups: Vec<Group> = Vec::new();
+    for change in &reply.changes {
+        let mut lines = change_lines(change).into_iter();
+        let Some(first) = lines.next() else { continue };
+        let (sign, object) = first.split_once(' ').unwrap_or(("~", &first));
+        let differences: Vec<String> = lines.collect();
+        // A new object's line has all its fields.
+        let is_alike = |group: &&mut Group| {
+            sign != "+" && group.sign == sign && group.differences == differences
+        };
+        match groups.iter_mut().find(is_alike) {
+            Some(group) => group.objects.push(object.to_owned()),
+            None => groups.push(Group {
+                sign: sign.to_owned(),
+                objects: vec![object.to_owned()],
+                differences,
+            }),
+        }
+    }
+    let (mut lines, mut rest) = (Vec::new(), reply.changes_total);
+    for Group { sign, objects, differences } in groups {
+        if lines.len() >= CHANGE_LINES.0 {
+            break;
+        }
+        rest = rest.saturating_sub(objects.len() as u64);
+        lines.push(format!("{sign} {}", among(&objects, objects.len() as u64)));
+        lines.extend(differences);
+    }
+    if rest > 0 {
+        lines.push(format!("and {rest} more"));
+    }
+    lines
+}
+
+fn change_style(theme: &Theme, line: &str) -> Style {
+    let value = match line.strip_prefix("    ") {
+        Some(difference) => difference.split_once(": ").map_or(difference, |(_, value)| value),
+        None => line,
+    };
+    match value.split_once(' ') {
+        Some(("+", _)) => theme.good,
+        Some(("-", _)) => theme.bad,
+        _ => theme.text,
+    }
+}

@@ -1,0 +1,222 @@
+//! The confirmation dialog, which is the same for every change and for quitting.
+
+use bailiwick_policy::impact::counted;
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use ratatui::layout::Rect;
+
+use super::canvas::{Canvas, TextLine, folded, width};
+use super::dialog::{Overlay, boxed, buttons, field};
+use crate::cli::import::Tried;
+use crate::cli::invocation::Invocation;
+use crate::console::effect::Effects;
+use crate::console::model::{Model, Tone};
+use crate::console::screens::answers;
+use crate::console::stage::{Risk, StagedId, pipeline};
+use crate::console::text_input::TextInput;
+
+const WIDTH: u16 = 76;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Act {
+    Send(StagedId),
+    /// Runs an import or a membership change after its dry run.
+    Run(Invocation, Tried),
+    Quit,
+}
+
+/// A question whose risk decides how it is answered.
+#[derive(Clone, Debug)]
+pub struct Confirm {
+    text: Vec<TextLine>,
+    pub risk: Risk,
+    /// Whether the confirming button has the focus.
+    on_yes: bool,
+    input: TextInput,
+    /// The first visible line of a text that doesn't fit.
+    scroll: usize,
+    act: Act,
+}
+
+impl Confirm {
+    /// Opens the dialog. The first line says what is done, and the others what follows from it.
+    pub fn open(model: &mut Model, text: Vec<String>, risk: Risk, act: Act) {
+        let theme = model.theme;
+        let styles = std::iter::once(theme.title).chain(std::iter::repeat(theme.text));
+        let mut text: Vec<TextLine> = text.into_iter().zip(styles).collect();
+        if risk == Risk::Loss {
+            text.insert(text.len().min(1), ("✗ This change removes access".to_owned(), theme.bad));
+        }
+        Self::open_styled(model, text, risk, act);
+    }
+
+    /// Opens the dialog with a text that states any loss itself.
+    pub fn open_styled(model: &mut Model, text: Vec<TextLine>, risk: Risk, act: Act) {
+        let on_yes = risk == Risk::Plain && act != Act::Quit;
+        let confirm = Self { text, risk, on_yes, input: TextInput::default(), scroll: 0, act };
+        model.overlay = Some(Overlay::Confirm(Box::new(confirm)));
+    }
+
+    /// The staged edit that the dialog is about.
+    pub fn staged(&self) -> Option<StagedId> {
+        if let Act::Send(staged) = self.act { Some(staged) } else { None }
+    }
+
+    pub(super) fn hints(&self) -> Vec<(&'static str, &'static str)> {
+        match self.risk {
+            Risk::Typed(_) => vec![("enter", "Apply"), ("esc", "Cancel")],
+            Risk::Plain | Risk::Loss => vec![
+                ("y", self.yes_label()),
+                ("n/esc", "Cancel"),
+                ("tab", "Switch button"),
+                ("enter", "Select"),
+            ],
+        }
+    }
+
+    fn yes_label(&self) -> &'static str {
+        if self.act == Act::Quit { "Quit" } else { "Apply" }
+    }
+
+    /// The rows below the text: a blank one, the name to type, and the buttons.
+    fn footer_rows(&self) -> u16 {
+        if matches!(self.risk, Risk::Typed(_)) { 3 } else { 2 }
+    }
+
+    /// The wrapped text, and the number of its lines that fit when the dialog is in `area`.
+    fn layout(&self, area: Rect) -> (Vec<TextLine>, u16) {
+        let columns = usize::from(WIDTH.min(area.width)).saturating_sub(4);
+        let text = folded(self.text.iter().cloned(), columns);
+        let room = area.height.saturating_sub(2 + self.footer_rows());
+        let rows = u16::try_from(text.len()).unwrap_or(u16::MAX).min(room);
+        (text, rows)
+    }
+
+    fn scroll_by(&mut self, area: Rect, by: isize) {
+        let (text, rows) = self.layout(area);
+        let end = text.len().saturating_sub(usize::from(rows));
+        self.scroll = self.scroll.saturating_add_signed(by).min(end);
+    }
+}
+
+/// Whether the question that comes before quitting is open.
+pub fn asks_to_quit(model: &Model) -> bool {
+    matches!(&model.overlay, Some(Overlay::Confirm(confirm)) if confirm.act == Act::Quit)
+}
+
+/// Quits, or asks first if anything would be lost.
+pub fn ask_to_quit(model: &mut Model, _: &mut Effects) {
+    if let Some(Overlay::Secret { warned: warned @ false }) = &mut model.overlay {
+        *warned = true;
+        return;
+    }
+    if let Some(Overlay::Form(form)) =
+        model.overlay.take_if(|overlay| matches!(overlay, Overlay::Form(_)))
+    {
+        form.keep(model);
+        return model.notify(Tone::Plain, "form closed; press ctrl-c again to quit");
+    }
+    let text = lost_by_quitting(model);
+    model.quit = text.is_empty() || asks_to_quit(model);
+    if !model.quit {
+        Confirm::open(model, text, Risk::Plain, Act::Quit);
+    }
+}
+
+fn lost_by_quitting(model: &Model) -> Vec<String> {
+    let under_way = model.stage.under_way();
+    let staged = model.stage.edits.len() - under_way;
+    let mut text = Vec::new();
+    if staged > 0 {
+        text.push(format!("{} will be discarded.", counted(staged as u64, "pending change")));
+    }
+    if under_way > 0 {
+        text.push(format!(
+            "{} in flight may still be applied. Request IDs are printed on exit so that you can \
+             check the outcome.",
+            counted(under_way as u64, "change")
+        ));
+    }
+    if model.jobs.is_running {
+        text.push(String::from(if model.jobs.is_import() {
+            "The running import will stop. Run `bailiwick jobs` to see how to resume it."
+        } else {
+            "The running membership change may continue. Check it with `bailiwick cluster status`."
+        }));
+    }
+    text
+}
+
+/// Handles a key other than Esc. Returns the dialog if it stays open.
+pub(super) fn on_key(
+    model: &mut Model,
+    mut confirm: Box<Confirm>,
+    key: &KeyEvent,
+    fx: &mut Effects,
+) -> Option<Overlay> {
+    let is_control = key.modifiers.contains(KeyModifiers::CONTROL);
+    match (&confirm.risk, key.code) {
+        (_, KeyCode::Up) => confirm.scroll_by(model.body(), -1),
+        (_, KeyCode::Down) => confirm.scroll_by(model.body(), 1),
+        (_, KeyCode::PageUp) => confirm.scroll_by(model.body(), -5),
+        (_, KeyCode::PageDown) => confirm.scroll_by(model.body(), 5),
+        (_, KeyCode::Enter) if confirm.on_yes => return perform(model, confirm.act, fx),
+        (Risk::Typed(name), KeyCode::Enter) => {
+            let text = format!("type `{name}` exactly to confirm, or press esc to cancel");
+            model.notify(Tone::Warn, text);
+            confirm.input.select();
+        }
+        (Risk::Typed(name), _) => {
+            confirm.input.edit(key);
+            confirm.on_yes = confirm.input.value() == name;
+        }
+        _ if is_control => {}
+        (_, KeyCode::Char('y' | 'Y')) => return perform(model, confirm.act, fx),
+        (_, KeyCode::Enter | KeyCode::Char('n' | 'N')) => return None,
+        (_, KeyCode::Tab | KeyCode::BackTab) => confirm.on_yes = !confirm.on_yes,
+        (_, KeyCode::Left | KeyCode::Char('h')) => confirm.on_yes = false,
+        (_, KeyCode::Right | KeyCode::Char('l')) => confirm.on_yes = true,
+        _ => {}
+    }
+    Some(Overlay::Confirm(confirm))
+}
+
+fn perform(model: &mut Model, act: Act, fx: &mut Effects) -> Option<Overlay> {
+    match act {
+        Act::Quit => model.quit = true,
+        _ if model.read_only => {
+            model.notify(Tone::Warn, "cannot apply the change: the console is read-only")
+        }
+        Act::Send(staged) => pipeline::send(model, staged, fx),
+        Act::Run(command, tried) => answers::run(model, command, tried, fx),
+    }
+    None
+}
+
+pub(super) fn draw(canvas: &mut Canvas<'_>, area: Rect, confirm: &Confirm) {
+    let (text, rows) = confirm.layout(area);
+    let title = if confirm.act == Act::Quit { "Quit?" } else { "Confirm change" };
+    let inner = boxed(canvas, area, (WIDTH, rows + 2 + confirm.footer_rows()), title);
+    canvas.paged(Rect { height: rows, ..inner }, &text, confirm.scroll);
+    let last = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner };
+    let yes = confirm.yes_label();
+    let row = match &confirm.risk {
+        Risk::Typed(name) => {
+            let line = Rect { y: last.y.saturating_sub(1), ..last };
+            let prompt = format!("Type {name} to confirm:");
+            // A long name must leave room for the input.
+            let (prompt, line) = if width(&prompt) + 12 > line.width {
+                let above = line.y.saturating_sub(1);
+                canvas.text((line.x, above), line.width, &prompt, canvas.theme.accent);
+                ("›".to_owned(), line)
+            } else {
+                (prompt, line)
+            };
+            field(canvas, line, &prompt, &confirm.input, true);
+            [("Cancel (esc)".to_owned(), KeyCode::Esc), (format!("{yes} (enter)"), KeyCode::Enter)]
+        }
+        Risk::Plain | Risk::Loss => {
+            [("Cancel (n)".to_owned(), KeyCode::Esc), (format!("{yes} (y)"), KeyCode::Char('y'))]
+        }
+    };
+    buttons(canvas, last, &row, Some(usize::from(confirm.on_yes)));
+}
