@@ -216,3 +216,24 @@ pub const LEEWAY_S_MAX: u32 = 300;
 ///
 /// Bounds the size of one object.
 pub const HELD_MAX: usize = 1_000;
+
+/// Maximum number of cells in one window of a permission matrix. `bailiwick matrix` reads larger
+/// matrices in several windows.
+pub const MATRIX_WINDOW_CELLS_MAX: usize = 20_000;
+
+/// Maximum estimated size of one window of a permission matrix, unless it has a single cell.
+///
+/// Keeps a reply well below the size of a frame.
+pub const MATRIX_WINDOW_BYTES_MAX: usize = 3 * 1024 * 1024;
+
+/// Maximum number of sources per matrix cell, and of places per source, that the console receives.
+/// The rest are only counted. `bailiwick matrix` receives all of them.
+pub const MATRIX_CELL_ITEMS_MAX: usize = 5;
+
+/// Maximum number of comma-separated terms in a row or column filter of a permission matrix.
+///
+/// Every term is compared with every heading.
+pub const MATRIX_FILTER_TERMS_MAX: usize = 50;
+
+/// Maximum number of rows of a permission matrix that are folded or unfolded individually.
+pub const MATRIX_TOGGLED_ROWS_MAX: usize = 1_000;

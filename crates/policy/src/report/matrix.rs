@@ -1,9 +1,143 @@
 //! Permission matrices: one kind of object in the columns, and what each is granted in the rows.
 //!
-//! A [`MatrixQuery`] selects a matrix and a part of it, and a [`MatrixWindow`] is that part.
+//! A [`MatrixQuery`] selects a matrix and a part of it, and [`matrix`] returns that part:
+//!
+//! 1. `variants` lists the rows and columns that the viewer sees at one revision, as a `Sheet`.
+//! 2. `axis` merges the sheets of a comparison, and `layout` applies filters, folds and switches.
+//! 3. `fill` computes the cells of the window.
+//!
+//! Matrices are sparse, so a sheet yields the grants of one column at a time. Only the switches
+//! read columns outside the window, and they compare fingerprints instead of building cells.
 
+mod axis;
+mod fill;
+mod filter;
+mod grants;
+mod layout;
 mod query;
+mod scene;
+mod sheet;
+mod variants;
 mod window;
+
+use std::fmt;
 
 pub use query::*;
 pub use window::*;
+
+use crate::authority::visibility::{Sight, Viewer};
+use crate::limits::{MATRIX_FILTER_TERMS_MAX, MATRIX_TOGGLED_ROWS_MAX, TEXT_CHARS_MAX};
+use crate::model::ids::{OrgCode, Revision};
+use crate::model::place::Place;
+use crate::model::state::State;
+use axis::Grid;
+use layout::Layout;
+use scene::Scene;
+
+/// A state, and the viewer whose rights filter it. For a past state, see [`Viewer::at`].
+#[derive(Clone, Copy)]
+pub struct Viewpoint<'a> {
+    pub state: &'a State,
+    pub viewer: &'a Viewer,
+}
+
+/// Why a query is invalid.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum MatrixError {
+    /// The filter of the named axis has too many characters or terms.
+    FilterTooLong(&'static str),
+    TooManyToggledRows,
+    /// The place does not exist, or is hidden from the viewer.
+    PlaceNotFound(Place),
+    /// The revision to compare with is later than the one shown.
+    NotEarlier {
+        compared: Revision,
+        shown: Revision,
+    },
+}
+
+impl fmt::Display for MatrixError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::FilterTooLong(axis) => write!(
+                f,
+                "the {axis} filter is too long: use at most {MATRIX_FILTER_TERMS_MAX} terms and \
+                 {TEXT_CHARS_MAX} characters"
+            ),
+            Self::TooManyToggledRows => write!(
+                f,
+                "more than {MATRIX_TOGGLED_ROWS_MAX} rows are folded or unfolded individually: \
+                 fold or unfold all rows instead"
+            ),
+            Self::PlaceNotFound(place) => write!(
+                f,
+                "place `{place}` not found: `bailiwick {} list` shows the available ones",
+                place.level()
+            ),
+            Self::NotEarlier { compared, shown } => write!(
+                f,
+                "cannot compare with revision {compared}: choose one up to revision {shown}, which \
+                 the matrix shows"
+            ),
+        }
+    }
+}
+
+impl std::error::Error for MatrixError {}
+
+/// Returns a window of a matrix, optionally compared with an earlier state.
+///
+/// The matrix is empty if the organisation does not exist or is hidden from the viewer.
+pub fn matrix(
+    org: &OrgCode,
+    query: &MatrixQuery,
+    current: Viewpoint<'_>,
+    earlier: Option<Viewpoint<'_>>,
+) -> Result<MatrixWindow, MatrixError> {
+    validate(org, query, current, earlier)?;
+    let current_sight = Sight::of(current.state, current.viewer);
+    let earlier = earlier.map(|earlier| (earlier, Sight::of(earlier.state, earlier.viewer)));
+    let current_scene = Scene::new(current, &current_sight, org, query);
+    let earlier_scene =
+        earlier.as_ref().map(|(earlier, sight)| Scene::new(*earlier, sight, org, query));
+    let grid = Grid::new(
+        variants::sheet(current_scene.as_ref(), query.kind),
+        earlier_scene.as_ref().map(|scene| variants::sheet(scene.as_ref(), query.kind)),
+    );
+    Ok(fill::window(&grid, &Layout::new(&grid, query), query))
+}
+
+fn validate(
+    org: &OrgCode,
+    query: &MatrixQuery,
+    current: Viewpoint<'_>,
+    earlier: Option<Viewpoint<'_>>,
+) -> Result<(), MatrixError> {
+    for (axis, text) in [("row", &query.row_filter), ("column", &query.column_filter)] {
+        if text.chars().count() > TEXT_CHARS_MAX
+            || filter::terms(text).count() > MATRIX_FILTER_TERMS_MAX
+        {
+            return Err(MatrixError::FilterTooLong(axis));
+        }
+    }
+    if query.folding.toggled.len() > MATRIX_TOGGLED_ROWS_MAX {
+        return Err(MatrixError::TooManyToggledRows);
+    }
+    if let Some(earlier) = earlier
+        && earlier.state.revision > current.state.revision
+    {
+        let (compared, shown) = (earlier.state.revision, current.state.revision);
+        return Err(MatrixError::NotEarlier { compared, shown });
+    }
+    if let Some(place) = &query.place {
+        let knows = |Viewpoint { state, viewer }: Viewpoint<'_>| {
+            viewer.sees_org(org.as_str())
+                && state.orgs.get(org).is_some_and(|org| place.is_known(org))
+                && viewer.knows_place(state, &place.to_string())
+        };
+        if !knows(current) && !earlier.is_some_and(knows) {
+            return Err(MatrixError::PlaceNotFound(place.clone()));
+        }
+    }
+    Ok(())
+}

@@ -1,9 +1,12 @@
 //! Which matrix is requested, and which part of it.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::limits::MATRIX_TOGGLED_ROWS_MAX;
 use crate::model::access::Class;
 use crate::model::place::Place;
 
@@ -111,6 +114,7 @@ pub struct Folding {
     /// and a row that the row filter matches only through its children is unfolded.
     pub all: Option<bool>,
     /// The IDs of rows that are in the opposite state.
+    #[serde(deserialize_with = "deserialize_toggled")]
     pub toggled: BTreeSet<String>,
 }
 
@@ -147,4 +151,30 @@ pub struct MatrixQuery {
     pub place: Option<Place>,
     /// Lists all sources and places of every cell, as an export needs.
     pub complete: bool,
+}
+
+/// Keeps one ID more than the limit, so that an oversized request is rejected without being held in
+/// memory.
+fn deserialize_toggled<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeSet<String>, D::Error> {
+    struct Ids;
+
+    impl<'de> Visitor<'de> for Ids {
+        type Value = BTreeSet<String>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a list of row IDs")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut ids: A) -> Result<Self::Value, A::Error> {
+            let mut kept = BTreeSet::new();
+            while let Some(id) = ids.next_element()? {
+                if kept.len() <= MATRIX_TOGGLED_ROWS_MAX {
+                    kept.insert(id);
+                }
+            }
+            Ok(kept)
+        }
+    }
+
+    from.deserialize_seq(Ids)
 }

@@ -72,7 +72,7 @@ pub struct Heading {
     pub description: String,
     /// The ID of the row that this row is a child of.
     pub parent: Option<String>,
-    /// The number of children that pass the filters. A row without any cannot be unfolded.
+    /// The number of children that match the row filter. A row without any cannot be unfolded.
     pub children: usize,
     /// Whether the children are hidden.
     pub folded: bool,
@@ -144,12 +144,13 @@ pub struct CellValue {
     /// For a resource: how many of its endpoints the grant covers, if it is limited to some.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub endpoints: Option<Fraction>,
-    /// Whether some of the access applies only at certain places.
+    /// Whether some of the access applies only at certain places, or only to some endpoints.
     pub limited: bool,
     /// When the first part of the access expires, unless another source continues it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<Tick>,
-    /// The assignments, privileges or scopes behind the access. Empty for a plain direct grant.
+    /// The assignments, privileges or scopes behind the access. Empty if the grant is stored in the
+    /// column's object and is not an assignment.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<Source>,
     /// The number of sources that are not listed.
@@ -169,7 +170,7 @@ pub enum Access {
     Actions(Actions),
     /// The row is held, or the endpoint may be called.
     Held,
-    /// The scope is included in another one, which the sources name.
+    /// The scope is included in another one, or the endpoint is open to all. The sources say which.
     Implied,
     /// The row is assigned but has no effect now. The sources say why.
     Inactive,

@@ -1,0 +1,188 @@
+//! Decides which rows and columns a query shows, and in which order.
+
+use std::cmp::Ordering;
+
+use super::axis::{ColumnGrants, Grid};
+use super::filter::Filter;
+use super::{HeadingKind, MatrixQuery};
+
+/// The rows and columns that pass the filters and switches, as indices into the grid.
+pub(super) struct Layout {
+    pub columns: Vec<usize>,
+    /// The top-level rows.
+    pub branches: Vec<Branch>,
+}
+
+/// A top-level row and its children.
+pub(super) struct Branch {
+    pub row: usize,
+    /// The children that match the row filter.
+    pub children: Vec<usize>,
+    /// The children that are displayed: none if the row is folded.
+    pub displayed: Vec<usize>,
+    pub folded: bool,
+    /// Whether the switches consider the row's own cells.
+    uses_own_cells: bool,
+    /// Whether the switches consider the children's cells. The cell of a resource already accounts
+    /// for its endpoints, which are far more numerous, unless the catalogue has changed.
+    uses_children: bool,
+}
+
+impl Branch {
+    /// The rows that decide whether the switches keep this row, and which columns they keep.
+    fn deciding_rows(&self) -> impl Iterator<Item = usize> {
+        let children = if self.uses_children { self.children.as_slice() } else { &[] };
+        self.uses_own_cells.then_some(self.row).into_iter().chain(children.iter().copied())
+    }
+}
+
+impl Layout {
+    pub fn new(grid: &Grid<'_>, query: &MatrixQuery) -> Self {
+        let mut layout =
+            Self { columns: matching_columns(grid, query), branches: matching_rows(grid, query) };
+        if query.granted_only || query.differences_only {
+            layout.apply_switches(grid, query);
+        }
+        grid.columns().sort(&mut layout.columns);
+        layout
+    }
+
+    fn apply_switches(&mut self, grid: &Grid<'_>, query: &MatrixQuery) {
+        let wanted = grid.want_rows(
+            self.branches
+                .iter()
+                .flat_map(|branch| branch.deciding_rows().chain(branch.displayed.iter().copied())),
+        );
+        let changes_only = query.differences_only && grid.is_comparison();
+        let mut tallies = vec![Tally::default(); grid.rows().len()];
+        let mut rows_by_column = Vec::with_capacity(self.columns.len());
+        for &column in &self.columns {
+            let mut rows = Vec::new();
+            visit_cells(&grid.grants(column, &wanted), |row, current, earlier| {
+                if (!changes_only || current != earlier)
+                    && let Some(tally) = tallies.get_mut(row)
+                {
+                    tally.add(current);
+                    rows.push(row);
+                }
+            });
+            rows_by_column.push(rows);
+        }
+
+        let column_count = self.columns.len();
+        let passes = |row: usize| {
+            tallies.get(row).is_some_and(|tally| {
+                let is_uniform = tally.cells == column_count && !tally.varies;
+                tally.cells > 0 && (changes_only || !query.differences_only || !is_uniform)
+            })
+        };
+        let mut keeps_column = vec![false; tallies.len()];
+        self.branches.retain_mut(|branch| {
+            branch.displayed.retain(|&row| passes(row));
+            let mut is_kept = false;
+            for row in branch.deciding_rows().filter(|&row| passes(row)) {
+                is_kept = true;
+                if let Some(keeps) = keeps_column.get_mut(row) {
+                    *keeps = true;
+                }
+            }
+            is_kept
+        });
+        if query.granted_only || changes_only {
+            let is_kept =
+                |rows: &[usize]| rows.iter().any(|&row| keeps_column.get(row) == Some(&true));
+            let columns = self.columns.iter().zip(&rows_by_column);
+            self.columns =
+                columns.filter(|(_, rows)| is_kept(rows)).map(|(&column, _)| column).collect();
+        }
+    }
+}
+
+/// The non-empty cells of a row.
+#[derive(Clone, Default)]
+struct Tally {
+    cells: usize,
+    first: Option<u64>,
+    varies: bool,
+}
+
+impl Tally {
+    fn add(&mut self, fingerprint: Option<u64>) {
+        if self.cells == 0 {
+            self.first = fingerprint;
+        }
+        self.varies |= self.first != fingerprint;
+        self.cells += 1;
+    }
+}
+
+/// Calls `visit` with the row and both fingerprints of each cell that has a grant at either
+/// revision.
+fn visit_cells(
+    grants: &ColumnGrants<'_, '_>,
+    mut visit: impl FnMut(usize, Option<u64>, Option<u64>),
+) {
+    let mut earlier = grants.earlier.fingerprints().peekable();
+    for (row, current) in grants.current.fingerprints() {
+        let mut previous = None;
+        while let Some(&(earlier_row, fingerprint)) = earlier.peek() {
+            match earlier_row.cmp(&row) {
+                Ordering::Less => visit(earlier_row, None, Some(fingerprint)),
+                Ordering::Equal => previous = Some(fingerprint),
+                Ordering::Greater => break,
+            }
+            earlier.next();
+        }
+        visit(row, Some(current), previous);
+    }
+    for (row, fingerprint) in earlier {
+        visit(row, None, Some(fingerprint));
+    }
+}
+
+fn matching_columns(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<usize> {
+    let (columns, filter) = (grid.columns(), Filter::parse(&query.column_filter));
+    let is_in_use = |index: usize| {
+        let versions = [columns.current(index), columns.earlier(index)];
+        versions.into_iter().flatten().any(|entry| !entry.elsewhere)
+    };
+    columns
+        .entries()
+        .filter(|&(index, entry)| is_in_use(index) && filter.matches(entry))
+        .map(|(index, _)| index)
+        .collect()
+}
+
+fn matching_rows(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<Branch> {
+    let (rows, filter) = (grid.rows(), Filter::parse(&query.row_filter));
+    let mut top_level = Vec::new();
+    let mut children_of = vec![Vec::new(); rows.len()];
+    for row in 0..rows.len() {
+        match rows.parent(row).and_then(|parent| children_of.get_mut(parent)) {
+            Some(children) => children.push(row),
+            None => top_level.push(row),
+        }
+    }
+    rows.sort(&mut top_level);
+
+    let branch = |row: usize| {
+        let entry = rows.entry(row)?;
+        let mut children = std::mem::take(children_of.get_mut(row)?);
+        let matches = filter.matches(entry);
+        if !matches {
+            children.retain(|&child| rows.entry(child).is_some_and(|child| filter.matches(child)));
+        }
+        let uses_own_cells = matches && entry.kind != HeadingKind::Section;
+        if children.is_empty() && !uses_own_cells {
+            return None;
+        }
+        let starts_folded = query.folding.all.unwrap_or(matches && query.kind.starts_folded());
+        let is_toggled = query.folding.toggled.contains(&*entry.id);
+        let folded = !children.is_empty() && starts_folded != is_toggled;
+        let mut displayed = if folded { Vec::new() } else { children.clone() };
+        rows.sort(&mut displayed);
+        let uses_children = !uses_own_cells || (grid.is_comparison() && query.differences_only);
+        Some(Branch { row, children, displayed, folded, uses_own_cells, uses_children })
+    };
+    top_level.into_iter().filter_map(branch).collect()
+}

@@ -1,0 +1,141 @@
+//! What a viewer sees of one organisation at one revision, and the place that limits the matrix.
+
+use std::borrow::Cow;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::slice;
+
+use super::{MatrixQuery, NamedPlace, Viewpoint};
+use crate::authority::visibility::{Sight, visible};
+use crate::model::ids::{ObjectId, OrgCode};
+use crate::model::object::{User, UserType};
+use crate::model::place::{Place, cover};
+use crate::model::platform::Platform;
+use crate::model::reach::intersection;
+use crate::model::state::{OrgState, State};
+
+/// The whole organisation, as a list of places. In this module an empty list means nowhere.
+pub(super) static EVERYWHERE: [Place; 1] = [Place::Org];
+
+/// Up to this many pairs of places are compared directly, which is faster than building sets.
+const DIRECT_COMPARISONS: usize = 32;
+
+pub(super) struct Scene<'a> {
+    pub sight: &'a Sight<'a>,
+    /// The organisation without hidden kinds of objects. Stores and users need `sight` too.
+    pub org: &'a OrgState,
+    /// The platform's catalogue without hidden kinds of objects.
+    pub platform: &'a Platform,
+    /// The unfiltered state, from which access is computed as a check computes it.
+    pub full_state: &'a State,
+    /// The unfiltered organisation.
+    pub full_org: &'a OrgState,
+    /// Whether the viewer sees the platform's own record, which lists its endpoints.
+    pub sees_platform: bool,
+    /// The place that limits the matrix. Never the whole organisation.
+    pub place: Option<&'a Place>,
+    /// Whether each zone or concept has a store in common with `place`, which is slow to find out.
+    crossings: RefCell<BTreeMap<Place, bool>>,
+}
+
+impl<'a> Scene<'a> {
+    /// Returns `None` if the organisation does not exist or is hidden.
+    pub fn new(
+        Viewpoint { state, viewer }: Viewpoint<'a>,
+        sight: &'a Sight<'a>,
+        org: &OrgCode,
+        query: &'a MatrixQuery,
+    ) -> Option<Self> {
+        if !viewer.sees_org(org.as_str()) {
+            return None;
+        }
+        Some(Self {
+            sight,
+            org: sight.state.orgs.get(org)?,
+            platform: &sight.state.platform,
+            full_state: state,
+            full_org: state.orgs.get(org)?,
+            sees_platform: visible(viewer, state, &ObjectId::Platform),
+            place: query.place.as_ref().filter(|place| **place != Place::Org),
+            crossings: RefCell::default(),
+        })
+    }
+
+    /// Whether a place overlaps the place that limits the matrix.
+    pub fn overlaps(&self, other: &Place) -> bool {
+        let Some(place) = self.place else { return true };
+        match (place, other) {
+            (Place::Zone(_), Place::Concept(_)) | (Place::Concept(_), Place::Zone(_)) => {
+                let crosses = || {
+                    !intersection(self.full_org, slice::from_ref(place), slice::from_ref(other))
+                        .is_empty()
+                };
+                *self.crossings.borrow_mut().entry(other.clone()).or_insert_with(crosses)
+            }
+            _ => place.covers(self.full_org, other) || other.covers(self.full_org, place),
+        }
+    }
+
+    /// Whether any of the places overlaps the place that limits the matrix.
+    pub fn overlaps_any(&self, places: &[Place]) -> bool {
+        places.iter().any(|place| self.overlaps(place))
+    }
+
+    /// The part of an assignment's places that lies within a user's own (UM-2).
+    pub fn within_user_places(&self, assigned: &'a [Place], user: &'a User) -> Cow<'a, [Place]> {
+        let (assigned, own) = (assigned_places(assigned), user_places(user));
+        if *own == EVERYWHERE || assigned == own {
+            Cow::Borrowed(assigned)
+        } else if *assigned == EVERYWHERE {
+            Cow::Borrowed(own)
+        } else if assigned.len() * own.len() <= DIRECT_COMPARISONS
+            && assigned.iter().all(|place| cover(own, self.full_org, place))
+        {
+            Cow::Borrowed(assigned)
+        } else {
+            Cow::Owned(intersection(self.full_org, assigned, own))
+        }
+    }
+
+    /// Adds the display name to a place, if the viewer sees the place.
+    pub fn name_place(&self, place: &Place) -> NamedPlace {
+        let name = match place {
+            Place::Org => None,
+            Place::Zone(code) => self.org.zones.get(code).map(|zone| &zone.name),
+            Place::Concept(code) => self.org.concepts.get(code).map(|concept| &concept.name),
+            Place::Store(code) if self.sight.sees_store(code) => {
+                self.org.stores.get(code).map(|store| &store.name)
+            }
+            Place::Store(_) => None,
+        };
+        let name = name.map_or(place.code(), |name| name.as_str());
+        NamedPlace { place: place.clone(), name: name.to_owned() }
+    }
+}
+
+/// The places of an assignment, in which an empty list means the whole organisation.
+pub(super) fn assigned_places(places: &[Place]) -> &[Place] {
+    if places.is_empty() || places.contains(&Place::Org) { &EVERYWHERE } else { places }
+}
+
+/// The places at which a user may act.
+pub(super) fn user_places(user: &User) -> &[Place] {
+    let places = &user.more().places;
+    if user.user_type == UserType::Owner || places.contains(&Place::Org) {
+        &EVERYWHERE
+    } else {
+        places
+    }
+}
+
+/// Keeps the places that satisfy `keep`, without copying a list in which all do.
+pub(super) fn retain_places(
+    places: Cow<'_, [Place]>,
+    keep: impl Fn(&Place) -> bool,
+) -> Cow<'_, [Place]> {
+    if places.iter().all(&keep) {
+        places
+    } else {
+        places.iter().filter(|place| keep(place)).cloned().collect()
+    }
+}

@@ -1,0 +1,205 @@
+//! Access controls × scopes, and user groups × access controls.
+
+use std::borrow::Cow;
+
+use super::{assignment_access, inactive_reason};
+use crate::model::ids::{ControlId, ScopeId};
+use crate::model::object::{Audience, ControlGrant, UserGroup};
+use crate::model::scopes;
+use crate::report::matrix::grants::{Grants, Origin};
+use crate::report::matrix::scene::{Scene, assigned_places, retain_places};
+use crate::report::matrix::sheet::{Cells, Entry, RowIndex, Rows, Sheet};
+use crate::report::matrix::{Access, Editability, HeadingKind};
+
+/// A custom or a predefined access control.
+struct Control<'a> {
+    id: &'a ControlId,
+    entry: Entry<'a>,
+    audience: Option<Audience>,
+    scopes: &'a [ScopeId],
+}
+
+/// The organisation's controls, and the predefined ones that they do not replace.
+fn all_controls<'a>(scene: &Scene<'a>) -> Vec<Control<'a>> {
+    let (org, kind) = (scene.org, HeadingKind::AccessControl);
+    let custom = org.controls.values().map(|control| Control {
+        id: &control.id,
+        entry: Entry {
+            description: &control.description,
+            revision: Some(control.meta.revision),
+            ..Entry::new(kind, control.id.as_str(), control.name.as_str())
+        },
+        audience: control.audience,
+        scopes: &control.scopes,
+    });
+    let predefined = scene.platform.controls.iter();
+    let predefined = predefined.filter(|control| !org.controls.contains_key(&control.id));
+    let predefined = predefined.map(|control| Control {
+        id: &control.id,
+        entry: Entry {
+            description: &control.description,
+            built_in: true,
+            ..Entry::new(kind, control.id.as_str(), control.name.as_str())
+        },
+        audience: control.audience,
+        scopes: &control.scopes,
+    });
+    custom.chain(predefined).collect()
+}
+
+fn applies_in_place(scene: &Scene<'_>, grant: &ControlGrant) -> bool {
+    scene.overlaps_any(assigned_places(&grant.places))
+}
+
+pub(super) fn by_scope<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
+    let (platform, org) = (scene.platform, scene.org);
+    let controls = all_controls(scene);
+    let is_assigned_in_place = |control: &ControlId| {
+        let groups = org.control_groups.get(control).into_iter().flatten();
+        let groups = groups.filter_map(|id| org.user_groups.get(id));
+        let mut grants = groups.flat_map(|group| group.controls.iter());
+        grants.any(|grant| grant.control == *control && applies_in_place(scene, grant))
+    };
+    let column = |control: &Control<'a>| Entry {
+        elsewhere: scene.place.is_some() && !is_assigned_in_place(control.id),
+        ..control.entry.clone()
+    };
+    let columns = controls.iter().map(column).collect();
+
+    let (mut rows, mut own_scopes) = (Rows::default(), Vec::new());
+    for id in scopes::all(platform, org) {
+        let Some(info) = scopes::find(platform, org, &id) else { continue };
+        let parent = rows.add(domain_entry(scene, &info.domain));
+        let description = match (platform.scope(id.as_str()), org.scopes.get(&id)) {
+            (Some(scope), _) => &*scope.description,
+            (None, Some(scope)) => &*scope.description,
+            (None, None) => "",
+        };
+        let name = id.as_str().strip_prefix(&format!("{}.", info.domain)).unwrap_or(id.as_str());
+        let row = rows.add(Entry {
+            description,
+            parent: Some(parent),
+            ..Entry::new(HeadingKind::Scope, id.to_string(), name.to_owned())
+        });
+        if info.own {
+            own_scopes.push((row, scopes::wider(platform, org, &id)));
+        }
+    }
+    let named = controls.iter().flat_map(|control| control.scopes);
+    rows.add_if_hidden(HeadingKind::Scope, named.map(ScopeId::as_str));
+    let (rows, index) = rows.finish();
+    Sheet::new(scene, columns, rows, ScopeCells { scene, controls, index, own_scopes })
+}
+
+fn domain_entry<'a>(scene: &Scene<'a>, domain: &str) -> Entry<'a> {
+    let declared = scene.platform.domains.iter().find(|one| one.id.as_str() == domain);
+    let entity = || scene.org.entities.get(domain).map(|entity| &entity.name);
+    let name = declared.map(|domain| &domain.name).or_else(entity);
+    let name = name.map_or(domain, |name| name.as_str());
+    Entry::new(HeadingKind::Section, domain.to_owned(), name.to_owned())
+}
+
+struct ScopeCells<'a> {
+    scene: &'a Scene<'a>,
+    controls: Vec<Control<'a>>,
+    index: RowIndex<'a>,
+    /// The rows of scopes for one's own instances, and the scopes that replace each (AC-17).
+    own_scopes: Vec<(usize, Vec<ScopeId>)>,
+}
+
+impl<'a> Cells<'a> for ScopeCells<'a> {
+    fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
+        let Some(control) = self.controls.get(column) else { return };
+        let (platform, org) = (self.scene.platform, self.scene.org);
+        for scope in control.scopes {
+            if let Some(&row) = self.index.get(scopes::canonical(org, scope).as_str()) {
+                grants.add(row, Access::Held, None);
+            }
+        }
+        let mut imply = |row: usize, by: &ScopeId| {
+            let origin =
+                grants.origin(Origin::new(HeadingKind::Scope, by.to_string(), by.to_string()));
+            grants.add(row, Access::Implied, Some(origin));
+        };
+        let closure = scopes::closure(platform, org, control.scopes);
+        let mut covered = Vec::new();
+        for (scope, implied_by) in &closure {
+            let Some(&row) = self.index.get(scope.as_str()) else { continue };
+            covered.push(row);
+            if let Some(by) = implied_by {
+                imply(row, by);
+            }
+        }
+        for (row, wider) in &self.own_scopes {
+            if let Some(by) = wider.iter().find(|scope| closure.contains_key(*scope))
+                && !covered.contains(row)
+            {
+                imply(*row, by);
+            }
+        }
+    }
+
+    fn editability(&self, _column: usize, _row: usize) -> Editability {
+        Editability::Direct
+    }
+}
+
+pub(super) fn user_groups_by_control<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
+    let groups: Vec<&UserGroup> = scene.org.user_groups.values().map(|group| &**group).collect();
+    let column = |&group: &&'a UserGroup| Entry {
+        description: &group.description,
+        elsewhere: scene.place.is_some()
+            && !group.controls.iter().any(|grant| applies_in_place(scene, grant)),
+        revision: Some(group.meta.revision),
+        ..Entry::new(HeadingKind::UserGroup, group.id.as_str(), group.name.as_str())
+    };
+    let columns = groups.iter().map(column).collect();
+    let controls = all_controls(scene);
+    let mut rows: Rows<'a> = controls.iter().map(|control| control.entry.clone()).collect();
+    let named = groups.iter().flat_map(|group| group.controls.iter());
+    rows.add_if_hidden(HeadingKind::AccessControl, named.map(|grant| grant.control.as_str()));
+    let (rows, index) = rows.finish();
+    Sheet::new(scene, columns, rows, ControlCells { scene, groups, controls, index })
+}
+
+struct ControlCells<'a> {
+    scene: &'a Scene<'a>,
+    groups: Vec<&'a UserGroup>,
+    /// The control of each row. Empty if the viewer sees no controls.
+    controls: Vec<Control<'a>>,
+    index: RowIndex<'a>,
+}
+
+impl<'a> Cells<'a> for ControlCells<'a> {
+    fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
+        let (scene, Some(&group)) = (self.scene, self.groups.get(column)) else { return };
+        for grant in group.controls.iter() {
+            let id = grant.control.as_str();
+            let Some(&row) = self.index.get(id) else { continue };
+            let places = Cow::Borrowed(assigned_places(&grant.places));
+            let places = retain_places(places, |place| scene.overlaps(place));
+            if places.is_empty() {
+                continue;
+            }
+            let name = self.controls.get(row).map_or(id.into(), |one| one.entry.name.clone());
+            let inactive = inactive_reason(scene, true, grant.bounds);
+            let origin = grants.origin(Origin {
+                places,
+                bounds: grant.bounds,
+                inactive,
+                ..Origin::new(HeadingKind::AccessControl, id, name)
+            });
+            grants.add(row, assignment_access(inactive), Some(origin));
+        }
+    }
+
+    fn editability(&self, column: usize, row: usize) -> Editability {
+        let required = self.controls.get(row).and_then(|control| control.audience);
+        let actual = self.groups.get(column).map(|group| group.audience);
+        if required.is_none() || required == actual {
+            Editability::Direct
+        } else {
+            Editability::NotOffered
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! Access groups × resources and their endpoints.
+
+use std::collections::BTreeSet;
+
+use crate::model::access::{Class, Levels, Narrow};
+use crate::model::ids::GroupId;
+use crate::model::object::{Endpoint, Group, GroupKind};
+use crate::model::reach::stores_in;
+use crate::report::matrix::grants::{DetailId, Grants, Origin};
+use crate::report::matrix::scene::Scene;
+use crate::report::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
+use crate::report::matrix::{Access, Editability, Fraction, HeadingKind};
+
+pub(super) fn by_resource<'a>(scene: &'a Scene<'a>, class: Class) -> Sheet<'a> {
+    let org = scene.org;
+    let groups: Vec<&Group> = org.groups.values().map(|group| &**group).collect();
+    let counts = count_stores(scene);
+    let column = |&group: &&'a Group| {
+        let (stores, tills) = counts.get(&group.id).copied().unwrap_or_default();
+        let built_in = group.kind == GroupKind::BuiltIn;
+        Entry {
+            description: &group.description,
+            rank: u8::from(!built_in),
+            elsewhere: scene.place.is_some() && stores == 0,
+            built_in,
+            default: org.org.default_group.as_ref() == Some(&group.id),
+            inactive: !group.active,
+            stores: Some(stores),
+            tills: Some(tills),
+            revision: Some(group.meta.revision),
+            ..Entry::new(HeadingKind::AccessGroup, group.id.as_str(), group.name.as_str())
+        }
+    };
+    let columns = groups.iter().map(column).collect();
+
+    let mut endpoints_by_resource: Map<&str, Vec<&Endpoint>> = Map::default();
+    for endpoint in org.endpoints.values() {
+        if let Some(resource) = &endpoint.resource
+            && endpoint.class == class
+            && endpoint.matchable
+        {
+            endpoints_by_resource.entry(resource.as_str()).or_default().push(endpoint);
+        }
+    }
+    // A resource is listed where it has endpoints or grants. One that is still empty is under Data.
+    let mut rows = Rows::default();
+    let mut endpoints = Vec::new();
+    for id in org.resources.keys() {
+        let of_class = endpoints_by_resource.remove(id.as_str());
+        if of_class.is_some() || (class == Class::Data && !org.resource_endpoints.contains_key(id))
+        {
+            rows.add(resource_entry(scene, id.as_str()));
+            endpoints.push(of_class.unwrap_or_default());
+        }
+    }
+    for grant in groups.iter().flat_map(|group| group.grants.iter()) {
+        if grant.class == class && rows.find(grant.resource.as_str()).is_none() {
+            rows.add(resource_entry(scene, grant.resource.as_str()));
+            endpoints.push(Vec::new());
+        }
+    }
+
+    let (mut resources, mut open_rows) = (Vec::new(), Vec::new());
+    for (parent, endpoints) in endpoints.into_iter().enumerate() {
+        let mut children = Vec::new();
+        for endpoint in endpoints {
+            let row = rows.push(endpoint_entry(endpoint, parent));
+            children.push((row, endpoint));
+            if endpoint.routes.as_ref().is_some_and(|routes| routes.open) {
+                open_rows.push(row);
+            }
+        }
+        resources.push(children);
+    }
+    let (rows, index) = rows.finish();
+    Sheet::new(scene, columns, rows, GroupCells { class, groups, index, resources, open_rows })
+}
+
+fn resource_entry<'a>(scene: &Scene<'a>, id: &'a str) -> Entry<'a> {
+    let entry = Entry::new(HeadingKind::Resource, id, id);
+    match scene.org.resources.get(id) {
+        Some(resource) => Entry { description: &resource.description, ..entry },
+        // The viewer may not see the catalogue.
+        None if scene.org.resources.is_empty() => entry,
+        None => Entry {
+            description: "Not in the catalogue, so grants on it have no effect",
+            inactive: true,
+            ..entry
+        },
+    }
+}
+
+fn endpoint_entry(endpoint: &Endpoint, parent: usize) -> Entry<'_> {
+    let name = [&*endpoint.method, &*endpoint.template].join(" ");
+    Entry {
+        description: endpoint.name.as_ref().map_or("", |name| name.as_str()),
+        parent: Some(parent),
+        sort_text: Some(&endpoint.template),
+        needs: Some(endpoint.needed()),
+        ..Entry::new(HeadingKind::Endpoint, endpoint.id.as_str(), name)
+    }
+}
+
+/// Counts the visible stores within the scene's place, and their tills, by the group in force.
+fn count_stores<'a>(scene: &Scene<'a>) -> Map<&'a GroupId, (u64, u64)> {
+    let org = scene.full_org;
+    let mut counts: Map<&GroupId, (u64, u64)> = Map::default();
+    let mut add = |explicit: Option<&'a GroupId>, stores: u64, tills: u64| {
+        if let Some(group) = explicit.or(org.org.default_group.as_ref()) {
+            let count = counts.entry(group).or_default();
+            *count = (count.0 + stores, count.1 + tills);
+        }
+    };
+    let candidates = match scene.place {
+        Some(place) => Some(stores_in(org, place)),
+        None => scene.sight.store_sets(),
+    };
+    match candidates {
+        None => {
+            for (class, members) in &org.members {
+                add(class.as_ref().map(|(group, _)| group), members.stores, members.tills);
+            }
+        }
+        Some(sets) => {
+            // The sets overlap if the viewer has both zones and concepts.
+            let codes: BTreeSet<_> = sets.iter().flatten().collect();
+            for code in codes.into_iter().filter(|code| scene.sight.sees_store(code)) {
+                if let Some(store) = org.stores.get(code) {
+                    add(store.group.as_ref(), 1, org.tills_of(code).count() as u64);
+                }
+            }
+        }
+    }
+    counts
+}
+
+struct GroupCells<'a> {
+    class: Class,
+    groups: Vec<&'a Group>,
+    index: RowIndex<'a>,
+    /// The endpoints of each resource, with their rows. Resources are the first rows of the sheet.
+    resources: Vec<Vec<(usize, &'a Endpoint)>>,
+    /// The rows of endpoints that everybody may call.
+    open_rows: Vec<usize>,
+}
+
+impl<'a> Cells<'a> for GroupCells<'a> {
+    fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
+        let Some(group) = self.groups.get(column) else { return };
+        if group.wildcard {
+            for (row, endpoints) in self.resources.iter().enumerate() {
+                grants.add(row, Access::Levels(Levels::all()), None);
+                for (row, _) in endpoints {
+                    grants.add(*row, Access::Held, None);
+                }
+            }
+            return;
+        }
+        for grant in group.grants.iter().filter(|grant| grant.class == self.class) {
+            let Some(&row) = self.index.get(grant.resource.as_str()) else { continue };
+            let Some(endpoints) = self.resources.get(row) else { continue };
+            if grants.wants(row) {
+                let detail = grant.narrow.as_ref().map(|narrow| {
+                    let admitted = endpoints.iter().filter(|(_, one)| grant.admits(&one.id));
+                    let covered = Fraction { count: admitted.count(), of: endpoints.len() };
+                    narrowed(grants, narrow, covered)
+                });
+                grants.add(row, Access::Levels(grant.levels), detail);
+            }
+            for &(row, endpoint) in endpoints {
+                if grants.wants(row)
+                    && grant.levels.intersects(endpoint.needed())
+                    && grant.admits(&endpoint.id)
+                {
+                    grants.add(row, Access::Held, None);
+                }
+            }
+        }
+        if !self.open_rows.is_empty() {
+            let open = grants.origin(Origin::new(HeadingKind::Endpoint, "open", "open access"));
+            for &row in &self.open_rows {
+                grants.add(row, Access::Implied, Some(open));
+            }
+        }
+    }
+
+    fn editability(&self, _column: usize, row: usize) -> Editability {
+        if row < self.resources.len() { Editability::Direct } else { Editability::Derived }
+    }
+}
+
+fn narrowed(grants: &mut Grants<'_, '_>, narrow: &Narrow, covered: Fraction) -> DetailId {
+    let identity = (matches!(narrow, Narrow::Only(_)), narrow.endpoints());
+    grants.narrowed((covered.of > 0).then_some(covered), identity)
+}

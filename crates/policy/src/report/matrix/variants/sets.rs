@@ -1,0 +1,121 @@
+//! Permission sets × modules, and the module tree that the users' matrix shares.
+
+use crate::model::ids::SetId;
+use crate::model::permission::{Actions, ModuleGrant};
+use crate::model::platform::Module;
+use crate::model::platform::Platform;
+use crate::model::state::OrgState;
+use crate::report::matrix::grants::Grants;
+use crate::report::matrix::scene::Scene;
+use crate::report::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
+use crate::report::matrix::{Access, Editability, HeadingKind};
+
+/// A custom or a standard permission set.
+pub(super) struct Set<'a> {
+    pub id: &'a SetId,
+    pub entry: Entry<'a>,
+    pub grants: &'a [ModuleGrant],
+}
+
+/// The organisation's sets, and the standard ones that they do not replace.
+pub(super) fn all_sets<'a>(platform: &'a Platform, org: &'a OrgState) -> Vec<Set<'a>> {
+    let custom = org.sets.values().map(|set| Set {
+        id: &set.id,
+        entry: Entry {
+            description: &set.description,
+            revision: Some(set.meta.revision),
+            ..Entry::new(HeadingKind::PermissionSet, set.id.as_str(), set.name.as_str())
+        },
+        grants: &set.grants,
+    });
+    let standard = platform.sets.iter().filter(|set| !org.sets.contains_key(&set.id));
+    let standard = standard.map(|set| Set {
+        id: &set.id,
+        entry: Entry {
+            description: &set.description,
+            built_in: true,
+            ..Entry::new(HeadingKind::PermissionSet, set.id.as_str(), set.name.as_str())
+        },
+        grants: &set.grants,
+    });
+    custom.chain(standard).collect()
+}
+
+/// Sub-modules under their modules.
+pub(super) struct ModuleTree<'a> {
+    pub rows: Vec<Entry<'a>>,
+    modules: Map<&'a str, (usize, &'a Module)>,
+}
+
+impl<'a> ModuleTree<'a> {
+    pub fn new(all: impl Iterator<Item = &'a Module>) -> Self {
+        let (mut rows, mut modules) = (Rows::default(), Map::default());
+        for module in all {
+            let id = module.id.as_str();
+            let (section, name) = id.split_once('/').unwrap_or((id, id));
+            let parent = rows.add(Entry::new(HeadingKind::Section, section, section));
+            let row = rows.add(Entry {
+                parent: Some(parent),
+                // The module's own permissions come before those of its sub-modules.
+                rank: u8::from(id != section),
+                offered: Some(module.offered),
+                ..Entry::new(HeadingKind::Module, id, name)
+            });
+            modules.insert(id, (row, module));
+        }
+        Self { rows: rows.finish().0, modules }
+    }
+
+    /// The rows in which a set grants something. A custom set grants only what is offered.
+    pub fn granted_by(&self, set: &Set<'_>) -> Vec<(usize, &'a Module, Actions)> {
+        let granted = |grant: &ModuleGrant| {
+            let &(row, module) = self.modules.get(grant.module.as_str())?;
+            let possible = if set.entry.built_in { Actions::all() } else { module.offered };
+            let actions = grant.actions & possible;
+            (!actions.is_empty()).then_some((row, module, actions))
+        };
+        set.grants.iter().filter_map(granted).collect()
+    }
+}
+
+pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
+    let sets = all_sets(scene.platform, scene.org);
+    let column = |set: &Set<'a>| Entry {
+        elsewhere: scene.place.is_some() && !is_assigned_in_place(scene, set.id),
+        ..set.entry.clone()
+    };
+    let columns = sets.iter().map(column).collect();
+    let tree = ModuleTree::new(scene.platform.modules.iter());
+    Sheet::new(scene, columns, tree.rows.clone(), SetCells { sets, tree })
+}
+
+/// Whether a visible user has the set within the scene's place.
+fn is_assigned_in_place(scene: &Scene<'_>, set: &SetId) -> bool {
+    let holders = scene.org.set_users.get(set).into_iter().flatten();
+    holders.filter_map(|id| scene.org.users.get(id)).any(|user| {
+        let mut assignments = user.more().sets.iter().filter(|grant| grant.set == *set);
+        assignments.any(|grant| scene.overlaps_any(&scene.within_user_places(&grant.places, user)))
+            && scene.sight.sees_user(&user.id)
+    })
+}
+
+struct SetCells<'a> {
+    sets: Vec<Set<'a>>,
+    tree: ModuleTree<'a>,
+}
+
+impl<'a> Cells<'a> for SetCells<'a> {
+    fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
+        let Some(set) = self.sets.get(column) else { return };
+        for (row, _, actions) in self.tree.granted_by(set) {
+            grants.add(row, Access::Actions(actions), None);
+        }
+    }
+
+    fn editability(&self, _column: usize, row: usize) -> Editability {
+        match self.tree.rows.get(row).and_then(|row| row.offered) {
+            Some(offered) if !offered.is_empty() => Editability::Direct,
+            Some(_) | None => Editability::NotOffered,
+        }
+    }
+}
