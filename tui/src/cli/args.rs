@@ -12,6 +12,7 @@ mod changes;
 mod common;
 mod files;
 mod issuers;
+mod matrix;
 mod people;
 mod places;
 mod platform;
@@ -33,6 +34,7 @@ pub use self::changes::*;
 pub use self::common::*;
 pub use self::files::*;
 pub use self::issuers::*;
+pub use self::matrix::*;
 pub use self::people::*;
 pub use self::places::*;
 pub use self::platform::*;
@@ -223,6 +225,9 @@ pub enum Subcommand {
         after_help = "Examples:\n  bailiwick --dev compare user:bob user:ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json"
     )]
     Compare(Compare),
+    /// Show a permission matrix as a table, CSV or JSON
+    #[command(subcommand, arg_required_else_help = true)]
+    Matrix(MatrixVerb),
     /// Import a CSV or TSV file; if any row is invalid, nothing is imported
     #[command(after_help = "\
 Columns (* = required):

@@ -16,8 +16,8 @@ use super::context::Context;
 use super::exit::CliError;
 use super::secret::NewSecret;
 use super::{
-    allocate, audit, check, cluster, compare, credential, denies, files, jobs, lint, policy_tests,
-    proposals, read, suggest, suspend, usage, who_can, whoami,
+    allocate, audit, check, cluster, compare, credential, denies, files, jobs, lint, matrix,
+    policy_tests, proposals, read, suggest, suspend, usage, who_can, whoami,
 };
 use crate::api::{Api, CallError};
 
@@ -32,6 +32,7 @@ pub(crate) fn action<'a, A: Api>(
         Subcommand::WhoCan(args) => Action::query(who_can::who_can(context, args)),
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
         Subcommand::Compare(args) => Action::query(compare::compare(context, args)),
+        Subcommand::Matrix(verb) => Action::query(matrix::matrix(context, verb)),
         Subcommand::Test(args) => Action::query(policy_tests::run(context, &args.file)),
         Subcommand::Whoami => Action::query(whoami::whoami(context)),
 

@@ -9,6 +9,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::escape::{for_output, safe, safe_json};
 use super::exit::{CliError, Exit};
+use super::matrix::bands;
 use super::render::{Block, Report, Text};
 
 /// Where output goes.
@@ -51,6 +52,8 @@ impl Out<'_> {
             match block {
                 Block::Line(line) => self.line(line)?,
                 Block::Table { header, rows } => self.lines(table(header, rows, self.columns))?,
+                Block::Grid(rows) => self.lines(bands::lines(rows, self.columns))?,
+                Block::Raw(content) => self.raw(content.as_bytes())?,
                 Block::Note(note) => self.note(note)?,
             }
         }
@@ -138,6 +141,8 @@ pub(crate) fn to_lines(
             Block::Table { header, rows } => {
                 lines.extend(table(header, rows, Some(columns)).iter().map(line))
             }
+            Block::Grid(rows) => lines.extend(bands::lines(rows, Some(columns)).iter().map(line)),
+            Block::Raw(content) => lines.extend(content.lines().map(|text| line(&text.to_owned()))),
             Block::Note(note) => lines.push(RenderedLine { text: safe(note), is_note: true }),
         }
     }
@@ -145,7 +150,7 @@ pub(crate) fn to_lines(
 }
 
 /// The width of a text on a terminal. Characters that are drawn together are counted as the console counts them.
-fn width(text: &str) -> usize {
+pub(super) fn width(text: &str) -> usize {
     text.graphemes(true).map(UnicodeWidthStr::width).sum()
 }
 

@@ -51,6 +51,10 @@ pub(crate) enum Block {
     Line(String),
     /// A table for standard output.
     Table { header: Vec<String>, rows: Vec<Vec<String>> },
+    /// A table with a header and any number of columns, split into bands that fit the terminal.
+    Grid(Vec<Vec<String>>),
+    /// The content of a file, for standard output.
+    Raw(String),
     /// A line for standard error.
     Note(String),
 }

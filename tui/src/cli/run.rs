@@ -226,6 +226,7 @@ fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::WhoCan(_)
         | Subcommand::WhatCan(_)
         | Subcommand::Compare(_)
+        | Subcommand::Matrix(_)
         | Subcommand::Usage(_)
         | Subcommand::Test(_)
         | Subcommand::Export(_)
