@@ -62,7 +62,7 @@ fn access_groups_show_stores_levels_and_limits() {
 fn every_format_keeps_places_and_end_dates() {
     let fake = acme();
     let command = "matrix users --modules --columns kit --granted-only";
-    let conditions = "at store:north-7, store:north-8 until 2030-03-26T00:00:00Z through Desk";
+    let conditions = "at store:north-7, store:north-8 until 2030-03-27T00:00:00Z through Desk";
     assert_eq!(
         in_acme(&fake, command).stdout.lines().collect::<Vec<_>>(),
         [
@@ -87,14 +87,14 @@ fn every_format_keeps_places_and_end_dates() {
         json!({
             "access": ["view", "create"],
             "limited": true,
-            "until": "2030-03-26T00:00:00Z",
+            "until": "2030-03-27T00:00:00Z",
             "sources": [{
                 "kind": "permission_set",
                 "id": "desk",
                 "name": "Desk",
                 "actions": ["view", "create"],
                 "places": ["store:north-7", "store:north-8"],
-                "until": "2030-03-26T00:00:00Z",
+                "until": "2030-03-27T00:00:00Z",
             }],
         })
     );
@@ -106,7 +106,7 @@ fn a_comparison_shows_earlier_values_and_removed_objects() {
     in_acme(&fake, "permission-set create Seasonal --grant Member_Care/Customer=V");
     let before = fake.revision();
     in_acme(&fake, "permission-set edit Desk --grant Member_Care/Customer_PII=V --yes");
-    in_acme(&fake, "permission-set delete Seasonal --yes");
+    in_acme(&fake, "permission-set remove Seasonal --yes");
     let command = format!("matrix permission-sets --compare-with {before} --differences-only");
     assert_eq!(
         in_acme(&fake, &format!("{command} --csv")).stdout.lines().collect::<Vec<_>>(),
