@@ -1,15 +1,134 @@
 //! What the signed-in user may change, so that the console offers nothing that would be refused.
+//! Until a node has answered, and with nodes that don't know the question, everything is offered.
 
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::UserType;
+use bailiwick_policy::place::Place;
+use bailiwick_policy::query::Item;
+use bailiwick_policy::report::abilities::{Abilities, Ability, Assignable};
+use bailiwick_rpc::api::AbilitiesRequest;
+
+use super::effect::{Read, Response};
 use super::model::Model;
-use super::query::Query;
+use super::query::{Fresh, Query, QueryKey};
 use super::screen::View;
 
 /// The queries for the user's abilities. They are sent on every screen.
-pub fn queries(_model: &Model) -> Vec<Query> {
-    Vec::new()
+pub fn queries(model: &Model) -> Vec<Query> {
+    match &model.who {
+        // An operator may do everything.
+        Some(who) if who.kind == "user" && !model.read_only => {
+            let read = Read::Abilities(AbilitiesRequest::default());
+            vec![Query::read(QueryKey::Abilities, read, Fresh::OnChange)]
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Whether the user may perform an action of a view that changes something.
-pub fn allows(model: &Model, _view: View, _action: &str) -> bool {
-    model.who.as_ref().and_then(|who| who.administers) != Some(false)
+pub fn allows(model: &Model, view: View, action: &str) -> bool {
+    if model.who.as_ref().and_then(|who| who.administers) == Some(false) {
+        return false;
+    }
+    let needed = needed(model, view, action);
+    needed.is_empty() || needed.iter().any(|ability| has(model, *ability))
+}
+
+pub fn has(model: &Model, ability: Ability) -> bool {
+    reported(model).is_none_or(|abilities| abilities.has(ability))
+}
+
+/// Whether the user may assign a bundle, or assign something to a user. Other records are no
+/// matter of delegation, so the answer for them is yes.
+pub fn may_assign(model: &Model, item: &Item) -> bool {
+    let Some(assignable) = assignable(model) else { return true };
+    match item {
+        Item::Set { set, .. } => assignable.sets.contains(set.id.as_str()),
+        Item::Control { control, .. } => assignable.controls.contains(control.id.as_str()),
+        Item::Role { role, .. } => assignable.roles.contains(role.id.as_str()),
+        Item::UserGroup { group, .. } => assignable.user_groups.contains(group.id.as_str()),
+        // Only owners manage admins and owners (UM-3).
+        Item::User { user } => user.user_type == UserType::Standard,
+        _ => true,
+    }
+}
+
+/// Whether the user may assign only some bundles.
+pub fn is_limited(model: &Model) -> bool {
+    assignable(model).is_some()
+}
+
+/// The places at which the user may create other users.
+pub fn own_places(model: &Model) -> &[Place] {
+    assignable(model).map_or(&[Place::Org], |assignable| &assignable.places)
+}
+
+fn reported(model: &Model) -> Option<&Abilities> {
+    match model.requests.reply(QueryKey::Abilities)? {
+        (_, Response::Abilities(reply)) => Some(&reply.abilities),
+        _ => None,
+    }
+}
+
+fn assignable(model: &Model) -> Option<&Assignable> {
+    reported(model)?.assignable.as_ref()
+}
+
+/// The abilities of which an action needs one. An action that needs none is always offered: what
+/// an undo, an import or an approval needs depends on its content.
+fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
+    use Ability::*;
+    match (view, action) {
+        (_, "undo" | "commit" | "reason") => &[],
+        (_, "new-org" | "new-operator") | (View::Cluster, _) => &[OperatePlatform],
+        (_, "suspend-or-resume-org") | (View::Orgs, _) => &[EditOrg],
+        (_, "set-default" | "clear-default") => &[EditAccessGroup],
+        (_, "allocate" | "inherit" | "break-glass") => &[Allocate],
+        (_, "move-stores" | "move-till") => &[EditStore],
+        (View::Allocate, "observe") => &[Allocate],
+        (View::Groups, "suspend-or-resume") => &[EditAccessGroup, EditStore],
+        (View::Tree, "suspend-or-resume") => &[EditPlace, EditStore],
+        (View::Users, "new") => &[CreateUser],
+        (View::Users, "edit" | "suspend-or-resume") => &[EditUser],
+        (View::Users, "join-group") | (View::UserGroups, "add-member") => &[AssignMembers],
+        (View::Users | View::UserMatrix, _) => &[ManageUser],
+        (View::UserGroups, "give-control" | "take-control") => &[AssignControls],
+        (View::UserGroups, "remove") => &[DeleteUserGroup, AssignMembers],
+        (View::Credentials, _) => &[CreateCredential],
+        (View::ControlMatrix, _) => &[EditControl, AssignControls],
+        (View::RoleMatrix, _) => &[EditRole, EditApplication],
+        (View::Explain, _) => &[],
+        (View::Matrix, _) => match &model.matrix.open {
+            Some(ObjectId::Set(..)) => &[EditSet],
+            Some(ObjectId::Control(..)) => &[EditControl, CreateControl],
+            Some(ObjectId::Role(..)) => &[EditRole, CreateRole],
+            _ => &[EditAccessGroup, CreateAccessGroup],
+        },
+        (View::Endpoints, action) if !matches!(action, "new" | "edit" | "remove") => {
+            &[EditAccessGroup, CreateAccessGroup]
+        }
+        (_, "new" | "new-like") => record_abilities(view).get(0..1).unwrap_or_default(),
+        (_, "remove") => record_abilities(view).get(2..3).unwrap_or_default(),
+        _ => record_abilities(view).get(1..2).unwrap_or_default(),
+    }
+}
+
+/// The abilities to create, edit and delete the records of a view.
+fn record_abilities(view: View) -> &'static [Ability] {
+    use Ability::*;
+    match view {
+        View::Groups | View::GroupMatrix => {
+            &[CreateAccessGroup, EditAccessGroup, DeleteAccessGroup]
+        }
+        View::Allocate | View::Stores | View::Tills => &[CreateStore, EditStore, DeleteStore],
+        View::Zones | View::Concepts => &[CreatePlace, EditPlace, DeletePlace],
+        View::Resources | View::Endpoints => &[CreateResource, EditResource, DeleteResource],
+        View::Scopes | View::Entities => &[CreateScope, CreateScope, DeleteScope],
+        View::UserGroups => &[CreateUserGroup, EditUserGroup, DeleteUserGroup],
+        View::Applications => &[CreateApplication, EditApplication, DeleteApplication],
+        View::Sets | View::SetMatrix => &[EditSet, EditSet, EditSet],
+        View::Controls => &[CreateControl, EditControl, DeleteControl],
+        View::Roles => &[CreateRole, EditRole, DeleteRole],
+        _ => &[],
+    }
 }

@@ -46,6 +46,8 @@ pub enum Read {
     Rights(RightsRequest),
     Abilities(AbilitiesRequest),
     Overview(OverviewRequest),
+    /// The entries of a directory on this machine; the current one if the path is empty.
+    Directory(String),
     /// The result of a subcommand, or the change that it asks for.
     Answer(Request),
 }
@@ -75,6 +77,8 @@ pub enum Response {
     Rights(Box<RightsReply>),
     Abilities(Box<AbilitiesReply>),
     Overview(Box<OverviewReply>),
+    /// Sorted names. Those of directories end with a slash.
+    Directory(Vec<String>),
     Answer(Answer),
 }
 

@@ -14,7 +14,7 @@ use super::navigation::step;
 use super::screen::{Focus, View, open_tab};
 use super::screens::draw_all;
 use super::widgets::canvas::Canvas;
-use super::widgets::dialog;
+use super::widgets::{dialog, form};
 
 /// The rows that one notch of the wheel scrolls.
 const WHEEL_ROWS: isize = 3;
@@ -38,6 +38,10 @@ pub enum Target {
     Action(&'static Binding),
     /// Presses a key in a dialog.
     Key(KeyCode),
+    /// Gives the focus to a field of a form.
+    Field(usize),
+    /// Accepts a suggestion of a form.
+    Suggestion(usize),
 }
 
 pub fn on_mouse(model: &mut Model, event: &MouseEvent, fx: &mut Effects) {
@@ -87,6 +91,8 @@ fn click(model: &mut Model, at: Position, fx: &mut Effects) {
             move_columns(model, columns);
         }
         Target::Action(binding) => binding.perform(model, fx),
+        Target::Field(at) => form::focus_field(model, at),
+        Target::Suggestion(at) => form::accept_suggestion(model, at),
         Target::Key(key) => dialog::on_key(model, &KeyEvent::from(key), fx),
     }
 }

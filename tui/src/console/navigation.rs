@@ -11,7 +11,7 @@ use super::screens::records::listed_in;
 use super::update::on_response;
 use super::widgets::canvas::Canvas;
 use super::widgets::dialog::Overlay;
-use super::widgets::palette;
+use super::widgets::{form, palette};
 
 /// Moves the cursor of the list that has the focus, or scrolls its text.
 pub fn step(model: &mut Model, by: isize) {
@@ -148,6 +148,9 @@ pub fn awaited(model: &Model) -> Option<QueryKey> {
 pub fn is_expected(model: &Model) -> bool {
     if let Some(Overlay::Palette { input, cursor }) = &model.overlay {
         return palette::is_expected(model, input.value().trim(), *cursor);
+    }
+    if let Some(Overlay::Form(open)) = &model.overlay {
+        return form::is_loading(model, open);
     }
     if let Some(key) = awaited(model) {
         return model.requests.since(key).is_some();

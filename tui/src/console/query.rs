@@ -15,8 +15,8 @@ use super::model::Model;
 use super::screen::View;
 use super::screens::pulse::CHANGES_MAX;
 use super::screens::records;
-use super::widgets::dialog;
 use super::widgets::table::{Cell, first_shown, natural};
+use super::widgets::{dialog, picker};
 use super::{abilities, command_line};
 use crate::api::CallError;
 
@@ -51,6 +51,8 @@ pub enum QueryKey {
     /// What a command line changes or prints.
     Words,
     Picker,
+    /// The suggestions of a form, and the IDs that it looks up.
+    Suggest(u8),
     /// Access groups and stores by name, for the palette.
     Palette(u8),
     /// A list of a view: 0 is its main list, the others belong to its panes.
@@ -379,6 +381,9 @@ pub fn on_list(model: &mut Model, key: QueryKey, result: Result<Response, CallEr
     let mut window = if let Ok(Response::List(reply)) = result { Some(reply.window) } else { None };
     if let Some(whole) = window.as_mut().filter(|window| !window.more_before && !window.more_after)
     {
+        if key == QueryKey::Picker {
+            picker::adjust(model, whole);
+        }
         let order = model.lists.get(&key).map(|list| list.order).unwrap_or_default();
         sort(model, key, order, &mut whole.items);
     }

@@ -339,9 +339,24 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
             api.overview(request).await.map(Box::new).map(Response::Overview)
         }
         Read::Lint(org) => api.lint(org).await.map(Response::Lint),
+        Read::Directory(path) => Ok(Response::Directory(list_directory(&path))),
         // Command lines are answered on a thread of their own.
         Read::Answer(_) => Err(CallError::Refused(
             "internal error: a command was sent as a read request".to_owned(),
         )),
     }
+}
+
+/// Lists a directory for path completion. One that can't be read has nothing to suggest.
+fn list_directory(path: &str) -> Vec<String> {
+    const ENTRIES_MAX: usize = 5_000;
+    let entries = std::fs::read_dir(if path.is_empty() { "." } else { path });
+    let name = |entry: std::fs::DirEntry| {
+        let slash = if entry.path().is_dir() { "/" } else { "" };
+        Some(entry.file_name().into_string().ok()? + slash)
+    };
+    let mut names: Vec<String> =
+        entries.into_iter().flatten().flatten().take(ENTRIES_MAX).filter_map(name).collect();
+    names.sort();
+    names
 }

@@ -256,6 +256,7 @@ fn waits(model: &mut Model, key: &KeyEvent, binding: Option<&Binding>) -> bool {
             key.code,
             KeyCode::Enter | KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown
         ),
+        Some(Overlay::Form(_)) => key.code == KeyCode::Enter,
         Some(_) => return false,
         None => !model.is_filtering && binding.is_some_and(|binding| !binding.rowless),
     };

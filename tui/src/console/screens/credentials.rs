@@ -1,10 +1,12 @@
 //! Credentials: who can sign in, and as what.
 
 use bailiwick_policy::object::{Credential, CredentialKind};
+use bailiwick_policy::report::abilities::Ability;
 
 use super::prelude::*;
 use super::pulse::is_operator;
 use crate::cli::args::{CredentialOf, CredentialVerb, NewCredential};
+use crate::console::abilities;
 
 pub static SCREEN: Screen = Screen {
     title: "Credentials",
@@ -44,6 +46,9 @@ pub static SCREEN: Screen = Screen {
         .when(|model| match record(model).and_then(of) {
             _ if model.read_only => Err("read-only"),
             Some(credential) if credential.revoked => Err("the credential is already revoked"),
+            Some(credential) if !may_revoke(model, &credential.kind) => {
+                Err("only an owner may revoke this credential")
+            }
             Some(_) => Ok(()),
             None => Err("no credential selected"),
         }),
@@ -87,6 +92,15 @@ pub static SCREEN: Screen = Screen {
     ..RECORDS
 };
 
+fn may_revoke(model: &Model, kind: &CredentialKind) -> bool {
+    let me = model.who.as_ref().and_then(|who| who.user.as_deref());
+    match kind {
+        CredentialKind::User { user, .. } if me == Some(user.as_str()) => true,
+        CredentialKind::Application { .. } => abilities::has(model, Ability::EditApplication),
+        _ => abilities::has(model, Ability::CreateCredential),
+    }
+}
+
 fn of(item: &Item) -> Option<&Arc<Credential>> {
     if let Item::Credential { credential } = item { Some(credential) } else { None }
 }
@@ -117,8 +131,7 @@ fn new_enforcement_point(model: &mut Model) {
 }
 
 fn new_user_credential(model: &mut Model) {
-    let note = "Enter the user's ID under user. To issue a one-time sign-in code instead, press K \
-        in Users.";
+    let note = "To issue a one-time sign-in code instead, press K in Users.";
     let words = ["credential", "create", "user"];
     let lines = [("id", ""), ("--user", ""), ("--label", "")];
     let build = |[id, user, label]: [FormEntry; 3]| {

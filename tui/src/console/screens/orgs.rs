@@ -119,8 +119,7 @@ fn rename(model: &mut Model) {
 }
 
 fn edit_settings(model: &mut Model) {
-    let note = "Empty fields keep their value. Approval: required or off. Least-privilege \
-        registration: on or off.";
+    let note = "Empty fields keep their value.";
     let words = ["org", "settings", "--org", IT];
     let lines = [("--contact", ""), ("--approval", ""), ("--least-privilege-registration", "")];
     fill(model, "Settings", note, &words, lines, |org, [contact, approval, least_privilege]| {
@@ -134,8 +133,7 @@ fn edit_settings(model: &mut Model) {
 }
 
 fn set_issuer(model: &mut Model) {
-    let note = "Keys: the URL or file of the issuer's key set. Under user, till or application, \
-        enter the claim that identifies the subject.";
+    let note = "Fill in one of the three claims: the one that identifies the subject.";
     let lines = ["id", "--issuer", "--audience", "--keys", "--user", "--till", "--application"]
         .map(|label| (label, ""));
     let words = ["issuer", "set", "--org", IT];
@@ -157,15 +155,14 @@ fn set_issuer(model: &mut Model) {
             leeway: LEEWAY,
         };
         if claims != 1 {
-            return Err("fill in exactly one of user, till and application".to_owned());
+            return Err("fill in exactly one of the three claims".to_owned());
         }
         Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Set(Box::new(flags)))))
     });
 }
 
 fn remove_issuer(model: &mut Model) {
-    let (title, note) =
-        ("Remove an issuer", "Enter the issuer's ID, as listed on the Issuers tab.");
+    let (title, note) = ("Remove an issuer", "Its tokens are no longer accepted.");
     fill(model, title, note, &["issuer", "remove", "--org", IT], [("id", "")], |org, [id]| {
         Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Remove { id: id.required()? })))
     });

@@ -13,6 +13,7 @@ use crate::console::stage::pipeline::{
 };
 use crate::console::stage::{Phase, Previewed, summary};
 use crate::console::theme::Theme;
+use crate::console::widgets::canvas::width;
 use crate::show::three_way_diff;
 
 /// How many edits by others the preview mentions.
@@ -203,7 +204,8 @@ fn allocated_group(model: &Model) -> Option<String> {
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    const COLUMNS: &[Column] = &[text("", 15, 15, 0), text("", 20, 400, 0)];
+    const STATE_COLUMNS: u16 = 15;
+    const COLUMNS: &[Column] = &[text("", STATE_COLUMNS, STATE_COLUMNS, 0), text("", 20, 400, 0)];
     let theme = &model.theme;
     let edits = &model.stage.edits;
     let Some(staged) = current(model) else {
@@ -233,7 +235,12 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     };
     let inner = canvas.titled(below, "Preview", &note, false);
     let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-    canvas.paged(inner, &folded(text_of(model, staged), usize::from(inner.width)), cursor.scroll);
+    let mut lines = text_of(model, staged);
+    // The list cuts a long title off.
+    if width(&staged.title()) > area.width.saturating_sub(STATE_COLUMNS + 5) {
+        lines.insert(0, (staged.title(), theme.title));
+    }
+    canvas.paged(inner, &folded(lines, usize::from(inner.width)), cursor.scroll);
 }
 
 /// The state of an edit in one or two words, and their style.

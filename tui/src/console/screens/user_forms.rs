@@ -3,25 +3,27 @@
 use std::time::Duration;
 
 use bailiwick_policy::object::ApplicationType;
+use bailiwick_policy::place::Place;
 
 use super::prelude::*;
 use crate::cli::args::{
     ApplicationRoles, ApplicationVerb, Bundles, ControlsVerb, KeyFlags, MembersVerb, Placed,
     Places, RolesVerb, SetsVerb, UserFields, UserGroupVerb, UserVerb, When,
 };
+use crate::console::abilities;
+use crate::console::widgets::form::fields::REVOKE_NOW;
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_user_type};
 use crate::time::parse_until;
 
-/// The note of a form for an assignment that may expire.
-const UNTIL: &str = "Until: a date (inclusive) or a duration such as 8h or 30d. Leave it empty \
-    for no expiry.";
 /// The default of `user invite --lasts`.
 const INVITATION_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 pub fn new_user(model: &mut Model) {
-    let note = "Type: standard, admin or owner. Place: org, zone:CODE, concept:CODE or store:CODE.";
+    let note = "Assign permission sets and invite the user afterwards.";
+    let places: Vec<String> = abilities::own_places(model).iter().map(Place::to_string).collect();
+    let places = places.join(",");
     let lines =
-        [("id", ""), ("--name", ""), ("--email", ""), ("--type", "standard"), ("--place", "org")];
+        [("id", ""), ("--name", ""), ("--email", ""), ("--type", "standard"), ("--place", &places)];
     create(model, note, lines, |[id, name, email, user_type, places]| {
         Ok(Subcommand::User(UserVerb::Create {
             id: id.required()?,
@@ -34,8 +36,7 @@ pub fn new_user(model: &mut Model) {
 }
 
 pub fn edit_user(model: &mut Model) {
-    let note = "Type: standard, admin or owner. Place (comma-separated): org, zone:CODE, \
-        concept:CODE or store:CODE.";
+    let note = "Permission sets apply only within the user's places.";
     let lines =
         [("--name", "name"), ("--email", "email"), ("--type", "type"), ("--place", "places")];
     edit(model, note, &["user", "edit", IT], lines, |id, [name, email, user_type, places]| {
@@ -49,13 +50,12 @@ pub fn edit_user(model: &mut Model) {
 }
 
 pub fn give_set(model: &mut Model, set: &Item) {
-    let note = "Separate places with commas. Until: a date (inclusive) or a duration such as 8h \
-        or 30d; empty means no expiry.";
+    let (title, note) = (format!("Assign {}", name_of(set)), "");
     // The form starts with the user's own places.
     let places = record(model).map(|user| typed(user, "places")).unwrap_or_default();
     let (set, lines) = (set.key(), [("--place", places.as_str()), ("--until", "")]);
     let words = ["user", "sets", "add", IT, &set.clone()];
-    fill(model, "Assign a permission set", note, &words, lines, move |user, [places, until]| {
+    fill(model, &title, note, &words, lines, move |user, [places, until]| {
         let args = placed(user, &set, Some(&places), Some(&until))?;
         Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Add(args))))
     });
@@ -63,8 +63,7 @@ pub fn give_set(model: &mut Model, set: &Item) {
 
 pub fn take_set(model: &mut Model) {
     let Some(first) = first_held(model, "sets") else { return };
-    let (title, note) =
-        ("Remove a permission set", "Leave place empty to remove the set at all places.");
+    let (title, note) = ("Remove a permission set", "");
     let lines = [("set", first.as_str()), ("--place", "")];
     fill(model, title, note, &["user", "sets", "remove", IT], lines, |user, [set, places]| {
         let args = placed(user, &set.required()?, Some(&places), None)?;
@@ -75,7 +74,7 @@ pub fn take_set(model: &mut Model) {
 pub fn join_group(model: &mut Model, group: &Item) {
     let group = group.key();
     let words = ["user-group", "members", "add", &group.clone(), IT];
-    fill(model, "Add to a user group", UNTIL, &words, [("--until", "")], move |user, [until]| {
+    fill(model, "Add to a user group", "", &words, [("--until", "")], move |user, [until]| {
         let args = bundle(group.clone(), &user, Some(&until))?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
     });
@@ -84,7 +83,7 @@ pub fn join_group(model: &mut Model, group: &Item) {
 pub fn give_user_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["user", "roles", "add", IT, &role.clone()];
-    fill(model, "Assign a role", UNTIL, &words, [("--until", "")], move |user, [until]| {
+    fill(model, "Assign a role", "", &words, [("--until", "")], move |user, [until]| {
         let args = bundle(user, &role, Some(&until))?;
         Ok(Subcommand::User(UserVerb::Roles(RolesVerb::Add(args))))
     });
@@ -97,7 +96,7 @@ pub fn invite(model: &mut Model) {
 }
 
 pub fn new_group(model: &mut Model) {
-    let note = "Audience: employee or customer. It cannot be changed later.";
+    let note = "Add access controls and members afterwards.";
     let lines = [("name", ""), ("--description", ""), ("--audience", "employee")];
     create(model, note, lines, |[name, description, audience]| {
         Ok(Subcommand::UserGroup(UserGroupVerb::Create {
@@ -118,11 +117,10 @@ pub fn edit_group(model: &mut Model) {
 }
 
 pub fn give_control(model: &mut Model, control: &Item) {
-    let note = "Place: comma-separated; empty means all places. Until: a date (inclusive) or a \
-        duration such as 30d; empty means no expiry.";
+    let (title, note) = (format!("Assign {}", name_of(control)), "");
     let (control, lines) = (control.key(), [("--place", ""), ("--until", "")]);
     let words = ["user-group", "controls", "add", IT, &control.clone()];
-    fill(model, "Assign an access control", note, &words, lines, move |group, [places, until]| {
+    fill(model, &title, note, &words, lines, move |group, [places, until]| {
         let args = placed(group, &control, Some(&places), Some(&until))?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Controls(ControlsVerb::Add(args))))
     });
@@ -144,7 +142,7 @@ pub fn take_control(model: &mut Model) {
 pub fn add_member(model: &mut Model, user: &Item) {
     let user = user.key();
     let words = ["user-group", "members", "add", IT, &user.clone()];
-    fill(model, "Add a member", UNTIL, &words, [("--until", "")], move |group, [until]| {
+    fill(model, "Add a member", "", &words, [("--until", "")], move |group, [until]| {
         let args = bundle(group, &user, Some(&until))?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
     });
@@ -159,8 +157,7 @@ pub fn remove_member(model: &mut Model, user: &str) {
 
 pub fn register_application(model: &mut Model) {
     let title = "Register an application";
-    let note = "Without a role, the application gets the default role, which has broad access. \
-        Key TTL: a duration such as 90d.";
+    let note = "Without a role, the application gets the default role, which has broad access.";
     let lines =
         [("id", ""), ("--name", ""), ("--type", "application"), ("--role", ""), ("--key-ttl", "")];
     let build = |[id, name, kind, roles, lifetime]: [FormEntry; 5]| {
@@ -182,7 +179,7 @@ pub fn register_application(model: &mut Model) {
 }
 
 pub fn edit_application(model: &mut Model) {
-    let note = "Group: the application's own access group. Separate scopes with commas.";
+    let note = "The ID and the type do not change.";
     let lines =
         [("--name", "name"), ("--group", "group"), ("--scope", "scopes"), ("--source", "source")];
     edit(model, note, &["application", "edit", IT], lines, |id, [name, group, scopes, source]| {
@@ -201,7 +198,7 @@ pub fn edit_application(model: &mut Model) {
 pub fn give_application_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["application", "roles", "add", IT, &role.clone()];
-    fill(model, "Assign a role", UNTIL, &words, [("--until", "")], move |application, [until]| {
+    fill(model, "Assign a role", "", &words, [("--until", "")], move |application, [until]| {
         let args = bundle(application, &role, Some(&until))?;
         Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Add(args))))
     });
@@ -219,18 +216,28 @@ pub fn take_application_role(model: &mut Model) {
 }
 
 pub fn rotate_key(model: &mut Model) {
-    let note = "Old keys stay valid for the overlap period. If a key has leaked, clear the \
-        overlap field to revoke the old keys immediately.";
+    let note = "The new key is shown once. Decide what happens to the old keys.";
     let words = ["application", "rotate-key", IT];
-    let lines = [("--overlap", "2h"), ("--key-ttl", "")];
+    // Neither choice is safe as a default: one keeps a leaked key, the other causes an outage.
+    let lines = [("--overlap", ""), ("--key-ttl", "")];
     fill(model, "Rotate the key", note, &words, lines, |id, [overlap, lifetime]| {
         Ok(Subcommand::Application(ApplicationVerb::RotateKey {
             id,
-            overlap: overlap.parse(parse_lifetime)?,
+            overlap: overlap.parse_required(parse_overlap)?,
             key: key_flags(&lifetime)?,
             key_for_ever: false,
         }))
     });
+}
+
+/// Parses how long old keys stay valid; `None` revokes them at once.
+fn parse_overlap(text: &str) -> Result<Option<Duration>, String> {
+    if text == REVOKE_NOW {
+        return Ok(None);
+    }
+    parse_lifetime(text)
+        .map(Some)
+        .map_err(|_| format!("expected {REVOKE_NOW}, or a duration such as 2h"))
 }
 
 fn user_fields(email: FormEntry, places: &FormEntry) -> Result<Box<UserFields>, String> {

@@ -2,6 +2,8 @@
 
 use super::prelude::*;
 use super::user_forms as forms;
+use crate::console::abilities;
+use crate::console::effect::Effects;
 
 /// The tab of a group's members.
 const MEMBERS: u8 = 2;
@@ -17,38 +19,30 @@ pub static USERS: Screen = Screen {
             "Create a user (then assign permission sets and invite them)",
             NEW.run,
         ),
-        Binding::change_record(
+        Binding::change(
             "give-set",
             "a",
             "Assign set",
             "Assign a permission set to the user at given places",
-            |model, _| {
-                Picker::open_for_row(model, "Select a permission set", View::Sets, forms::give_set)
-            },
-        ),
-        Binding::change_record(
+            pick_set,
+        )
+        .when(is_managed),
+        Binding::change(
             "join-group",
             "+",
             "Add to group",
             "Add the user to a user group",
-            |model, _| {
-                Picker::open_for_row(
-                    model,
-                    "Select a user group",
-                    View::UserGroups,
-                    forms::join_group,
-                )
-            },
-        ),
-        Binding::change_record(
+            pick_group,
+        )
+        .when(is_managed),
+        Binding::change(
             "give-role",
             "I",
             "Assign role",
             "Assign an internal role to the user",
-            |model, _| {
-                Picker::open_for_row(model, "Select a role", View::Roles, forms::give_user_role)
-            },
-        ),
+            pick_user_role,
+        )
+        .when(is_managed),
         Binding::change(
             "take-set",
             "t",
@@ -56,11 +50,7 @@ pub static USERS: Screen = Screen {
             "Remove a permission set from the user",
             |model, _| forms::take_set(model),
         )
-        .when(|model| {
-            has_record(model).and_then(|()| {
-                first_held(model, "sets").map(|_| ()).ok_or("the user has no permission sets")
-            })
-        }),
+        .when(has_sets),
         Binding::change_record(
             "edit",
             "e",
@@ -68,15 +58,16 @@ pub static USERS: Screen = Screen {
             "Edit the user's name, email, type and places",
             EDIT.run,
         ),
-        Binding::change_record(
+        Binding::change(
             "invite",
             "K",
             "Invite",
             "Invite the user: create a one-time `bailiwick login` code",
             |model, _| forms::invite(model),
-        ),
+        )
+        .when(is_managed),
         SUSPEND,
-        REMOVE,
+        REMOVE.when(is_managed),
     ],
     noun: "user",
     new: forms::new_user,
@@ -103,14 +94,7 @@ pub static GROUPS: Screen = Screen {
             "a",
             "Assign control",
             "Assign an access control to the group's members",
-            |model, _| {
-                Picker::open_for_row(
-                    model,
-                    "Select an access control",
-                    View::Controls,
-                    forms::give_control,
-                )
-            },
+            pick_control,
         ),
         Binding::change(
             "take-control",
@@ -119,19 +103,13 @@ pub static GROUPS: Screen = Screen {
             "Remove an access control from the group",
             |model, _| forms::take_control(model),
         )
-        .when(|model| {
-            has_record(model).and_then(|()| {
-                first_held(model, "controls").map(|_| ()).ok_or("the group has no access controls")
-            })
-        }),
+        .when(has_controls),
         Binding::change_record(
             "add-member",
             "+",
             "Add member",
             "Add a user to the group",
-            |model, _| {
-                Picker::open_for_row(model, "Select a user to add", View::Users, forms::add_member)
-            },
+            pick_member,
         ),
         EDIT,
         Binding::change_record(
@@ -191,14 +169,7 @@ pub static APPLICATIONS: Screen = Screen {
             "a",
             "Assign role",
             "Assign an additional role to the application",
-            |model, _| {
-                Picker::open_for_row(
-                    model,
-                    "Select a role",
-                    View::Roles,
-                    forms::give_application_role,
-                )
-            },
+            pick_application_role,
         ),
         Binding::change(
             "take-role",
@@ -207,16 +178,12 @@ pub static APPLICATIONS: Screen = Screen {
             "Remove a role from the application",
             |model, _| forms::take_application_role(model),
         )
-        .when(|model| {
-            has_record(model).and_then(|()| {
-                first_held(model, "roles").map(|_| ()).ok_or("the application has no roles")
-            })
-        }),
+        .when(has_roles),
         Binding::change_record(
             "rotate-key",
             "K",
             "Rotate key",
-            "Rotate the key (old keys expire after the overlap)",
+            "Rotate the key: revoke the old keys now, or after an overlap",
             |model, _| forms::rotate_key(model),
         ),
         Binding::change_record(
@@ -243,3 +210,52 @@ pub static APPLICATIONS: Screen = Screen {
     tabs: SUBJECT_TABS,
     ..RECORDS
 };
+
+/// Whether the signed-in user may change the assignments of the selected user.
+fn is_managed(model: &Model) -> Result<(), &'static str> {
+    let user = record(model).ok_or("no row selected")?;
+    if abilities::may_assign(model, user) {
+        Ok(())
+    } else {
+        Err("only an owner may manage admins and owners")
+    }
+}
+
+fn has_sets(model: &Model) -> Result<(), &'static str> {
+    is_managed(model)?;
+    first_held(model, "sets").map(drop).ok_or("the user has no permission sets")
+}
+
+fn has_controls(model: &Model) -> Result<(), &'static str> {
+    has_record(model)?;
+    first_held(model, "controls").map(drop).ok_or("the group has no access controls")
+}
+
+fn has_roles(model: &Model) -> Result<(), &'static str> {
+    has_record(model)?;
+    first_held(model, "roles").map(drop).ok_or("the application has no roles")
+}
+
+fn pick_set(model: &mut Model, _: &mut Effects) {
+    Picker::open_for_row(model, "Select a permission set", View::Sets, forms::give_set);
+}
+
+fn pick_group(model: &mut Model, _: &mut Effects) {
+    Picker::open_for_row(model, "Select a user group", View::UserGroups, forms::join_group);
+}
+
+fn pick_user_role(model: &mut Model, _: &mut Effects) {
+    Picker::open_for_row(model, "Select a role", View::Roles, forms::give_user_role);
+}
+
+fn pick_control(model: &mut Model, _: &mut Effects) {
+    Picker::open_for_row(model, "Select an access control", View::Controls, forms::give_control);
+}
+
+fn pick_member(model: &mut Model, _: &mut Effects) {
+    Picker::open_for_row(model, "Select a user to add", View::Users, forms::add_member);
+}
+
+fn pick_application_role(model: &mut Model, _: &mut Effects) {
+    Picker::open_for_row(model, "Select a role", View::Roles, forms::give_application_role);
+}

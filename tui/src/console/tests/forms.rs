@@ -1,10 +1,16 @@
-//! Forms pass typed arguments to the handlers, and show the equivalent command line.
+//! Forms: suggestions, validation, and the typed arguments that they pass to the handlers.
 
 use std::collections::BTreeSet;
 
-use super::driver::Driver;
-use super::records::staffed;
+use bailiwick_policy::command::{Command, PutMode, StoreRow};
+
+use super::changes::{assert_shows, title};
+use super::driver::{Driver, event_of};
+use super::records::{id, staffed};
+use super::shell::click;
+use super::world::ORG;
 use crate::cli::invocation::{Invocation, Parsed};
+use crate::console::effect::Msg;
 use crate::console::screen::{View, go};
 use crate::console::text_input::TextInput;
 use crate::console::widgets::dialog::{Form, Overlay};
@@ -15,6 +21,7 @@ fn sample(label: &str) -> String {
         "id" => "7",
         "--place" => "zone:north",
         "--until" => "30d",
+        "--overlap" => "Revoke now",
         "--key-ttl" => "90d",
         "--approval" => "required",
         "--least-privilege-registration" => "off",
@@ -82,7 +89,7 @@ fn an_invalid_line_keeps_the_form_open_and_is_named() {
     driver.type_text("x").press("enter");
     let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
     let error = form.error.as_deref().unwrap_or_default();
-    assert!(error.starts_with("invalid value `") && error.contains("` for `place`"), "{error}");
+    assert!(error == "Places: no store, zone or concept has the code `x`", "{error}");
     assert!(driver.model.asked.is_empty() && driver.model.stage.edits.is_empty());
 }
 
@@ -92,4 +99,105 @@ fn a_record_named_like_a_subcommand_is_not_taken_for_one() {
     driver.press("4 n").type_text("import").press("enter enter enter enter enter");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
     assert!(driver.model.jobs.words.is_empty(), "{:?}", driver.model.jobs.words);
+}
+
+/// The form that assigns Store desk to Mia, whose places are in the focused field.
+fn assigning() -> Driver {
+    let mut driver = Driver::over(staffed());
+    driver.press("4 /").type_text("mia").press("enter a").type_text("store desk").press("enter");
+    driver
+}
+
+fn focused_text(driver: &Driver) -> String {
+    let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
+    form.text(form.focus).to_owned()
+}
+
+#[test]
+fn places_and_dates_are_accepted_as_people_type_them() {
+    // The clock is at Sunday, 22 November 2026.
+    for (places, until, ending) in [
+        ("north", "next monday", "in zone North of England until 23 November"),
+        ("north-4, north-8,", "26 March", "and Cardiff Church Street until 26 March"),
+        ("outlet", "3mo", "in concept Outlet until 20 February"),
+    ] {
+        let mut driver = assigning();
+        driver.type_text(places).press("enter").type_text(until);
+        let (_, end) = ending.split_once(" until ").expect("an end");
+        assert_shows(&driver, &["Places", "Until", &format!("→ until {end}")]);
+        driver.press("enter");
+        let title = title(&driver);
+        assert!(
+            title.starts_with("Give Mia Hart Store desk") && title.ends_with(ending),
+            "{title}"
+        );
+    }
+}
+
+#[test]
+fn keys_typed_ahead_wait_for_a_place_to_be_looked_up() {
+    let mut driver = assigning();
+    for key in "n o r t h - 4 enter 8 h enter p".split(' ') {
+        driver.send(Msg::Input(event_of(key)));
+    }
+    assert!(driver.model.asked.is_empty());
+    driver.settle();
+    assert!(title(&driver).contains(" at Norwich Church Street until "), "{}", title(&driver));
+    assert_eq!(driver.model.view, View::Pending);
+}
+
+#[test]
+fn a_code_that_a_zone_and_a_store_share_is_not_guessed() {
+    let mut driver = assigning();
+    let rows = vec![StoreRow { name: Some(id("North")), ..StoreRow::new(id("north")) }];
+    driver.world.given(Command::PutStores { org: id(ORG), mode: PutMode::Create, rows });
+    driver.type_text("north").press("enter enter");
+    assert_shows(&driver, &["`north` is ambiguous: write `zone:north` or `store:north`"]);
+    assert!(driver.model.stage.edits.is_empty());
+}
+
+#[test]
+fn suggestions_complete_each_value_of_a_list() {
+    let mut driver = assigning();
+    driver.type_text("engl");
+    assert_shows(&driver, &["North of England", "tab Complete"]);
+    driver.press("tab").type_text(", flgshp").press("down enter");
+    assert_eq!(focused_text(&driver), "zone:north,concept:flagship");
+    // This store is not among the first rows of the list.
+    driver.type_text(",west-9");
+    click(&mut driver, "store:west-99");
+    assert_eq!(focused_text(&driver), "zone:north,concept:flagship,store:west-99");
+    click(&mut driver, "Until");
+    assert_eq!(focused_text(&driver), "");
+}
+
+#[test]
+fn a_mistake_is_explained_while_typing_and_its_field_gets_the_focus() {
+    let mut driver = assigning();
+    driver.press("enter").type_text("soon");
+    assert_shows(&driver, &["▲ `soon` is not a date"]);
+    driver.press("ctrl-u").type_text("2020-01-01");
+    assert_shows(&driver, &["▲ 2020-01-01 is in the past"]);
+    driver.press("ctrl-u backtab").type_text("qqq").press("enter");
+    assert_shows(&driver, &["✗ Places: no store, zone or concept has the code `qqq`"]);
+    driver.press("enter");
+    assert_eq!(focused_text(&driver), "qqq");
+}
+
+#[test]
+fn a_picker_finds_an_abbreviation() {
+    let mut driver = Driver::over(staffed());
+    driver.press("3 a").type_text("slfchk").press("enter");
+    assert_eq!(title(&driver), "Allocate Self-checkout to 1 store");
+}
+
+#[test]
+fn tab_completes_a_path() {
+    let root = tempfile::tempdir().expect("a directory");
+    std::fs::create_dir(root.path().join("imports")).expect("a subdirectory");
+    std::fs::write(root.path().join("imports/stores.csv"), "code\n").expect("a file");
+    let root = root.path().display();
+    let mut driver = Driver::settled();
+    driver.press("0 tab i enter").type_text(&format!("{root}/im")).press("tab tab");
+    assert_eq!(focused_text(&driver), format!("{root}/imports/stores.csv"));
 }

@@ -736,7 +736,7 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
 #[test]
 fn a_key_whose_time_is_over_has_ended() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 tab tab K tab").type_text("1d").press("enter");
+    driver.press("4 tab tab K").type_text("2h").press("tab").type_text("1d").press("enter");
     apply(&mut driver);
     driver.press("esc esc 4 tab tab tab");
     assert!(!driver.screen().contains(" expired"), "{}", driver.screen());

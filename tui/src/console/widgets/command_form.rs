@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use bailiwick_policy::query::Item;
 
-use super::dialog::Form;
+use super::form::Form;
+use super::form::fields::REVOKE_NOW;
 use crate::cli::invocation::Invocation;
 use crate::console::command_line;
 use crate::console::effect::Effects;
@@ -20,6 +21,8 @@ const LISTS: [&str; 4] = ["--place", "--scope", "--scopes", "--external-ids"];
 /// A line of a submitted form.
 pub struct Entry {
     label: &'static str,
+    /// The label that the form shows.
+    name: String,
     /// `None` if the line is empty or, in a form that edits a record, unchanged.
     pub text: Option<String>,
 }
@@ -55,11 +58,17 @@ impl Form {
         }
     }
 
+    /// Why the subcommand can't be built from the present texts.
+    pub(super) fn build_error(&self) -> Option<String> {
+        let Builder(build) = self.builder.as_ref()?;
+        build(self).err()
+    }
+
     fn entry(&self, at: usize) -> Entry {
         let (label, initial) = self.lines.get(at).map_or(("", ""), |(label, text)| (label, text));
         let text = self.text(at);
         let is_given = if self.only_changed { text != initial } else { !text.is_empty() };
-        Entry { label, text: is_given.then(|| text.to_owned()) }
+        Entry { label, name: self.field(at).label, text: is_given.then(|| text.to_owned()) }
     }
 
     fn entries(&self) -> impl Iterator<Item = Entry> {
@@ -69,8 +78,11 @@ impl Form {
     /// The equivalent command line.
     fn shown_words(&self) -> Vec<String> {
         let (mut words, mut positional) = (self.words.clone(), Vec::new());
-        for Entry { label, text } in self.entries() {
+        for Entry { label, text, .. } in self.entries() {
             let Some(text) = text else { continue };
+            if label == "--overlap" && text == REVOKE_NOW {
+                continue;
+            }
             if label == "--map" {
                 // This flag takes one value and is repeated.
                 words.extend(text.split(',').map(|map| format!("{label}={}", map.trim())));
@@ -91,8 +103,7 @@ impl Form {
 impl Entry {
     /// The text of a line that must not be empty.
     pub fn required(self) -> Result<String, String> {
-        let name = self.name();
-        self.text.ok_or_else(|| format!("`{name}` is required"))
+        self.text.ok_or_else(|| format!("{} is required", self.name))
     }
 
     /// The comma-separated parts of the line.
@@ -105,7 +116,7 @@ impl Entry {
         &self,
         parse: impl Fn(&str) -> Result<T, E>,
     ) -> Result<Option<T>, String> {
-        self.text.as_deref().map(|text| self.checked(text, parse(text))).transpose()
+        self.text.as_deref().map(|text| self.checked(parse(text))).transpose()
     }
 
     /// Parses a line that must not be empty.
@@ -113,7 +124,7 @@ impl Entry {
         &self,
         parse: impl Fn(&str) -> Result<T, E>,
     ) -> Result<T, String> {
-        self.parse(parse)?.ok_or_else(|| format!("`{}` is required", self.name()))
+        self.parse(parse)?.ok_or_else(|| format!("{} is required", self.name))
     }
 
     /// Parses each comma-separated part of the line.
@@ -121,16 +132,11 @@ impl Entry {
         &self,
         parse: impl Fn(&str) -> Result<T, E>,
     ) -> Result<Vec<T>, String> {
-        self.list().iter().map(|part| self.checked(part, parse(part))).collect()
+        self.list().iter().map(|part| self.checked(parse(part))).collect()
     }
 
-    /// The label as the form shows it.
-    fn name(&self) -> &'static str {
-        self.label.trim_start_matches('-')
-    }
-
-    fn checked<T, E: Display>(&self, text: &str, parsed: Result<T, E>) -> Result<T, String> {
-        parsed.map_err(|error| format!("invalid value `{text}` for `{}`: {error}", self.name()))
+    fn checked<T, E: Display>(&self, parsed: Result<T, E>) -> Result<T, String> {
+        parsed.map_err(|error| format!("{}: {error}", self.name))
     }
 }
 

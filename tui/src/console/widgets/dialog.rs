@@ -40,6 +40,7 @@ pub enum Overlay {
 pub fn queries(model: &Model) -> Vec<Query> {
     match &model.overlay {
         Some(Overlay::Picker(picker)) => picker.queries(model),
+        Some(Overlay::Form(form)) => form::queries(model, form),
         Some(Overlay::Palette { input, .. }) => palette::queries(model, input.value().trim()),
         _ => Vec::new(),
     }
@@ -73,15 +74,13 @@ pub fn on_paste(model: &mut Model, pasted: &str) -> bool {
     match &mut model.overlay {
         Some(Overlay::Palette { input, .. }) => input.insert(pasted),
         Some(Overlay::Picker(picker)) => picker.input.insert(pasted),
-        Some(Overlay::Form(form)) => {
-            form.inputs.get_mut(form.focus).is_none_or(|input| input.insert(pasted))
-        }
+        Some(Overlay::Form(form)) => form.paste(pasted),
         _ => true,
     }
 }
 
 /// Keys of an overlay, for the key bar.
-pub fn hints(overlay: &Overlay) -> Vec<(&'static str, &'static str)> {
+pub fn hints(model: &Model, overlay: &Overlay) -> Vec<(&'static str, &'static str)> {
     match overlay {
         Overlay::Help { .. } => {
             vec![("esc", "Close"), ("up/down", "Scroll"), ("y", "Copy command")]
@@ -91,9 +90,7 @@ pub fn hints(overlay: &Overlay) -> Vec<(&'static str, &'static str)> {
             vec![("enter", "Select"), ("tab", "Next list"), ("esc", "Close")]
         }
         Overlay::Picker(_) => vec![("enter", "Select"), ("up/down", "Move"), ("esc", "Close")],
-        Overlay::Form(_) => {
-            vec![("enter", "Next/Submit"), ("tab", "Next field"), ("esc", "Cancel")]
-        }
+        Overlay::Form(form) => form::hints(model, form),
         Overlay::Confirm(confirm) => confirm.hints(),
         Overlay::Secret { .. } => vec![("y", "Copy"), ("esc", "Close (press twice)")],
     }

@@ -1,14 +1,25 @@
 //! Forms: dialogs with labelled text fields.
+//!
+//! A form names its fields by flags. `fields` derives labels and hints from these, `suggest` offers
+//! values, and `resolve` turns what was typed into what the form's handler receives.
+
+mod draw;
+pub mod fields;
+mod resolve;
+pub mod suggest;
 
 use bailiwick_policy::query::Item;
 use crossterm::event::{KeyCode, KeyEvent};
-use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, TextLine, folded};
+pub(super) use self::draw::draw;
+use self::fields::{Field, Kind};
+pub use self::resolve::is_loading;
+use self::suggest::Suggestion;
 use super::command_form::Builder;
-use super::dialog::{Overlay, boxed, field};
+use super::dialog::Overlay;
 use crate::console::effect::Effects;
 use crate::console::model::Model;
+use crate::console::query::Query;
 use crate::console::stage::{Phase, StagedId};
 use crate::console::text_input::TextInput;
 
@@ -26,6 +37,8 @@ pub struct Form {
     pub lines: Vec<(&'static str, String)>,
     pub inputs: Vec<TextInput>,
     pub focus: usize,
+    /// The suggestion that Enter and Tab accept.
+    pub highlighted: Option<usize>,
     pub error: Option<String>,
     pub about: Option<Item>,
     pub submit: Submit,
@@ -58,6 +71,7 @@ impl Form {
             lines,
             inputs,
             focus: 0,
+            highlighted: None,
             error: None,
             about: None,
             submit,
@@ -109,70 +123,162 @@ impl Form {
     pub fn text(&self, at: usize) -> &str {
         self.inputs.get(at).map_or("", |input| input.value().trim())
     }
+
+    pub fn field(&self, at: usize) -> Field {
+        Field::of(&self.words, self.lines.get(at).map_or("", |(flag, _)| flag))
+    }
+
+    /// The focused field's text, split before its last value. A selected text is about to be
+    /// replaced, so it counts as empty.
+    fn split_input(&self) -> (&str, &str) {
+        let input = self.inputs.get(self.focus).filter(|input| !input.selected);
+        let text = input.map_or("", TextInput::value);
+        match text.rfind(',') {
+            Some(at) if self.field(self.focus).is_list => text.split_at(at + 1),
+            _ => ("", text),
+        }
+    }
+
+    /// The value that is being typed.
+    fn typed(&self) -> &str {
+        self.split_input().1.trim()
+    }
+
+    /// The values of the focused list before the one that is being typed, each with its comma.
+    fn earlier_values(&self) -> &str {
+        self.split_input().0
+    }
+
+    fn move_focus(&mut self, to: usize) {
+        self.highlighted = None;
+        if let Some(input) = self.inputs.get_mut(to).filter(|_| to != self.focus) {
+            input.select();
+            self.focus = to;
+        }
+    }
+
+    /// Replaces the value that is being typed.
+    fn accept(&mut self, suggestion: &Suggestion) {
+        let text = format!("{}{}", self.earlier_values(), suggestion.value);
+        if let Some(input) = self.inputs.get_mut(self.focus) {
+            *input = TextInput { selected: false, ..TextInput::new(text) };
+        }
+        (self.highlighted, self.error) = (None, None);
+    }
+
+    /// Inserts a pasted text. Returns false if the field has no room for it.
+    pub(super) fn paste(&mut self, text: &str) -> bool {
+        (self.highlighted, self.error) = (None, None);
+        self.inputs.get_mut(self.focus).is_none_or(|input| input.insert(text))
+    }
 }
 
+pub(super) fn queries(model: &Model, form: &Form) -> Vec<Query> {
+    [suggest::queries(model, form), resolve::queries(model, form)].concat()
+}
+
+pub(super) fn hints(model: &Model, form: &Form) -> Vec<(&'static str, &'static str)> {
+    if form.highlighted.is_some() {
+        return vec![("enter", "Select"), ("up/down", "Move"), ("esc", "Cancel")];
+    }
+    let suggestions = suggest::suggestions(model, form);
+    let is_last = form.focus + 1 >= form.lines.len();
+    let mut hints = vec![("enter", if is_last { "Submit" } else { "Next" })];
+    if completion(model, form, &suggestions).is_some() {
+        hints.push(("tab", "Complete"));
+    } else if form.lines.len() > 1 {
+        hints.push(("tab", "Next field"));
+    }
+    if !suggestions.is_empty() {
+        hints.push(("down", "Suggestions"));
+    }
+    hints.push(("esc", "Cancel"));
+    hints
+}
+
+/// Gives the focus to a field of the open form.
+pub fn focus_field(model: &mut Model, at: usize) {
+    if let Some(Overlay::Form(form)) = &mut model.overlay {
+        form.move_focus(at);
+    }
+}
+
+/// Accepts a suggestion of the open form.
+pub fn accept_suggestion(model: &mut Model, at: usize) {
+    let Some(Overlay::Form(form)) = &model.overlay else { return };
+    let suggestion = suggest::suggestions(model, form).into_iter().nth(at);
+    if let (Some(Overlay::Form(form)), Some(suggestion)) = (&mut model.overlay, suggestion) {
+        form.accept(&suggestion);
+    }
+}
+
+/// Handles a key other than Esc. Returns the form if it stays open.
 pub(super) fn on_key(
     model: &mut Model,
     mut form: Box<Form>,
     key: &KeyEvent,
     fx: &mut Effects,
 ) -> Option<Overlay> {
-    let (before, lines) = (form.focus, form.lines.len().max(1));
-    match key.code {
-        KeyCode::Tab | KeyCode::Down => form.focus = (before + 1) % lines,
-        KeyCode::BackTab | KeyCode::Up => form.focus = (before + lines - 1) % lines,
-        KeyCode::Enter if before + 1 < lines => form.focus += 1,
-        KeyCode::Enter => match (form.submit)(model, &form, fx) {
+    let count = form.lines.len().max(1);
+    let (next, previous) = ((form.focus + 1) % count, (form.focus + count - 1) % count);
+    let suggestions = suggest::suggestions(model, &form);
+    let highlighted = form.highlighted.and_then(|at| suggestions.get(at));
+    let below = form.highlighted.map_or(0, |at| at + 1);
+    match (key.code, highlighted) {
+        (KeyCode::Enter | KeyCode::Tab, Some(suggestion)) => form.accept(suggestion),
+        (KeyCode::Tab, None) => match completion(model, &form, &suggestions) {
+            Some(suggestion) => form.accept(suggestion),
+            None => form.move_focus(next),
+        },
+        (KeyCode::Down, _) if below < suggestions.len() => form.highlighted = Some(below),
+        (KeyCode::Down, _) => form.move_focus(next),
+        (KeyCode::Up, Some(_)) => form.highlighted = below.checked_sub(2),
+        (KeyCode::Up | KeyCode::BackTab, _) => form.move_focus(previous),
+        (KeyCode::Enter, None) if next > 0 => form.move_focus(next),
+        (KeyCode::Enter, None) => match submit(model, &form, fx) {
             Ok(()) => return None,
-            Err(why) => form.error = Some(why),
+            Err((at, error)) => {
+                form.move_focus(at);
+                form.error = Some(error);
+            }
         },
         _ => {
-            if form.inputs.get_mut(before).is_some_and(|input| input.edit(key)) {
-                form.error = None;
+            if form.inputs.get_mut(form.focus).is_some_and(|input| input.edit(key)) {
+                (form.highlighted, form.error) = (None, None);
             }
         }
-    }
-    let focus = form.focus;
-    if let Some(input) = form.inputs.get_mut(focus).filter(|_| focus != before) {
-        input.select();
     }
     Some(Overlay::Form(form))
 }
 
-pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, form: &Form) {
-    let theme = &model.theme;
-    let said = form
-        .error
-        .as_ref()
-        .map_or((form.note.to_owned(), theme.dim), |error| (format!("✗ {error}"), theme.bad));
-    let below = boxed_text(canvas, area, &form.title, [said], form.lines.len());
-    // On a small screen the lines scroll with the focus.
-    let top = (form.focus + 1).saturating_sub(usize::from(below.height));
-    let lines = form.lines.iter().zip(&form.inputs).enumerate().skip(top);
-    for ((at, ((label, _), input)), y) in lines.zip(below.top()..below.bottom()) {
-        field(
-            canvas,
-            Rect { y, ..below },
-            &format!("{:<12}", label.trim_start_matches('-')),
-            input,
-            at == form.focus,
-        );
-    }
+/// The suggestion that Tab completes to: the best one, unless the typed value is complete or may be
+/// a new one.
+fn completion<'a>(
+    model: &Model,
+    form: &Form,
+    suggestions: &'a [Suggestion],
+) -> Option<&'a Suggestion> {
+    let (typed, best) = (form.typed(), suggestions.first()?);
+    let is_open = match form.field(form.focus).kind {
+        Kind::File { must_exist: false } => !best.value.ends_with('/'),
+        Kind::Resource | Kind::Choice(_) => {
+            !best.value.to_lowercase().contains(&typed.to_lowercase())
+        }
+        _ => false,
+    };
+    let is_complete = typed.is_empty() || suggestions.iter().any(|one| one.is(typed));
+    (!is_open && !is_complete && suggest::is_complete(model, form)).then_some(best)
 }
 
-/// Draws a box with a text and `rows` other lines. Returns the area for these: at least three of them, however long the text is.
-fn boxed_text(
-    canvas: &mut Canvas<'_>,
-    area: Rect,
-    title: &str,
-    text: impl IntoIterator<Item = TextLine>,
-    rows: usize,
-) -> Rect {
-    const WIDE: u16 = 72;
-    let text = folded(text, usize::from(WIDE.min(area.width)).saturating_sub(4));
-    let height = |lines: usize| u16::try_from(lines).unwrap_or(u16::MAX);
-    let inner = boxed(canvas, area, (WIDE, height(text.len() + rows + 3).max(9)), title);
-    let above = height(text.len() + 1).min(inner.height.saturating_sub(height(rows.min(3))));
-    canvas.lines(Rect { height: above, ..inner }, &text);
-    Rect { y: inner.y + above, height: inner.height - above, ..inner }
+/// Calls the form's handler. An error comes with the field that it is about, or the focused one.
+fn submit(model: &mut Model, form: &Form, fx: &mut Effects) -> Result<(), (usize, String)> {
+    let resolved = resolve::resolved(model, form)
+        .map_err(|(at, error)| (at, format!("{}: {error}", form.field(at).label)))?;
+    (form.submit)(model, &resolved, fx).map_err(|error| {
+        let is_about = |at: &usize| {
+            let rest = error.strip_prefix(&form.field(*at).label);
+            rest.is_some_and(|rest| rest.starts_with(':') || rest == " is required")
+        };
+        ((0..form.lines.len()).find(is_about).unwrap_or(form.focus), error)
+    })
 }

@@ -31,7 +31,7 @@ impl Hint<'_> {
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let plain = |(key, label)| Hint { key, label, action: None };
     let (own, pinned) = match &model.overlay {
-        Some(overlay) => (hints(overlay).into_iter().map(plain).collect(), Vec::new()),
+        Some(overlay) => (hints(model, overlay).into_iter().map(plain).collect(), Vec::new()),
         None if model.is_filtering => {
             let keys = [("enter", "Apply"), ("esc", "Clear"), ("up/down", "Move")];
             (keys.into_iter().map(plain).collect(), Vec::new())

@@ -1,12 +1,14 @@
 //! The picker: a dialog that selects one record from a searchable list.
 
-use bailiwick_policy::query::Item;
+use bailiwick_policy::query::{Item, List, Window};
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::layout::Rect;
 
 use super::canvas::Canvas;
 use super::dialog::{Overlay, boxed, field};
+use super::form::suggest;
 use super::table::{Column, Table};
+use crate::console::abilities;
 use crate::console::model::{Model, Tone};
 use crate::console::query::{Query, QueryKey};
 use crate::console::screen::View;
@@ -26,6 +28,8 @@ pub struct Picker {
     pick: fn(&mut Model, &Item),
     /// The row that it is about, if it is about one.
     row: Option<String>,
+    /// Whether the picked record is assigned, so that only those are listed that the user may assign.
+    assigns: bool,
 }
 
 impl Picker {
@@ -44,6 +48,7 @@ impl Picker {
             input: TextInput::default(),
             pick,
             row: None,
+            assigns: false,
         }));
     }
 
@@ -60,6 +65,7 @@ impl Picker {
             // An inactive access group can't be allocated.
             picker.filter = if view == View::Groups { "status:active" } else { "" };
             picker.row = row;
+            picker.assigns = true;
         }
     }
 
@@ -68,16 +74,39 @@ impl Picker {
     }
 
     pub(super) fn queries(&self, model: &Model) -> Vec<Query> {
-        let listed = (self.view().screen().list)(self.filter).ok();
-        listed
-            .map(|(list, _)| Query::rows(model, QueryKey::Picker, list, self.input.value().trim()))
-            .into_iter()
-            .collect()
+        let Some(list) = self.list() else { return Vec::new() };
+        vec![
+            suggest::first_rows(model, 0, list.clone()),
+            Query::rows(model, QueryKey::Picker, list, self.input.value().trim()),
+        ]
+    }
+
+    fn list(&self) -> Option<List> {
+        (self.view().screen().list)(self.filter).ok().map(|(list, _)| list)
     }
 
     fn view(&self) -> View {
         self.views.first().copied().unwrap_or_default()
     }
+}
+
+/// Adjusts a search result that is complete. If the node found nothing, the typed text is taken for
+/// an abbreviation. Records that the user may not assign are removed.
+pub fn adjust(model: &Model, window: &mut Window) {
+    let Some(Overlay::Picker(picker)) = &model.overlay else { return };
+    if window.items.is_empty()
+        && let Some(list) = picker.list()
+    {
+        let rows = suggest::rows(model, &suggest::first_rows(model, 0, list)).unwrap_or_default();
+        let typed = picker.input.value().trim();
+        let matches =
+            |item: &&Item| suggest::rank(typed, &item.key(), &suggest::name(item)).is_some();
+        window.items = rows.iter().filter(matches).cloned().collect();
+    }
+    if picker.assigns {
+        window.items.retain(|item| abilities::may_assign(model, item));
+    }
+    window.total = Some(window.items.len() as u64);
 }
 
 /// The row that a picker is about; none if it is about marked ones.
@@ -126,7 +155,12 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, picker: &
     let screen = picker.view().screen();
     let columns: Vec<Column> = screen.fields.iter().map(|field| field.column).collect();
     let table = Table::new(screen.title, &columns, true);
-    table.list(canvas, rows, model, QueryKey::Picker, ("No items", ""), |_, item| {
+    let empty = if picker.assigns && abilities::is_limited(model) {
+        ("Nothing that you may assign", "You can only pass on access that you have yourself.")
+    } else {
+        ("No items", "")
+    };
+    table.list(canvas, rows, model, QueryKey::Picker, empty, |_, item| {
         records::cells(model, screen.fields, item).into()
     });
 }

@@ -1,0 +1,322 @@
+//! What each field of a form is called, what it expects and what is suggested for it. All of this
+//! is derived from the field's flag, so a form only names its flags.
+
+use std::fmt::Display;
+use std::str::FromStr;
+
+use bailiwick_policy::ids::{ApplicationId, CredentialId, OrgCode, StoreCode, UserId};
+use bailiwick_policy::name::Name;
+use bailiwick_policy::query::List;
+
+use crate::parse::parse_lifetime;
+use crate::sentence::capitalised;
+use crate::time::Direction;
+
+/// The value of `--overlap` that stands for leaving the flag out.
+pub const REVOKE_NOW: &str = "Revoke now";
+
+/// Values with their descriptions.
+type Choices = &'static [(&'static str, &'static str)];
+
+pub const USER_TYPES: Choices = &[
+    ("standard", "has the access that is assigned"),
+    ("admin", "also manages standard users at their own places"),
+    ("owner", "has every right in the organisation"),
+];
+const IMPORTS: Choices = &[
+    ("stores", ""),
+    ("tills", ""),
+    ("zones", ""),
+    ("concepts", ""),
+    ("users", ""),
+    ("endpoints", ""),
+    ("allocations", "the access group of each store"),
+];
+const EXPORTS: Choices = &[
+    ("stores", ""),
+    ("tills", ""),
+    ("zones", ""),
+    ("concepts", ""),
+    ("users", ""),
+    ("endpoints", ""),
+    ("org", "the whole policy, as YAML"),
+];
+const METHODS: Choices = &[("GET", ""), ("POST", ""), ("PUT", ""), ("PATCH", ""), ("DELETE", "")];
+const ACTIONS: Choices = &[
+    ("GET", "a path"),
+    ("POST", "a path"),
+    ("PUT", "a path"),
+    ("PATCH", "a path"),
+    ("DELETE", "a path"),
+    ("view", "a module"),
+    ("create", "a module"),
+    ("edit", "a module"),
+    ("delete", "a module"),
+    ("approve", "a module"),
+    ("use", "a scope"),
+];
+const OLD_KEYS: Choices = &[
+    (REVOKE_NOW, "they stop working at once: choose this if a key has leaked"),
+    ("2h", "keep them valid for 2 hours"),
+    ("1d", "keep them valid for a day"),
+    ("7d", "keep them valid for a week"),
+];
+
+/// What a field contains.
+#[derive(Clone, Debug)]
+pub enum Kind {
+    Text,
+    /// Text that a function validates.
+    Checked(fn(&str) -> Result<(), String>),
+    /// One of a few values. The form's own parser has the last word, so it may accept others.
+    Choice(Choices),
+    /// The ID of a record of a list.
+    Record(List),
+    /// A bundle that the form's record has now.
+    Held,
+    /// `KIND:CODE`, or a code alone if only one zone, concept or store has it.
+    Place,
+    /// `KIND:ID`, or an ID alone if only one user, application, store or till has it.
+    Subject,
+    /// The path of an endpoint, or `module:` and a sub-module.
+    Resource,
+    /// A path on this machine.
+    File {
+        must_exist: bool,
+    },
+    /// A date or a duration.
+    Day(Direction),
+}
+
+#[derive(Clone, Debug)]
+pub struct Field {
+    pub label: String,
+    pub hint: &'static str,
+    pub kind: Kind,
+    /// Whether the field takes several values, separated by commas.
+    pub is_list: bool,
+}
+
+impl Field {
+    /// The field for a flag or an argument of the command that starts with `words`.
+    pub fn of(words: &[String], flag: &str) -> Self {
+        let name = flag.trim_start_matches('-').replace('-', " ").to_lowercase();
+        let noun = words.first().map_or("", String::as_str);
+        let removes = words.get(2).is_some_and(|verb| verb == "remove");
+        identity(noun, &name)
+            .or_else(|| reference(noun, &name, removes))
+            .or_else(|| choice(noun, &name))
+            .or_else(|| time(&name))
+            .or_else(|| other(noun, &name))
+            .unwrap_or_else(|| text(&capitalised(&name), ""))
+    }
+
+    fn list(self) -> Self {
+        Self { is_list: true, ..self }
+    }
+}
+
+fn field(label: &str, hint: &'static str, kind: Kind) -> Field {
+    Field { label: label.to_owned(), hint, kind, is_list: false }
+}
+
+fn text(label: &str, hint: &'static str) -> Field {
+    field(label, hint, Kind::Text)
+}
+
+fn parsed<T: FromStr<Err: Display>>(label: &str, hint: &'static str) -> Field {
+    let check = |text: &str| text.parse::<T>().map(drop).map_err(|error| error.to_string());
+    field(label, hint, Kind::Checked(check))
+}
+
+fn duration(label: &str, hint: &'static str) -> Field {
+    let check = |text: &str| parse_lifetime(text).map(drop).map_err(|error| error.to_string());
+    field(label, hint, Kind::Checked(check))
+}
+
+fn check_email(text: &str) -> Result<(), String> {
+    match text.split_once('@') {
+        Some((user, domain)) if !user.is_empty() && !domain.is_empty() => Ok(()),
+        _ => Err("expected an address such as kit@example.com".to_owned()),
+    }
+}
+
+pub fn all_stores() -> List {
+    List::Stores { zone: None, concept: None, group: None, active: None, below: false }
+}
+
+/// The fields that identify and describe a new record.
+fn identity(noun: &str, name: &str) -> Option<Field> {
+    const PERMANENT: &str = "A short identifier without spaces. It cannot be changed later.";
+    Some(match (name, noun) {
+        ("id", "user") => parsed::<UserId>("User ID", PERMANENT),
+        ("id", "application") => parsed::<ApplicationId>("Application ID", PERMANENT),
+        ("id", "credential") => parsed::<CredentialId>("Credential ID", PERMANENT),
+        ("id", "till") => text("Till", "The store's code and the till's, as in north-7/t9."),
+        ("id", "cluster") => text("Node ID", "A number that no node has ever had."),
+        ("id", "issuer") => text("Issuer ID", "A short identifier, as on the Issuers tab."),
+        ("id", _) => text("ID", PERMANENT),
+        ("code", "org") => parsed::<OrgCode>("Code", PERMANENT),
+        ("code", "store") => parsed::<StoreCode>("Code", PERMANENT),
+        ("code", _) => text("Code", PERMANENT),
+        ("name", _) => parsed::<Name>("Name", "The name that lists and reports show."),
+        ("description", _) => text("Description", "Optional: what it is for."),
+        ("label", _) => text("Label", "Optional: where the credential is used."),
+        ("email", _) => field("Email", "Optional.", Kind::Checked(check_email)),
+        ("owner", _) => parsed::<UserId>("Owner's ID", "The user ID of the first owner."),
+        ("owner name", _) => text("Owner's name", "Optional: the name of the first owner."),
+        _ => return None,
+    })
+}
+
+/// The fields that name something that exists.
+fn reference(noun: &str, name: &str, removes: bool) -> Option<Field> {
+    const SUBJECT: &str = "A user, application, store or till, such as kit or north-7/t1.";
+    let record = |label, hint, list| field(label, hint, Kind::Record(list));
+    Some(match (name, noun) {
+        ("set", _) if removes => field("Permission set", "The set to take away.", Kind::Held),
+        ("control", _) if removes => field("Access control", "The one to remove.", Kind::Held),
+        ("role", _) if removes => field("Role", "The role to take away.", Kind::Held),
+        ("place", "user") if removes => {
+            field("Places", "Leave empty to take the set away everywhere.", Kind::Place).list()
+        }
+        ("place", "user") => {
+            let hint = "Stores, zones or concepts, separated by commas, or org for everywhere.";
+            field("Places", hint, Kind::Place).list()
+        }
+        ("place", "user-group") => {
+            let hint = "Stores, zones or concepts, separated by commas. Empty means everywhere.";
+            field("Places", hint, Kind::Place).list()
+        }
+        ("place", _) => field("Place", "A store, zone or concept, such as north-7.", Kind::Place),
+        ("places", _) => {
+            field("Places", "Stores, zones or concepts, separated by commas.", Kind::Place).list()
+        }
+        ("subject", _) => field("Subject", SUBJECT, Kind::Subject),
+        ("subject 1", _) => field("First subject", SUBJECT, Kind::Subject),
+        ("subject 2", _) => field("Second subject", SUBJECT, Kind::Subject),
+        ("zone", _) => record("Zone", "Optional: the zone that it is in.", List::Zones),
+        ("concept", _) => record("Concept", "Optional: its kind of store.", List::Concepts),
+        ("parent", "zone") => record("Parent zone", "Empty for a top-level zone.", List::Zones),
+        ("parent", "concept") => {
+            record("Parent concept", "Empty for a top-level concept.", List::Concepts)
+        }
+        ("to", "till") => record("To store", "The store that gets the till.", all_stores()),
+        ("store", _) => record("Store", "The store's code.", all_stores()),
+        ("group", _) => {
+            record("Access group", "An active access group.", List::Groups { active: Some(true) })
+        }
+        ("user", "issuer") => text("User claim", "The claim that has a user's ID, such as sub."),
+        ("user", _) => record("User", "The user's ID.", List::Users),
+        ("set", _) => record("Permission set", "The set's ID or name.", List::Sets),
+        ("control", _) => record("Access control", "The control's ID or name.", List::Controls),
+        ("role", _) => {
+            let hint = "Separate roles with commas. Empty gives the default role, if there is one.";
+            record("Roles", hint, List::Roles).list()
+        }
+        ("scope", "who-can") => record("Scope", "The scope's name.", List::Scopes),
+        ("scope" | "scopes", _) => {
+            record("Scopes", "Optional: scopes, separated by commas.", List::Scopes).list()
+        }
+        ("module", _) => record("Module", "A module and its sub-module.", List::Modules),
+        ("resource", "endpoint") => {
+            record("Resource", "The resource that access groups grant it by.", List::Resources)
+        }
+        ("path", "endpoint") => text("Path", "A path template, such as /v2/customers/{id}."),
+        ("path" | "resource", _) => field(
+            "Path or module",
+            "A path such as /v2/customers/42, or module:MODULE/SUB-MODULE.",
+            Kind::Resource,
+        ),
+        _ => return None,
+    })
+}
+
+fn choice(noun: &str, name: &str) -> Option<Field> {
+    let one_of = |label, hint, choices| field(label, hint, Kind::Choice(choices));
+    Some(match (name, noun) {
+        ("type", "user") => one_of("Type", "What the user may administer.", USER_TYPES),
+        ("type", "application") => {
+            one_of("Type", "It cannot be changed later.", &[("application", ""), ("extension", "")])
+        }
+        ("type", "import") => one_of("Content", "What the file contains.", IMPORTS),
+        ("type", "export") => one_of("Content", "What to export.", EXPORTS),
+        ("audience", "issuer") => text("Audiences", "The accepted `aud` values, with commas."),
+        ("audience", _) => {
+            one_of("Audience", "It cannot be changed later.", &[("employee", ""), ("customer", "")])
+        }
+        ("class", _) => {
+            one_of("API", "The API that it is part of.", &[("data", ""), ("config", "")])
+        }
+        ("method", "endpoint") => one_of("Method", "The HTTP method.", METHODS),
+        ("method" | "action", _) => one_of("Action", "An HTTP method, or an action.", ACTIONS),
+        ("kind", _) => one_of(
+            "Only",
+            "Optional: one kind of subject.",
+            &[("user", ""), ("application", ""), ("store", ""), ("till", "")],
+        ),
+        ("approval", _) => one_of(
+            "Approval",
+            "Empty keeps the setting.",
+            &[("required", "a second person approves each change"), ("off", "")],
+        ),
+        ("least privilege registration", _) => one_of(
+            "Least privilege",
+            "For applications that are registered without roles. Empty keeps the setting.",
+            &[("on", "they get no role"), ("off", "they get the default role")],
+        ),
+        ("overlap", _) => one_of("Old keys", "Choose below, or enter another duration.", OLD_KEYS),
+        _ => return None,
+    })
+}
+
+fn time(name: &str) -> Option<Field> {
+    const PAST: &str = "A day such as last monday or 21 December, or a duration ago such as 2h.";
+    Some(match name {
+        "until" => field(
+            "Until",
+            "The last day (26 March, next friday) or a duration (8h, 3mo). Empty means no end.",
+            Kind::Day(Direction::Future),
+        ),
+        "as of" => field("As of", PAST, Kind::Day(Direction::Past)),
+        "since" => field("Since", PAST, Kind::Day(Direction::Past)),
+        "for" => duration("Duration", "How long it lasts, such as 30m or 2h. At most a week."),
+        "key ttl" => duration("Key lifetime", "Such as 90d or 6mo. Empty means no expiry."),
+        _ => return None,
+    })
+}
+
+fn other(noun: &str, name: &str) -> Option<Field> {
+    Some(match (name, noun) {
+        ("file", "import") => {
+            field("File", "The CSV file to read.", Kind::File { must_exist: true })
+        }
+        ("file" | "out", _) => {
+            field("Save as", "The name of a new file.", Kind::File { must_exist: false })
+        }
+        ("keys", _) => field(
+            "Key set",
+            "The URL or the file of the issuer's keys (JWKS).",
+            Kind::File { must_exist: false },
+        ),
+        ("map", _) => text("Column mapping", "Optional, as in code=Store No, name=Town."),
+        ("resume", _) => text("Import ID", "The ID that `bailiwick jobs` lists."),
+        ("reason", _) => text("Reason", "It is recorded with the change in the audit log."),
+        ("contact", _) => text("Contact", "Whom users can ask for access. Empty keeps it."),
+        ("source", _) => text("Source", "Optional: where the application comes from."),
+        ("issuer", _) => text("Issuer URL", "The `iss` value of its tokens."),
+        ("till", "issuer") => text("Till claims", "The claims that have a store and a till."),
+        ("application", "issuer") => text("Application claim", "The claim that has its ID."),
+        ("peer", _) => text("Peer address", "The host:port at which other nodes reach it."),
+        ("client", _) => text("Client address", "The host:port at which clients reach it."),
+        ("external ids", _) => text("External IDs", "IDs in other systems, with semicolons."),
+        ("currency", _) => text("Currency", "Optional: an ISO 4217 code, such as GBP."),
+        ("language", _) => text("Language", "Optional: a BCP 47 tag, such as en-GB."),
+        ("time zone", _) => text("Time zone", "Optional: an IANA name, such as Europe/London."),
+        ("latitude", _) => text("Latitude", "Optional: degrees north, such as 54.485."),
+        ("longitude", _) => text("Longitude", "Optional: degrees east, such as -0.614."),
+        ("at", _) => text("State", "Optional: at_exactly=REVISION for an earlier state."),
+        ("bailiwick", _) => text("bailiwick", "For example: user list. --help lists the commands."),
+        _ => return None,
+    })
+}

@@ -1,0 +1,268 @@
+//! Suggestions for the focused field, and the queries that they come from.
+//!
+//! A node only finds words that a record contains. The start of each list is therefore loaded too,
+//! and searched here for abbreviations.
+
+use bailiwick_policy::name::fold;
+use bailiwick_policy::query::{Item, List};
+
+use super::Form;
+use super::fields::{Kind, USER_TYPES, all_stores};
+use crate::console::abilities;
+use crate::console::effect::{Read, Response};
+use crate::console::model::Model;
+use crate::console::query::{Fresh, Query, QueryKey};
+use crate::console::screens::records;
+use crate::console::widgets::table::natural;
+
+/// The number of suggestions that are shown.
+pub const SHOWN: usize = 5;
+/// The rows that are loaded from the start of a list, and those that a search returns.
+const ROWS: (usize, usize) = (200, 20);
+/// The most lists that one field draws on. Each has two query keys.
+pub const LISTS_MAX: u8 = 4;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Suggestion {
+    /// The text that is put into the field.
+    pub value: String,
+    /// A name or a description.
+    pub note: String,
+}
+
+impl Suggestion {
+    fn new(value: impl Into<String>, note: impl Into<String>) -> Self {
+        Self { value: value.into(), note: note.into() }
+    }
+
+    /// Whether a typed text is this value already, with or without its kind.
+    pub fn is(&self, typed: &str) -> bool {
+        [self.value.as_str(), self.key()].iter().any(|text| text.eq_ignore_ascii_case(typed))
+    }
+
+    fn key(&self) -> &str {
+        self.value.split_once(':').map_or(self.value.as_str(), |(_, key)| key)
+    }
+}
+
+/// The lists in which the values of a field are found, each with the prefix of its values.
+pub fn lists(kind: &Kind) -> Vec<(&'static str, List)> {
+    match kind {
+        Kind::Record(list) => vec![("", list.clone())],
+        Kind::Place => {
+            vec![("zone:", List::Zones), ("concept:", List::Concepts), ("store:", all_stores())]
+        }
+        Kind::Subject => vec![
+            ("user:", List::Users),
+            ("application:", List::Applications),
+            ("store:", all_stores()),
+            ("till:", List::Tills { store: None }),
+        ],
+        Kind::Resource => {
+            vec![("", List::Endpoints { resource: None, class: None }), ("module:", List::Modules)]
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The query for the start of a list, in the slot of one of a field's lists.
+pub fn first_rows(model: &Model, slot: u8, list: List) -> Query {
+    Query::rows(model, QueryKey::Suggest(2 * slot), list, "").with(|query| query.limit = ROWS.0)
+}
+
+/// The queries for the suggestions of the focused field, each with the prefix of its values.
+fn sources(model: &Model, form: &Form) -> Vec<(&'static str, Query)> {
+    let typed = form.typed();
+    let mut sources = Vec::new();
+    for (slot, (prefix, list)) in (0..LISTS_MAX).zip(lists(&form.field(form.focus).kind)) {
+        sources.push((prefix, first_rows(model, slot, list.clone())));
+        let text = typed.strip_prefix(prefix).unwrap_or(typed);
+        if !text.is_empty() {
+            let search = Query::rows(model, QueryKey::Suggest(2 * slot + 1), list, text);
+            sources.push((prefix, search.with(|query| query.limit = ROWS.1)));
+        }
+    }
+    sources
+}
+
+pub fn queries(model: &Model, form: &Form) -> Vec<Query> {
+    match form.field(form.focus).kind {
+        Kind::File { .. } => {
+            let read = Read::Directory(split_path(form.typed()).0.to_owned());
+            vec![Query::read(QueryKey::Suggest(0), read, Fresh::Every(2_000))]
+        }
+        _ if model.org.is_none() => Vec::new(),
+        _ => sources(model, form).into_iter().map(|(_, query)| query).collect(),
+    }
+}
+
+/// Whether all queries for the suggestions have been answered.
+pub fn is_complete(model: &Model, form: &Form) -> bool {
+    queries(model, form).iter().all(|query| reply(model, query).is_some())
+}
+
+fn reply<'a>(model: &'a Model, query: &Query) -> Option<&'a Response> {
+    let (read, response) = model.requests.reply(query.key)?;
+    (*read == query.read).then_some(response)
+}
+
+/// The rows that answer a query; `None` until they have arrived.
+pub fn rows<'a>(model: &'a Model, query: &Query) -> Option<&'a [Item]> {
+    if let Response::List(list) = reply(model, query)? { Some(&list.window.items) } else { None }
+}
+
+/// The best suggestions for the focused field.
+pub fn suggestions(model: &Model, form: &Form) -> Vec<Suggestion> {
+    let field = form.field(form.focus);
+    let typed = form.typed();
+    let (candidates, is_ordered) = match field.kind {
+        Kind::File { .. } => return files(model, form),
+        // Only owners appoint admins and owners.
+        Kind::Choice(choices) if choices == USER_TYPES && abilities::is_limited(model) => {
+            (described(choices.get(..1).unwrap_or_default()), true)
+        }
+        Kind::Choice(choices) => (described(choices), true),
+        Kind::Held => (held(form.about.as_ref()), true),
+        _ => (records(model, form, &field.kind), typed.is_empty()),
+    };
+    let earlier: Vec<&str> = form.earlier_values().split(',').map(str::trim).collect();
+    let mut ranked = Vec::new();
+    for candidate in candidates {
+        // The descriptions of choices aren't names.
+        let name = if is_ordered { "" } else { &candidate.note };
+        let is_repeated = ranked.iter().any(|(_, other)| *other == candidate)
+            || earlier.iter().any(|value| candidate.is(value));
+        if let Some(rank) = rank(typed, &candidate.value, name).filter(|_| !is_repeated) {
+            ranked.push((rank, candidate));
+        }
+        if typed.is_empty() && ranked.len() == SHOWN {
+            break;
+        }
+    }
+    if !is_ordered {
+        ranked.sort_by_cached_key(|(_, one)| (one.key().len(), natural(&one.value)));
+    }
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().take(SHOWN).map(|(_, suggestion)| suggestion).collect()
+}
+
+/// How well a record matches a typed text, the best first: the same ID, a prefix, all typed words,
+/// or the typed letters in their order. `None` if it doesn't match.
+pub fn rank(typed: &str, value: &str, name: &str) -> Option<u8> {
+    let (typed, value, name) = (fold(typed), fold(value), fold(name));
+    let key = value.split_once(':').map_or(&*value, |(_, key)| key);
+    let texts = [&*value, key, &*name];
+    let abbreviates = |text: &&str| {
+        let mut letters = text.chars();
+        typed.chars().filter(|c| *c != ' ').all(|c| letters.any(|letter| letter == c))
+    };
+    if typed.is_empty() || texts.contains(&&*typed) {
+        Some(0)
+    } else if texts.iter().any(|text| text.starts_with(&*typed)) {
+        Some(1)
+    } else if typed.split_whitespace().all(|word| texts.iter().any(|text| text.contains(word))) {
+        Some(2)
+    } else {
+        texts.iter().any(abbreviates).then_some(3)
+    }
+}
+
+fn described(choices: &[(&str, &str)]) -> Vec<Suggestion> {
+    choices.iter().map(|(value, note)| Suggestion::new(*value, *note)).collect()
+}
+
+fn records(model: &Model, form: &Form, kind: &Kind) -> Vec<Suggestion> {
+    let mut found = Vec::new();
+    if matches!(kind, Kind::Place) && model.sees_all() {
+        found.push(Suggestion::new("org", "the whole organisation"));
+    }
+    for (prefix, query) in sources(model, form) {
+        // The rows of the previous search stay until those of this one arrive.
+        let Some((Read::List(asked, _), Response::List(list))) = model.requests.reply(query.key)
+        else {
+            continue;
+        };
+        if matches!(&query.read, Read::List(wanted, _) if wanted.list == asked.list) {
+            let is_offered = |item: &&Item| {
+                matches!(item, Item::User { .. }) || abilities::may_assign(model, item)
+            };
+            let offered = list.window.items.iter().filter(is_offered);
+            found.extend(offered.map(|item| from_item(prefix, item)));
+        }
+    }
+    found
+}
+
+fn from_item(prefix: &str, item: &Item) -> Suggestion {
+    match item {
+        // A request has values in place of the template's parameters.
+        Item::Endpoint { endpoint } => {
+            let segments = endpoint.template.split('/');
+            let path: Vec<&str> =
+                segments.map(|part| if part.starts_with('{') { "1" } else { part }).collect();
+            Suggestion::new(path.join("/"), endpoint.method.to_string())
+        }
+        _ => Suggestion::new(format!("{prefix}{}", item.key()), name(item)),
+    }
+}
+
+/// The name of a record, if it has one besides its ID.
+pub fn name(item: &Item) -> String {
+    match item {
+        Item::Zone { zone, .. } => zone.name.to_string(),
+        Item::Concept { concept, .. } => concept.name.to_string(),
+        Item::Store { store, .. } => store.name.to_string(),
+        Item::User { user } => user.name.to_string(),
+        Item::Till { .. } | Item::Scope { .. } | Item::Module { .. } | Item::Resource { .. } => {
+            String::new()
+        }
+        _ => records::value(item, "name"),
+    }
+}
+
+/// The sets of a user, the controls of a user group, or the roles of an application.
+fn held(record: Option<&Item>) -> Vec<Suggestion> {
+    let plain = |id: &str| Suggestion::new(id, "");
+    match record {
+        Some(Item::User { user }) => {
+            user.more().sets.iter().map(|grant| plain(grant.set.as_str())).collect()
+        }
+        Some(Item::UserGroup { group, .. }) => {
+            group.controls.iter().map(|grant| plain(grant.control.as_str())).collect()
+        }
+        Some(Item::Application { application, .. }) => {
+            application.roles.iter().map(|grant| plain(grant.role.as_str())).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Splits a path after its last slash.
+fn split_path(path: &str) -> (&str, &str) {
+    path.rfind('/').map_or(("", path), |at| path.split_at(at + 1))
+}
+
+fn files(model: &Model, form: &Form) -> Vec<Suggestion> {
+    let (directory, start) = split_path(form.typed());
+    let queries = queries(model, form);
+    let Some(Response::Directory(names)) = queries.first().and_then(|query| reply(model, query))
+    else {
+        return Vec::new();
+    };
+    let is_wanted =
+        |name: &&String| name.starts_with(start) && (!start.is_empty() || !name.starts_with('.'));
+    let paths = names.iter().filter(is_wanted).take(SHOWN);
+    paths.map(|name| Suggestion::new(format!("{directory}{name}"), "")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn closer_matches_rank_first() {
+        let rank = |typed| rank(typed, "store:north-7", "Whitby Church Street");
+        let typed = ["NORTH-7", "store:north", "street whit", "wcs", "south"];
+        assert_eq!(typed.map(rank), [Some(0), Some(1), Some(2), Some(3), None]);
+    }
+}
