@@ -305,11 +305,11 @@ impl Client {
         let limits = limits.bounded();
         let mut until = Instant::now() + limits.whole;
         let mut round = Round::new(&self.inner);
-        let mut last_no = None;
+        let (mut last_no, mut is_unsupported) = (None, false);
         let (mut last_answer, mut passed_over) = (None, Vec::new());
         loop {
             let left = until.saturating_duration_since(Instant::now());
-            let next = if last_answer.is_some() {
+            let next = if last_answer.is_some() || is_unsupported {
                 round.next_at_once().filter(|_| !left.is_zero())
             } else {
                 round.next(Purpose::Read, left).await
@@ -350,6 +350,15 @@ impl Client {
                     last_no = Some(no);
                 }
                 Ok(Err(no)) => return Err(ClientError::Api(no)),
+                // During a rolling upgrade, another node may offer the service.
+                Err(fault) if lacks_service(&fault) => {
+                    is_unsupported = true;
+                    last_no.get_or_insert_with(|| {
+                        let message =
+                            "the nodes' version does not support this request: upgrade them";
+                        ApiError::new(ApiError::UNSUPPORTED, message)
+                    });
+                }
                 Err(CallFault::Unsendable(cause) | CallFault::Garbled(cause)) => {
                     return Err(ClientError::Message(cause));
                 }
@@ -553,6 +562,12 @@ fn with_present_authorities(
     renewed
 }
 
+/// Whether the node does not offer the service of a call.
+fn lacks_service(fault: &CallFault) -> bool {
+    let CallFault::NotConnected(error) = fault else { return false };
+    matches!(&**error, ConnectError::Refused { refusal, .. } if refusal.code == RefusalCode::SERVICE)
+}
+
 impl Inner {
     /// Makes one call to one node, and reports the result to `failover`.
     async fn call<S, T, F, Fut>(
@@ -661,6 +676,8 @@ impl Inner {
         match fault {
             // The fault lies in this call, not in the node.
             CallFault::Unsendable(_) | CallFault::Garbled(_) => {}
+            // The node still serves its other services.
+            _ if lacks_service(fault) => {}
             CallFault::NotConnected(_) | CallFault::Busy | CallFault::Lost(_) | CallFault::Late => {
                 self.failed(place, lasting, fault.to_string());
             }

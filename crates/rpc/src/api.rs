@@ -154,6 +154,8 @@ impl ApiError {
     pub const BEHIND: &'static str = "behind";
     /// The revision asked for is no longer held.
     pub const COMPACTED: &'static str = "compacted";
+    /// No reachable node offers the service, because their version is too old.
+    pub const UNSUPPORTED: &'static str = "unsupported";
     /// The node admits no more work now. Nothing was proposed.
     pub const OVERLOADED: &'static str = "overloaded";
     /// The disk is nearly full: what grows is refused, what takes away is not.

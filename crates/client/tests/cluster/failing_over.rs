@@ -50,6 +50,16 @@ async fn reads_stay_with_one_node_and_go_on_with_another_when_it_dies() {
     assert_eq!(within("the first is found again", client.whoami()).await.unwrap().node, first);
 }
 
+#[tokio::test]
+async fn nodes_that_lack_a_service_stay_in_use_for_the_others() {
+    let fakes = Fakes::start(3).await;
+    let client = fakes.client();
+    let error = within("it fails at once", client.holders(Default::default())).await.unwrap_err();
+    assert_eq!(error.code(), Some(ApiError::UNSUPPORTED));
+    assert!(client.health().borrow().nodes.iter().all(|node| node.up != Some(false)));
+    client.whoami().await.unwrap();
+}
+
 /// Otherwise all clients would end up on one node when the nodes are restarted one after the other.
 #[tokio::test]
 async fn reads_return_to_a_restarted_node_and_calls_under_way_are_answered() {
