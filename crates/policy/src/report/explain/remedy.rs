@@ -3,6 +3,7 @@
 //!
 //! No remedy creates an object: an unknown store, till or endpoint is usually a typing error.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Remedy;
@@ -11,7 +12,7 @@ use crate::decide::evaluate::{self, MatchedEndpoint, Trace, codes};
 use crate::decide::request::{Reason, Request, Subject, Verdict};
 use crate::model::access::{Class, Grant, Levels, Narrow};
 use crate::model::command::{Actor, Command, Envelope, GroupRef};
-use crate::model::ids::{ObjectId, RequestId, ResourceId};
+use crate::model::ids::{EndpointId, ObjectId, RequestId, ResourceId};
 use crate::model::object::{
     Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Object, Secret, Store,
 };
@@ -37,14 +38,49 @@ pub struct Fix {
 /// Returns the remedies for a request. For each way to remove the first obstacle, further commands are added until the
 /// request is permitted.
 pub fn remedies(state: &State, request: &Request<'_>) -> Vec<Remedy> {
-    let mut remedies: Vec<Remedy> =
+    let mut sized: Vec<(Size, Remedy)> =
         fixes(state, request).into_iter().filter_map(|fix| follow(state, request, fix)).collect();
-    remedies.sort_by_key(|remedy| remedy.commands.len());
+    sized.sort_by_key(|(size, _)| *size);
+    let mut remedies: Vec<Remedy> = sized.into_iter().map(|(_, remedy)| remedy).collect();
     remedies.dedup_by(|next, kept| next.commands == kept.commands);
     remedies
 }
 
-fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<Remedy> {
+/// How much a remedy changes. Remedies are sorted by the fields in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Size {
+    commands: usize,
+    /// The endpoints that the subject's store can no longer call.
+    closed: usize,
+    /// The endpoints that it can call in addition.
+    opened: usize,
+}
+
+impl Size {
+    fn new(commands: usize, before: &State, after: &State, request: &Request<'_>) -> Self {
+        let (before, after) = (granted(before, request), granted(after, request));
+        let (closed, opened) =
+            (before.difference(&after).count(), after.difference(&before).count());
+        Self { commands, closed, opened }
+    }
+}
+
+/// The endpoints that the access group of the subject's store grants.
+fn granted<'a>(state: &'a State, request: &Request<'_>) -> BTreeSet<&'a EndpointId> {
+    let Some(org) = state.orgs.get(request.org) else { return BTreeSet::new() };
+    let Some((group, via)) = store_of(org, request).and_then(|store| org.effective_group(store))
+    else {
+        return BTreeSet::new();
+    };
+    let is_granted = |endpoint: &&Arc<Endpoint>| {
+        let decision =
+            evaluate::check_group(org, group, via, false, MatchedEndpoint::Own(endpoint));
+        decision.verdict() == Verdict::Permit
+    };
+    org.endpoints.values().filter(is_granted).map(|endpoint| &endpoint.id).collect()
+}
+
+fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Remedy)> {
     let mut start = with_an_operator(state)?;
     // Where a second person has to approve it, it helps all the same.
     if let Some(settings) =
@@ -60,10 +96,10 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<Remedy> {
         if permits(&tried, request) {
             let steps = needed(&start, request, steps);
             let texts: Vec<&str> = steps.iter().map(|fix| fix.text.as_str()).collect();
-            return Some(Remedy {
-                text: texts.join(", then "),
-                commands: steps.into_iter().map(|fix| fix.command).collect(),
-            });
+            let size = Size::new(steps.len(), &start, &tried, request);
+            let text = texts.join(", then ");
+            let commands = steps.into_iter().map(|fix| fix.command).collect();
+            return Some((size, Remedy { text, commands }));
         }
         next = fixes(&tried, request).into_iter().next();
     }
