@@ -8,14 +8,14 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, BackupReply,
-    BackupRequest, CheckReply, CheckRequest, ClusterStatus, DenialsReply, DenialsRequest,
-    DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest,
-    HoldingsReply, HoldingsRequest, LintReply, ListReply, MatrixReply, MatrixRequest,
-    MemberChangeReply, MemberChangeRequest, OutcomeReply, OverviewReply, OverviewRequest,
-    PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
-    RowFault, ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UsageReply,
-    UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
-    WhoCanRequest,
+    BackupRequest, CheckReply, CheckRequest, ClusterStatus, DecisionHistoryReply,
+    DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, DiffReply,
+    ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply, HoldingsRequest,
+    LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest,
+    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
+    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
+    SubmitRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply,
+    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use tokio::sync::watch;
 
@@ -136,6 +136,11 @@ pub trait Api: Send + Sync + 'static {
         &self,
         request: RevisionAtRequest,
     ) -> impl Future<Output = Result<RevisionAtReply, CallError>> + Send;
+    /// The current decision on a request, and the change that led to it.
+    fn decision_history(
+        &self,
+        request: DecisionHistoryRequest,
+    ) -> impl Future<Output = Result<DecisionHistoryReply, CallError>> + Send;
     /// Recently denied requests that the caller may see, with their revisions.
     fn denials(
         &self,

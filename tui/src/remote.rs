@@ -10,14 +10,14 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, ApiError, At, AuditEntry, AuditQuery, AuditReply,
-    BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus, DenialsReply,
-    DenialsRequest, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply,
-    HoldersRequest, HoldingsReply, HoldingsRequest, LintReply, ListReply, MatrixReply,
-    MatrixRequest, MemberChangeReply, MemberChangeRequest, OutcomeReply, OverviewReply,
-    OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply,
-    RightsRequest, RowFault, ScopesReply, ScopesRequest, SubmitRequest, SuggestReply,
-    SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
-    WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
+    BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus, DecisionHistoryReply,
+    DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, DiffReply,
+    ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply, HoldingsRequest,
+    LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest,
+    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
+    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
+    SubmitRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply,
+    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
 };
 use tokio::sync::watch;
 
@@ -181,6 +181,13 @@ impl Api for Remote {
 
     async fn revision_at(&self, request: RevisionAtRequest) -> Result<RevisionAtReply, CallError> {
         self.client.revision_at(request).await.map_err(call_error)
+    }
+
+    async fn decision_history(
+        &self,
+        request: DecisionHistoryRequest,
+    ) -> Result<DecisionHistoryReply, CallError> {
+        self.client.decision_history(request).await.map_err(call_error)
     }
 
     async fn denials(&self, request: DenialsRequest) -> Result<DenialsReply, CallError> {

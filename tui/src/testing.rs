@@ -24,8 +24,9 @@ use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::{AuditRow, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::preview::Preview;
 use bailiwick_policy::query::{ListQuery, item, list};
+use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::view::{Viewer, visible_part};
+use bailiwick_policy::view::Viewer;
 use bailiwick_policy::whatcan::{WhatCan, what_can};
 use bailiwick_policy::whoami::whoami as holdings;
 use bailiwick_policy::{impact, lint, plan, preview, suggest, usage, whocan};
@@ -106,6 +107,8 @@ pub struct Fake {
     pub watched: Shared<Vec<WatchRequest>>,
     /// Calls that were refused.
     pub refused: Shared<Vec<DenyRow>>,
+    /// The revision of each of these calls.
+    refused_at: Shared<Vec<Revision>>,
     /// The audit.
     pub rows: Shared<Vec<AuditRow>>,
     /// The next answers of the deny feed.
@@ -145,6 +148,7 @@ impl Fake {
             told: Shared::default(),
             watched: Shared::default(),
             refused: Shared::default(),
+            refused_at: Shared::default(),
             rows: Shared::default(),
             denies: Shared::default(),
             used: Shared::default(),
@@ -267,6 +271,7 @@ impl Fake {
         let observed = explanation.would_deny.is_some();
         let reason = explanation.would_deny.unwrap_or(explanation.reason);
         if observed || reason.verdict() == Verdict::Deny {
+            self.refused_at.borrow_mut().push(self.revision());
             self.refused.borrow_mut().push(DenyRow {
                 subject: subject.to_string(),
                 method: method.to_owned(),
@@ -451,7 +456,7 @@ impl Api for Fake {
 
     async fn explain(&self, request: CheckRequest) -> Result<ExplainReply, CallError> {
         self.answers().await?;
-        let state = self.state.borrow();
+        let mut state = self.past_state(&request.at);
         let org = request.org.clone().unwrap_or_else(|| {
             state.orgs.keys().next().map_or_else(String::new, ToString::to_string)
         });
@@ -460,7 +465,6 @@ impl Api for Fake {
         let ask = Ask::parse(&request.action, &request.resource).map_err(bad)?;
         let given: Vec<Command> =
             request.given.iter().map(|bytes| decode_command(bytes).expect("a command")).collect();
-        let mut state = state.clone();
         self.previewed(&given, false).changes.iter().for_each(|change| state.apply(change));
         let explanation =
             explain(&state, &Request { org: &org, subject, ask, context: request.context.read() });
@@ -593,7 +597,7 @@ impl Api for Fake {
 
     async fn list(&self, query: ListQuery, at: At) -> Result<ListReply, CallError> {
         self.answers().await?;
-        let (behind, newest) = (self.behind.borrow(), self.state.borrow());
+        let (behind, newest) = (self.behind.borrow(), self.past_state(&at));
         let state = behind.as_ref().filter(|_| at == At::Local).unwrap_or(&newest);
         let window = list(state, &self.viewer(), &query);
         Ok(ListReply { window, revision: state.revision, staleness_ms: STALENESS_MS })
@@ -602,7 +606,7 @@ impl Api for Fake {
     async fn get(&self, id: ObjectId, at: At) -> Result<GetReply, CallError> {
         self.answers().await?;
         let missing = || CallError::new(ApiError::NOT_FOUND, format!("there is no `{id}`"));
-        let (behind, newest) = (self.behind.borrow(), self.state.borrow());
+        let (behind, newest) = (self.behind.borrow(), self.past_state(&at));
         let state = behind.as_ref().filter(|_| at == At::Local).unwrap_or(&newest);
         let item = item(state, &self.viewer(), &id).ok_or_else(missing)?;
         Ok(GetReply { item, revision: state.revision, staleness_ms: STALENESS_MS })
@@ -677,7 +681,7 @@ impl Api for Fake {
                 && query.until.is_none_or(|until| row.at < until)
         };
         let seen: Vec<AuditRow> =
-            rows.iter().filter_map(|row| visible_part(&viewer, &state, row.clone())).collect();
+            rows.iter().filter_map(|row| audit_part(&viewer, &state, row.clone())).collect();
         let mut found: Vec<&AuditRow> = seen.iter().filter(wanted).collect();
         if !query.oldest_first {
             found.reverse();
@@ -874,7 +878,7 @@ impl Api for Fake {
 
     async fn what_can(&self, request: WhatCanRequest) -> Result<WhatCanReply, CallError> {
         self.answers().await?;
-        let state = self.state.borrow();
+        let state = self.past_state(&request.at);
         let org = request.org.as_ref().map_or("acme", |org| org.as_str());
         let subject = subject(&request.subject)?;
         let mut can = what_can(&state, &Index::build(&state), org, subject, request.context.read());
@@ -908,6 +912,14 @@ impl Api for Fake {
     async fn revision_at(&self, request: RevisionAtRequest) -> Result<RevisionAtReply, CallError> {
         self.answers().await?;
         history::answer(self, request)
+    }
+
+    async fn decision_history(
+        &self,
+        request: DecisionHistoryRequest,
+    ) -> Result<DecisionHistoryReply, CallError> {
+        self.answers().await?;
+        history::decision(self, request)
     }
 
     async fn denials(&self, request: DenialsRequest) -> Result<DenialsReply, CallError> {

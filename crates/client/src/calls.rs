@@ -8,13 +8,14 @@ use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, BackupReply,
     BackupRequest, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest, ClusterStatus,
-    DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply,
-    HoldersReply, HoldersRequest, HoldingsReply, HoldingsRequest, LONG_POLL_SLACK_MS, LintReply,
-    ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest, NodeStatus,
-    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
-    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
-    SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhatCanReply,
-    WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, encode_command,
+    DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply,
+    DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply,
+    HoldingsRequest, LONG_POLL_SLACK_MS, LintReply, ListReply, MatrixReply, MatrixRequest,
+    MemberChangeReply, MemberChangeRequest, NodeStatus, OutcomeReply, OverviewReply,
+    OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply,
+    RightsRequest, RowFault, ScopesReply, ScopesRequest, SuggestReply, SuggestRequest, UsageReply,
+    UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
+    WhoCanRequest, encode_command,
 };
 use serde_bytes::ByteBuf;
 
@@ -132,6 +133,14 @@ impl Client {
         request: RevisionAtRequest,
     ) -> Result<RevisionAtReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(revision_at, request)).await
+    }
+
+    /// The current decision on a request, and the change that led to it.
+    pub async fn decision_history(
+        &self,
+        request: DecisionHistoryRequest,
+    ) -> Result<DecisionHistoryReply, ClientError> {
+        self.read::<Reporting, _, _, _>(self.slow(), call!(decision_history, request)).await
     }
 
     /// Recently denied requests that the caller may see, with their revisions.

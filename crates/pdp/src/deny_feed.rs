@@ -7,7 +7,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bailiwick_policy::decision::{Decision, Reason, Verdict};
-use bailiwick_policy::ids::Tick;
+use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::name::fold;
 use bailiwick_rpc::api::*;
 use parking_lot::Mutex;
@@ -21,10 +21,22 @@ const ROWS_MAX: usize = 256;
 /// The rows that an org may hold in a full shard by evicting other orgs' rows. Beyond this quota an
 /// org evicts its own rows, so flooding the feed does not hurt others.
 const ORG_QUOTA: usize = ROWS_MAX / 4;
-/// Paths, subjects and methods are truncated to these lengths, because callers choose them.
+/// Paths, subjects, places and methods are truncated to these lengths, because callers choose them.
 const PATH_BYTES: usize = 256;
 const SUBJECT_BYTES: usize = 128;
 const METHOD_BYTES: usize = 16;
+
+/// A request to record, and the revision at which it was decided.
+#[derive(Clone, Copy)]
+pub(crate) struct DeniedRequest<'a> {
+    pub org: &'a str,
+    pub subject: &'a str,
+    pub method: &'a str,
+    pub path: &'a str,
+    pub place: Option<&'a str>,
+    pub revision: Revision,
+}
+
 /// Identifies a denial by the fields of its check.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Key<'a> {
@@ -32,6 +44,7 @@ struct Key<'a> {
     subject: &'a str,
     method: &'a str,
     path: &'a str,
+    place: Option<&'a str>,
     reason: &'static str,
     observed: bool,
 }
@@ -42,11 +55,14 @@ struct Row {
     subject: Box<str>,
     method: Box<str>,
     path: Box<str>,
+    place: Option<Box<str>>,
     reason: &'static str,
     observed: bool,
     count: u64,
     first: Tick,
     last: Tick,
+    /// The revision of the last denial.
+    revision: Revision,
 }
 
 impl Row {
@@ -56,6 +72,7 @@ impl Row {
             subject: &self.subject,
             method: &self.method,
             path: &self.path,
+            place: self.place.as_deref(),
             reason: self.reason,
             observed: self.observed,
         }
@@ -95,10 +112,7 @@ impl DenyFeed {
     /// permits are ignored, and so are denials for an unknown org, whose feed nobody could read.
     pub(crate) fn record(
         &self,
-        org: &str,
-        subject: &str,
-        method: &str,
-        path: &str,
+        request: DeniedRequest<'_>,
         (decision, refused): (Decision, Option<&'static str>),
     ) {
         let (reason, observed) = match (decision.verdict(), refused, decision.would_deny) {
@@ -108,19 +122,23 @@ impl DenyFeed {
             (Verdict::Permit, None, Some(denied)) => (denied.as_str(), true),
             (Verdict::Permit, None, None) | (Verdict::Indeterminate, ..) => return,
         };
-        let (subject, method, path) = (
-            truncate(subject, SUBJECT_BYTES),
-            truncate(method, METHOD_BYTES),
-            truncate(path, PATH_BYTES),
-        );
-        self.add(Key { org, subject, method, path, reason, observed }, wall_clock());
+        let key = Key {
+            org: request.org,
+            subject: truncate(request.subject, SUBJECT_BYTES),
+            method: truncate(request.method, METHOD_BYTES),
+            path: truncate(request.path, PATH_BYTES),
+            place: request.place.map(|place| truncate(place, SUBJECT_BYTES)),
+            reason,
+            observed,
+        };
+        self.add(key, wall_clock(), request.revision);
     }
 
-    fn add(&self, key: Key<'_>, at: Tick) {
+    fn add(&self, key: Key<'_>, at: Tick, revision: Revision) {
         let hash = self.hasher.hash_one(key);
         let index = usize::try_from(hash % SHARDS as u64).unwrap_or(0);
         match self.shards.get(index).and_then(Mutex::try_lock) {
-            Some(mut shard) => shard.add(key, hash, at),
+            Some(mut shard) => shard.add(key, hash, at, revision),
             None => {
                 self.missed.fetch_add(1, Ordering::Relaxed);
             }
@@ -128,51 +146,61 @@ impl DenyFeed {
     }
 
     /// Returns this node's matching rows for an org, most recent first.
-    pub fn query(&self, org: &str, text: &str, observed: Option<bool>, max: usize) -> DeniesReply {
-        let text = fold(text);
-        let mut reply = DeniesReply {
+    pub fn query(
+        &self,
+        org: &str,
+        text: &str,
+        observed: Option<bool>,
+        is_visible: impl Fn(&Denial) -> bool,
+    ) -> DenialsReply {
+        let mut reply = DenialsReply {
             since: self.since,
             dropped: self.missed.load(Ordering::Relaxed),
-            ..DeniesReply::default()
+            ..DenialsReply::default()
         };
         for shard in &self.shards {
             let shard = shard.lock();
             reply.dropped =
                 reply.dropped.saturating_add(shard.dropped.get(org).copied().unwrap_or(0));
-            reply.rows.extend(
-                shard.rows.iter().filter(|row| *row.org == *org).map(to_deny_row).filter(|row| {
-                    matches_text(row, &text)
-                        && observed.is_none_or(|observed| row.observed == observed)
-                }),
-            );
+            reply.rows.extend(shard.rows.iter().filter(|row| *row.org == *org).map(to_denial));
         }
-        keep_latest(&mut reply.rows, max);
+        // Rows are filtered without a lock, because a check that finds one held is not recorded.
+        let text = fold(text);
+        reply.rows.retain(|row| {
+            matches_text(row, &text)
+                && observed.is_none_or(|observed| row.observed == observed)
+                && is_visible(row)
+        });
+        keep_latest(&mut reply.rows, DENIES_MAX);
         reply
     }
 }
 
 impl Shard {
-    fn add(&mut self, key: Key<'_>, hash: u64, at: Tick) {
+    fn add(&mut self, key: Key<'_>, hash: u64, at: Tick, revision: Revision) {
         if let Some(row) = self.rows.iter_mut().find(|row| row.hash == hash && row.key() == key) {
             row.count = row.count.saturating_add(1);
             row.last = row.last.max(at);
+            row.revision = row.revision.max(revision);
             return;
         }
         if self.rows.len() >= ROWS_MAX {
             self.evict(key.org);
         }
-        let Key { org, subject, method, path, reason, observed } = key;
+        let Key { org, subject, method, path, place, reason, observed } = key;
         self.rows.push(Row {
             hash,
             org: org.into(),
             subject: subject.into(),
             method: method.into(),
             path: path.into(),
+            place: place.map(Into::into),
             reason,
             observed,
             count: 1,
             first: at,
             last: at,
+            revision,
         });
     }
 
@@ -190,29 +218,31 @@ impl Shard {
     }
 }
 
-fn to_deny_row(stored: &Row) -> DenyRow {
-    DenyRow {
+fn to_denial(stored: &Row) -> Denial {
+    Denial {
         subject: stored.subject.to_string(),
         method: stored.method.to_string(),
         path: stored.path.to_string(),
+        place: stored.place.as_deref().map(str::to_owned),
         reason: stored.reason.to_owned(),
         observed: stored.observed,
         count: stored.count,
         first: stored.first,
         last: stored.last,
+        revision: Some(stored.revision),
     }
 }
 
-fn matches_text(row: &DenyRow, folded: &str) -> bool {
+fn matches_text(row: &Denial, folded: &str) -> bool {
     folded.is_empty()
         || [&row.subject, &row.method, &row.path, &row.reason]
             .iter()
             .any(|field| fold(field).contains(folded))
 }
 
-fn keep_latest(rows: &mut Vec<DenyRow>, max: usize) {
-    let order = |a: &DenyRow, b: &DenyRow| {
-        let name = |r: &DenyRow| (r.subject.clone(), r.method.clone(), r.path.clone());
+fn keep_latest(rows: &mut Vec<Denial>, max: usize) {
+    let order = |a: &Denial, b: &Denial| {
+        let name = |r: &Denial| (r.subject.clone(), r.method.clone(), r.path.clone());
         b.last.cmp(&a.last).then_with(|| b.count.cmp(&a.count)).then_with(|| name(a).cmp(&name(b)))
     };
     rows.sort_by(order);
@@ -220,9 +250,9 @@ fn keep_latest(rows: &mut Vec<DenyRow>, max: usize) {
 }
 
 /// Merges the replies of several nodes, adding up the rows for the same denial.
-pub fn merge(replies: impl IntoIterator<Item = DeniesReply>, max: usize) -> DeniesReply {
-    let mut merged = DeniesReply::default();
-    let mut rows: BTreeMap<(String, String, String, String, bool), DenyRow> = BTreeMap::new();
+pub fn merge(replies: impl IntoIterator<Item = DenialsReply>, max: usize) -> DenialsReply {
+    let mut merged = DenialsReply::default();
+    let mut rows = BTreeMap::new();
     for reply in replies {
         merged.answered_by.extend(reply.answered_by);
         merged.silent.extend(reply.silent);
@@ -233,6 +263,7 @@ pub fn merge(replies: impl IntoIterator<Item = DeniesReply>, max: usize) -> Deni
                 row.subject.clone(),
                 row.method.clone(),
                 row.path.clone(),
+                row.place.clone(),
                 row.reason.clone(),
                 row.observed,
             );
@@ -241,10 +272,11 @@ pub fn merge(replies: impl IntoIterator<Item = DeniesReply>, max: usize) -> Deni
                     vacant.insert(row);
                 }
                 std::collections::btree_map::Entry::Occupied(mut existing) => {
-                    let existing = existing.get_mut();
+                    let existing: &mut Denial = existing.get_mut();
                     existing.count = existing.count.saturating_add(row.count);
                     existing.first = existing.first.min(row.first);
-                    existing.last = existing.last.max(row.last);
+                    (existing.last, existing.revision) =
+                        (existing.last, existing.revision).max((row.last, row.revision));
                 }
             }
         }
@@ -266,42 +298,56 @@ mod tests {
             subject: "till:s1/t1",
             method: "GET",
             path,
+            place: None,
             reason: Reason::NeedsRead.as_str(),
             observed: false,
         }
+    }
+
+    fn get<'a>(org: &'a str, subject: &'a str, path: &'a str) -> DeniedRequest<'a> {
+        DeniedRequest { org, subject, method: "GET", path, place: None, revision: Revision(1) }
+    }
+
+    #[test]
+    fn a_row_has_the_revision_of_its_last_denial() {
+        let feed = DenyFeed::default();
+        feed.add(key("acme", "/x"), Tick(1), Revision(40));
+        feed.add(key("acme", "/x"), Tick(2), Revision(41));
+        assert_eq!(feed.query("acme", "", None, |_| true).rows[0].revision, Some(Revision(41)));
+    }
+
+    #[test]
+    fn hidden_rows_do_not_displace_visible_ones() {
+        let feed = DenyFeed::default();
+        (0..2_000).for_each(|n| feed.add(key("acme", &format!("/{n}")), Tick(n), Revision(1)));
+        assert_eq!(feed.query("acme", "", None, |row| row.path == "/0").rows.len(), 1);
     }
 
     #[test]
     fn identical_denials_share_a_row_and_permits_are_ignored() {
         let feed = DenyFeed::default();
         for _ in 0..3 {
-            feed.record("acme", "till:s1/t1", "GET", "/v1/x", (Reason::NeedsRead.into(), None));
+            feed.record(get("acme", "till:s1/t1", "/v1/x"), (Reason::NeedsRead.into(), None));
         }
         feed.record(
-            "acme",
-            "till:s1/t1",
-            "GET",
-            "/v1/x",
+            get("acme", "till:s1/t1", "/v1/x"),
             (Decision { would_deny: Some(Reason::NeedsRead), ..Reason::PermitGroup.into() }, None),
         );
-        feed.record("acme", "till:s1/t1", "GET", "/v1/x", (Reason::PermitGroup.into(), None));
-        feed.record("acme", "till:s1/t1", "GET", "/v1/x", (Reason::Behind.into(), None));
-        feed.record("nowhere", "till:s1/t1", "GET", "/v1/x", (Reason::OrgUnknown.into(), None));
-        let rows = feed.query("acme", "", None, 0).rows;
+        feed.record(get("acme", "till:s1/t1", "/v1/x"), (Reason::PermitGroup.into(), None));
+        feed.record(get("acme", "till:s1/t1", "/v1/x"), (Reason::Behind.into(), None));
+        feed.record(get("nowhere", "till:s1/t1", "/v1/x"), (Reason::OrgUnknown.into(), None));
+        let rows = feed.query("acme", "", None, |_| true).rows;
         let seen: Vec<(bool, u64)> = rows.iter().map(|row| (row.observed, row.count)).collect();
         assert_eq!(seen, [(false, 3), (true, 1)]);
-        assert!(feed.query("nowhere", "", None, 0).rows.is_empty());
-        assert_eq!(feed.query("acme", "NEEDS", None, 0).rows.len(), 2);
-        assert!(feed.query("acme", "v2", None, 0).rows.is_empty());
+        assert!(feed.query("nowhere", "", None, |_| true).rows.is_empty());
+        assert_eq!(feed.query("acme", "NEEDS", None, |_| true).rows.len(), 2);
+        assert!(feed.query("acme", "v2", None, |_| true).rows.is_empty());
         feed.record(
-            "acme",
-            "user:ann",
-            "GET",
-            "/v1/x",
+            get("acme", "user:ann", "/v1/x"),
             (Reason::PermitSet.into(), Some("places_too_many")),
         );
         assert_eq!(
-            feed.query("acme", "places_too_many", Some(false), 0).rows.len(),
+            feed.query("acme", "places_too_many", Some(false), |_| true).rows.len(),
             1,
             "a call that was refused despite a permit"
         );
@@ -312,9 +358,9 @@ mod tests {
         let feed = DenyFeed::default();
         let rounds = 10_000u64;
         for n in 0..rounds {
-            feed.add(key("acme", &format!("/{n}")), Tick(n));
+            feed.add(key("acme", &format!("/{n}")), Tick(n), Revision(1));
         }
-        let reply = feed.query("acme", "", None, 0);
+        let reply = feed.query("acme", "", None, |_| true);
         let stored: usize = feed.shards.iter().map(|s| s.lock().rows.len()).sum();
         assert_eq!(stored, SHARDS * ROWS_MAX);
         assert_eq!(reply.dropped, rounds - stored as u64);
@@ -325,12 +371,15 @@ mod tests {
     #[test]
     fn a_flooding_org_leaves_other_orgs_their_quota() {
         let feed = DenyFeed::default();
-        (0..10_000).for_each(|n| feed.add(key("loud", &format!("/{n}")), Tick(n)));
-        (0..500).for_each(|n| feed.add(key("quiet", &format!("/{n}")), Tick(20_000 + n)));
-        (0..10_000).for_each(|n| feed.add(key("loud", &format!("/again/{n}")), Tick(30_000 + n)));
-        assert_eq!(feed.query("quiet", "", None, 0).rows.len(), 500);
+        (0..10_000).for_each(|n| feed.add(key("loud", &format!("/{n}")), Tick(n), Revision(1)));
+        (0..500)
+            .for_each(|n| feed.add(key("quiet", &format!("/{n}")), Tick(20_000 + n), Revision(1)));
+        (0..10_000).for_each(|n| {
+            feed.add(key("loud", &format!("/again/{n}")), Tick(30_000 + n), Revision(1))
+        });
+        assert_eq!(feed.query("quiet", "", None, |_| true).rows.len(), 500);
         assert_eq!(
-            feed.query("quiet", "", None, 0).dropped,
+            feed.query("quiet", "", None, |_| true).dropped,
             0,
             "an org's reply reveals nothing about other orgs"
         );
@@ -340,13 +389,10 @@ mod tests {
     fn long_fields_are_truncated_at_a_character_boundary() {
         let feed = DenyFeed::default();
         feed.record(
-            "acme",
-            &"ü".repeat(500),
-            "GET",
-            &format!("/{}", "ü".repeat(500)),
+            get("acme", &"ü".repeat(500), &format!("/{}", "ü".repeat(500))),
             (Reason::PathMalformed.into(), None),
         );
-        let rows = feed.query("acme", "", None, 0).rows;
+        let rows = feed.query("acme", "", None, |_| true).rows;
         assert!(rows[0].path.len() <= PATH_BYTES && rows[0].subject.len() <= SUBJECT_BYTES);
     }
 
@@ -354,37 +400,38 @@ mod tests {
     fn a_check_never_waits() {
         let feed = DenyFeed::default();
         let guards: Vec<_> = feed.shards.iter().map(|s| s.lock()).collect();
-        feed.add(key("acme", "/x"), Tick(1));
+        feed.add(key("acme", "/x"), Tick(1), Revision(1));
         drop(guards);
-        let reply = feed.query("acme", "", None, 0);
+        let reply = feed.query("acme", "", None, |_| true);
         assert!(reply.rows.is_empty());
         assert_eq!(reply.dropped, 1);
     }
 
     #[test]
     fn merging_adds_up_replies() {
-        let row = |count, first, last| DenyRow {
+        let row = |count, first, last| Denial {
             subject: "store:s".into(),
             count,
             first: Tick(first),
             last: Tick(last),
-            ..DenyRow::default()
+            revision: Some(Revision(last)),
+            ..Denial::default()
         };
-        let one = DeniesReply {
+        let one = DenialsReply {
             rows: vec![row(2, 5, 9)],
             answered_by: vec![2],
             since: Tick(1),
             dropped: 1,
-            ..DeniesReply::default()
+            ..DenialsReply::default()
         };
-        let two = DeniesReply {
+        let two = DenialsReply {
             rows: vec![row(3, 4, 6)],
             answered_by: vec![1],
             since: Tick(3),
             dropped: 2,
-            ..DeniesReply::default()
+            ..DenialsReply::default()
         };
-        let lost = DeniesReply { silent: vec![3], ..DeniesReply::default() };
+        let lost = DenialsReply { silent: vec![3], ..DenialsReply::default() };
         let merged = merge([one, two, lost], 0);
         assert_eq!(merged.rows, [row(5, 4, 9)]);
         assert_eq!(

@@ -88,6 +88,10 @@ pub trait Reports {
     async fn revision_at(
         request: api::RevisionAtRequest,
     ) -> Result<api::RevisionAtReply, api::ApiError>;
+    /// The current decision on a request, and the change that led to it.
+    async fn decision_history(
+        request: api::DecisionHistoryRequest,
+    ) -> Result<api::DecisionHistoryReply, api::ApiError>;
     /// Recently denied requests that the caller may see, with their revisions.
     async fn denials(request: api::DenialsRequest) -> Result<api::DenialsReply, api::ApiError>;
     /// The rights of one subject, with where, through what and until when.

@@ -1,20 +1,213 @@
-//! The revision that was current at a time.
+//! Questions about the past: the revision that was current at a time, and the change that led to
+//! the current decision on a request.
 
 use bailiwick_pdp::Error;
-use bailiwick_rpc::api::{RevisionAtReply, RevisionAtRequest};
+use bailiwick_pdp::check::{build_reply, normalize_action};
+use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_policy::decide::decide;
+use bailiwick_policy::decision::{Ask, Request, Subject};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, Tick};
+use bailiwick_policy::limits::REQUEST_AHEAD_MS;
+use bailiwick_policy::moment::moment;
+use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::report::history::{Rewind, advances_clock, audit_part, in_effect};
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 
-use super::Service;
-use super::access::Access;
+use super::access::{Access, Context};
+use super::audit::{find_first_not_before, restrict_to_org, weight};
+use super::{Service, redact};
+
+/// The audit log entries, by weight, that are searched for the change of a decision.
+const SEARCHED_ENTRIES: usize = 4_096;
+/// The changes that a reply lists of the entry that changed a decision.
+const LISTED_CHANGES: usize = 3;
 
 impl Service {
     /// The revision that was current at a time.
     pub async fn revision_at(
         &self,
         caller: &CallerIdentity,
-        _request: RevisionAtRequest,
+        request: RevisionAtRequest,
     ) -> Result<RevisionAtReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?;
-        Ok(RevisionAtReply::default())
+        self.admit(caller, Access::Browse, 0).await?.query(|cx| revision_at(cx, request)).await
+    }
+
+    /// The current decision on a request, and the change that led to it.
+    pub async fn decision_history(
+        &self,
+        caller: &CallerIdentity,
+        request: DecisionHistoryRequest,
+    ) -> Result<DecisionHistoryReply, Error> {
+        let bytes = request.subject.len() + request.action.len() + request.resource.len();
+        let cx = self.admit(caller, Access::Browse, bytes).await?;
+        cx.query(|cx| decision_history(cx, request)).await
     }
 }
+
+async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<RevisionAtReply, Error> {
+    cx.ensure_own_org(request.org.as_ref())?;
+    let (org, time) = (request.org.or_else(|| cx.viewer().org().cloned()), request.time);
+    let now = cx.service.cluster.timestamp().await.unwrap_or_else(wall_clock);
+    // The caller may have taken the time from a node whose clock is slightly ahead.
+    if time.0 > now.0.saturating_add(REQUEST_AHEAD_MS) {
+        return Err(Error::BadRequest(format!(
+            "{} is in the future: the cluster's time is {}",
+            moment(time),
+            moment(now)
+        )));
+    }
+    let mut view = cx.latest();
+    if view.state.tick <= time {
+        // This node may lack changes that were made by then.
+        view = cx.read(&At::Linearizable).await?.view;
+    }
+    let head = view.revision;
+    let (last, next) = cx.service.audit.read(move |audit| last_by(audit, head, time)).await??;
+    let state = cx.service.cluster.state_at(last).await?;
+    if let Some(org) = &org
+        && !state.orgs.contains_key(org)
+    {
+        return Err(Error::NotFound(format!(
+            "organisation `{org}` did not exist at {}: specify a later time",
+            moment(time)
+        )));
+    }
+    let found = in_effect(&state, next.as_ref(), org.as_ref(), time);
+    Ok(RevisionAtReply { revision: found.revision, has_overdue_limits: !found.is_exact })
+}
+
+/// The last revision that was committed by `time`, and the entry after it.
+fn last_by(
+    audit: &AuditReader,
+    head: Revision,
+    time: Tick,
+) -> Result<Result<(Revision, Option<AuditRow>), Error>, Fault> {
+    let floor = audit.floor()?.max(Revision(1));
+    let after = find_first_not_before(audit, floor, head, Tick(time.0.saturating_add(1)))?;
+    let next = audit.rows(after, 1)?.pop();
+    if after > floor {
+        return Ok(Ok((Revision(after.0 - 1), next)));
+    }
+    let (time, start) = (moment(time), next.map(|row| moment(row.at)));
+    let start = start.unwrap_or_else(|| "the next change".to_owned());
+    Ok(Err(if floor == Revision(1) {
+        Error::NotFound(format!("{time} is before the cluster was created, at {start}"))
+    } else {
+        Error::Other(ApiError::new(
+            ApiError::COMPACTED,
+            format!(
+                "{time} is before the retained history, which starts at {start}: specify a later \
+                 time, or restore a backup to a separate cluster"
+            ),
+        ))
+    }))
+}
+
+async fn decision_history(
+    cx: Context,
+    request: DecisionHistoryRequest,
+) -> Result<DecisionHistoryReply, Error> {
+    let action = normalize_action(&request.action).into_owned();
+    let org = cx.resolve_org(request.org.clone())?;
+    let parsed = parse(&org, &request, &action)?;
+    // The caller must be able to ask about the subject at both ends of the period.
+    let (past, past_viewer) = cx.read_with_viewer(&At::AtExactly(request.since)).await?;
+    let (read, viewer) = cx.read_with_viewer(&request.at).await?;
+    let may_check = |viewer: &Viewer, state: &State| {
+        viewer.may_check(state, org.as_str(), parsed.subject, parsed.context.place)
+    };
+    if !may_check(&past_viewer, &past.view.state) || !may_check(&viewer, &read.view.state) {
+        return Err(Error::NotFound(format!("`{}` not found", request.subject)));
+    }
+    let search = move |audit: &AuditReader| {
+        let parsed = match parse(&org, &request, &action) {
+            Ok(parsed) => parsed,
+            Err(error) => return Ok(Err(error)),
+        };
+        let state = &read.view.state;
+        let mut reply = DecisionHistoryReply {
+            current: build_reply(decide(&read.view.index, &parsed), &read, &parsed),
+            ..DecisionHistoryReply::default()
+        };
+        match find_change(audit, state, &org, parsed, request.since)? {
+            Search::Found(row) => {
+                reply.changed_at = Some(row.revision);
+                reply.is_time_limit = advances_clock(&row).is_some();
+                reply.entry = visible_entry(&viewer, state, &org, row);
+            }
+            Search::Truncated => reply.is_truncated = true,
+            Search::Unchanged => {}
+        }
+        Ok(Ok(reply))
+    };
+    cx.service.audit.read(search).await?
+}
+
+fn parse<'a>(
+    org: &'a OrgCode,
+    request: &'a DecisionHistoryRequest,
+    action: &'a str,
+) -> Result<Request<'a>, Error> {
+    Ok(Request {
+        org: org.as_str(),
+        subject: Subject::parse(&request.subject).map_err(Error::BadRequest)?,
+        ask: Ask::parse(action, &request.resource).map_err(Error::BadRequest)?,
+        context: request.context.read(),
+    })
+}
+
+enum Search {
+    Found(AuditRow),
+    Unchanged,
+    Truncated,
+}
+
+/// Finds the last entry after `since` that changed the outcome of a request.
+fn find_change(
+    audit: &AuditReader,
+    state: &State,
+    org: &OrgCode,
+    request: Request<'_>,
+    since: Revision,
+) -> Result<Search, Fault> {
+    let subjects = [
+        AuditSubject::Org(org.clone()),
+        AuditSubject::Object(ObjectId::Clock),
+        AuditSubject::Object(ObjectId::Platform),
+    ];
+    let page = AuditPage { from: state.revision, order: Order::Down, max: SEARCHED_ENTRIES + 1 };
+    let (mut rewind, mut read) = (Rewind::new(state, request), 0);
+    for row in audit.about(&subjects, page)? {
+        let row = row?;
+        if row.revision <= since {
+            return Ok(Search::Unchanged);
+        }
+        if read >= SEARCHED_ENTRIES {
+            return Ok(Search::Truncated);
+        }
+        read += weight(&row);
+        if rewind.undo(&row) {
+            return Ok(Search::Found(row));
+        }
+    }
+    let is_compacted = audit.floor()?.0 > since.0.saturating_add(1);
+    Ok(if is_compacted { Search::Truncated } else { Search::Unchanged })
+}
+
+fn visible_entry(
+    viewer: &Viewer,
+    state: &State,
+    org: &OrgCode,
+    row: AuditRow,
+) -> Option<AuditEntry> {
+    let row = audit_part(viewer, state, restrict_to_org(row, org)?)?;
+    let changes = row.changes.iter().take(LISTED_CHANGES).cloned().map(redact::secrets).collect();
+    Some(AuditEntry { changes, ..AuditEntry::of(&row, state) })
+}
+
+#[cfg(test)]
+mod tests;

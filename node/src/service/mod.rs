@@ -10,7 +10,6 @@ mod advice;
 mod audit;
 mod browse;
 mod denials;
-mod denies;
 mod history;
 mod holders;
 mod matrix;
@@ -279,7 +278,7 @@ impl Service {
         caller: &CallerIdentity,
         request: DeniesRequest,
     ) -> Result<DeniesReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| denies::denies(cx, request)).await
+        self.admit(caller, Access::Browse, 0).await?.query(|cx| denials::denies(cx, request)).await
     }
 
     /// The smallest access group that would permit some calls.
@@ -306,7 +305,7 @@ impl Service {
         caller: &CallerIdentity,
         request: WhoCanRequest,
     ) -> Result<WhoCanReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| reports::who_can(cx, request)).await
+        self.holders(caller, request.into()).await.map(Into::into)
     }
 
     /// A page of what a subject may do.

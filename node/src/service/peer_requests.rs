@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::write::{Origin, replicate};
-use super::{Inner, Service, denies, status, usage};
+use super::{Inner, Service, denials, status, usage};
 use crate::cluster::{PeerRequests, wire};
 
 /// The topic of [`OperatorRequest`]. A node accepts it only from the holder of its own key.
@@ -49,7 +49,7 @@ impl PeerRequests for Service {
     async fn answer(&self, from: u64, topic: &str, request: &[u8]) -> Result<Bytes, PeerFault> {
         let reply =
             match topic {
-                denies::TOPIC => wire::encode(&denies::local(&self.0, &wire::decode(request)?)),
+                denials::TOPIC => wire::encode(&denials::local(&self.0, &wire::decode(request)?)),
                 usage::TOPIC => {
                     let marks = self.0.usage.local_marks(wire::decode(request)?).await;
                     wire::encode(&marks.map_err(|error| {

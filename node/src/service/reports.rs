@@ -1,33 +1,31 @@
-//! Access reports: who can do something, what a subject can do, and what it holds and how.
+//! Access reports: what a subject can do, and what it holds and how.
 //!
 //! All pages of a report come from one revision, which the cursor names. The view at that revision
 //! is either retained or rebuilt from the audit log. If the revision is too old, the request fails
 //! with `compacted` instead of being answered from another revision.
 
 use bailiwick_pdp::Error;
-use bailiwick_pdp::check::{PLACES_MAX, list_obligations, normalize_action};
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::decision::{Ask, Reason, Subject};
+use bailiwick_policy::decision::{Reason, Subject};
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::scopes;
 use bailiwick_policy::view::Viewer;
 use bailiwick_policy::whatcan::{self, WhatCan};
 use bailiwick_policy::whoami::whoami;
-use bailiwick_policy::whocan::{self, Able, PageOf, SubjectKind, SubjectlessRequest, WhoCan};
 use bailiwick_rpc::api::*;
 
 use super::access::Context;
 
 /// The start of a page: a revision, and the position at which the previous page ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Cursor {
+pub(super) struct Cursor {
     revision: Revision,
-    after: String,
+    pub after: String,
 }
 
 impl Cursor {
-    fn parse(text: &str) -> Result<Self, Error> {
+    pub fn parse(text: &str) -> Result<Self, Error> {
         let parts = text
             .split_once('.')
             .and_then(|(revision, after)| Some((revision.parse().ok()?, after)));
@@ -39,7 +37,7 @@ impl Cursor {
         Ok(Self { revision: Revision(revision), after: after.to_owned() })
     }
 
-    fn encode(revision: Revision, after: impl std::fmt::Display) -> String {
+    pub fn encode(revision: Revision, after: impl std::fmt::Display) -> String {
         format!("{revision}.{after}")
     }
 
@@ -55,12 +53,12 @@ impl Cursor {
 }
 
 /// The consistency level for a page. A cursor pins its revision.
-fn page_at(cursor: Option<&Cursor>, at: &At) -> At {
+pub(super) fn page_at(cursor: Option<&Cursor>, at: &At) -> At {
     cursor.map_or_else(|| at.clone(), |cursor| At::AtExactly(cursor.revision))
 }
 
 /// The number of rows in a page, given the requested maximum.
-fn page_size(max: usize) -> usize {
+pub(super) fn page_size(max: usize) -> usize {
     if max == 0 { REACH_PAGE_MAX } else { max.min(REACH_PAGE_MAX) }
 }
 
@@ -112,62 +110,6 @@ fn resolve_subject(viewer: &Viewer, requested: &str) -> Result<String, Error> {
     }
 }
 
-fn kind_name(kind: SubjectKind) -> &'static str {
-    match kind {
-        SubjectKind::User => "user",
-        SubjectKind::Application => "application",
-        SubjectKind::Store => "store",
-        SubjectKind::Till => "till",
-    }
-}
-
-fn parse_kind(text: &str) -> Result<SubjectKind, Error> {
-    let found = SubjectKind::ALL.into_iter().find(|kind| kind_name(*kind) == text);
-    found.ok_or_else(|| {
-        Error::BadRequest(format!(
-            "invalid subject kind `{text}`: expected user, application, store or till"
-        ))
-    })
-}
-
-/// A page of `who_can` for a viewer who sees only part of the org. It lists only visible subjects,
-/// and neither the totals nor the cursor reveal the others. The page is empty for a place that is
-/// hidden from the viewer.
-fn list_visible_who_can(
-    view: &PolicyView,
-    viewer: &Viewer,
-    query: &SubjectlessRequest<'_>,
-    page: &PageOf,
-) -> Result<WhoCan, String> {
-    if query.context.place.is_some_and(|place| !viewer.knows_place(&view.state, place)) {
-        return Ok(WhoCan::default());
-    }
-    let is_visible = |able: &Able| {
-        Subject::parse(&able.subject)
-            .is_ok_and(|subject| viewer.may_check(&view.state, query.org, subject, None))
-    };
-    let mut visible = WhoCan::default();
-    let mut after = page.after.clone();
-    loop {
-        let found = whocan::who_can(
-            &view.state,
-            &view.index,
-            query,
-            &PageOf { kind: page.kind, after, rows: REACH_PAGE_MAX },
-        )?;
-        visible.rows.extend(found.rows.into_iter().filter(is_visible));
-        after = found.next;
-        if visible.rows.len() > page.rows || after.is_none() {
-            break;
-        }
-    }
-    if visible.rows.len() > page.rows {
-        visible.rows.truncate(page.rows);
-        visible.next = visible.rows.last().map(|last| last.subject.clone());
-    }
-    Ok(visible)
-}
-
 /// Resolves the requested org and subject. Those that the viewer may not query are reported as not
 /// found (UM-2).
 ///
@@ -200,69 +142,6 @@ fn resolve_org_and_subject(
         return Err(Error::NotFound(format!("subject_unknown: `{text}` not found")));
     }
     Ok((org, text))
-}
-
-/// A page of the subjects that may do something, limited to those that the viewer sees.
-pub(super) async fn who_can(cx: Context, request: WhoCanRequest) -> Result<WhoCanReply, Error> {
-    let action = normalize_action(&request.action).into_owned();
-    Ask::parse(&action, &request.resource).map_err(Error::BadRequest)?;
-    let kind = request.kind.as_deref().map(parse_kind).transpose()?;
-    let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
-    let (read, viewer) = cx.read_with_viewer(&page_at(cursor.as_ref(), &request.at)).await?;
-    let org = cx.resolve_org(request.org.clone())?;
-    let staleness_ms = read.staleness_ms();
-    let task = cx.run_blocking(move || {
-        let view = read.view;
-        let ask = Ask::parse(&action, &request.resource).map_err(Error::BadRequest)?;
-        let query = SubjectlessRequest { org: org.as_str(), ask, context: request.context.read() };
-        let page = PageOf {
-            kind,
-            after: cursor.map(|cursor| cursor.after.into()),
-            rows: page_size(request.max),
-        };
-        let found = if viewer.sees_all(&view.state, org.as_str()) {
-            whocan::who_can(&view.state, &view.index, &query, &page)
-        } else {
-            list_visible_who_can(&view, &viewer, &query, &page)
-        };
-        let found = found.map_err(Error::BadRequest)?;
-        let row = |able: &Able| {
-            let subject = Subject::parse(&able.subject).map_err(Error::BadRequest)?;
-            let (obligations, places) =
-                list_obligations(able.decision, &view.state, &query.by(subject));
-            Ok::<_, Error>(AbleRow {
-                subject: able.subject.to_string(),
-                reason: able.decision.reason.as_str().to_owned(),
-                obligations,
-                places,
-                would_deny: able.decision.would_deny.map(|reason| reason.as_str().to_owned()),
-            })
-        };
-        let (mut rows, mut next, mut places_listed) =
-            (Vec::with_capacity(found.rows.len()), found.next, 0);
-        for able in &found.rows {
-            let row: AbleRow = row(able)?;
-            places_listed += row.places.len();
-            rows.push(row);
-            if places_listed > PLACES_MAX {
-                // End the page early. The next one continues from here.
-                next = Some(able.subject.clone());
-                break;
-            }
-        }
-        Ok(WhoCanReply {
-            rows,
-            next: next.map(|after| Cursor::encode(view.revision, after)),
-            totals: found
-                .totals
-                .into_iter()
-                .map(|(kind, count)| (kind_name(kind).to_owned(), count))
-                .collect(),
-            revision: view.revision,
-            staleness_ms,
-        })
-    });
-    task.await
 }
 
 /// A page of what a subject may do.

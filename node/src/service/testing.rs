@@ -347,6 +347,13 @@ impl Fixture {
         self.cluster.store.lock().await.commit(command).await
     }
 
+    /// Applies the time limits up to `to`, and returns the resulting revision.
+    pub async fn tick(&self, to: Tick) -> Revision {
+        let mut store = self.cluster.store.lock().await;
+        store.apply(Actor::System, Command::Tick { to }).await;
+        store.view().revision
+    }
+
     /// Creates a credential for the owner of `acme`.
     pub async fn owner(&self, id: &str) -> Key {
         let (org, user) = ("acme".parse().unwrap(), "ann".parse().unwrap());

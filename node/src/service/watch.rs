@@ -7,8 +7,9 @@ use bailiwick_policy::audit::who;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::{Viewer, visible_part};
+use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 use bailiwick_storage::{AuditPage, AuditReader, Fault, Order};
 use tokio::time::{Instant, timeout_at};
@@ -121,7 +122,7 @@ fn scan_events(
         scanned += weight(&row);
         let row = if let Some(org) = org { restrict_to_org(row, org) } else { Some(row) };
         events.extend(
-            row.and_then(|row| visible_part(viewer, &view.state, row))
+            row.and_then(|row| audit_part(viewer, &view.state, row))
                 .map(|row| event(&row, &view.state)),
         );
         if events.len() >= max || scanned >= EVENTS_MAX {

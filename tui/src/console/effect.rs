@@ -5,11 +5,11 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::{Item, ListQuery};
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, CheckRequest,
-    ClusterStatus, DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, ExplainReply,
-    GetReply, HoldersReply, HoldersRequest, LintReply, ListReply, MatrixReply, MatrixRequest,
-    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
-    RevisionAtRequest, RightsReply, RightsRequest, SubmitRequest, WatchReply, WatchRequest, WhoAmI,
-    WhoCanReply, WhoCanRequest,
+    ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest,
+    DeniesReply, DeniesRequest, ExplainReply, GetReply, HoldersReply, HoldersRequest, LintReply,
+    ListReply, MatrixReply, MatrixRequest, OutcomeReply, OverviewReply, OverviewRequest,
+    PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
+    SubmitRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use crossterm::event::Event;
 
@@ -42,6 +42,7 @@ pub enum Read {
     Matrix(MatrixRequest),
     Holders(HoldersRequest),
     RevisionAt(RevisionAtRequest),
+    DecisionHistory(DecisionHistoryRequest),
     Denials(DenialsRequest),
     Rights(RightsRequest),
     Abilities(AbilitiesRequest),
@@ -73,6 +74,7 @@ pub enum Response {
     Matrix(Box<MatrixReply>),
     Holders(Box<HoldersReply>),
     RevisionAt(Box<RevisionAtReply>),
+    DecisionHistory(Box<DecisionHistoryReply>),
     Denials(Box<DenialsReply>),
     Rights(Box<RightsReply>),
     Abilities(Box<AbilitiesReply>),

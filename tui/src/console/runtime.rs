@@ -330,6 +330,9 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::RevisionAt(request) => {
             api.revision_at(request).await.map(Box::new).map(Response::RevisionAt)
         }
+        Read::DecisionHistory(request) => {
+            api.decision_history(request).await.map(Box::new).map(Response::DecisionHistory)
+        }
         Read::Denials(request) => api.denials(request).await.map(Box::new).map(Response::Denials),
         Read::Rights(request) => api.rights(request).await.map(Box::new).map(Response::Rights),
         Read::Abilities(request) => {

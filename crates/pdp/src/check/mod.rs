@@ -305,7 +305,8 @@ fn decision_reply(decision: Decision) -> CheckReply {
     }
 }
 
-fn build_reply(decision: Decision, read: &ReadView, request: &Request<'_>) -> CheckReply {
+/// The reply to a check that was decided on this view.
+pub fn build_reply(decision: Decision, read: &ReadView, request: &Request<'_>) -> CheckReply {
     let (obligations, places) = list_obligations(decision, &read.view.state, request);
     CheckReply {
         revision: read.view.revision,

@@ -12,6 +12,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
 
 use crate::Pdp;
+use crate::deny_feed::DeniedRequest;
 
 /// Whether a decision is about a real call.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,7 +63,15 @@ impl Pdp {
         {
             let (action, target) = describe(request, resource);
             let subject = request.subject.to_string();
-            self.deny_feed().record(request.org, &subject, &action, &target, (decision, vetoed));
+            let denied = DeniedRequest {
+                org: request.org,
+                subject: &subject,
+                method: &action,
+                path: &target,
+                place: request.context.place,
+                revision: view.revision,
+            };
+            self.deny_feed().record(denied, (decision, vetoed));
         }
         let log = &self.0.decision_log;
         if log.should_sample() {

@@ -1,1 +1,271 @@
-//! Everyone who may do something within a place, with where, through what and until when.
+//! Lists everyone who may do something anywhere within a place, with where, through what and until
+//! when.
+//!
+//! [`who_can`] lists the subjects that are permitted at the place as a whole. That is complete for
+//! applications, stores and tills. A user may be permitted in only a part of the place, so `users`
+//! also checks the places that the user's assignments name.
+
+mod sources;
+mod users;
+
+use std::ops::Bound;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use self::sources::Describer;
+use self::users::UserSearch;
+use super::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
+use crate::authority::visibility::Viewer;
+use crate::decide::evaluate::people::named_place;
+use crate::decide::index::Index;
+use crate::decide::request::{Context, Subject};
+use crate::limits::PAGE_ROWS_MAX;
+use crate::model::ids::Tick;
+use crate::model::object::User;
+use crate::model::place::Place;
+use crate::model::state::{OrgState, State};
+
+/// A page ends early once its rows name this many places, so that it fits into one message.
+const PAGE_PLACES: usize = 20_000;
+
+/// A page of the subjects that may do something.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Holders {
+    /// The subjects, by kind and then by ID.
+    pub rows: Vec<Holder>,
+    /// The value of `after` for the next page. `None` if no subject follows.
+    pub next: Option<Arc<str>>,
+    /// The number of subjects of each requested kind. Only the first page has it, and only for a
+    /// viewer who sees the whole organisation.
+    pub totals: Vec<(SubjectKind, u64)>,
+}
+
+/// A subject that may do something.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Holder {
+    /// `type:id`.
+    pub subject: String,
+    /// The subject's name. For a till without a name, the name of its store.
+    pub name: String,
+    /// The reason code of the permit.
+    pub reason: String,
+    /// Includes `places` if the subject is permitted in only a part of the requested place.
+    pub obligations: Vec<String>,
+    /// With the obligation `places`: the largest places at which the subject is permitted.
+    pub places: Vec<String>,
+    /// The reason for a denial if the access group were not in observe mode.
+    pub would_deny: Option<String>,
+    /// The grants that permit the request. Each of them is sufficient at its places.
+    pub grants: Vec<HeldGrant>,
+}
+
+/// One way in which a subject is permitted.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HeldGrant {
+    /// The largest places within the requested one at which the grant permits the request.
+    pub places: Vec<NamedPlace>,
+    /// What grants the access, such as an access control and the user group that has it.
+    pub through: Vec<Source>,
+    /// When the grant expires.
+    pub until: Option<Tick>,
+    pub obligations: Vec<String>,
+}
+
+/// A place with its name.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NamedPlace {
+    /// `org`, `zone:CODE`, `concept:CODE` or `store:CODE`.
+    pub id: String,
+    /// The code, if the viewer cannot see the place.
+    pub name: String,
+}
+
+/// Something that grants access.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Source {
+    /// `permission-set`, `access-control`, `user-group`, `role`, `scope`, `access-group`,
+    /// `default-group`, `break-glass`, `owner` or `open-endpoint`.
+    pub kind: String,
+    /// Empty for `owner` and `open-endpoint`.
+    pub id: String,
+    /// The ID, if the viewer cannot see the object.
+    pub name: String,
+}
+
+impl SubjectKind {
+    /// The prefix of a subject of this kind.
+    pub fn prefix(self) -> &'static str {
+        match self {
+            Self::User => "user",
+            Self::Application => "application",
+            Self::Store => "store",
+            Self::Till => "till",
+        }
+    }
+
+    /// Parses the prefix of a subject.
+    pub fn from_prefix(text: &str) -> Result<Self, String> {
+        Self::ALL.into_iter().find(|kind| kind.prefix() == text).ok_or_else(|| {
+            format!("invalid subject kind `{text}`: expected user, application, store or till")
+        })
+    }
+}
+
+/// Returns a page of the subjects that the viewer sees and that are permitted anywhere within the
+/// request's place, or within the organisation if it names none.
+///
+/// The page is empty if the place is hidden from the viewer. Fails if the cursor is invalid, or if
+/// the place or the sub-module does not exist.
+pub fn holders(
+    state: &State,
+    index: &Index,
+    viewer: &Viewer,
+    request: &SubjectlessRequest<'_>,
+    page: &PageOf,
+) -> Result<Holders, String> {
+    let place = request.context.place;
+    let Some(org) = state.orgs.get(request.org) else { return Ok(Holders::default()) };
+    if place.is_some_and(|place| !viewer.knows_place(state, place)) {
+        return Ok(Holders::default());
+    }
+    let by_token = request.context.by_token || org.tokens_name_applications();
+    let request =
+        SubjectlessRequest { context: Context { by_token, ..request.context }, ..*request };
+    // This rejects an invalid cursor, place or sub-module, whichever kinds are requested.
+    let probe = PageOf { kind: Some(SubjectKind::Application), rows: 1, after: page.after.clone() };
+    who_can(state, index, &request, &probe)?;
+    let within = place.and_then(|text| named_place(org, text, true).ok()).unwrap_or(Place::Org);
+
+    let search = Search {
+        state,
+        index,
+        org,
+        viewer,
+        request,
+        users: UserSearch::new(state, index, org, request, within.clone()),
+        sees_all: viewer.sees_all(state, request.org),
+    };
+    let kinds: Vec<SubjectKind> =
+        page.kind.map_or_else(|| SubjectKind::ALL.to_vec(), |kind| vec![kind]);
+    let wanted = page.rows.clamp(1, PAGE_ROWS_MAX);
+    // One subject more than requested shows whether another page follows.
+    let found = search.subjects(&kinds, page.after.as_deref(), wanted + 1)?;
+
+    let describer = Describer::new(state, org, viewer, request, within);
+    let (mut rows, mut places) = (Vec::new(), 0);
+    for subject in found.iter().take(wanted) {
+        let row = match subject {
+            Found::User(user) => describer.user(user, &search.users.permits(user)),
+            Found::Other(able) => describer.other(able),
+        };
+        places += row.grants.iter().map(|grant| grant.places.len()).sum::<usize>();
+        rows.push(row);
+        if places > PAGE_PLACES {
+            break;
+        }
+    }
+    let has_more = found.len() > rows.len();
+    let next = rows.last().filter(|_| has_more).map(|last| last.subject.as_str().into());
+    let mut totals = Vec::new();
+    if search.sees_all && page.after.is_none() {
+        for kind in kinds {
+            totals.push((kind, search.total(kind)?));
+        }
+    }
+    Ok(Holders { rows, next, totals })
+}
+
+enum Found<'a> {
+    User(&'a Arc<User>),
+    Other(Able),
+}
+
+struct Search<'a> {
+    state: &'a State,
+    index: &'a Index,
+    org: &'a OrgState,
+    viewer: &'a Viewer,
+    request: SubjectlessRequest<'a>,
+    users: UserSearch<'a>,
+    sees_all: bool,
+}
+
+impl<'a> Search<'a> {
+    /// Returns up to `limit` visible subjects that follow `after`.
+    fn subjects(
+        &self,
+        kinds: &[SubjectKind],
+        after: Option<&str>,
+        limit: usize,
+    ) -> Result<Vec<Found<'a>>, String> {
+        let mut found = Vec::new();
+        for kind in kinds {
+            let lacking = limit.saturating_sub(found.len());
+            if lacking == 0 {
+                break;
+            }
+            if *kind == SubjectKind::User {
+                found.extend(self.users_after(after, lacking).into_iter().map(Found::User));
+            } else {
+                found.extend(self.others(*kind, after, lacking)?.into_iter().map(Found::Other));
+            }
+        }
+        Ok(found)
+    }
+
+    fn users_after(&self, after: Option<&str>, limit: usize) -> Vec<&'a Arc<User>> {
+        let start = match after.map(|subject| subject.strip_prefix("user:")) {
+            None => Bound::Unbounded,
+            Some(Some(id)) => Bound::Excluded(id),
+            // Users come first, so the cursor is past them.
+            Some(None) => return Vec::new(),
+        };
+        let users = self.org.users.range::<_, str>((start, Bound::Unbounded)).map(|(_, user)| user);
+        users
+            .filter(|user| self.users.is_permitted(user))
+            .filter(|user| self.sees(Subject::User(user.id.as_str())))
+            .take(limit)
+            .collect()
+    }
+
+    fn others(
+        &self,
+        kind: SubjectKind,
+        after: Option<&str>,
+        limit: usize,
+    ) -> Result<Vec<Able>, String> {
+        let rows = if self.sees_all { limit } else { PAGE_ROWS_MAX };
+        let (mut found, mut after) = (Vec::new(), after.map(Arc::from));
+        loop {
+            let page = PageOf { kind: Some(kind), after, rows };
+            let page = who_can(self.state, self.index, &self.request, &page)?;
+            let is_visible =
+                |able: &Able| Subject::parse(&able.subject).is_ok_and(|subject| self.sees(subject));
+            found.extend(page.rows.into_iter().filter(is_visible));
+            after = page.next;
+            if found.len() >= limit || after.is_none() {
+                found.truncate(limit);
+                return Ok(found);
+            }
+        }
+    }
+
+    fn total(&self, kind: SubjectKind) -> Result<u64, String> {
+        if kind == SubjectKind::User {
+            let users = self.org.users.values();
+            return Ok(users.filter(|user| self.users.is_permitted(user)).count() as u64);
+        }
+        let page = PageOf { kind: Some(kind), after: None, rows: 1 };
+        let totals = who_can(self.state, self.index, &self.request, &page)?.totals;
+        Ok(totals.iter().map(|(_, count)| count).sum())
+    }
+
+    fn sees(&self, subject: Subject<'_>) -> bool {
+        self.sees_all || self.viewer.may_check(self.state, self.request.org, subject, None)
+    }
+}

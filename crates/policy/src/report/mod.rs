@@ -7,6 +7,7 @@ pub mod compare;
 pub mod document;
 pub mod entitlements;
 pub mod explain;
+pub mod history;
 pub mod holders;
 pub mod impact;
 pub mod lint;

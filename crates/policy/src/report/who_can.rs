@@ -1,4 +1,5 @@
-//! Lists all subjects that may do something, in pages, exactly at one revision.
+//! Lists the subjects whose check at one place is permitted, in pages, at one revision. `holders`
+//! adds the users who are permitted in only a part of that place.
 //!
 //! Users and applications are checked one by one with the index. Stores and tills are not: those with the same explicit
 //! group, or with none, get the same decision. So each such class is checked once, and a page lists the active members of

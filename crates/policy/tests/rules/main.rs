@@ -11,6 +11,7 @@ mod answers;
 #[path = "../support/year/dice.rs"]
 #[expect(dead_code, reason = "the year uses more of it")]
 mod dice;
+mod past;
 mod people;
 mod world;
 

@@ -1,13 +1,140 @@
 //! The messages of `Reports::denials`.
+//!
+//! Nodes also exchange them. Each has all fields of its counterpart in `Browse::denies`, under the
+//! same names, so a node that knows only those messages can take part.
 
+use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
+
+use super::{DeniesReply, DeniesRequest, DenyRow};
 
 /// A request for `Reports::denials`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct DenialsRequest {}
+pub struct DenialsRequest {
+    /// Defaults to the caller's organisation.
+    pub org: Option<OrgCode>,
+    /// Text in the subject, method, path or reason, in any case.
+    pub text: String,
+    /// The maximum number of rows. 0 requests as many as a reply can have.
+    pub max: usize,
+    /// Selects only requests that observe mode permitted, or only enforced denials.
+    pub observed: Option<bool>,
+    /// Selects only rows whose last denial is not before this time.
+    pub since: Option<Tick>,
+}
 
 /// Recently denied requests that the caller may see, with their revisions.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct DenialsReply {}
+pub struct DenialsReply {
+    /// The most recent first.
+    pub rows: Vec<Denial>,
+    /// The nodes whose denials are included.
+    pub answered_by: Vec<u64>,
+    /// The nodes that did not respond. Rows and counts lack their denials.
+    pub silent: Vec<u64>,
+    /// The time since which all responding nodes have recorded denials.
+    pub since: Tick,
+    /// The number of denials that the nodes had no room for. 0 if `visible_only`.
+    pub dropped: u64,
+    /// Whether the caller sees only a part of the organisation, and the rows are limited to that.
+    pub visible_only: bool,
+}
+
+/// Denials with the same subject, request, place and reason.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Denial {
+    /// `type:id`.
+    pub subject: String,
+    /// The HTTP method or another action.
+    pub method: String,
+    /// The path without its query, or another resource.
+    pub path: String,
+    /// The place that the request named.
+    pub place: Option<String>,
+    /// The reason code.
+    pub reason: String,
+    /// Whether the requests were permitted because the access group is in observe mode.
+    pub observed: bool,
+    /// The number of denials.
+    pub count: u64,
+    /// The time of the first denial, by the clock of its node.
+    pub first: Tick,
+    /// The time of the last denial.
+    pub last: Tick,
+    /// The revision of the last denial. `None` if its node does not record revisions.
+    pub revision: Option<Revision>,
+}
+
+impl From<DenialsRequest> for DeniesRequest {
+    fn from(DenialsRequest { org, text, max, observed, .. }: DenialsRequest) -> Self {
+        Self { org, text, max, observed }
+    }
+}
+
+impl From<DeniesRequest> for DenialsRequest {
+    fn from(DeniesRequest { org, text, max, observed }: DeniesRequest) -> Self {
+        Self { org, text, max, observed, since: None }
+    }
+}
+
+impl From<DeniesReply> for DenialsReply {
+    fn from(DeniesReply { rows, answered_by, silent, since, dropped }: DeniesReply) -> Self {
+        let rows = rows.into_iter().map(Into::into).collect();
+        Self { rows, answered_by, silent, since, dropped, visible_only: false }
+    }
+}
+
+impl From<DenialsReply> for DeniesReply {
+    fn from(DenialsReply { rows, answered_by, silent, since, dropped, .. }: DenialsReply) -> Self {
+        let rows = rows.into_iter().map(Into::into).collect();
+        Self { rows, answered_by, silent, since, dropped }
+    }
+}
+
+impl From<DenyRow> for Denial {
+    fn from(row: DenyRow) -> Self {
+        let DenyRow { subject, method, path, reason, observed, count, first, last } = row;
+        let (place, revision) = (None, None);
+        Self { subject, method, path, place, reason, observed, count, first, last, revision }
+    }
+}
+
+impl From<Denial> for DenyRow {
+    fn from(row: Denial) -> Self {
+        let Denial { subject, method, path, reason, observed, count, first, last, .. } = row;
+        Self { subject, method, path, reason, observed, count, first, last }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::codec::{decode, encode};
+
+    #[test]
+    fn nodes_with_and_without_revisions_understand_each_other() {
+        let request = DenialsRequest {
+            text: "coupons".to_owned(),
+            since: Some(Tick(5)),
+            ..DenialsRequest::default()
+        };
+        let read: DeniesRequest = decode(&encode(&request).unwrap()).unwrap();
+        assert_eq!(read, request.into());
+
+        let row = Denial {
+            subject: "user:ann".to_owned(),
+            place: Some("zone:north".to_owned()),
+            count: 3,
+            revision: Some(Revision(40)),
+            ..Denial::default()
+        };
+        let newer = DenialsReply { rows: vec![row], answered_by: vec![2], ..Default::default() };
+        let older: DeniesReply = decode(&encode(&newer).unwrap()).unwrap();
+        assert_eq!(older, newer.into());
+        let read: DenialsReply = decode(&encode(&older).unwrap()).unwrap();
+        assert_eq!(read, older.into());
+    }
+}

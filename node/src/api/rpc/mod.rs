@@ -228,6 +228,14 @@ impl Reports for Adapter {
         Ok(self.service.revision_at(&self.caller, request).await?)
     }
 
+    async fn decision_history(
+        self,
+        _: Context,
+        request: DecisionHistoryRequest,
+    ) -> Result<DecisionHistoryReply, ApiError> {
+        Ok(self.service.decision_history(&self.caller, request).await?)
+    }
+
     async fn denials(self, _: Context, request: DenialsRequest) -> Result<DenialsReply, ApiError> {
         Ok(self.service.denials(&self.caller, request).await?)
     }

@@ -6,7 +6,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::outcome::{AuditRow, Change};
 use bailiwick_policy::plan;
-use bailiwick_policy::view::visible_part;
+use bailiwick_policy::report::history::audit_part;
 use bailiwick_rpc::api::{ApiError, AuditEntry, encode_command};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
@@ -67,7 +67,7 @@ async fn visible_row(cx: &Context, revision: Revision) -> Result<(AuditRow, bool
         row = row.and_then(|row| restrict_to_org(row, org));
     }
     let total = row.as_ref().map_or(0, |row| row.changes.len());
-    match row.and_then(|row| visible_part(cx.viewer(), &cx.latest().state, row)) {
+    match row.and_then(|row| audit_part(cx.viewer(), &cx.latest().state, row)) {
         Some(row) => {
             let is_complete = row.changes.len() == total;
             Ok((row, is_complete))

@@ -1,5 +1,5 @@
 //! Reads the audit log. An owner sees their organisation's entries, whoever made them, and an
-//! operator sees all entries.
+//! operator sees all entries. An admin sees the changes to their own users and stores.
 
 mod diff;
 mod entry;
@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 
 pub(super) use diff::diff;
 pub(super) use entry::{entry, inverse};
-pub(super) use search::search;
+pub(super) use search::{find_first_not_before, search};
 
 use super::access::Context;
 use super::redact;

@@ -7,8 +7,9 @@ use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::name::fold;
 use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::{Viewer, visible_part};
+use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 
@@ -143,7 +144,7 @@ impl Search {
             }
             scanned += weight(&row);
             let row = if let Some(org) = &self.org { restrict_to_org(row, org) } else { Some(row) };
-            let row = row.and_then(|row| visible_part(viewer, &view.state, row));
+            let row = row.and_then(|row| audit_part(viewer, &view.state, row));
             if let Some(row) = row.filter(|row| self.matches(row, &view.state)) {
                 let (undone_by, read) = find_undo(audit, &row)?;
                 scanned += read;
@@ -208,7 +209,7 @@ fn resolve_actors(
 
 /// Finds the first revision whose timestamp is not before `at`. Returns the revision after `head`
 /// if there is none.
-fn find_first_not_before(
+pub(in crate::service) fn find_first_not_before(
     audit: &AuditReader,
     floor: Revision,
     head: Revision,

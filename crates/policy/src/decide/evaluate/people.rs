@@ -136,7 +136,7 @@ pub(super) fn always(
 }
 
 /// Steps 7 and 8 for a user or an application, at a place if the request names one.
-pub(super) fn outcomes<'a>(
+pub(crate) fn outcomes<'a>(
     state: &'a State,
     org: &'a OrgState,
     principal: Principal<'a>,
