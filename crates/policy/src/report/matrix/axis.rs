@@ -86,6 +86,19 @@ impl<'g, 'a> Axis<'g, 'a> {
         }
     }
 
+    /// Whether an endpoint's cells can change while those of its resource do not: it is open to
+    /// all, or it was added, removed, moved or given other requirements between the revisions.
+    pub fn can_change_alone(self, index: usize) -> bool {
+        let (Some(current), Some(earlier)) = (self.current(index), self.earlier(index)) else {
+            return true;
+        };
+        let earlier_parent = earlier.parent.and_then(|parent| self.merge.from_earlier.get(parent));
+        current.open
+            || earlier.open
+            || current.needs != earlier.needs
+            || current.parent != earlier_parent.copied()
+    }
+
     pub fn heading(self, index: usize) -> Heading {
         let change = match (self.current(index), self.earlier(index)) {
             (None, _) => Some(HeadingChange::Removed),

@@ -24,7 +24,7 @@ pub(super) struct Branch {
     /// Whether the switches consider the row's own cells.
     uses_own_cells: bool,
     /// Whether the switches consider the children's cells. The cell of a resource already accounts
-    /// for its endpoints, which are far more numerous, unless the catalogue has changed.
+    /// for its endpoints, which are far more numerous, unless they can change alone.
     uses_children: bool,
 }
 
@@ -165,6 +165,7 @@ fn matching_rows(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<Branch> {
     }
     rows.sort(&mut top_level);
 
+    let changes_only = query.differences_only && grid.is_comparison();
     let branch = |row: usize| {
         let entry = rows.entry(row)?;
         let mut children = std::mem::take(children_of.get_mut(row)?);
@@ -181,7 +182,8 @@ fn matching_rows(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<Branch> {
         let folded = !children.is_empty() && starts_folded != is_toggled;
         let mut displayed = if folded { Vec::new() } else { children.clone() };
         rows.sort(&mut displayed);
-        let uses_children = !uses_own_cells || (grid.is_comparison() && query.differences_only);
+        let uses_children = !uses_own_cells
+            || (changes_only && children.iter().any(|&child| rows.can_change_alone(child)));
         Some(Branch { row, children, displayed, folded, uses_own_cells, uses_children })
     };
     top_level.into_iter().filter_map(branch).collect()

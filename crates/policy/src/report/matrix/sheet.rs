@@ -66,6 +66,8 @@ pub(super) struct Entry<'a> {
     pub user_type: Option<UserType>,
     pub offered: Option<Actions>,
     pub needs: Option<Levels>,
+    /// For an endpoint: whether everybody may call it.
+    pub open: bool,
     pub revision: Option<Revision>,
 }
 

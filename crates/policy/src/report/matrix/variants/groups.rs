@@ -60,19 +60,16 @@ pub(super) fn by_resource<'a>(scene: &'a Scene<'a>, class: Class) -> Sheet<'a> {
         }
     }
 
-    let (mut resources, mut open_rows) = (Vec::new(), Vec::new());
+    let mut resources = Vec::new();
     for (parent, endpoints) in endpoints.into_iter().enumerate() {
         let mut children = Vec::new();
         for endpoint in endpoints {
-            let row = rows.push(endpoint_entry(endpoint, parent));
-            children.push((row, endpoint));
-            if endpoint.routes.as_ref().is_some_and(|routes| routes.open) {
-                open_rows.push(row);
-            }
+            children.push((rows.push(endpoint_entry(endpoint, parent)), endpoint));
         }
         resources.push(children);
     }
     let (rows, index) = rows.finish();
+    let open_rows = (0..).zip(&rows).filter(|(_, row)| row.open).map(|(row, _)| row).collect();
     Sheet::new(scene, columns, rows, GroupCells { class, groups, index, resources, open_rows })
 }
 
@@ -97,6 +94,7 @@ fn endpoint_entry(endpoint: &Endpoint, parent: usize) -> Entry<'_> {
         parent: Some(parent),
         sort_text: Some(&endpoint.template),
         needs: Some(endpoint.needed()),
+        open: endpoint.routes.as_ref().is_some_and(|routes| routes.open),
         ..Entry::new(HeadingKind::Endpoint, endpoint.id.as_str(), name)
     }
 }
