@@ -76,17 +76,15 @@ impl Calls {
         Err(format!("the cluster was not ready within {} s: {last}", timeout.as_secs()).into())
     }
 
+    async fn status_of(&self, addr: &str) -> Result<NodeStatus, BoxError> {
+        let connected = self.connect_to(addr, "cluster", None).await?;
+        let client = ClusterClient::new(connected.client_config(), connected.transport()).spawn();
+        Ok(client.node(context_within(CALL_TIMEOUT), false).await??)
+    }
+
     async fn ensure_all_fresh(&self) -> Result<(), String> {
         for addr in &self.addresses {
-            let connected =
-                self.connect_to(addr, "cluster", None).await.map_err(|e| e.to_string())?;
-            let client =
-                ClusterClient::new(connected.client_config(), connected.transport()).spawn();
-            let status = client
-                .node(context_within(CALL_TIMEOUT), false)
-                .await
-                .map_err(|e| e.to_string())?
-                .map_err(|e| e.to_string())?;
+            let status = self.status_of(addr).await.map_err(|error| error.to_string())?;
             if status.leader.is_none()
                 || status.staleness_ms.is_none_or(|s| s > status.staleness_bound_ms)
             {
@@ -108,20 +106,24 @@ impl Calls {
         Ok(CheckClient::new(connected.client_config(), connected.transport()).spawn())
     }
 
-    /// Connects as the holder of `token`, or as the operator.
-    pub(super) async fn admin(&self, token: Option<&Token>) -> Result<AdminClient, BoxError> {
-        let mut last = None;
+    /// The address of the leader, to which changes need not be forwarded, or else of any node.
+    pub(super) async fn leader(&self) -> Result<&str, BoxError> {
         for addr in &self.addresses {
-            match self.connect_to(addr, "admin", token).await {
-                Ok(connected) => {
-                    return Ok(
-                        AdminClient::new(connected.client_config(), connected.transport()).spawn()
-                    );
-                }
-                Err(error) => last = Some(error),
+            if self.status_of(addr).await?.state == "leader" {
+                return Ok(addr);
             }
         }
-        Err(last.map_or_else(|| "no node addresses are configured".into(), Into::into))
+        Ok(self.addresses.first().ok_or("no node addresses are configured")?)
+    }
+
+    /// Connects as the holder of `token`, or as the operator.
+    pub(super) async fn admin(
+        &self,
+        addr: &str,
+        token: Option<&Token>,
+    ) -> Result<AdminClient, BoxError> {
+        let connected = self.connect_to(addr, "admin", token).await?;
+        Ok(AdminClient::new(connected.client_config(), connected.transport()).spawn())
     }
 
     /// Waits until every node has applied all acknowledged changes.

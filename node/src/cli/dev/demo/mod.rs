@@ -1,7 +1,7 @@
 //! The demo organisation: a fictional retailer that is loaded with ordinary commands.
 //!
-//! The demo is the same on every run, except that its secrets are random and its time limits count
-//! from the time of loading.
+//! Every run creates the same objects, except that secrets are random and time limits count from
+//! the time of loading.
 
 mod files;
 mod head_office;
@@ -17,12 +17,14 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::object::ApplicationType;
+use bailiwick_rpc::api::AdminClient;
+use futures::{StreamExt, TryStreamExt, stream};
 
 pub(super) use traffic::send_traffic;
 
 use super::calls::{Calls, submit};
 use crate::error::BoxError;
-use script::{OPERATOR, OWNER, Script};
+use script::{OPERATOR, OWNER, Script, Step};
 
 /// The org's code.
 pub const ORG: &str = "harbour";
@@ -32,6 +34,9 @@ pub const ORG: &str = "harbour";
 const LOADING: &str = "Harbour & Field (loading)";
 const LOADED: &str = "Harbour & Field";
 
+/// How many independent steps are submitted at once, so that they share Raft rounds.
+const CONCURRENT_STEPS: usize = 12;
+
 /// Loads the demo under the given org code unless it already exists. Completes an interrupted load.
 pub async fn load(calls: &Calls, org: &OrgCode) -> Result<(), BoxError> {
     let is_resuming = match calls.org_name(org).await?.as_deref() {
@@ -40,27 +45,36 @@ pub async fn load(calls: &Calls, org: &OrgCode) -> Result<(), BoxError> {
         Some(_) => return Ok(()),
     };
     let script = script(org, wall_clock())?;
+    let address = calls.leader().await?;
     let mut clients = BTreeMap::new();
-    for step in &script.steps {
-        // The tokens of an interrupted load are lost, so the operator completes it.
-        let actor = if is_resuming { OPERATOR } else { step.actor };
-        let client = match clients.entry(actor) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => {
-                // A node accepts a new token only after it has applied the credential.
-                calls.wait_until_applied(org).await?;
-                entry.insert(calls.admin(script.tokens.get(actor)).await?)
-            }
-        };
-        let rejection = submit(client, &step.command, &step.reason).await?;
-        // An interrupted load has already created some of the objects.
-        if let Some(rejection) = rejection
-            && !is_resuming
-        {
-            return Err(format!("{}: {rejection}", step.command.name()).into());
+    for steps in script.steps.chunk_by(|a, b| a.is_independent && b.is_independent) {
+        let mut submissions = Vec::new();
+        for step in steps {
+            // The tokens of an interrupted load are lost, so the operator completes it.
+            let actor = if is_resuming { OPERATOR } else { step.actor };
+            let client = match clients.entry(actor) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => {
+                    // A node accepts a new token only after it has applied the credential.
+                    calls.wait_until_applied(org).await?;
+                    entry.insert(calls.admin(address, script.tokens.get(actor)).await?)
+                }
+            };
+            submissions.push(run_step(client.clone(), step, is_resuming));
         }
+        stream::iter(submissions).buffered(CONCURRENT_STEPS).try_collect::<()>().await?;
     }
     calls.wait_until_applied(org).await
+}
+
+async fn run_step(client: AdminClient, step: &Step, is_resuming: bool) -> Result<(), BoxError> {
+    match submit(&client, &step.command, &step.reason).await? {
+        // An interrupted load has already created some of the objects.
+        Some(rejection) if !is_resuming => {
+            Err(format!("{}: {rejection}", step.command.name()).into())
+        }
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// The commands that create the demo under the given org code, in order. A platform operator may

@@ -19,6 +19,8 @@ pub(super) struct Step {
     pub actor: &'static str,
     pub reason: String,
     pub command: Command,
+    /// Whether the step may run at the same time as neighbouring steps that are marked too.
+    pub is_independent: bool,
 }
 
 pub(super) struct Script {
@@ -35,7 +37,11 @@ impl Script {
     }
 
     pub fn push(&mut self, actor: &'static str, reason: &str, command: Command) {
-        self.steps.push(Step { actor, reason: reason.to_owned(), command });
+        self.steps.push(Step { actor, reason: reason.to_owned(), command, is_independent: false });
+    }
+
+    pub fn push_independent(&mut self, actor: &'static str, reason: &str, command: Command) {
+        self.steps.push(Step { actor, reason: reason.to_owned(), command, is_independent: true });
     }
 
     /// Creates a credential with which `user` can be the actor of later steps.

@@ -147,7 +147,7 @@ pub(super) fn add(script: &mut Script, staff: &[Person]) -> Result<(), BoxError>
     let reasons = ["induction completed", "new starter", "requested by line manager", "new job"];
     for (person, reason) in staff.iter().zip(reasons.iter().cycle()) {
         let command = script.assign_sets(&person.id, Verb::Add, at(person.sets, &person.place));
-        script.push(person.manager, reason, command);
+        script.push_independent(person.manager, reason, command);
     }
     for (group, users) in by_group {
         let command = script.add_members(group, users, Bounds::ALWAYS);
