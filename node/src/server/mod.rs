@@ -197,6 +197,7 @@ async fn run(
     };
 
     stop_clients.cancel();
+    service.begin_shutdown();
     drop(duties);
     client_listeners.join().await;
     if result.is_ok() {

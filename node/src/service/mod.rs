@@ -41,6 +41,7 @@ use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::{AuditReader, UsageRead, UsageStore, Views};
 use serde_bytes::ByteBuf;
+use tokio_util::sync::CancellationToken;
 
 pub use access::Session;
 pub use peer_requests::{OPERATOR_TOPIC, OperatorRequest};
@@ -81,6 +82,8 @@ struct Inner {
     writes: metrics::WriteStats,
     denied_writes: write::DeniedWriteLog,
     status_cache: status::StatusCache,
+    /// Cancelled when the node begins to shut down.
+    stopping: CancellationToken,
 }
 
 impl Service {
@@ -100,12 +103,19 @@ impl Service {
             writes: metrics::WriteStats::default(),
             denied_writes: write::DeniedWriteLog::default(),
             status_cache: status::StatusCache::default(),
+            stopping: CancellationToken::new(),
         }))
     }
 
     /// Turns the uses that checks recorded into last-use times, once a minute. Never returns.
     pub async fn collect_usage(&self) {
         self.0.usage.run().await;
+    }
+
+    /// Ends the long polls, which would otherwise hold their connections open for the whole grace
+    /// period, and makes the status report the shutdown.
+    pub fn begin_shutdown(&self) {
+        self.0.stopping.cancel();
     }
 
     /// Saves the remaining uses before the node stops.

@@ -43,6 +43,10 @@ pub(super) async fn cluster(cx: Context, hashes: bool) -> Result<ClusterStatus, 
 /// The full status of this node.
 pub(super) async fn local(service: &Inner, hashes: bool) -> NodeStatus {
     let mut status = service.cluster.node_status(hashes).await;
+    if service.stopping.is_cancelled() {
+        // Raft keeps running until the requests in progress have finished.
+        "shutdown".clone_into(&mut status.state);
+    }
     status.decisions = service.pdp.metrics().decisions();
     status.writes = service.writes.count();
     [status.write_p50_us, status.write_p99_us] = service.writes.percentiles_us([50, 99]);

@@ -395,3 +395,16 @@ async fn missing_parent_errors_keep_the_words_that_released_clients_match() {
         assert!(error.column == "parent" && error.cause.contains("there is no"), "{error:?}");
     }
 }
+
+#[tokio::test]
+async fn a_stopping_node_ends_its_watches_and_reports_the_shutdown() {
+    let Fixture { service, operator, .. } = &Fixture::new(QUOTAS).await;
+    let request = WatchRequest { wait_ms: WATCH_WAIT_MS_MAX, ..WatchRequest::default() };
+    let mut watch = std::pin::pin!(service.watch(operator, request));
+    assert!(futures::poll!(&mut watch).is_pending());
+    assert_ne!(service.node_status(operator, false).await.unwrap().state, "shutdown");
+
+    service.begin_shutdown();
+    assert!(matches!(futures::poll!(&mut watch), std::task::Poll::Ready(Ok(_))));
+    assert_eq!(service.node_status(operator, false).await.unwrap().state, "shutdown");
+}
