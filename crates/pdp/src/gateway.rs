@@ -217,6 +217,10 @@ impl Pdp {
         };
         let reply = self.decide_one(&principal, &request, deadline, Some(veto)).await?;
         if let Some(reason) = veto(&reply) {
+            // A vetoed call uses no grant, so it has not been counted yet.
+            if let Some(org) = principal.org() {
+                self.usage().traffic().count(&self.reader().latest().state, org.as_str(), true);
+            }
             return Err(Refusal::new(Outcome::Deny, reason, explain_veto(&request, &reply)));
         }
         let outcome = match reply.decision.as_str() {

@@ -18,6 +18,7 @@ mod gateway;
 pub mod http;
 pub mod metrics;
 pub mod task;
+pub mod traffic;
 pub mod usage;
 
 use std::sync::Arc;

@@ -286,6 +286,8 @@ fn has_free_space(file: &Path) -> bool {
 fn spawn_service_tasks(tasks: &mut Supervisor, runtime: &Handle, service: &Service, pdp: &Pdp) {
     let (service, key_sets, accounts) = (service.clone(), pdp.clone(), pdp.clone());
     tasks.spawn("usage", runtime, async move { service.collect_usage().await });
+    let counter = pdp.clone();
+    tasks.spawn("traffic", runtime, async move { counter.usage().traffic().run().await });
     tasks.spawn("issuer keys", runtime, async move { key_sets.refresh_key_sets().await });
     tasks.spawn("quota accounts", runtime, async move {
         accounts.admission().evict_idle_accounts().await

@@ -1,4 +1,4 @@
-//! Records which grants are used, at almost no cost to a check.
+//! Records which grants are used and how many checks are made, at almost no cost to a check.
 //!
 //! A filter drops uses that were already seen in the current minute. The rest wait in a bounded
 //! queue until the owner of the [`UsageRecorder`] collects them and works out the grants involved.
@@ -8,7 +8,7 @@ mod queue;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bailiwick_policy::decide::{PolicyView, decide_noting};
-use bailiwick_policy::decision::{Decision, Request};
+use bailiwick_policy::decision::{Decision, Request, Verdict};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::usage::RecentUses;
 use bailiwick_policy::view::Viewer;
@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 pub use queue::{OwnedRequest, Use};
 
 use crate::freshness::wall_clock;
+use crate::traffic::TrafficCounter;
 use queue::Queue;
 
 /// The resolution of recorded times, in milliseconds.
@@ -31,6 +32,7 @@ pub struct UsageRecorder {
     queue: Mutex<Queue>,
     /// Uses that were dropped because the queue was full.
     dropped: AtomicU64,
+    traffic: TrafficCounter,
 }
 
 impl Default for UsageRecorder {
@@ -39,19 +41,26 @@ impl Default for UsageRecorder {
             filter: RecentUses::new(rand::random()),
             queue: Mutex::default(),
             dropped: AtomicU64::new(0),
+            traffic: TrafficCounter::default(),
         }
     }
 }
 
 impl UsageRecorder {
-    /// Decides a request, and queues it if it uses a grant for the first time this minute.
+    /// Decides and counts a request, and queues it if it uses a grant for the first time this minute.
     #[inline]
     pub(crate) fn decide(&self, view: &PolicyView, request: &Request<'_>) -> Decision {
         let (decision, is_new) = decide_noting(&view.index, request, &self.filter);
         if is_new {
             self.record(Use::Request(view.revision, Box::new(OwnedRequest::new(request))));
         }
+        self.traffic.count(&view.state, request.org, decision.verdict() == Verdict::Deny);
         decision
+    }
+
+    /// The recent numbers of checks. The owner must run [`TrafficCounter::run`].
+    pub fn traffic(&self) -> &TrafficCounter {
+        &self.traffic
     }
 
     /// Queues the use of a credential. Operators belong to no organisation and are not recorded.

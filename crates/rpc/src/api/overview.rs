@@ -1,13 +1,97 @@
 //! The messages of `Reports::overview`.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use bailiwick_policy::decision::Subject;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::report::overview::{ChangeSummary, LISTED, Overview};
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::Viewer;
 use serde::{Deserialize, Serialize};
+
+use super::{At, DenyRow};
 
 /// A request for `Reports::overview`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct OverviewRequest {}
+pub struct OverviewRequest {
+    /// The org; none is the caller's own.
+    pub org: Option<OrgCode>,
+    pub part: OverviewPart,
+    pub at: At,
+}
 
-/// An organisation's key figures.
+/// The part of the overview to report. Traffic is separate because it changes every second.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OverviewPart {
+    /// Everything but the traffic.
+    #[default]
+    Summary,
+    /// The org's traffic, for callers who see the whole org.
+    Traffic,
+    /// The traffic of all orgs together, for platform operators.
+    ClusterTraffic,
+}
+
+/// An organisation's key figures. Only the requested part is filled in.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct OverviewReply {}
+pub struct OverviewReply {
+    pub revision: Revision,
+    pub summary: Option<Overview>,
+    /// The latest changes that the caller may see, the newest first.
+    pub changes: Vec<ChangeSummary>,
+    /// The subjects that were denied most often, among those that the caller may see.
+    pub most_denied: Vec<DeniedSubject>,
+    pub traffic: Option<Traffic>,
+    /// The nodes that did not report their denials or traffic.
+    pub silent: Vec<u64>,
+}
+
+/// How often a subject was denied for one reason.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DeniedSubject {
+    pub subject: String,
+    pub reason: String,
+    pub count: u64,
+}
+
+impl DeniedSubject {
+    /// Adds up the enforced denials of the subjects that the viewer may ask about.
+    pub fn most_frequent<'a>(
+        state: &State,
+        viewer: &Viewer,
+        org: &OrgCode,
+        rows: impl IntoIterator<Item = &'a DenyRow>,
+    ) -> Vec<Self> {
+        let mut counts: BTreeMap<(&str, &str), u64> = BTreeMap::new();
+        for row in rows.into_iter().filter(|row| !row.observed) {
+            let count = counts.entry((&row.subject, &row.reason)).or_default();
+            *count = count.saturating_add(row.count);
+        }
+        let mut denied = Vec::new();
+        for ((subject, reason), count) in counts {
+            let may_check = |subject| viewer.may_check(state, org.as_str(), subject, None);
+            if Subject::parse(subject).is_ok_and(may_check) {
+                denied.push(Self { subject: subject.to_owned(), reason: reason.to_owned(), count });
+            }
+        }
+        denied.sort_by_key(|denied| Reverse(denied.count));
+        denied.truncate(LISTED);
+        denied
+    }
+}
+
+/// The numbers of checks in consecutive intervals that end about now, the oldest first.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Traffic {
+    /// The length of each interval, in seconds.
+    pub interval_s: u64,
+    pub checks: Vec<u64>,
+    /// How many of the checks were denied.
+    pub denied: Vec<u64>,
+}

@@ -1,0 +1,117 @@
+//! Finds the grants, keys and invitations that end soon.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::names::Names;
+use super::{DAY_MS, EXPIRY_DAYS, Listed};
+use crate::authority::visibility::{Sight, Viewer, visible};
+use crate::model::ids::{ObjectId, Tick};
+use crate::model::object::{Credential, CredentialKind, Object, User};
+use crate::model::place::Bounds;
+use crate::model::state::State;
+
+/// Something that ends by itself.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Expiry {
+    /// The user, user group, application or store that holds it.
+    pub holder: ObjectId,
+    pub holder_name: String,
+    /// What ends, such as `Shop floor at Leeds Briggate`.
+    pub what: String,
+    pub until: Tick,
+}
+
+/// An object's holder, the holder's name, and the things that it holds with their time limits.
+type Held = (ObjectId, String, Vec<(Bounds, String)>);
+
+pub(super) fn break_glass(sight: &Sight<'_>, names: &Names<'_>) -> Listed<Expiry> {
+    let mut found = Vec::new();
+    for running in names.org.overrides.values().filter(|running| sight.sees_store(&running.store)) {
+        found.push(Expiry {
+            holder: ObjectId::Store(running.org.clone(), running.store.clone()),
+            holder_name: names.store(&running.store),
+            what: names.access_group(running.group.as_str()),
+            until: running.until,
+        });
+    }
+    found.sort_by_key(|expiry| expiry.until);
+    found.into()
+}
+
+pub(super) fn within_period(
+    state: &State,
+    viewer: &Viewer,
+    names: &Names<'_>,
+    now: Tick,
+) -> Listed<Expiry> {
+    let end = Tick(now.0.saturating_add(EXPIRY_DAYS * DAY_MS));
+    let code = &names.org.org.org;
+    // A credential's ID does not name its org.
+    let candidates: BTreeSet<&ObjectId> =
+        state.flipping(end).filter(|id| id.org().is_none_or(|org| org == code)).collect();
+    let mut found = Vec::new();
+    for id in candidates.into_iter().filter(|id| visible(viewer, state, id)) {
+        let object = state.get(id).filter(|object| object.org() == Some(code));
+        let Some((holder, holder_name, things)) = object.and_then(|object| held(&object, names))
+        else {
+            continue;
+        };
+        for (bounds, what) in things {
+            if let Some(until) = bounds.not_after.filter(|until| now < *until && *until <= end) {
+                let (holder, holder_name) = (holder.clone(), holder_name.clone());
+                found.push(Expiry { holder, holder_name, what, until });
+            }
+        }
+    }
+    found.sort_by_key(|expiry| expiry.until);
+    found.into()
+}
+
+fn held(object: &Object, names: &Names<'_>) -> Option<Held> {
+    match object {
+        Object::User(user) => Some((object.id(), user.name.to_string(), grants_of(user, names))),
+        Object::UserGroup(group) => {
+            let controls = group.controls.iter().map(|grant| {
+                (grant.bounds, names.at(names.control(grant.control.as_str()), &grant.places))
+            });
+            Some((object.id(), group.name.to_string(), controls.collect()))
+        }
+        Object::Application(application) => {
+            let roles = application
+                .roles
+                .iter()
+                .map(|grant| (grant.bounds, format!("role {}", names.role(grant.role.as_str()))));
+            Some((object.id(), application.name.to_string(), roles.collect()))
+        }
+        Object::Credential(credential) if !credential.revoked => key_of(credential, names),
+        // Proposals and break-glass allocations have their own lists.
+        _ => None,
+    }
+}
+
+fn grants_of(user: &User, names: &Names<'_>) -> Vec<(Bounds, String)> {
+    let (more, mut grants) = (user.more(), Vec::new());
+    for grant in &more.sets {
+        grants.push((grant.bounds, names.at(names.set(grant.set.as_str()), &grant.places)));
+    }
+    for membership in &more.groups {
+        let group = names.user_group(membership.group.as_str());
+        grants.push((membership.bounds, format!("membership of {group}")));
+    }
+    for grant in &more.roles {
+        grants.push((grant.bounds, format!("role {}", names.role(grant.role.as_str()))));
+    }
+    grants
+}
+
+fn key_of(credential: &Credential, names: &Names<'_>) -> Option<Held> {
+    let (name, what) = match &credential.kind {
+        CredentialKind::Application { application, .. } => (names.application(application), "key"),
+        CredentialKind::Invitation { user, .. } => (names.user(user), "invitation"),
+        CredentialKind::User { user, .. } => (names.user(user), "credential"),
+        CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => return None,
+    };
+    Some((credential.kind.holder(), name, vec![(credential.bounds, what.to_owned())]))
+}

@@ -1,0 +1,77 @@
+//! Display names of objects. An object that the viewer does not see is called by its ID.
+
+use crate::authority::visibility::Sight;
+use crate::model::ids::*;
+use crate::model::name::Name;
+use crate::model::place::Place;
+use crate::model::state::OrgState;
+
+pub(super) struct Names<'a> {
+    sight: &'a Sight<'a>,
+    /// The org without the kinds of objects that are hidden from the viewer.
+    pub org: &'a OrgState,
+}
+
+fn name_or(name: Option<&Name>, id: &str) -> String {
+    name.map_or(id, Name::as_str).to_owned()
+}
+
+impl<'a> Names<'a> {
+    pub fn new(sight: &'a Sight<'a>, org: &OrgCode) -> Option<Self> {
+        Some(Self { sight, org: sight.state.orgs.get(org)? })
+    }
+
+    pub fn user(&self, id: &UserId) -> String {
+        let user = self.org.users.get(id).filter(|_| self.sight.sees_user(id));
+        name_or(user.map(|user| &user.name), id.as_str())
+    }
+
+    pub fn store(&self, code: &StoreCode) -> String {
+        let store = self.org.stores.get(code).filter(|_| self.sight.sees_store(code));
+        name_or(store.map(|store| &store.name), code.as_str())
+    }
+
+    pub fn application(&self, id: &ApplicationId) -> String {
+        name_or(self.org.applications.get(id).map(|application| &application.name), id.as_str())
+    }
+
+    pub fn access_group(&self, id: &str) -> String {
+        name_or(self.org.groups.get(id).map(|group| &group.name), id)
+    }
+
+    pub fn user_group(&self, id: &str) -> String {
+        name_or(self.org.user_groups.get(id).map(|group| &group.name), id)
+    }
+
+    pub fn set(&self, id: &str) -> String {
+        let custom = self.org.sets.get(id).map(|set| &set.name);
+        name_or(custom.or(self.sight.state.platform.set(id).map(|set| &set.name)), id)
+    }
+
+    pub fn control(&self, id: &str) -> String {
+        let custom = self.org.controls.get(id).map(|control| &control.name);
+        name_or(custom.or(self.sight.state.platform.control(id).map(|control| &control.name)), id)
+    }
+
+    pub fn role(&self, id: &str) -> String {
+        let custom = self.org.roles.get(id).map(|role| &role.name);
+        name_or(custom.or(self.sight.state.platform.role(id).map(|role| &role.name)), id)
+    }
+
+    /// A permission set or access control with its places: `Shop floor at Leeds Briggate`.
+    pub fn at(&self, bundle: String, places: &[Place]) -> String {
+        match places {
+            [] | [Place::Org] => bundle,
+            [Place::Store(code)] => format!("{bundle} at {}", self.store(code)),
+            [Place::Zone(code)] => {
+                let name = self.org.zones.get(code).map(|zone| &zone.name);
+                format!("{bundle} in {}", name_or(name, code.as_str()))
+            }
+            [Place::Concept(code)] => {
+                let name = self.org.concepts.get(code).map(|concept| &concept.name);
+                format!("{bundle} at {} stores", name_or(name, code.as_str()))
+            }
+            _ => format!("{bundle} at {} places", places.len()),
+        }
+    }
+}
