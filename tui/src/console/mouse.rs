@@ -35,6 +35,10 @@ pub enum Target {
         rows: isize,
         columns: isize,
     },
+    /// Moves the cursor by this many rows, and opens the selection.
+    Open {
+        rows: isize,
+    },
     Action(&'static Binding),
     /// Presses a key in a dialog.
     Key(KeyCode),
@@ -89,6 +93,10 @@ fn click(model: &mut Model, at: Position, fx: &mut Effects) {
         Target::Cursor { rows, columns } => {
             move_rows(model, rows, fx);
             move_columns(model, columns);
+        }
+        Target::Open { rows } => {
+            step(model, rows);
+            open_selection(model, fx);
         }
         Target::Action(binding) => binding.perform(model, fx),
         Target::Field(at) => form::focus_field(model, at),
