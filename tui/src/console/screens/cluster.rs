@@ -1,15 +1,10 @@
 //! Cluster: every node with its figures, the members, and the progress of each in the log. Also changes of the members: what
 //! a change would do is shown first, and typing the node's id confirms it.
 
-use std::cmp::Reverse;
-use std::collections::VecDeque;
+mod node;
 
-use bailiwick_policy::decision::{Reason, Verdict};
-use bailiwick_policy::ids::Revision;
-use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
-use ratatui::layout::Margin;
-use ratatui::style::Style;
-use ratatui::widgets::{RenderDirection, Sparkline, Widget};
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_rpc::api::{At, ClusterStatus, NodeStatus, OverviewPart, OverviewRequest};
 
 use super::answers::none_runs;
 use super::prelude::*;
@@ -17,18 +12,19 @@ use super::pulse::is_operator;
 use crate::cli::args::{ClusterVerb, Sure};
 use crate::cli::cluster::{LAG_MANY, lag, quorum};
 use crate::console::theme::Theme;
+use crate::console::widgets::chart::{Frame, traffic_charts};
 
-/// Maximum number of samples in each sparkline, one a second.
-const SAMPLES_MAX: usize = 240;
+const TRAFFIC: QueryKey = QueryKey::Data(View::Cluster, 0);
+/// Milliseconds between reads of the traffic.
+const TRAFFIC_EVERY_MS: u64 = 2_000;
+/// Milliseconds after which an unanswered read of the status puts the last one in doubt. A node
+/// waits a second for a peer that does not answer.
+const OVERDUE_MS: u64 = 1_500;
 
-/// What the console knows about the cluster. Pulse shows it too.
+/// What the console knows about the cluster. Home shows it too.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
     pub status: Option<ClusterStatus>,
-    /// Checks in each of the last seconds, and how many of them were denied; the newest first. Only operators are told.
-    pub samples: VecDeque<(u64, u64)>,
-    /// When the status came, by the monotonic clock.
-    came_ms: u64,
 }
 
 pub static SCREEN: Screen = Screen {
@@ -36,6 +32,7 @@ pub static SCREEN: Screen = Screen {
     needs_org: false,
     keys: KEYS,
     age_query: Some(QueryKey::Status),
+    queries,
     focus: |model| {
         Focus::Rows(model.cluster.status.as_ref().map_or(0, |status| status.nodes.len()))
     },
@@ -135,56 +132,60 @@ fn ask(model: &mut Model, words: &[&str], verb: fn(u64, Sure) -> ClusterVerb) {
     command_line::ask(model, command, None, None);
 }
 
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    Ok(if is_operator(model).is_ok() { vec![traffic_query(TRAFFIC, None)] } else { Vec::new() })
+}
+
+/// The query for the traffic of an org, or of all orgs.
+pub(super) fn traffic_query(key: QueryKey, org: Option<OrgCode>) -> Query {
+    let part = if org.is_some() { OverviewPart::Traffic } else { OverviewPart::ClusterTraffic };
+    let read = Read::Overview(OverviewRequest { org, part, at: At::Local });
+    Query::read(key, read, Fresh::Every(TRAFFIC_EVERY_MS))
+}
+
+/// Draws the answer to a [`traffic_query`].
+pub(super) fn draw_traffic(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    (area, frame): (Rect, Frame),
+    key: QueryKey,
+) {
+    let reply = match model.requests.reply(key) {
+        Some((_, Response::Overview(reply))) => Some(reply),
+        _ => None,
+    };
+    let remark = match (reply, model.requests.error(key)) {
+        (None, None) => "Loading…".to_owned(),
+        (None, Some(error)) => format!("Not available: {error}"),
+        (Some(_), Some(_)) => "▲ outdated".to_owned(),
+        (Some(reply), None) if !reply.silent.is_empty() => "▲ partial".to_owned(),
+        (Some(_), None) => String::new(),
+    };
+    traffic_charts(canvas, area, frame, reply.and_then(|reply| reply.traffic.as_ref()), &remark);
+}
+
 /// Handles the status of the nodes.
 pub fn on_status(model: &mut Model, status: ClusterStatus) {
-    let cluster = &mut model.cluster;
-    let elapsed_ms = model.now_ms.saturating_sub(cluster.came_ms).max(1);
-    if let Some(before) = cluster
-        .status
-        .as_ref()
-        .filter(|_| status.nodes.iter().any(|node| !node.decisions.is_empty()))
-    {
-        let before = |node: &NodeStatus| {
-            before.nodes.iter().find(|was| was.id == node.id && was.error.is_none())
-        };
-        let per_second = |total: fn(&NodeStatus) -> u64| {
-            // A node that was restarted counts from 0 again.
-            let grown: u64 = status
-                .nodes
-                .iter()
-                .filter_map(|node| Some(total(node).saturating_sub(total(before(node)?))))
-                .sum();
-            grown.saturating_mul(1_000) / elapsed_ms
-        };
-        cluster.samples.push_front((per_second(checks), per_second(denies)));
-        cluster.samples.truncate(SAMPLES_MAX);
-    }
     model.revision =
         status.nodes.iter().map(|node| node.revision).fold(model.revision, Revision::max);
-    (cluster.status, cluster.came_ms) = (Some(status), model.now_ms);
+    model.cluster.status = Some(status);
 }
 
-/// Checks that a node has answered since it started.
-fn checks(node: &NodeStatus) -> u64 {
-    node.decisions.values().sum()
+/// Whether the last status may no longer be true, because a newer one failed or is overdue.
+fn is_outdated(model: &Model) -> bool {
+    let is_overdue = |since| model.now_ms.saturating_sub(since) >= OVERDUE_MS;
+    model.requests.error(QueryKey::Status).is_some()
+        || model.requests.since(QueryKey::Status).is_some_and(is_overdue)
 }
 
-/// Checks that it has denied. A newer node may send unknown reasons; they count as a deny unless they start with "permit".
-fn denies(node: &NodeStatus) -> u64 {
-    let known = |reason: &str| Reason::ALL.iter().find(|known| known.as_str() == reason);
-    let is_deny = |reason: &str| {
-        known(reason)
-            .map_or(!reason.starts_with("permit"), |known| known.verdict() == Verdict::Deny)
-    };
-    node.decisions.iter().filter(|(reason, _)| is_deny(reason)).map(|(_, n)| n).sum()
-}
-
-fn state(theme: &Theme, node: &NodeStatus) -> Cell {
+fn state(model: &Model, node: &NodeStatus) -> Cell {
+    let theme = &model.theme;
     let (glyph, style) = match node.state.as_str() {
+        _ if is_outdated(model) => ("◌ was", theme.dim),
         "leader" => ("★", theme.accent),
-        "candidate" => ("▲", theme.warn),
+        "follower" | "learner" => ("✓", theme.good),
         "shutdown" => ("✗", theme.bad),
-        _ => ("✓", theme.text),
+        _ => ("▲", theme.warn),
     };
     Cell::new(format!("{glyph} {}", node.state), style)
 }
@@ -202,7 +203,7 @@ fn staleness(theme: &Theme, node: &NodeStatus) -> Cell {
 
 const FIELDS: &[FieldOf<NodeStatus>] = &[
     (text("node", 4, 5, 0), |_, node| format!("n{}", node.id).into()),
-    (text("state", 12, 14, 0), |model, node| state(&model.theme, node)),
+    (text("state", 12, 15, 0), state),
     (text("role", 7, 8, 8), |_, node| node.role.as_str().into()),
     (figure("term", 5, 5), |_, node| node.term.to_string().into()),
     (figure("applied", 10, 1), |_, node| count(node.applied).into()),
@@ -230,171 +231,69 @@ const FIELDS: &[FieldOf<NodeStatus>] = &[
 ];
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
     let Some(status) = &model.cluster.status else {
         return absent(canvas, area, &model.load(QueryKey::Status), false, ("", ""));
     };
-    let error = model
-        .requests
-        .error(QueryKey::Status)
-        .map(|error| (format!("▲ refresh failed: {error}"), theme.warn));
-    let (is_lost, quorum) = quorum(status);
-    let (glyph, style) = tone(theme, if is_lost { Tone::Bad } else { Tone::Plain });
-    let quorum = (!quorum.is_empty()).then(|| (format!("{glyph} {quorum}"), style));
-    let told = folded(error.into_iter().chain(quorum), usize::from(area.width.saturating_sub(2)));
-    let lines = u16::try_from(told.len()).unwrap_or(1);
-    let height = u16::try_from(status.nodes.len())
-        .unwrap_or(3)
-        .min(area.height.saturating_sub(3 + lines))
+    let frame = Frame::fitting(area);
+    let notices = folded(notices(model, status), usize::from(area.width.saturating_sub(4)));
+    let notice_rows = u16::try_from(notices.len()).unwrap_or(u16::MAX).min(area.height / 2);
+    let node_rows = u16::try_from(status.nodes.len())
+        .unwrap_or(u16::MAX)
+        .min(area.height.saturating_sub(3 + notice_rows))
         .saturating_add(2);
-    let bars = if area.height >= height + 17 { 5 } else { 0 };
-    let [nodes, below, busy, detail] = Layout::vertical([
-        Constraint::Length(height),
-        Constraint::Length(lines),
-        Constraint::Length(bars),
-        Constraint::Min(0),
+    let rest = area.height.saturating_sub(node_rows + notice_rows);
+    let mut chart_rows = rest.saturating_sub(node::ROWS + frame.rows());
+    if chart_rows < 3 || is_operator(model).is_err() {
+        chart_rows = 0;
+    }
+    let detail_rows = (rest - chart_rows).min(node::ROWS + frame.rows());
+    let [nodes, below, details, charts, _] = Layout::vertical([
+        Constraint::Length(node_rows),
+        Constraint::Length(notice_rows),
+        Constraint::Length(detail_rows),
+        Constraint::Length(chart_rows),
+        Constraint::Fill(1),
     ])
     .areas(area);
-    canvas.lines(Rect { x: below.x + 2, width: below.width.saturating_sub(2), ..below }, &told);
-    how_busy(model, canvas, busy);
+    draw_nodes(model, canvas, nodes, status);
+    canvas.lines(Rect { x: below.x + 3, width: below.width.saturating_sub(3), ..below }, &notices);
+    if let Some(current) = current(model) {
+        node::draw(model, canvas, (details, frame), status, current);
+    }
+    if chart_rows > 0 {
+        draw_traffic(model, canvas, (charts, frame), TRAFFIC);
+    }
+}
+
+/// The lines below the table: a failed refresh, the quorum, and the selected node's alarms.
+fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
+    let (theme, mut lines) = (&model.theme, Vec::new());
+    if let Some(error) = model.requests.error(QueryKey::Status) {
+        lines.push((format!("▲ refresh failed: {error}"), theme.warn));
+    }
+    match quorum(status) {
+        (true, text) => lines.push((format!("✗ {text}"), theme.bad)),
+        (false, text) if !text.is_empty() => lines.push((text, theme.dim)),
+        (false, _) => {}
+    }
+    for alarm in current(model).into_iter().flat_map(|node| &node.alarms) {
+        lines.push((format!("✗ alarm: {alarm}"), theme.bad));
+    }
+    lines
+}
+
+fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &ClusterStatus) {
     let columns: Vec<Column> = FIELDS.iter().map(|(column, _)| *column).collect();
-    let title = format!("Nodes (reported by node {})", status.answered_by);
-    let table = Table::new(&title, &columns, true);
-    table.rows(canvas, nodes, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| {
+    let note = format!("reported by node {}", status.answered_by);
+    let table = Table { note, ..Table::new("Nodes", &columns, true) };
+    table.rows(canvas, area, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| {
         match &node.error {
             // The reason takes the whole row.
             Some(error) => {
-                vec![Cell::new(format!("n{:<4} ✗ unreachable: {error}", node.id), theme.bad)].into()
+                let text = format!("n{:<4} ✗ unreachable: {error}", node.id);
+                vec![Cell::new(text, model.theme.bad)].into()
             }
             None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
         }
     });
-    if let Some(node) = current(model) {
-        about(model, canvas, detail, status, node);
-    }
-}
-
-/// Checks and denies of the last minutes.
-fn how_busy(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    type Line = (&'static str, fn(&(u64, u64)) -> u64, Style);
-    let lines: [Line; 2] = [
-        ("checks/s", |(checks, _)| *checks, model.theme.good),
-        ("denied/s", |(_, denies)| *denies, model.theme.warn),
-    ];
-    let halves: [Rect; 2] =
-        Layout::horizontal([Constraint::Fill(1), Constraint::Fill(1)]).areas(area);
-    for ((name, value, style), half) in lines.into_iter().zip(halves) {
-        let now =
-            model.cluster.samples.front().map(|sample| count(value(sample))).unwrap_or_default();
-        let inner = canvas.titled(half, name, &now, false).inner(Margin::new(1, 0));
-        let newest = || model.cluster.samples.iter().take(usize::from(inner.width)).map(value);
-        // A value above 0 is always visible.
-        let least = newest().max().unwrap_or(0).div_ceil(8 * u64::from(inner.height.max(1)));
-        let bars = newest().map(|n| if n > 0 { n.max(least) } else { 0 });
-        Sparkline::default()
-            .data(bars)
-            .direction(RenderDirection::RightToLeft)
-            .style(style)
-            .render(inner, canvas.buffer);
-    }
-}
-
-/// All that is known of a node, or why it doesn't answer.
-fn about(
-    model: &Model,
-    canvas: &mut Canvas<'_>,
-    area: Rect,
-    status: &ClusterStatus,
-    node: &NodeStatus,
-) {
-    let theme = &model.theme;
-    let inner = canvas.titled(area, &format!("Node {}", node.id), &node.client, false);
-    let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-    if let Some(error) = &node.error {
-        return canvas
-            .lines(inner, &folded([(error.clone(), theme.bad)], usize::from(inner.width)));
-    }
-    // An alarm ends with its remedy, so it is never cut to a column.
-    let alarms = folded(
-        node.alarms.iter().map(|alarm| (format!("alarm: {alarm}"), theme.bad)),
-        usize::from(inner.width),
-    );
-    let [top, inner] = Layout::vertical([
-        Constraint::Length(u16::try_from(alarms.len()).unwrap_or(u16::MAX)),
-        Constraint::Fill(1),
-    ])
-    .areas(inner);
-    canvas.lines(top, &alarms);
-    let facts = facts(model, status, node);
-    let columns = if inner.width >= 150 {
-        3
-    } else if inner.width >= 76 {
-        2
-    } else {
-        1
-    };
-    // Fill the columns one after the other, with about the same number of facts in each.
-    let each = facts.len().div_ceil(columns).min(usize::from(inner.height)).max(1);
-    let areas = Layout::horizontal(vec![Constraint::Fill(1); columns]).spacing(2).split(inner);
-    areas.iter().zip(facts.chunks(each)).for_each(|(column, facts)| canvas.lines(*column, facts));
-}
-
-fn facts(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<TextLine> {
-    let mut facts = vec![
-        ("log", format!("{} last, {} committed", count(node.last_log), count(node.committed))),
-        ("applied", format!("{}, {} behind", count(node.applied), count(lag(status, node)))),
-        ("persisted", count(node.persisted)),
-        ("snapshot", format!("{}, purged to {}", count(node.snapshot), count(node.purged))),
-        (
-            "leader",
-            node.leader.map_or("unknown".to_owned(), |id| format!("n{id} in term {}", node.term)),
-        ),
-        (
-            "staleness",
-            format!(
-                "{} (limit {})",
-                staleness(&model.theme, node).text,
-                span_of(node.staleness_bound_ms)
-            ),
-        ),
-        ("read index", micros(node.read_index_us)),
-        (
-            "writes",
-            format!(
-                "{}p50 {}, p99 {}",
-                is_operator(model).map(|()| count(node.writes) + ", ").unwrap_or_default(),
-                micros(node.write_p50_us),
-                micros(node.write_p99_us)
-            ),
-        ),
-        ("disk free", bytes(node.disk_free_bytes)),
-        ("memory", bytes(node.resident_bytes)),
-        (
-            "version",
-            format!("{}, up {}", node.version, span_of(node.uptime_s.saturating_mul(1_000))),
-        ),
-        ("history", node.history_hash.chars().take(16).collect()),
-        (
-            "checks",
-            is_operator(model).map_or("operators only".to_owned(), |()| count(checks(node))),
-        ),
-    ];
-    let mut reasons: Vec<_> = node.decisions.iter().collect();
-    reasons.sort_by_key(|(_, times)| Reverse(**times));
-    facts.extend(
-        reasons
-            .into_iter()
-            .take(4)
-            .map(|(reason, times)| ("", format!("{reason} {}", count(*times)))),
-    );
-    facts.extend(node.members.iter().map(|member| {
-        (
-            "member",
-            format!("n{}: {} {} (peers {})", member.id, member.role, member.client, member.peer),
-        )
-    }));
-    facts
-        .into_iter()
-        .map(|(name, value)| (format!("{name:<12} {value}"), model.theme.text))
-        .collect()
 }

@@ -25,6 +25,24 @@ pub fn ago(wall_ms: u64, then_ms: u64) -> String {
     }
 }
 
+/// `40 min`, `5 h`, `2 days`: the time until something, rounded to the nearest unit.
+pub fn time_left(ms: u64) -> String {
+    const DAY_MS: u64 = 86_400_000;
+    if ms < DAY_MS * 3 / 2 {
+        return span_of(ms);
+    }
+    format!("{} days", ms.saturating_add(DAY_MS / 2) / DAY_MS)
+}
+
+/// `0/s`, `0.4/s`, `1,250/s`.
+pub fn rate(events: u64, seconds: u64) -> String {
+    let tenths = events.saturating_mul(10).div_ceil(seconds.max(1));
+    match tenths {
+        1..100 if !tenths.is_multiple_of(10) => format!("{}.{}/s", tenths / 10, tenths % 10),
+        _ => format!("{}/s", count(tenths / 10)),
+    }
+}
+
 /// `850 µs`, `3.2 ms`, `1.4 s`.
 pub fn micros(us: u64) -> String {
     match us {
@@ -54,6 +72,8 @@ mod tests {
             (span_of(340), span_of(42_000), span_of(7_200_000)),
             ("0.3 s".into(), "42 s".into(), "2 h".into())
         );
+        assert_eq!([rate(0, 0), rate(2, 5), rate(15, 5)], ["0/s", "0.4/s", "3/s"]);
+        assert_eq!([time_left(7_200_000), time_left(172_790_000)], ["2 h", "2 days"]);
         assert_eq!((bytes(512), bytes(3_450_000_000)), ("512 B".into(), "3.45 GB".into()));
     }
 }

@@ -1,6 +1,7 @@
 //! What screens are drawn with: a canvas, tables, dialogs, and what goes round every screen.
 
 pub mod canvas;
+pub mod chart;
 pub mod command_form;
 mod confirm;
 pub mod dialog;

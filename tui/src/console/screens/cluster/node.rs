@@ -1,0 +1,134 @@
+//! The details of the node under the cursor: its alarms, replication, process and decisions.
+
+use std::cmp::Reverse;
+
+use bailiwick_policy::decision::{Reason, Verdict};
+use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
+
+use super::staleness;
+use crate::cli::cluster::lag;
+use crate::console::reasons;
+use crate::console::screens::prelude::*;
+use crate::console::screens::pulse::is_operator;
+use crate::console::widgets::canvas::width;
+use crate::console::widgets::chart::{Frame, bar};
+
+/// The rows that the details need, without their frame and alarms.
+pub const ROWS: u16 = 8;
+/// The width of a fact's label, with its gap.
+const LABEL_COLUMNS: u16 = 11;
+
+type Fact = (&'static str, String);
+
+pub fn draw(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    (area, frame): (Rect, Frame),
+    status: &ClusterStatus,
+    node: &NodeStatus,
+) {
+    let title = |part: &str| format!("Node {} · {part}", node.id);
+    if let Some(error) = &node.error {
+        let inner = padded(frame.draw(canvas, area, (&title("unreachable"), &node.client), false));
+        let advice = "Restart the node, or check the network. It catches up by itself.";
+        let lines = [(error.clone(), model.theme.bad), (advice.to_owned(), model.theme.dim)];
+        return canvas.lines(inner, &folded(lines, inner.width.into()));
+    }
+    let shares: &[u16] = if area.width >= 140 { &[3, 3, 4] } else { &[1, 1] };
+    let areas = Layout::horizontal(shares.iter().copied().map(Constraint::Fill))
+        .spacing(frame.gap())
+        .split(area);
+    let panels =
+        [("replication", replication(model, status, node)), ("process", process(model, node))];
+    for (area, (part, facts)) in areas.iter().zip(panels) {
+        let inner = padded(frame.draw(canvas, *area, (&title(part), ""), false));
+        for (y, (label, value)) in (inner.top()..inner.bottom()).zip(facts) {
+            canvas.text((inner.x, y), inner.width, label, model.theme.dim);
+            let room = inner.width.saturating_sub(LABEL_COLUMNS);
+            canvas.text((inner.x + LABEL_COLUMNS, y), room, &value, model.theme.text);
+        }
+    }
+    if let Some(area) = areas.get(2) {
+        let inner = padded(frame.draw(canvas, *area, (&title("decisions"), "since start"), false));
+        draw_decisions(model, canvas, inner, node);
+    }
+}
+
+fn padded(area: Rect) -> Rect {
+    Rect { x: area.x + 2, width: area.width.saturating_sub(3), ..area }
+}
+
+fn replication(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<Fact> {
+    let leader =
+        node.leader.map_or("unknown".to_owned(), |id| format!("n{id} in term {}", node.term));
+    let (stale, bound) = (staleness(&model.theme, node).text, span_of(node.staleness_bound_ms));
+    let members = node.members.iter().map(|member| match member.role.as_str() {
+        "voter" => format!("n{}", member.id),
+        role => format!("n{} ({role})", member.id),
+    });
+    vec![
+        ("leader", leader),
+        ("staleness", format!("{stale} (limit {bound})")),
+        ("applied", format!("{}, {} behind", count(node.applied), count(lag(status, node)))),
+        ("log", format!("{} last, {} committed", count(node.last_log), count(node.committed))),
+        ("persisted", count(node.persisted)),
+        ("snapshot", format!("{}, purged to {}", count(node.snapshot), count(node.purged))),
+        ("members", members.collect::<Vec<_>>().join(", ")),
+        ("history", node.history_hash.chars().take(16).collect()),
+    ]
+}
+
+fn process(model: &Model, node: &NodeStatus) -> Vec<Fact> {
+    let latency = format!("p50 {}, p99 {}", micros(node.write_p50_us), micros(node.write_p99_us));
+    let (checks, writes) = if is_operator(model).is_ok() {
+        (count(node.decisions.values().sum()), format!("{}, {latency}", count(node.writes)))
+    } else {
+        ("operators only".to_owned(), latency)
+    };
+    let own = node.members.iter().find(|member| member.id == node.id);
+    vec![
+        ("checks", checks),
+        ("writes", writes),
+        ("read index", micros(node.read_index_us)),
+        ("disk free", bytes(node.disk_free_bytes)),
+        ("memory", bytes(node.resident_bytes)),
+        (
+            "version",
+            format!("{}, up {}", node.version, span_of(node.uptime_s.saturating_mul(1_000))),
+        ),
+        ("clients", node.client.clone()),
+        ("peers", own.map_or("not a member".to_owned(), |member| member.peer.clone())),
+    ]
+}
+
+fn draw_decisions(model: &Model, canvas: &mut Canvas<'_>, area: Rect, node: &NodeStatus) {
+    let theme = &model.theme;
+    let mut decisions: Vec<(&String, &u64)> = node.decisions.iter().collect();
+    decisions.sort_by_key(|(_, times)| Reverse(**times));
+    let Some(max) = decisions.first().map(|(_, times)| **times) else {
+        let text = if is_operator(model).is_ok() { "No checks yet" } else { "For operators only" };
+        return canvas.centered(area, text, theme.dim, "");
+    };
+    let (label_columns, figure_columns) = ((area.width * 3 / 5).min(36), width(&count(max)) + 1);
+    let bar_columns = area.width.saturating_sub(label_columns + figure_columns);
+    for (y, (reason, times)) in (area.top()..area.bottom()).zip(decisions) {
+        let (sign, style) = tone(theme, tone_of(reason));
+        let label = reasons::describe(reason).unwrap_or(reason);
+        canvas.text((area.x, y), 1, sign, style);
+        canvas.text((area.x + 2, y), label_columns.saturating_sub(3), label, theme.text);
+        bar(canvas, (area.x + label_columns, y), bar_columns, (*times, max), style);
+        let figure = count(*times);
+        let x = area.right().saturating_sub(width(&figure));
+        canvas.text((x, y), width(&figure), &figure, theme.text);
+    }
+}
+
+/// A newer node may send unknown reasons. They are denials unless they start with `permit`.
+fn tone_of(reason: &str) -> Tone {
+    match Reason::ALL.iter().find(|known| known.as_str() == reason).map(|known| known.verdict()) {
+        Some(Verdict::Permit) => Tone::Good,
+        Some(Verdict::Indeterminate) => Tone::Warn,
+        None if reason.starts_with("permit") => Tone::Good,
+        Some(Verdict::Deny) | None => Tone::Bad,
+    }
+}

@@ -1,0 +1,160 @@
+//! The pane of Home that lists what is wrong, the worst first.
+
+use std::cmp::Reverse;
+
+use bailiwick_policy::report::overview::Overview;
+use bailiwick_rpc::api::ApiError;
+
+use super::pane::{Line, Link, Pane};
+use super::{LINT, SUMMARY, is_operator, summary};
+use crate::cli::cluster::{faults, quorum};
+use crate::console::screens::getting_started::next_steps;
+use crate::console::screens::prelude::*;
+
+type Issue = (Tone, String, Option<Link>);
+
+/// Qualifies the list for a caller who sees only part of the org.
+const PARTLY: &str = "in your scope";
+
+pub fn pane(model: &Model) -> Pane {
+    let mut issues = connection_issues(model);
+    issues.extend(cluster_issues(model));
+    issues.extend(org_issues(model));
+    if let Some(overview) = summary(model).and_then(|reply| reply.summary.as_ref()) {
+        issues.extend(overview_issues(model, overview));
+    }
+    issues.extend(next_steps(model).into_iter().map(|step| (Tone::Plain, step, None)));
+    if let Some((_, Response::Lint(lint))) = model.requests.reply(LINT)
+        && !lint.counts.is_empty()
+    {
+        let findings = counted(lint.counts.values().sum(), "possible mistake");
+        issues.push((
+            Tone::Plain,
+            format!("lint found {findings} in the policy"),
+            Some(Link::Lint),
+        ));
+    }
+    issues.sort_by_key(|(tone, ..)| Reverse(*tone));
+
+    let (theme, caveat) = (&model.theme, caveat(model));
+    let mut pane = Pane { title: "Needs attention", ..Pane::default() };
+    if issues.is_empty() {
+        pane.lines.push(match caveat {
+            "" | PARTLY => Line::plain(format!("✓ No issues {caveat}"), theme.good),
+            _ => Line::plain(caveat, theme.dim),
+        });
+        return pane;
+    }
+    pane.note = match caveat {
+        "" => issues.len().to_string(),
+        _ => format!("{}, {caveat}", issues.len()),
+    };
+    for (severity, text, link) in issues {
+        let (sign, style) = tone(theme, severity);
+        pane.lines.push(Line { link, ..Line::plain(format!("{sign} {text}"), style) });
+    }
+    pane
+}
+
+/// Why the list may be incomplete, if it may be.
+fn caveat(model: &Model) -> &'static str {
+    let errors = || [SUMMARY, LINT].into_iter().filter_map(|key| model.requests.error(key));
+    let awaits = |key| model.load(key) == Load::Loading;
+    if errors().any(|error| error.code() != ApiError::FORBIDDEN) {
+        "some queries failed"
+    } else if awaits(SUMMARY) || (model.sees_all() && awaits(LINT)) {
+        "loading"
+    } else if !model.sees_all() || errors().next().is_some() {
+        PARTLY
+    } else {
+        ""
+    }
+}
+
+/// The most basic query that fails. The others would only repeat its error.
+fn connection_issues(model: &Model) -> Vec<Issue> {
+    let failures = [
+        (QueryKey::WhoAmI, Tone::Bad, "cannot reach the cluster"),
+        (QueryKey::Status, Tone::Bad, "cannot read the cluster status"),
+        (SUMMARY, Tone::Warn, "cannot load the overview"),
+        (QueryKey::Watch, Tone::Warn, "live updates are unavailable"),
+    ];
+    let mut failed = failures.into_iter().filter_map(|(key, tone, what)| {
+        Some((tone, format!("{what}: {}", model.requests.error(key)?), None))
+    });
+    failed.next().into_iter().collect()
+}
+
+/// Operators see each fault. Other users see only what it means for them.
+fn cluster_issues(model: &Model) -> Vec<Issue> {
+    let Some(status) = &model.cluster.status else { return Vec::new() };
+    if is_operator(model).is_ok() {
+        let issue = |(is_bad, fault)| {
+            (if is_bad { Tone::Bad } else { Tone::Warn }, fault, Some(View::Cluster.into()))
+        };
+        return faults(status).into_iter().map(issue).collect();
+    }
+    let (tone, text) = if quorum(status).0 {
+        (Tone::Bad, "changes cannot be saved: too few servers are running")
+    } else if faults(status).iter().any(|(is_bad, _)| *is_bad) {
+        (Tone::Warn, "a server has a problem: tell a platform operator if it lasts")
+    } else {
+        return Vec::new();
+    };
+    vec![(tone, text.to_owned(), None)]
+}
+
+fn org_issues(model: &Model) -> Vec<Issue> {
+    let mut issues = Vec::new();
+    let Some(org) = &model.org_record else { return issues };
+    if !org.active {
+        let text = "the organisation is suspended: all requests are denied";
+        issues.push((Tone::Bad, text.to_owned(), None));
+    }
+    if org.default_group.is_none() && model.org_counts.0 > 0 {
+        let text = "no default group: stores without a group have no access";
+        issues.push((Tone::Warn, text.to_owned(), Some(View::Groups.into())));
+    }
+    issues
+}
+
+fn overview_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
+    let mut issues = Vec::new();
+    let mut warn = |text: String, view: View, filter: &str| {
+        issues.push((Tone::Warn, text, Some(Link::Screen(view, filter.to_owned()))));
+    };
+    let places = &overview.suspended_places;
+    for (place, stores) in &places.items {
+        let (level, code, stores) = (place.level(), place.code(), counted(*stores, "store"));
+        let text = format!("{level} {code} is suspended: {stores} closed");
+        warn(text, View::Allocate, &place.to_string());
+    }
+    if places.total > places.items.len() as u64 {
+        let text = format!("{} zones and concepts are suspended in all", count(places.total));
+        warn(text, View::Allocate, "status:suspended");
+    }
+    if overview.stores.suspended > 0 {
+        let stores = counted(overview.stores.suspended, "store");
+        warn(format!("{stores} suspended individually"), View::Allocate, "status:suspended");
+    }
+    let break_glass = &overview.break_glass;
+    for running in &break_glass.items {
+        let ObjectId::Store(_, store) = &running.holder else { continue };
+        let left = span_of(running.until.0.saturating_sub(model.wall_ms));
+        let text = format!("break-glass: {store} has {} for another {left}", running.what);
+        warn(text, View::Stores, store.as_str());
+    }
+    if break_glass.total > break_glass.items.len() as u64 {
+        let text = format!("{} stores have break-glass access in all", count(break_glass.total));
+        warn(text, View::Allocate, "");
+    }
+    if overview.stores.observed > 0 {
+        let stores = counted(overview.stores.observed, "store");
+        warn(format!("access is observed but not enforced at {stores}"), View::Allocate, "");
+    }
+    if let Some(applications) = overview.applications.filter(|counts| counts.locked_out > 0) {
+        let applications = counted(applications.locked_out, "application");
+        warn(format!("{applications} without a valid key"), View::Applications, "");
+    }
+    issues
+}

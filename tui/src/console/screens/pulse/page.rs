@@ -1,0 +1,169 @@
+//! Arranges the panes of Home for the size of the terminal.
+
+use bailiwick_policy::report::overview::Overview;
+use bailiwick_rpc::api::OverviewReply;
+
+use super::pane::{GUTTER, Link, Pane};
+use super::{attention, content, summary};
+use crate::console::screens::prelude::*;
+use crate::console::widgets::chart::Frame;
+
+/// Below this height, a compact page leaves out its bars and charts.
+const CHARTS_MIN_ROWS: u16 = 17;
+/// From this height, a compact page has room for all its lists.
+const ALL_LISTS_MIN_ROWS: u16 = 26;
+
+/// The panes in the order in which the cursor visits them, and the place of the traffic charts.
+pub struct Page {
+    pub frame: Frame,
+    pub panes: Vec<(Rect, Pane)>,
+    pub charts: Option<Rect>,
+}
+
+impl Page {
+    pub fn new(model: &Model, area: Rect) -> Self {
+        let mut page = Self { frame: Frame::fitting(area), panes: Vec::new(), charts: None };
+        let loaded = summary(model).and_then(|reply| Some((reply, reply.summary.as_ref()?)));
+        let rest = page.add_tiles(model, area, loaded.map(|(_, overview)| overview));
+        match (loaded, page.frame) {
+            (Some((reply, overview)), Frame::Boxed) => page.add_wide(model, rest, reply, overview),
+            (Some((reply, overview)), Frame::Rule) => {
+                page.add_compact(model, rest, reply, overview)
+            }
+            (None, _) => {
+                page.add_column(rest, vec![attention::pane(model), content::recent_changes(model)]);
+            }
+        }
+        page
+    }
+
+    pub fn links(&self) -> impl Iterator<Item = &Link> {
+        self.panes.iter().flat_map(|(_, pane)| pane.links())
+    }
+
+    /// Adds a row of key figures. Returns the area below it.
+    fn add_tiles(&mut self, model: &Model, area: Rect, overview: Option<&Overview>) -> Rect {
+        let tiles = content::tiles(model, overview);
+        if tiles.is_empty() {
+            return area;
+        }
+        if self.frame == Frame::Boxed {
+            let [row, rest] = split_top(area, 4);
+            let areas = Layout::horizontal(vec![Constraint::Fill(1); tiles.len()]).split(row);
+            self.panes
+                .extend(areas.iter().copied().zip(tiles.into_iter().map(|tile| tile.boxed())));
+            return rest;
+        }
+        let [row, rest] = split_top(area, 1);
+        let mut x = row.x;
+        for pane in tiles.into_iter().map(|tile| tile.inline()) {
+            let width = pane.lines.first().map_or(0, |line| line.text_width()) + GUTTER + 1;
+            if x + width <= row.right() {
+                self.panes.push((Rect { x, width, ..row }, pane));
+                x += width;
+            }
+        }
+        rest
+    }
+
+    fn add_wide(&mut self, model: &Model, area: Rect, reply: &OverviewReply, overview: &Overview) {
+        let mut rest = area;
+        if model.sees_all() {
+            let [charts, below] = split_top(area, area.height * 3 / 10);
+            (self.charts, rest) = (Some(charts), below);
+        }
+        let [left, right] = Layout::horizontal([7, 13].map(Constraint::Fill)).areas(rest);
+        let figures = vec![
+            content::groups(model, overview),
+            content::users(model, overview),
+            content::most_denied(model, reply),
+        ];
+        self.add_column(left, figures);
+        let lists = vec![
+            attention::pane(model),
+            content::proposals(model, overview),
+            content::expiring(model, overview),
+            content::recent_changes(model),
+        ];
+        self.add_column(right, lists);
+    }
+
+    fn add_compact(
+        &mut self,
+        model: &Model,
+        area: Rect,
+        reply: &OverviewReply,
+        overview: &Overview,
+    ) {
+        let mut rest = area;
+        let has_all_lists = area.height >= ALL_LISTS_MIN_ROWS;
+        if area.height >= CHARTS_MIN_ROWS {
+            let [top, below] = split_top(area, if has_all_lists { 10 } else { 8 });
+            let [left, right] =
+                Layout::horizontal([4, 5].map(Constraint::Fill)).spacing(1).areas(top);
+            let [upper, lower] = split_top(right, top.height - 4);
+            self.panes.push((left, content::groups(model, overview)));
+            if model.sees_all() {
+                self.charts = Some(upper);
+            } else {
+                self.panes.push((upper, content::most_denied(model, reply)));
+            }
+            self.panes.push((lower, content::users(model, overview)));
+            rest = below;
+        }
+        let mut lists = vec![attention::pane(model)];
+        if overview.proposals.total > 0 {
+            lists.push(content::proposals(model, overview));
+        }
+        if overview.expiring.total > 0 {
+            lists.push(content::expiring(model, overview));
+        }
+        if has_all_lists && model.sees_all() && !reply.most_denied.is_empty() {
+            lists.push(content::most_denied(model, reply));
+        }
+        lists.push(content::recent_changes(model));
+        self.add_column(rest, lists);
+    }
+
+    /// Stacks panes. Each gets one line; then the first gets the lines that it needs, up to half of
+    /// the remainder; then all grow in turn. The last takes the rows that no pane needs.
+    fn add_column(&mut self, area: Rect, panes: Vec<Pane>) {
+        let frame_rows = self.frame.rows();
+        let needed = |pane: &Pane| u16::try_from(pane.lines.len()).unwrap_or(u16::MAX);
+        let mut lines = vec![1; panes.len()];
+        let mut spare = area.height;
+        for _ in &panes {
+            spare = spare.saturating_sub(frame_rows + 1);
+        }
+        if let (Some(first), Some(lines)) = (panes.first(), lines.first_mut()) {
+            let extra = needed(first).saturating_sub(1).min(spare.div_ceil(2));
+            *lines += extra;
+            spare -= extra;
+        }
+        for _ in 0..spare {
+            for (pane, lines) in panes.iter().zip(&mut lines).rev() {
+                if spare > 0 && *lines < needed(pane) {
+                    *lines += 1;
+                    spare -= 1;
+                }
+            }
+        }
+        if let Some(last) = lines.last_mut() {
+            *last += spare;
+        }
+        let mut rest = area;
+        for (pane, lines) in panes.into_iter().zip(lines) {
+            let [own, below] = split_top(rest, frame_rows + lines);
+            if own.height > frame_rows {
+                self.panes.push((own, pane));
+            }
+            rest = below;
+        }
+    }
+}
+
+/// The first `rows` of an area, and the rest.
+fn split_top(area: Rect, rows: u16) -> [Rect; 2] {
+    let rows = rows.min(area.height);
+    [Rect { height: rows, ..area }, Rect { y: area.y + rows, height: area.height - rows, ..area }]
+}
