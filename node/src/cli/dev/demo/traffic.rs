@@ -56,7 +56,7 @@ pub(super) struct Samples {
     pub denied: Vec<CheckRequest>,
 }
 
-/// Sends checks to the nodes in turn until it is cancelled. A failed check is not retried.
+/// Sends checks to all nodes until it is cancelled. A failed check is not retried.
 pub async fn send_traffic(calls: &Calls) -> Result<(), BoxError> {
     let samples = Samples::new()?;
     let mut random = StdRng::seed_from_u64(1);
@@ -64,20 +64,24 @@ pub async fn send_traffic(calls: &Calls) -> Result<(), BoxError> {
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let start = Instant::now();
+    // The checks that the rate calls for and that have not been sent yet.
+    let mut due = 0.0;
     loop {
-        for (node, client) in clients.iter_mut().enumerate() {
-            ticks.tick().await;
-            let seconds = start.elapsed().as_secs_f64();
-            if random.random::<f64>() >= rate(seconds) * INTERVAL.as_secs_f64() {
-                continue;
-            }
-            let Some(request) = samples.choose(&mut random) else { continue };
-            let sent = timeout(CHECK_TIMEOUT, send(calls, node, client.take(), request)).await;
-            match sent {
-                Ok(Ok(connected)) => *client = Some(connected),
-                Ok(Err(error)) => debug!(node, %error, "a sample check failed"),
-                Err(error) => debug!(node, %error, "a sample check timed out"),
-            }
+        ticks.tick().await;
+        let seconds = start.elapsed().as_secs_f64();
+        due += rate(seconds) * INTERVAL.as_secs_f64() * random.random_range(0.2..1.8);
+        if due < 1.0 {
+            continue;
+        }
+        due -= 1.0;
+        let node = random.random_range(0..clients.len().max(1));
+        let Some(client) = clients.get_mut(node) else { continue };
+        let Some(request) = samples.choose(&mut random) else { continue };
+        let sent = timeout(CHECK_TIMEOUT, send(calls, node, client.take(), request)).await;
+        match sent {
+            Ok(Ok(connected)) => *client = Some(connected),
+            Ok(Err(error)) => debug!(node, %error, "a sample check failed"),
+            Err(error) => debug!(node, %error, "a sample check timed out"),
         }
     }
 }
