@@ -3,6 +3,7 @@
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, ZoneRow};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
+use bailiwick_rpc::api::OverviewPart;
 
 use super::driver::Driver;
 use super::records::id;
@@ -46,20 +47,17 @@ fn a_place_is_in_the_tree_though_the_one_above_it_is_not_shown() {
 }
 
 #[test]
-fn what_only_owners_are_told_is_no_fault_and_is_seldom_asked_for() {
+fn what_only_owners_are_told_is_no_fault_and_is_not_asked_for() {
     let mut driver = admin_of("zone:dales");
     driver.seconds(1);
     assert!(driver.screen().contains("in your scope"), "{}", driver.screen());
-    let asks = |driver: &Driver| {
-        driver
-            .waiting
-            .iter()
-            .any(|effect| matches!(effect, Effect::Read { read: Read::Denies(_), .. }))
+    driver.wait(60_000);
+    let asks_as_owner = |effect: &Effect| match effect {
+        Effect::Read { read: Read::Overview(request), .. } => request.part != OverviewPart::Summary,
+        Effect::Read { read, .. } => matches!(read, Read::Denies(_) | Read::Lint(_)),
+        _ => false,
     };
-    driver.wait(5_000);
-    assert!(!asks(&driver));
-    driver.wait(5_000);
-    assert!(asks(&driver));
+    assert!(!driver.waiting.is_empty() && !driver.waiting.iter().any(asks_as_owner));
 }
 
 #[test]
@@ -67,7 +65,7 @@ fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
     let mut driver = admin_of("zone:dales");
     driver.seconds(3);
     assert!(
-        driver.screen().contains("tolerates 1 failure") && !driver.screen().contains("checks/s"),
+        driver.screen().contains("Most denied") && !driver.screen().contains("Denials"),
         "{}",
         driver.screen()
     );

@@ -137,7 +137,7 @@ fn a_sheet_beside_another_shows_where_only_their_endpoints_differ() {
 }
 
 #[test]
-fn pulse_says_where_changes_are_that_it_has_not_seen() {
+fn home_lists_the_orgs_changes_however_many_other_orgs_have_made_since() {
     let world = retailer();
     let rival: OrgCode = "rival".parse().expect("a code");
     let name = |text: &str| text.parse().expect("a name");
@@ -157,7 +157,8 @@ fn pulse_says_where_changes_are_that_it_has_not_seen() {
         });
     }
     let driver = Driver::over(world);
-    assert!(driver.screen().contains("Press 9 for the audit log"), "{}", driver.screen());
+    let screen = driver.screen();
+    assert!(screen.contains("allocated Admin to 11") && !screen.contains("resumed"), "{screen}");
 }
 
 #[test]
@@ -751,8 +752,7 @@ fn without_most_voters_it_says_that_nothing_can_be_changed() {
         let mut driver = Driver::settled();
         driver.size(columns, rows);
         driver.world.dead.set(vec![2, 3]);
-        for (view, told) in
-            [("1", "✗  no quorum: changes fail"), ("8", "✗ no quorum: changes fail")]
+        for (view, told) in [("1", "✗ no quorum: changes fail"), ("8", "✗ no quorum: changes fail")]
         {
             driver.press(view).seconds(2);
             assert!(driver.screen().contains(told), "{}", driver.screen());
