@@ -235,28 +235,37 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         return absent(canvas, area, &model.load(QueryKey::Status), false, ("", ""));
     };
     let frame = Frame::fitting(area);
-    let notices = folded(notices(model, status), usize::from(area.width.saturating_sub(4)));
+    let notices = folded(notices(model, status), usize::from(area.width.saturating_sub(5)));
     let notice_rows = u16::try_from(notices.len()).unwrap_or(u16::MAX).min(area.height / 2);
     let node_rows = u16::try_from(status.nodes.len())
         .unwrap_or(u16::MAX)
         .min(area.height.saturating_sub(3 + notice_rows))
         .saturating_add(2);
-    let rest = area.height.saturating_sub(node_rows + notice_rows);
+    let border_rows = frame.rows() - 1;
+    let rest = area.height.saturating_sub(node_rows + notice_rows + border_rows);
     let mut chart_rows = rest.saturating_sub(node::ROWS + frame.rows());
     if chart_rows < 3 || is_operator(model).is_err() {
         chart_rows = 0;
     }
     let detail_rows = (rest - chart_rows).min(node::ROWS + frame.rows());
-    let [nodes, below, details, charts, _] = Layout::vertical([
+    let [mut nodes, below, details, charts, _] = Layout::vertical([
         Constraint::Length(node_rows),
-        Constraint::Length(notice_rows),
+        Constraint::Length(notice_rows + border_rows),
         Constraint::Length(detail_rows),
         Constraint::Length(chart_rows),
         Constraint::Fill(1),
     ])
     .areas(area);
+    if frame == Frame::Boxed {
+        // The table draws its title over the top of the box.
+        frame.draw(canvas, nodes.union(below), ("", ""), true);
+        nodes = Rect { x: nodes.x + 1, width: nodes.width.saturating_sub(3), ..nodes };
+    }
     draw_nodes(model, canvas, nodes, status);
-    canvas.lines(Rect { x: below.x + 3, width: below.width.saturating_sub(3), ..below }, &notices);
+    canvas.lines(
+        Rect { x: nodes.x + 3, width: nodes.width.saturating_sub(3), height: notice_rows, ..below },
+        &notices,
+    );
     if let Some(current) = current(model) {
         node::draw(model, canvas, (details, frame), status, current);
     }

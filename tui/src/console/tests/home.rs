@@ -152,7 +152,7 @@ fn an_item_leads_to_the_screen_behind_it() {
         ("north-4/t1", View::Denies, "/v2/customers"),
         ("wants to allocate", View::Proposals, "1 of 1"),
         ("▲ in 2 days", View::Users, "Kit Arden"),
-        ("gave Nell Dale", View::Audit, "user:nell"),
+        ("to Nell Dale for 90 days", View::Audit, "user:nell"),
         ("3 of 3 nodes", View::Cluster, "follower"),
     ];
     for (item, view, shown) in items {
@@ -236,7 +236,7 @@ fn changes_read_as_sentences() {
         (allocate(&["north-8"], None), "reset Cardiff Church Street to the default group"),
         (
             give("sam", "store:south-2", 9),
-            "gave Sam Downs MemberCare Authorise at York Market Place for 9 days",
+            "gave MemberCare Authorise at York Market Place to Sam Downs for 9 days",
         ),
         (take, "took MemberCare Authorise at Norwich Church Street from Kit Arden"),
         (Command::Suspend { target: store("south-2") }, "suspended York Market Place"),

@@ -12,6 +12,9 @@ const EIGHTHS: [&str; 9] = [" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇"
 /// The current rate is the average of this many intervals.
 const CURRENT_INTERVALS: usize = 5;
 
+/// From this height, the charts are stacked and not side by side.
+const STACKED_MIN_ROWS: u16 = 18;
+
 /// How a panel is framed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Frame {
@@ -96,7 +99,7 @@ pub fn bar(
     canvas.text(at, filled, &"▇".repeat(filled.into()), solid(style));
 }
 
-/// Draws the charts of checks and of denials side by side. Without `traffic`, they show `remark`
+/// Draws the charts of checks and of denials. Without `traffic`, they show `remark`
 /// instead; with it, `remark` replaces their summaries unless it is empty.
 pub fn traffic_charts(
     canvas: &mut Canvas<'_>,
@@ -106,12 +109,15 @@ pub fn traffic_charts(
     remark: &str,
 ) {
     let shares = if frame == Frame::Boxed { [3, 2] } else { [1, 1] };
-    let [left, right] =
-        Layout::horizontal(shares.map(Constraint::Fill)).spacing(frame.gap()).areas(area);
+    let [first, second] = if area.height >= STACKED_MIN_ROWS {
+        Layout::vertical(shares.map(Constraint::Fill)).areas(area)
+    } else {
+        Layout::horizontal(shares.map(Constraint::Fill)).spacing(frame.gap()).areas(area)
+    };
     let theme = canvas.theme;
     let charts = [
-        ("Checks", left, traffic.map(|traffic| &traffic.checks), theme.good),
-        ("Denials", right, traffic.map(|traffic| &traffic.denied), theme.bad),
+        ("Checks", first, traffic.map(|traffic| &traffic.checks), theme.good),
+        ("Denials", second, traffic.map(|traffic| &traffic.denied), theme.bad),
     ];
     for (title, area, values, style) in charts {
         let (Some(values), Some(traffic)) = (values, traffic) else {

@@ -40,6 +40,7 @@ pub fn summarize_change(
     let changes = main_changes(&row);
     let action = match undoes(&row) {
         Some(revision) => format!("undid revision {revision}"),
+        None if &*row.command == "login" => "accepted an invitation".to_owned(),
         None => describe_proposal(&row, &names)
             .or_else(|| describe_changes(&changes, row.at, &names))
             .unwrap_or_else(|| format!("ran `{}`", row.command)),
@@ -71,7 +72,7 @@ pub(super) fn describe_command(command: &Command, names: &Names<'_>) -> String {
             let sets = sets.iter().map(|set| names.at(names.set(&set.bundle.0), &set.places));
             let (user, sets) = (names.user(user), first_of(sets.collect()));
             match (verb, sets) {
-                (Verb::Add, Some(sets)) => format!("give {user} {sets}"),
+                (Verb::Add, Some(sets)) => format!("give {sets} to {user}"),
                 (Verb::Remove, Some(sets)) => format!("take {sets} from {user}"),
                 (Verb::Set, _) | (_, None) => format!("replace the permission sets of {user}"),
             }
@@ -247,10 +248,14 @@ fn user_phrase(old: &User, new: &User, at: Tick, names: &Names<'_>) -> Option<Ph
         }
         grants
     };
-    let gained = only_of(new, old).into_iter().map(|(what, bounds)| what + &duration(bounds, at));
+    let (gained, bounds): (Vec<String>, Vec<Bounds>) = only_of(new, old).into_iter().unzip();
     let lost = only_of(old, new).into_iter().map(|(what, _)| what);
-    match (first_of(gained.collect()), first_of(lost.collect())) {
-        (Some(gained), None) => Some(Phrase("gave".to_owned(), format!(" {gained}"))),
+    let duration = match bounds.as_slice() {
+        [first, rest @ ..] if rest.iter().all(|other| other == first) => duration(*first, at),
+        _ => String::new(),
+    };
+    match (first_of(gained), first_of(lost.collect())) {
+        (Some(gained), None) => Some(Phrase(format!("gave {gained} to"), duration)),
         (None, Some(lost)) => Some(Phrase::verb(&format!("took {lost} from"))),
         (Some(_), Some(_)) => Some(Phrase::verb("changed the access of")),
         (None, None) => None,

@@ -16,7 +16,7 @@ use crate::console::widgets::chart::{Frame, bar};
 /// The rows that the details need, without their frame and alarms.
 pub const ROWS: u16 = 8;
 /// The width of a fact's label, with its gap.
-const LABEL_COLUMNS: u16 = 11;
+const LABEL_COLUMNS: u16 = 12;
 
 type Fact = (&'static str, String);
 

@@ -11,6 +11,9 @@ use crate::console::widgets::table::first_shown;
 /// The columns left of a line, for the cursor.
 pub const GUTTER: u16 = 2;
 
+/// A later part of a line is left out if it would be cut to fewer columns than this.
+const FRAGMENT_MIN_COLUMNS: u16 = 14;
+
 /// What Enter opens.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Link {
@@ -103,7 +106,7 @@ impl Pane {
         let bars = self.lines.iter().filter_map(|line| line.bar);
         Columns {
             label: widest(|line| &line.label.0, 2).min(room / 2),
-            figure: widest(|line| &line.figure.0, 1).min(room / 3),
+            figure: widest(|line| &line.figure.0, if room > 60 { 2 } else { 1 }).min(room / 3),
             bar_max: bars.map(|(value, _)| value).max().unwrap_or(0),
         }
     }
@@ -120,7 +123,10 @@ fn draw_line(canvas: &mut Canvas<'_>, row: Rect, line: &Line, columns: &Columns)
     if let Some((value, style)) = line.bar {
         bar(canvas, (x, row.y), end.saturating_sub(x), (value, columns.bar_max), style);
     }
-    for (text, style) in &line.text {
+    for (index, (text, style)) in line.text.iter().enumerate() {
+        if index > 0 && end.saturating_sub(x) < width(text).min(FRAGMENT_MIN_COLUMNS) {
+            break;
+        }
         canvas.text((x, row.y), end.saturating_sub(x), text, *style);
         x = x.saturating_add(width(text));
     }
