@@ -157,8 +157,8 @@ pub(super) fn draw_traffic(
     let remark = match (reply, model.requests.error(key)) {
         (None, None) => "Loading…".to_owned(),
         (None, Some(error)) => format!("Not available: {error}"),
-        (Some(_), Some(_)) => "▲ outdated".to_owned(),
-        (Some(reply), None) if !reply.silent.is_empty() => "▲ partial".to_owned(),
+        (Some(_), Some(_)) => "outdated".to_owned(),
+        (Some(reply), None) if !reply.silent.is_empty() => "partial".to_owned(),
         (Some(_), None) => String::new(),
     };
     traffic_charts(canvas, area, frame, reply.and_then(|reply| reply.traffic.as_ref()), &remark);
@@ -297,9 +297,9 @@ fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &Clust
     let table = Table { note, ..Table::new("Nodes", &columns, true) };
     table.rows(canvas, area, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| {
         match &node.error {
-            // The reason takes the whole row.
-            Some(error) => {
-                let text = format!("n{:<4} ✗ unreachable: {error}", node.id);
+            // The details below the table give the reason.
+            Some(_) => {
+                let text = format!("n{:<5} ✗ unreachable", node.id);
                 vec![Cell::new(text, model.theme.bad)].into()
             }
             None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
