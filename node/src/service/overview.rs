@@ -10,7 +10,7 @@ use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::overview::{ChangeSummary, LISTED, overview, summarize_change};
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{
-    At, DeniedSubject, DeniesReply, DeniesRequest, OverviewPart, OverviewReply, OverviewRequest,
+    At, DenialsRequest, DeniedSubject, OverviewPart, OverviewReply, OverviewRequest,
 };
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::{AuditPage, AuditReader, Fault, Order};
@@ -18,7 +18,7 @@ use bailiwick_storage::{AuditPage, AuditReader, Fault, Order};
 use super::access::{Access, Context};
 use super::audit::{restrict_to_org, subjects_of, weight};
 use super::peer_requests::ask_members;
-use super::{Inner, Service, denies};
+use super::{Inner, Service};
 
 /// The topic of the request for a node's traffic. Nodes that do not know it count as silent.
 pub(super) const TOPIC: &str = "traffic";
@@ -38,7 +38,12 @@ impl Service {
         match request.part {
             OverviewPart::Summary => {
                 let cx = self.admit(caller, Access::Browse, 0).await?;
-                cx.query(|cx| summary(cx, request.org, request.at)).await
+                let org = request.org.clone();
+                let reply = cx.query(|cx| summary(cx, request.org, request.at)).await?;
+                let enforced = DenialsRequest { org, observed: Some(false), ..Default::default() };
+                let denials = self.denials(caller, enforced).await?;
+                let most_denied = DeniedSubject::most_frequent(&denials.rows);
+                Ok(OverviewReply { most_denied, silent: denials.silent, ..reply })
             }
             OverviewPart::Traffic => {
                 let cx = self.admit(caller, Access::Browse, 0).await?;
@@ -78,31 +83,18 @@ async fn summary(cx: Context, org: Option<OrgCode>, at: At) -> Result<OverviewRe
     }
     let view = cx.read(&at).await?.view;
     let (org, viewer) = (cx.resolve_org(org)?, cx.viewer().clone());
-
-    let request =
-        DeniesRequest { org: Some(org.clone()), observed: Some(false), ..Default::default() };
-    let (mut feeds, silent): (Vec<DeniesReply>, _) =
-        ask_members(&cx.service, denies::TOPIC, &request, PEER_WAIT).await?;
-    feeds.push(denies::local(&cx.service, &request));
-
-    let reply = {
+    let summary = {
         let (view, viewer, org) = (view.clone(), viewer.clone(), org.clone());
         cx.run_blocking(move || {
-            let summary = overview(&view.state, &viewer, &org, wall_clock())
-                .ok_or_else(|| Error::org_not_found(&org))?;
-            let rows = feeds.iter().flat_map(|feed| &feed.rows);
-            Ok(OverviewReply {
-                revision: view.revision,
-                summary: Some(summary),
-                most_denied: DeniedSubject::most_frequent(&view.state, &viewer, &org, rows),
-                silent,
-                ..OverviewReply::default()
-            })
+            overview(&view.state, &viewer, &org, wall_clock())
+                .ok_or_else(|| Error::org_not_found(&org))
         })
         .await?
     };
-    let changes = cx.service.audit.read(move |audit| latest_changes(audit, &view, &viewer, &org));
-    Ok(OverviewReply { changes: changes.await?, ..reply })
+    let revision = view.revision;
+    let changes =
+        cx.service.audit.read(move |audit| latest_changes(audit, &view, &viewer, &org)).await?;
+    Ok(OverviewReply { revision, summary: Some(summary), changes, ..OverviewReply::default() })
 }
 
 fn latest_changes(

@@ -1,9 +1,10 @@
 //! The in-memory cluster's answer to `Api::overview`.
 
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::report::history::sees_denial;
 use bailiwick_policy::report::overview::{LISTED, overview, summarize_change};
 use bailiwick_rpc::api::{
-    ApiError, DeniedSubject, OverviewPart, OverviewReply, OverviewRequest, Traffic,
+    ApiError, Denial, DeniedSubject, OverviewPart, OverviewReply, OverviewRequest, Traffic,
 };
 
 use super::Fake;
@@ -32,8 +33,11 @@ pub(super) fn answer(fake: &Fake, request: OverviewRequest) -> Result<OverviewRe
         .filter_map(|row| summarize_change(&state, &viewer, org, row.clone()))
         .take(LISTED)
         .collect();
-    let most_denied =
-        DeniedSubject::most_frequent(&state, &viewer, org, fake.refused.borrow().iter());
+    let mut denials: Vec<Denial> = fake.refused.borrow().iter().cloned().map(Into::into).collect();
+    denials.retain(|row| {
+        !row.observed && sees_denial(&viewer, &state, org.as_str(), &row.subject, None)
+    });
+    let most_denied = DeniedSubject::most_frequent(&denials);
     Ok(OverviewReply { summary: Some(summary), changes, most_denied, ..reply })
 }
 

@@ -3,14 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use bailiwick_policy::decision::Subject;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::report::overview::{ChangeSummary, LISTED, Overview};
-use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use serde::{Deserialize, Serialize};
 
-use super::{At, DenyRow};
+use super::{At, Denial};
 
 /// A request for `Reports::overview`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -60,24 +57,16 @@ pub struct DeniedSubject {
 }
 
 impl DeniedSubject {
-    /// Adds up the enforced denials of the subjects that the viewer may ask about.
-    pub fn most_frequent<'a>(
-        state: &State,
-        viewer: &Viewer,
-        org: &OrgCode,
-        rows: impl IntoIterator<Item = &'a DenyRow>,
-    ) -> Vec<Self> {
+    /// Adds up denials by subject and reason, and keeps the most frequent.
+    pub fn most_frequent(rows: &[Denial]) -> Vec<Self> {
         let mut counts: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-        for row in rows.into_iter().filter(|row| !row.observed) {
+        for row in rows {
             let count = counts.entry((&row.subject, &row.reason)).or_default();
             *count = count.saturating_add(row.count);
         }
         let mut denied = Vec::new();
         for ((subject, reason), count) in counts {
-            let may_check = |subject| viewer.may_check(state, org.as_str(), subject, None);
-            if Subject::parse(subject).is_ok_and(may_check) {
-                denied.push(Self { subject: subject.to_owned(), reason: reason.to_owned(), count });
-            }
+            denied.push(Self { subject: subject.to_owned(), reason: reason.to_owned(), count });
         }
         denied.sort_by_key(|denied| Reverse(denied.count));
         denied.truncate(LISTED);

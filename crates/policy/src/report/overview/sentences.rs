@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::DAY_MS;
 use super::names::Names;
-use crate::authority::visibility::{Sight, Viewer, visible_part};
+use crate::authority::visibility::{Sight, Viewer};
 use crate::model::command::{Command, Verb};
 use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
 use crate::model::object::{Credential, CredentialKind, Object, Org, Store, User};
@@ -12,6 +12,7 @@ use crate::model::outcome::{AuditRow, Change};
 use crate::model::place::Bounds;
 use crate::model::state::State;
 use crate::report::audit::{undoes, who};
+use crate::report::history::audit_part;
 use crate::report::impact::counted;
 
 /// An audit log entry as a sentence: the actor, followed by what they did.
@@ -34,7 +35,7 @@ pub fn summarize_change(
     org: &OrgCode,
     row: AuditRow,
 ) -> Option<ChangeSummary> {
-    let row = visible_part(viewer, state, row)?;
+    let row = audit_part(viewer, state, row)?;
     let sight = Sight::of(state, viewer);
     let names = Names::new(&sight, org)?;
     let changes = main_changes(&row);
