@@ -9,7 +9,8 @@ use bailiwick_rpc::api::{
     DeniesReply, DeniesRequest, ExplainReply, GetReply, HoldersReply, HoldersRequest, LintReply,
     ListReply, MatrixReply, MatrixRequest, OutcomeReply, OverviewReply, OverviewRequest,
     PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
-    SubmitRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    SubmitRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply,
+    WhoCanRequest,
 };
 use crossterm::event::Event;
 
@@ -39,6 +40,7 @@ pub enum Read {
     AuditEntry(Revision),
     Denies(DeniesRequest),
     Lint(Option<OrgCode>),
+    Usage(UsageRequest),
     Matrix(MatrixRequest),
     Holders(HoldersRequest),
     RevisionAt(RevisionAtRequest),
@@ -71,6 +73,7 @@ pub enum Response {
     AuditEntry(Box<AuditEntry>),
     Denies(DeniesReply),
     Lint(LintReply),
+    Usage(UsageReply),
     Matrix(Box<MatrixReply>),
     Holders(Box<HoldersReply>),
     RevisionAt(Box<RevisionAtReply>),
@@ -90,6 +93,7 @@ impl Response {
         match self {
             Self::List(reply) => (reply.revision, reply.staleness_ms),
             Self::Get(reply) => (reply.revision, reply.staleness_ms),
+            Self::Matrix(reply) => (reply.revision, reply.staleness_ms),
             Self::Explain(reply) => (reply.reply.revision, reply.reply.staleness_ms),
             Self::Preview(_, reply) => (reply.revision, 0),
             Self::Audit(reply) => (reply.revision, 0),

@@ -341,6 +341,7 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Overview(request) => {
             api.overview(request).await.map(Box::new).map(Response::Overview)
         }
+        Read::Usage(request) => api.usage(request).await.map(Response::Usage),
         Read::Lint(org) => api.lint(org).await.map(Response::Lint),
         Read::Directory(path) => Ok(Response::Directory(list_directory(&path))),
         // Command lines are answered on a thread of their own.
