@@ -1,1 +1,431 @@
 //! The grid: a matrix with frozen headers that scrolls in both directions.
+//!
+//! The grid asks a [`Source`] only for the headers and cells that are on the screen, so drawing
+//! takes the same time for any size of matrix. The screen owns the [`Viewport`].
+
+mod heading;
+
+use std::ops::Range;
+
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+pub use self::heading::shorten;
+use super::canvas::{Canvas, width};
+use super::figures::count;
+use super::table::first_shown;
+use crate::console::mouse::Target;
+
+/// The widest that a column gets when there is room to spare.
+const COLUMN_WIDTH_MAX: u16 = 22;
+/// The widest that a column gets for the sake of its name.
+const NAME_WIDTH_MAX: u16 = 14;
+/// The columns of the terminal around a cell's text: a bracket and a mark on each side.
+const CELL_MARGIN: u16 = 4;
+/// The columns of the terminal before a row's name: the cursor, a fold marker and a space.
+const ROW_INDENT: u16 = 3;
+
+/// A value for each axis: a cell's position, or a size.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Point {
+    pub row: usize,
+    pub column: usize,
+}
+
+/// The cursor, and the first cell on the screen.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Viewport {
+    pub cursor: Point,
+    pub first: Point,
+}
+
+/// The header of a column.
+pub struct ColumnHeader {
+    pub name: String,
+    /// A short fact below the name, such as the number of stores.
+    pub note: String,
+    pub style: Style,
+}
+
+/// The header of a row.
+pub struct RowHeader {
+    pub name: String,
+    /// A short fact at the right edge of the header.
+    pub note: String,
+    pub kind: RowKind,
+    pub style: Style,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RowKind {
+    /// A row that belongs to no group.
+    Plain,
+    Group {
+        folded: bool,
+    },
+    /// A row of a group.
+    Member,
+}
+
+/// The content of a cell.
+#[derive(Default)]
+pub struct GridCell {
+    /// The value, which is centred so that the values of a column line up.
+    pub value: Vec<Span<'static>>,
+    /// One character on each side of the value.
+    pub before: Option<Span<'static>>,
+    pub after: Option<Span<'static>>,
+    pub is_selected: bool,
+}
+
+/// The content of a grid. Each method returns `None` for what hasn't been loaded yet.
+pub trait Source {
+    fn column(&self, column: usize) -> Option<ColumnHeader>;
+    fn row(&self, row: usize) -> Option<RowHeader>;
+    fn cell(&self, at: Point) -> Option<GridCell>;
+}
+
+/// The room that the content needs. It only grows as more is loaded, so that scrolling doesn't
+/// move the columns back and forth.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Extent {
+    row_header: u16,
+    value: u16,
+    /// The width at which every column name fits in two lines, and in three.
+    name_in_lines: [u16; 2],
+    /// The width of the longest column name.
+    name: u16,
+    note: u16,
+}
+
+impl Extent {
+    pub fn fit_row(&mut self, header: &RowHeader) {
+        let indent = if header.kind == RowKind::Member { 2 } else { 0 };
+        let note = if header.note.is_empty() { 0 } else { width(&header.note).saturating_add(2) };
+        let needed = width(&header.name).saturating_add(ROW_INDENT + indent + 1);
+        self.row_header = self.row_header.max(needed.saturating_add(note));
+    }
+
+    pub fn fit_column(&mut self, header: &ColumnHeader) {
+        for (needed, lines) in self.name_in_lines.iter_mut().zip([2, 3]) {
+            *needed = ((*needed).max(1)..COLUMN_WIDTH_MAX)
+                .find(|columns| heading::fits(&header.name, *columns, lines))
+                .unwrap_or(COLUMN_WIDTH_MAX);
+        }
+        self.name = self.name.max(width(&header.name));
+        self.note = self.note.max(width(&header.note));
+    }
+
+    pub fn fit_value(&mut self, columns: u16) {
+        self.value = self.value.max(columns);
+    }
+}
+
+/// Where the parts of a grid are drawn.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Geometry {
+    area: Rect,
+    /// The size of the whole matrix.
+    total: Point,
+    /// The rows and columns that fit on the screen.
+    pub page: Point,
+    row_header: u16,
+    column: u16,
+    name_lines: u16,
+    has_notes: bool,
+}
+
+impl Geometry {
+    pub fn new(area: Rect, total: Point, extent: Extent) -> Self {
+        let columns = u16::try_from(total.column).unwrap_or(u16::MAX).max(1);
+        let [in_two, in_three] = extent.name_in_lines;
+        let is_tall = area.height >= 14;
+        let name = NAME_WIDTH_MAX.min(if is_tall { in_three } else { in_two });
+        let narrowest = (extent.value + CELL_MARGIN).max(name.max(extent.note) + 1);
+        // Row names get what the columns leave, and at least two fifths of the width.
+        let spare = area.width.saturating_sub(narrowest.saturating_mul(columns).saturating_add(2));
+        let row_header = extent.row_header.max(20).min(spare.max(area.width / 5 * 2));
+        // A rule follows the row headers, and the last column of the area is the scroll bar.
+        let room = area.width.saturating_sub(row_header + 2);
+        let fitting = (room / narrowest).clamp(1, columns);
+        let column = (room / fitting).clamp(1, COLUMN_WIDTH_MAX.max(narrowest));
+        let name_lines = match column - 1 {
+            text if extent.name <= text => 1,
+            text if in_two <= text || !is_tall => 2,
+            _ => 3,
+        };
+        let has_notes = extent.note > 0 && area.height >= 10;
+        let rows = area.height.saturating_sub(name_lines + u16::from(has_notes) + 2);
+        let page = Point { row: usize::from(rows).max(1), column: usize::from(fitting) };
+        Self { area, total, page, row_header, column, name_lines, has_notes }
+    }
+
+    /// The room for the value of a cell.
+    pub fn value_width(&self) -> u16 {
+        self.column.saturating_sub(CELL_MARGIN)
+    }
+
+    /// The lines that the grid needs to show all its rows.
+    pub fn full_height(&self) -> usize {
+        usize::from(self.header_height()) + self.total.row + 2
+    }
+
+    /// Moves the cursor into the matrix, and scrolls until the cursor is on the screen.
+    pub fn follow(&self, viewport: Viewport) -> Viewport {
+        let Viewport { cursor, first } = viewport;
+        let cursor = Point {
+            row: cursor.row.min(self.total.row.saturating_sub(1)),
+            column: cursor.column.min(self.total.column.saturating_sub(1)),
+        };
+        let first = Point {
+            row: first_shown(first.row, cursor.row, self.total.row, self.page.row),
+            column: first_shown(first.column, cursor.column, self.total.column, self.page.column),
+        };
+        Viewport { cursor, first }
+    }
+
+    pub fn rows(&self, viewport: Viewport) -> Range<usize> {
+        viewport.first.row..(viewport.first.row + self.page.row).min(self.total.row)
+    }
+
+    pub fn columns(&self, viewport: Viewport) -> Range<usize> {
+        viewport.first.column..(viewport.first.column + self.page.column).min(self.total.column)
+    }
+
+    fn header_height(&self) -> u16 {
+        self.name_lines + u16::from(self.has_notes)
+    }
+
+    /// The lines of the rows.
+    fn body(&self) -> Rect {
+        let above = self.header_height() + 1;
+        let height = self.area.height.saturating_sub(above + 1);
+        Rect { y: self.area.y + above, height, ..self.area }
+    }
+
+    /// The columns on the screen, each with its left edge.
+    fn column_edges(&self, viewport: Viewport) -> impl Iterator<Item = (usize, u16)> + use<> {
+        let left = self.area.x + self.row_header + 1;
+        self.columns(viewport).zip((left..u16::MAX).step_by(usize::from(self.column)))
+    }
+}
+
+/// A grid that is ready to be drawn.
+pub struct Grid<'a> {
+    pub source: &'a dyn Source,
+    pub geometry: Geometry,
+    pub viewport: Viewport,
+    /// The heading of the row headers.
+    pub corner: &'a str,
+    /// What the notes of the columns count, if they are figures.
+    pub unit: &'a str,
+}
+
+impl Grid<'_> {
+    pub fn draw(&self, canvas: &mut Canvas<'_>) {
+        if self.geometry.body().is_empty() {
+            return;
+        }
+        self.highlight(canvas);
+        self.column_headers(canvas);
+        let body = self.geometry.body();
+        for (row, y) in self.geometry.rows(self.viewport).zip(body.top()..body.bottom()) {
+            self.row_header(canvas, row, y);
+            for (column, x) in self.geometry.column_edges(self.viewport) {
+                let area = Rect { x, y, width: self.geometry.column, height: 1 };
+                self.cell(canvas, Point { row, column }, area);
+            }
+        }
+        self.rules(canvas);
+        self.scroll_bar(canvas);
+    }
+
+    /// Shades the row and the column of the cursor.
+    fn highlight(&self, canvas: &mut Canvas<'_>) {
+        let Viewport { cursor, first } = self.viewport;
+        let (area, body) = (self.geometry.area, self.geometry.body());
+        let shade = Style { bg: canvas.theme.header.bg, ..Style::new() };
+        let y = body.y + lines(cursor.row.saturating_sub(first.row));
+        canvas.buffer.set_style(Rect { y, height: 1, width: body.width - 1, ..body }, shade);
+        let mut edges = self.geometry.column_edges(self.viewport);
+        if let Some((_, x)) = edges.find(|(column, _)| *column == cursor.column) {
+            let height = body.y - area.y + lines(self.geometry.rows(self.viewport).len());
+            canvas.buffer.set_style(Rect { x, width: self.geometry.column, height, ..area }, shade);
+        }
+    }
+
+    fn column_headers(&self, canvas: &mut Canvas<'_>) {
+        let (theme, geometry) = (canvas.theme, &self.geometry);
+        let (area, height) = (geometry.area, geometry.header_height());
+        let corner = (area.x + ROW_INDENT, area.y + height - 1);
+        canvas.text(corner, geometry.row_header - ROW_INDENT, self.corner, theme.heading);
+        let unit = width(self.unit);
+        if geometry.has_notes && ROW_INDENT + width(self.corner) + unit + 2 <= geometry.row_header {
+            canvas.text(
+                (area.x + geometry.row_header - unit - 1, corner.1),
+                unit,
+                self.unit,
+                theme.dim,
+            );
+        }
+        for (column, x) in geometry.column_edges(self.viewport) {
+            let whole = Rect { x, width: geometry.column, height, ..area };
+            canvas.target(whole, self.target(Point { column, ..self.viewport.cursor }));
+            let Some(header) = self.source.column(column) else { continue };
+            let is_current = column == self.viewport.cursor.column;
+            let style = if is_current { header.style.patch(theme.accent) } else { header.style };
+            let name = heading::wrap(&header.name, geometry.column - 1, geometry.name_lines);
+            // Names end on the same line.
+            let top = area.y + geometry.name_lines - lines(name.len());
+            for (line, y) in name.iter().zip(top..) {
+                centre(canvas, Rect { y, ..whole }, line, style);
+            }
+            if geometry.has_notes {
+                centre(canvas, Rect { y: whole.bottom() - 1, ..whole }, &header.note, theme.dim);
+            }
+        }
+    }
+
+    fn row_header(&self, canvas: &mut Canvas<'_>, row: usize, y: u16) {
+        let theme = canvas.theme;
+        let area = Rect { y, width: self.geometry.row_header, height: 1, ..self.geometry.area };
+        canvas.target(area, self.target(Point { row, ..self.viewport.cursor }));
+        let is_current = row == self.viewport.cursor.row;
+        if is_current {
+            canvas.text((area.x, y), 1, "┃", theme.accent);
+        }
+        let Some(header) = self.source.row(row) else {
+            return canvas.text((area.x + ROW_INDENT, y), 1, "…", theme.dim);
+        };
+        if let RowKind::Group { folded } = header.kind {
+            canvas.text((area.x + 1, y), 1, if folded { "▸" } else { "▾" }, theme.key);
+        }
+        let indent = ROW_INDENT + if header.kind == RowKind::Member { 2 } else { 0 };
+        let room = area.width.saturating_sub(indent + 1);
+        let style = if is_current { header.style.patch(theme.accent) } else { header.style };
+        canvas.text((area.x + indent, y), room, &shorten(&header.name, room), style);
+        let note = width(&header.note);
+        if width(&header.name).saturating_add(note).saturating_add(2) <= room {
+            canvas.text((area.right() - note - 1, y), note, &header.note, theme.dim);
+        }
+    }
+
+    fn cell(&self, canvas: &mut Canvas<'_>, at: Point, area: Rect) {
+        let theme = canvas.theme;
+        canvas.target(area, self.target(at));
+        let cell = self.source.cell(at).unwrap_or_default();
+        let value = lines(cell.value.iter().map(Span::width).sum()).min(area.width);
+        let x = area.x + (area.width - value) / 2;
+        let is_cursor = at == self.viewport.cursor;
+        if is_cursor {
+            canvas.buffer.set_style(area, theme.cursor);
+        }
+        canvas.spans(Rect { x, width: value, ..area }, cell.value);
+        let (open, close) = match (is_cursor, cell.is_selected) {
+            (true, _) => (Some(Span::raw("[")), Some(Span::raw("]"))),
+            (false, true) => {
+                (Some(Span::styled("(", theme.marked)), Some(Span::styled(")", theme.marked)))
+            }
+            (false, false) => (None, None),
+        };
+        let sides = [
+            (x.checked_sub(2), open),
+            (x.checked_sub(1), cell.before),
+            (Some(x + value), cell.after),
+            (Some(x + value + 1), close),
+        ];
+        for (x, mark) in sides {
+            if let (Some(x), Some(mark)) = (x, mark)
+                && (area.left()..area.right()).contains(&x)
+            {
+                canvas.text((x, area.y), 1, &mark.content, mark.style);
+            }
+        }
+    }
+
+    /// Draws the rules around the rows, with the numbers of rows and columns that are off screen.
+    fn rules(&self, canvas: &mut Canvas<'_>) {
+        let (theme, geometry) = (canvas.theme, &self.geometry);
+        let (area, body) = (geometry.area, geometry.body());
+        let (divider, top, bottom) = (area.x + geometry.row_header, body.y - 1, body.bottom());
+        for y in area.top()..bottom {
+            canvas.text((divider, y), 1, "│", theme.frame);
+        }
+        let rule = "─".repeat(usize::from(area.width));
+        for (y, crossing) in [(top, "┼"), (bottom, "┴")] {
+            canvas.text((area.x, y), area.width, &rule, theme.frame);
+            canvas.text((divider, y), 1, crossing, theme.frame);
+        }
+        let (rows, columns) = (geometry.rows(self.viewport), geometry.columns(self.viewport));
+        let (total, page) = (geometry.total, geometry.page);
+        let more = |hidden: usize| format!("{} more", count(hidden as u64));
+        let mut indicator = |(x, y): (u16, u16), text: &str, rows: isize, columns: isize| {
+            canvas.text((x, y), width(text), text, theme.key);
+            canvas.target(Rect::new(x, y, width(text), 1), Target::Cursor { rows, columns });
+        };
+        let (down, right) = (page.row.cast_signed(), page.column.cast_signed());
+        if rows.start > 0 {
+            indicator((area.x + 2, top), &format!(" ↑ {} ", more(rows.start)), -down, 0);
+        }
+        if rows.end < total.row {
+            let text = format!(" ↓ {} ", more(total.row - rows.end));
+            indicator((area.x + 2, bottom), &text, down, 0);
+        }
+        if columns.start > 0 {
+            indicator((divider + 2, top), &format!(" ← {} ", more(columns.start)), 0, -right);
+        }
+        if columns.end < total.column {
+            let text = format!(" {} → ", more(total.column - columns.end));
+            indicator((area.right().saturating_sub(width(&text) + 1), top), &text, 0, right);
+        }
+        let of = |at: usize, total: usize| {
+            format!("{} of {}", count(at as u64 + 1), count(total as u64))
+        };
+        let Point { row, column } = self.viewport.cursor;
+        let place = format!(" row {} · column {} ", of(row, total.row), of(column, total.column));
+        let x = area.right().saturating_sub(width(&place) + 1);
+        // The indicator of the rows below comes first.
+        if x > area.x + 18 {
+            canvas.text((x, bottom), width(&place), &place, theme.dim);
+        }
+    }
+
+    fn scroll_bar(&self, canvas: &mut Canvas<'_>) {
+        let body = self.geometry.body();
+        let (total, page) = (self.geometry.total.row, usize::from(body.height));
+        if total <= page {
+            return;
+        }
+        let length = (page * page / total).max(1);
+        let start = self.viewport.first.row * (page - length) / (total - page);
+        for (line, y) in (body.top()..body.bottom()).enumerate() {
+            let (sign, style) = if (start..start + length).contains(&line) {
+                ("┃", canvas.theme.frame_on)
+            } else {
+                ("│", canvas.theme.frame)
+            };
+            canvas.text((body.right() - 1, y), 1, sign, style);
+        }
+    }
+
+    /// The target of a click that selects a cell.
+    fn target(&self, at: Point) -> Target {
+        let cursor = self.viewport.cursor;
+        Target::Cursor {
+            rows: at.row.cast_signed() - cursor.row.cast_signed(),
+            columns: at.column.cast_signed() - cursor.column.cast_signed(),
+        }
+    }
+}
+
+/// Converts a number of lines or columns of the screen.
+fn lines(number: usize) -> u16 {
+    u16::try_from(number).unwrap_or(u16::MAX)
+}
+
+/// Writes a text in the middle of the first line of a column, and leaves a gap to the next column.
+fn centre(canvas: &mut Canvas<'_>, area: Rect, text: &str, style: Style) {
+    let shown = width(text).min(area.width.saturating_sub(1));
+    canvas.text((area.x + (area.width - shown) / 2, area.y), shown, text, style);
+}
