@@ -7,6 +7,7 @@ use super::effect::{Effect, Effects};
 use super::model::{Model, WAIT_CANCEL_MS};
 use super::query::{self, QueryKey};
 use super::screen::{Focus, View, go, open_tab, travel};
+use super::screens::matrices;
 use super::screens::records::listed_in;
 use super::update::on_response;
 use super::widgets::canvas::Canvas;
@@ -141,7 +142,11 @@ pub fn back(model: &mut Model, fx: &mut Effects) {
 
 /// The query that the keys wait for, unless they are for a list or an overlay.
 pub fn awaited(model: &Model) -> Option<QueryKey> {
-    (model.view.screen().awaits)(model).filter(|_| model.overlay.is_none())
+    if model.overlay.is_some() {
+        return None;
+    }
+    let staged_cells = if model.view == View::Pending { matrices::awaited(model) } else { None };
+    staged_cells.or_else(|| (model.view.screen().awaits)(model))
 }
 
 /// Whether what the keys are for is still loading, so that keys typed ahead wait for it.

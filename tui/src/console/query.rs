@@ -14,7 +14,7 @@ use super::listing::{Listing, PAGE_ROWS};
 use super::model::Model;
 use super::screen::View;
 use super::screens::pulse::CHANGES_MAX;
-use super::screens::records;
+use super::screens::{matrices, records};
 use super::widgets::table::{Cell, first_shown, natural};
 use super::widgets::{dialog, picker};
 use super::{abilities, command_line};
@@ -339,6 +339,7 @@ fn always(model: &Model) -> Vec<Query> {
     }
     queries.extend(abilities::queries(model));
     queries.extend(command_line::queries(model));
+    queries.extend(matrices::draft_queries(model));
     queries
 }
 

@@ -15,7 +15,7 @@ use super::navigation::{awaited, is_expected, is_late, list_with_keys};
 use super::query::{Load, QueryKey, on_list, sync};
 use super::screen::{BLANK, Focus, View};
 use super::screens::pulse::{is_operator, on_watch};
-use super::screens::{answers, cluster};
+use super::screens::{answers, cluster, matrices};
 use super::stage::pipeline;
 use super::text_input::LINE_CHARS_MAX;
 use super::widgets::dialog::{self, Overlay};
@@ -84,6 +84,7 @@ fn is_receipt_refused(read: &Read, error: &CallError) -> bool {
 }
 
 fn settle(model: &mut Model, fx: &mut Effects) {
+    matrices::restage(model);
     (model.view.screen().refresh_derived)(model);
     keep_cursor(model);
     sync(model, fx);

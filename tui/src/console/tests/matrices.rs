@@ -1,1 +1,560 @@
-//! Tests of the console: matrices.
+//! The matrix screens: what they show, how they load, and how their cells are edited.
+
+use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
+use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
+use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::object::{CredentialKind, Meta, Object, Secret};
+use bailiwick_policy::permission::ModuleGrant;
+use bailiwick_policy::place::Bounds;
+
+use super::driver::{Driver, event_of};
+use super::records::{id, staffed};
+use super::screens::SIZES;
+use super::shell::click;
+use super::world::{ORG, WALL_MS, retailer};
+use crate::api::SubmitOutcome;
+use crate::cli::invocation::{Invocation, Parsed};
+use crate::console::effect::{Effect, Msg, Read};
+use crate::console::query::QueryKey;
+use crate::console::screen::View;
+use crate::console::stage::pipeline;
+use crate::testing::Fake;
+
+const WINDOW: QueryKey = QueryKey::Data(View::GroupMatrix, 0);
+
+/// The keys that open each matrix.
+const MATRICES: [&str; 10] = [
+    "6",
+    "6 T",
+    "6 tab",
+    "6 tab tab",
+    "6 tab tab T",
+    "6 tab tab tab",
+    "6 tab tab tab T",
+    "6 backtab",
+    "6 backtab T",
+    "6 backtab T T",
+];
+
+fn opened(world: Fake, keys: &str) -> Driver {
+    let mut driver = Driver::over(world);
+    driver.size(120, 24);
+    driver.press(keys);
+    driver
+}
+
+/// Filters both axes.
+fn select<'a>(driver: &'a mut Driver, columns: &str, rows: &str) -> &'a mut Driver {
+    driver.press("f").type_text(columns).press("enter /").type_text(rows).press("enter")
+}
+
+/// The screen, with each run of spaces as one.
+fn text(driver: &Driver) -> String {
+    let squeezed = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
+    driver.screen().lines().map(squeezed).collect::<Vec<_>>().join("\n")
+}
+
+#[track_caller]
+fn assert_shows(driver: &Driver, expected: &str) {
+    assert!(text(driver).contains(expected), "no `{expected}`:\n{}", driver.screen());
+}
+
+#[track_caller]
+fn assert_hides(driver: &Driver, unexpected: &str) {
+    assert!(!text(driver).contains(unexpected), "`{unexpected}`:\n{}", driver.screen());
+}
+
+fn titles(driver: &Driver) -> Vec<&str> {
+    driver.model.stage.edits.iter().map(|staged| staged.title.as_str()).collect()
+}
+
+/// Previews the selected pending change and sends it.
+fn apply(driver: &mut Driver) {
+    driver.press("p");
+    let mut effects = Vec::new();
+    let staged = pipeline::current(&driver.model).expect("a pending change").id;
+    pipeline::send(&mut driver.model, staged, &mut effects);
+    assert_eq!(effects.len(), 1, "{}", driver.screen());
+    driver.waiting.extend(effects);
+    driver.seconds(1);
+}
+
+fn levels(world: &Fake, group: &str, resource: &str) -> Levels {
+    world.org(ORG).groups.get(group).expect("a group").levels(&id(resource), Class::Data)
+}
+
+fn edit_group(world: &Fake, group: &str, grant: Grant) {
+    world.given(Command::EditGroup {
+        org: id(ORG),
+        group: group.into(),
+        name: None,
+        description: None,
+        cells: vec![grant],
+        widen: Vec::new(),
+    });
+}
+
+fn grant(resource: &str, levels: Levels) -> Grant {
+    Grant::whole(id(resource), Class::Data, levels)
+}
+
+/// Limits Self-checkout's access to Coupon to one of its two endpoints.
+fn narrow_coupon(world: &Fake) -> Option<Narrow> {
+    let org = world.org(ORG);
+    let endpoint =
+        org.endpoints.values().find(|endpoint| endpoint.template.ends_with("{code}/redeem"));
+    let narrow = Some(Narrow::Only(vec![endpoint.expect("an endpoint").id.clone()]));
+    let narrowed = Grant { narrow: narrow.clone(), ..grant("Coupon", Levels::all()) };
+    edit_group(world, "self-checkout", narrowed);
+    narrow
+}
+
+/// A retailer with 60 more groups and 300 more resources.
+fn large() -> Fake {
+    let world = retailer();
+    let row = |number: usize| EndpointRow {
+        resource: Field::To(id(&format!("Zeta {number:03}"))),
+        ..EndpointRow::new("GET", format!("/bulk/r{number}"))
+    };
+    let rows = (0..300).map(row).collect();
+    world.given(Command::PutEndpoints { org: id(ORG), mode: PutMode::Import, rows });
+    for number in 0..60 {
+        world.given(Command::CreateGroup {
+            org: id(ORG),
+            name: id(&format!("Zone tills {number:02}")),
+            description: "".into(),
+            grants: vec![grant("Zeta 299", Levels::W)],
+        });
+    }
+    world
+}
+
+#[test]
+fn every_matrix_is_drawn_and_explained_at_every_size() {
+    let world = staffed();
+    for keys in MATRICES {
+        let mut driver = opened(world.copy(), keys);
+        for (columns, rows) in SIZES {
+            driver.size(columns, rows);
+            driver.press("end $");
+            assert_shows(&driver, " · column ");
+            driver.press("enter");
+            assert_shows(&driver, "│ Access ");
+            driver.press("esc");
+        }
+    }
+}
+
+#[test]
+fn groups_are_shown_against_resources() {
+    let world = retailer();
+    narrow_coupon(&world);
+    let mut driver = opened(world, "6");
+    driver.size(80, 24);
+    driver.press("$");
+    insta::assert_snapshot!("matrix-groups", driver.screen());
+    select(&mut driver, "Admin,Pop-up,Self", "=Coupon").press("$");
+    assert_shows(&driver, "Coupon 2 │ RW ·· [ RW◦]");
+    assert_shows(&driver, "Read+Write, limited to 1 of 2 endpoints");
+    driver.press("T");
+    assert_shows(&driver, "Coupon 2 │ RW R· [ ·· ]");
+}
+
+#[test]
+fn the_switches_hide_equal_and_empty_rows_until_esc() {
+    let mut driver = opened(retailer(), "6 f");
+    driver.type_text("Click,Self").press("enter O");
+    assert_shows(&driver, "Customer 3 │");
+    assert_hides(&driver, "Points");
+    driver.press("c");
+    assert_shows(&driver, "columns: Click,Self · granted only · differences only");
+    assert_hides(&driver, "Customer 3 │");
+    driver.press("esc");
+    assert_shows(&driver, "Points 2 │");
+    assert_shows(&driver, "Admin");
+    assert_eq!(driver.model.view, View::GroupMatrix);
+}
+
+#[test]
+fn folding_keeps_the_cursor_on_its_row() {
+    let mut driver = opened(retailer(), "6 down down .");
+    assert_shows(&driver, "/v2/customers/{id}");
+    driver.press("down .");
+    assert_hides(&driver, "▾");
+    assert_shows(&driver, "┃▸ Customer");
+    driver.press("Z");
+    assert_shows(&driver, "▾ Coupon");
+    assert_shows(&driver, "┃▾ Customer");
+    driver.press("Z");
+    assert_hides(&driver, "▾");
+}
+
+#[test]
+fn a_large_matrix_is_loaded_in_windows_and_says_what_is_off_screen() {
+    let mut driver = opened(large(), "6");
+    assert_shows(&driver, "more →");
+    assert_shows(&driver, "↓ ");
+    driver.send(Msg::Input(event_of("down")));
+    driver.send(Msg::Input(event_of("right")));
+    assert!(driver.hold(WINDOW).is_empty(), "the margin covers a step");
+
+    driver.press("$").send(Msg::Input(event_of("end")));
+    let held = driver.hold(WINDOW);
+    let Some(Effect::Read { read: Read::Matrix(request), .. }) = held.back() else {
+        panic!("{held:?}")
+    };
+    assert!(request.query.rows.count < 60 && request.query.columns.count < 40, "{request:?}");
+    assert_shows(&driver, "◌ loading…");
+    assert_hides(&driver, "··");
+    driver.waiting.extend(held);
+    driver.settle();
+    assert_shows(&driver, "Zone tills 59 × Zeta 299: Write");
+    assert_shows(&driver, "← ");
+    assert_shows(&driver, "↑ ");
+}
+
+#[test]
+fn cells_of_another_variant_are_marked_and_cannot_be_edited() {
+    let mut driver = opened(retailer(), "6");
+    select(&mut driver, "Pop-up", "=Coupon").send(Msg::Input(event_of("T")));
+    let held = driver.hold(WINDOW);
+    assert_hides(&driver, "updating");
+    driver.wait(200);
+    assert_shows(&driver, "◌ updating…");
+    driver.press("w");
+    assert!(titles(&driver).is_empty());
+    driver.waiting.extend(held);
+    driver.settle();
+    assert_eq!(titles(&driver), ["Set Coupon (Config) to Write in Pop-up"]);
+}
+
+#[test]
+fn cells_that_could_not_be_refreshed_say_so() {
+    let mut driver = opened(retailer(), "6");
+    driver.cut();
+    driver.seconds(6);
+    assert_shows(&driver, "▲ these cells may be out of date");
+    driver.press("T");
+    assert_hides(&driver, "RW");
+    assert_shows(&driver, "no node answered");
+}
+
+#[test]
+fn a_click_selects_a_cell_and_a_second_one_explains_it() {
+    let world = retailer();
+    narrow_coupon(&world);
+    let mut driver = opened(world, "6");
+    click(&mut driver, "RW◦");
+    assert_shows(&driver, "Self-checkout × Coupon");
+    click(&mut driver, "RW◦");
+    assert_shows(&driver, "Endpoints: 1 of 2 granted");
+    click(&mut driver, "Endpoints: 1");
+    assert_hides(&driver, "╭");
+}
+
+#[test]
+fn the_explanation_says_what_where_until_when_and_through_what() {
+    let world = staffed();
+    let bounds = Bounds { not_before: None, not_after: Some(Tick(WALL_MS + 86_400_000)) };
+    world.given(Command::AssignSets {
+        org: id(ORG),
+        user: id("tess"),
+        verb: Verb::Add,
+        sets: vec![Assign { bounds, ..Assign::new("store-desk").at(vec![id("store:north-4")]) }],
+        permissions: Vec::new(),
+    });
+    let mut driver = opened(world, "6 tab tab T");
+    select(&mut driver, "tess", "Customer Profile").press("down enter");
+    for fact in [
+        "Access View, Edit",
+        "Where Norwich Church Street",
+        "Until 2026-11-23 05:00 UTC",
+        "Through Store desk",
+        "Read-only effective rights follow from the assigned sets",
+    ] {
+        assert_shows(&driver, fact);
+    }
+}
+
+#[test]
+fn the_explanation_of_a_group_cell_has_its_last_use() {
+    let world = retailer();
+    let used = "Read on Customer (Data) in group `POS`".to_owned();
+    world.used.borrow_mut().push((used, Tick(WALL_MS - 180_000)));
+    let mut driver = opened(world, "6");
+    select(&mut driver, "=POS", "=Customer").press("enter");
+    assert_shows(&driver, "Last used 3 min ago");
+}
+
+#[test]
+fn a_matrix_is_limited_to_a_place() {
+    let mut driver = opened(staffed(), "6 tab tab");
+    assert_shows(&driver, "Mia Hart");
+    driver.press("@").type_text("south").press("enter");
+    assert_shows(&driver, "at South and London");
+    assert_hides(&driver, "Mia Hart");
+    driver.press("@");
+    assert_shows(&driver, "Mia Hart");
+}
+
+#[test]
+fn differences_from_an_earlier_revision_are_marked() {
+    let world = retailer();
+    let before = world.revision();
+    edit_group(&world, "pop-up", grant("Points", Levels::R));
+    edit_group(&world, "pop-up", grant("Transaction", Levels::empty()));
+    let mut driver = opened(world, "6 B enter c");
+    assert_shows(&driver, "[-·· ]");
+    assert_shows(&driver, "Before Write");
+    assert_hides(&driver, "Points");
+    driver.press("B").type_text("r9999").press("enter");
+    assert_shows(&driver, "revision 9999 does not exist");
+    driver.press("esc B").type_text(&before.to_string()).press("enter");
+    assert_shows(&driver, &format!("compared with r{before}"));
+    assert_shows(&driver, "+R·");
+}
+
+#[test]
+fn cells_of_two_groups_are_one_change_with_one_undo() {
+    let world = retailer();
+    let narrow = narrow_coupon(&world);
+    let before = world.revision();
+    let mut driver = opened(world, "6 f");
+    driver.type_text("Pop-up,Self").press("enter down r right w down b");
+    assert_shows(&driver, "± 3 cells staged");
+    assert_shows(&driver, "±R· ±·W◦");
+    assert_eq!(titles(&driver), ["Change 3 grants of Pop-up and Self-checkout"]);
+
+    apply(&mut driver);
+    let cells = |world: &Fake| {
+        [("pop-up", "Coupon"), ("self-checkout", "Coupon"), ("self-checkout", "Customer")]
+            .map(|(group, resource)| levels(world, group, resource))
+    };
+    assert_eq!(driver.world.revision().0, before.0 + 1);
+    assert_eq!(cells(&driver.world), [Levels::R, Levels::W, Levels::all()]);
+    let group = driver.world.org(ORG).groups["self-checkout"].clone();
+    assert_eq!(group.cell(&id("Coupon"), Class::Data).expect("a cell").narrow, narrow);
+    driver.press("6");
+    assert_hides(&driver, "±");
+
+    driver.press("z").seconds(1);
+    apply(&mut driver);
+    assert_eq!(cells(&driver.world), [Levels::empty(), Levels::all(), Levels::R]);
+}
+
+#[test]
+fn cells_are_unstaged_singly_or_with_their_pending_change() {
+    let mut driver = opened(retailer(), "6 f");
+    driver.type_text("Pop-up,Self").press("enter down v down right w");
+    assert_shows(&driver, "± 4 cells staged");
+    driver.press("u up b");
+    assert_eq!(titles(&driver), ["Change 2 grants of Pop-up"]);
+    assert!(matches!(driver.model.stage.edits[0].command, Command::EditGroup { .. }));
+    driver.press("p d 6");
+    assert_hides(&driver, "±");
+    driver.press("d U");
+    assert!(titles(&driver).is_empty());
+}
+
+#[test]
+fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
+    let mut driver = opened(staffed(), "6 space");
+    assert_shows(&driver, "change: built-in groups are read-only");
+    driver.press("$ down . down space");
+    assert_shows(&driver, "change: endpoints follow from their resource");
+    driver.press("tab tab T end space");
+    assert_shows(&driver, "change: effective rights follow from the assigned sets");
+    assert!(titles(&driver).is_empty());
+}
+
+#[test]
+fn a_colleagues_change_to_another_cell_is_kept() {
+    let mut driver = opened(retailer(), "6 f");
+    driver.type_text("Pop-up,Self").press("enter down r right w");
+    edit_group(&driver.world, "pop-up", grant("Points", Levels::W));
+    driver.press("p").seconds(2);
+    assert_eq!(titles(&driver), ["Change 2 grants of Pop-up and Self-checkout"]);
+    apply(&mut driver);
+    assert_eq!(levels(&driver.world, "pop-up", "Points"), Levels::W);
+    assert_eq!(levels(&driver.world, "pop-up", "Coupon"), Levels::R);
+}
+
+#[test]
+fn a_colleagues_change_to_a_staged_cell_is_named_even_when_frozen() {
+    for keys in ["r", "F r"] {
+        let mut driver = opened(retailer(), "6");
+        select(&mut driver, "Pop-up", "=Coupon").press(keys);
+        edit_group(&driver.world, "pop-up", grant("Coupon", Levels::W));
+        let revision = driver.world.revision();
+        driver.press("p");
+        let [title] = titles(&driver)[..] else { panic!("{}", driver.screen()) };
+        assert!(title.contains(", overwriting Pop-up × Coupon (set by "), "{title}");
+        assert!(title.ends_with(&format!(" in r{revision})")), "{title}");
+        driver.press("6");
+        assert_shows(&driver, "[▲R· ]");
+    }
+}
+
+#[test]
+fn actions_of_a_set_are_edited_singly_and_merged_with_a_colleagues() {
+    let mut driver = opened(staffed(), "6 tab");
+    select(&mut driver, "Store desk", "Customer Profile").press("down e right right space");
+    assert_shows(&driver, "[· Edit]");
+    assert_eq!(titles(&driver), ["Set Customer Profile to View in Store desk"]);
+    let module = || id("Member Care/Customer Profile");
+    driver.world.given(Command::EditSet {
+        org: id(ORG),
+        set: "store-desk".into(),
+        name: None,
+        description: None,
+        grants: vec![ModuleGrant { module: module(), actions: id("VCE") }],
+    });
+    driver.press("p").seconds(2);
+    apply(&mut driver);
+    let expected = [ModuleGrant { module: module(), actions: id("VC") }];
+    assert_eq!(**driver.world.org(ORG).sets["store-desk"].grants, expected);
+}
+
+#[test]
+fn cells_in_flight_cannot_be_edited() {
+    let mut driver = opened(retailer(), "6");
+    select(&mut driver, "Pop-up", "=Coupon").press("r");
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
+    apply(&mut driver);
+    driver.press("6 w");
+    assert_shows(&driver, "in flight");
+    assert_eq!(titles(&driver), ["Set Coupon (Data) to Read in Pop-up"]);
+}
+
+/// A direct grant of each kind: the keys to its matrix, its column and row, the keys that edit it,
+/// and the title of the edit.
+const EDITS: [[&str; 5]; 9] = [
+    ["6", "Pop-up", "=Points", "space", "Set Points (Data) to Read in Pop-up"],
+    [
+        "6 tab",
+        "Store desk",
+        "Customer Profile",
+        "down d",
+        "Remove Customer Profile from Store desk",
+    ],
+    ["6 tab tab", "mia", "Store desk", "space", "Take Store desk away from Mia Hart"],
+    ["6 tab tab", "tess", "Store desk", "space", "Give Tess Lowe Store desk at store:north-4"],
+    ["6 tab tab tab", "=orders", "=notes.mine", "down space", "Add notes.mine to Orders"],
+    ["6 tab tab tab T", "pickers", "=orders", "space", "Take Orders away from Pickers"],
+    ["6 tab tab tab T", "pickers", "=ORDERS_EDITOR", "space", "Give Pickers "],
+    ["6 backtab", "=sites", "ccadmin", "down down space", "Add "],
+    ["6 backtab T T", "=erp", "=sites", "space", " Sites"],
+];
+
+/// The objects that the edits change, without their timestamps.
+fn edited_objects(world: &Fake) -> Vec<Object> {
+    let ids = [
+        ObjectId::Group(id(ORG), id("pop-up")),
+        ObjectId::Set(id(ORG), id("store-desk")),
+        ObjectId::User(id(ORG), id("mia")),
+        ObjectId::User(id(ORG), id("tess")),
+        ObjectId::Control(id(ORG), id("orders")),
+        ObjectId::UserGroup(id(ORG), id("pickers")),
+        ObjectId::Role(id(ORG), id("sites")),
+        ObjectId::Application(id(ORG), id("erp")),
+    ];
+    let read = |id: &ObjectId| {
+        let mut object = world.state.borrow().get(id).expect("an object");
+        *object.meta_mut() = Meta::default();
+        object
+    };
+    ids.iter().map(read).collect()
+}
+
+#[test]
+fn one_change_across_all_matrices_equals_the_specific_commands() {
+    let original = staffed();
+    let (mut separate, mut together) = (original.copy(), Driver::over(original.copy()));
+    for [keys, column, row, edit, title] in EDITS {
+        let mut driver = opened(separate, keys);
+        select(&mut driver, column, row).press(edit);
+        assert!(
+            titles(&driver).concat().contains(title),
+            "{:?}\n{}",
+            titles(&driver),
+            driver.screen()
+        );
+        assert!(!matches!(driver.model.stage.edits[0].command, Command::Apply { .. }));
+        apply(&mut driver);
+        separate = driver.world;
+
+        // The second edit of a variant finds it selected already.
+        let keys = if row == "=ORDERS_EDITOR" { "6 tab tab tab" } else { keys };
+        select(together.press(keys), column, row).press(edit);
+    }
+    assert_eq!(titles(&together).len(), 1);
+    apply(&mut together);
+    assert_eq!(together.world.revision().0, original.revision().0 + 1);
+    assert_eq!(edited_objects(&together.world), edited_objects(&separate));
+    for (before, after) in edited_objects(&original).iter().zip(edited_objects(&separate)) {
+        assert_ne!(*before, after);
+    }
+}
+
+#[test]
+fn a_set_is_given_at_the_place_of_the_matrix_but_not_taken_away_there() {
+    let mut driver = opened(staffed(), "6 tab tab @");
+    driver.type_text("north").press("enter");
+    select(&mut driver, "mia,ravi", "Store desk").press("space");
+    assert_shows(&driver, "remove the limit to a place first");
+    driver.press("right space");
+    assert_eq!(titles(&driver), ["Give Ravi Sharma Store desk at North of England"]);
+}
+
+#[test]
+fn only_an_owner_stages_several_objects_as_one_change() {
+    for (user, changes) in [("ines", 1), ("ravi", 2)] {
+        let world = staffed();
+        world.given(Command::AssignSets {
+            org: id(ORG),
+            user: id("ravi"),
+            verb: Verb::Add,
+            sets: vec![Assign::new("store-desk").at(vec![id("org")])],
+            permissions: Vec::new(),
+        });
+        world.given(Command::CreateCredential {
+            id: id("editor"),
+            label: id("Editor"),
+            kind: CredentialKind::User { org: id(ORG), user: id(user) },
+            secret: Secret::TokenHash([42; 32]),
+        });
+        let mut driver = opened(world.acting_as(id("editor")), "6 tab tab");
+        select(&mut driver, "mia,tess", "Store desk").press("space right space");
+        assert_eq!(titles(&driver).len(), changes, "{}", driver.screen());
+        for _ in 0..changes {
+            apply(&mut driver);
+        }
+        let org = driver.world.org(ORG);
+        assert_eq!(["mia", "tess"].map(|user| org.users[user].more().sets.len()), [0, 1]);
+        assert!(titles(&driver).is_empty());
+    }
+}
+
+#[test]
+fn the_matrix_is_saved_as_shown() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("matrix.csv");
+    let mut driver = opened(retailer(), "6 f");
+    driver.type_text("Click,Self").press("enter c X");
+    driver.type_text(file.to_str().expect("UTF-8")).press("enter");
+    let saved = std::fs::read_to_string(&file).unwrap_or_else(|_| panic!("{}", driver.screen()));
+    assert!(saved.contains("Self-checkout") && saved.contains("Coupon"), "{saved}");
+    assert!(!saved.contains("Admin") && !saved.contains("Customer"), "{saved}");
+}
+
+#[test]
+fn every_matrix_has_an_equivalent_command() {
+    let world = staffed();
+    for keys in MATRICES {
+        let mut driver = opened(world.copy(), keys);
+        driver.press("Z O c B enter @ enter");
+        select(&mut driver, "-a,b", "-c");
+        let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command");
+        assert!(matches!(Invocation::parse(words.clone()), Ok(Parsed::Command(_))), "{words:?}");
+    }
+}

@@ -1,0 +1,274 @@
+//! The signs and colours of headers and cells, and their legend.
+
+use bailiwick_policy::access::Levels;
+use bailiwick_policy::permission::{Action, Actions};
+use bailiwick_policy::report::matrix::{
+    Access, CellValue, Editability, Fraction, Heading, HeadingChange, HeadingKind, MatrixKind,
+    MatrixWindow,
+};
+use ratatui::style::{Modifier, Style};
+use ratatui::text::Span;
+
+use super::pane::{Loaded, Located};
+use super::{current, describe};
+use crate::console::screens::prelude::*;
+use crate::console::theme::Theme;
+use crate::console::widgets::canvas::width;
+use crate::console::widgets::grid::{
+    ColumnHeader, Extent, GridCell, Point, RowHeader, RowKind, Source, shorten,
+};
+
+/// The least width of a cell that names a place.
+const PLACE_WIDTH: u16 = 9;
+
+/// A loaded window with the staged cells on top.
+pub struct Cells<'a> {
+    pub model: &'a Model,
+    pub loaded: &'a Loaded,
+    pub cursor: Point,
+    /// The room for the value of a cell.
+    pub width: u16,
+}
+
+impl Source for Cells<'_> {
+    fn column(&self, column: usize) -> Option<ColumnHeader> {
+        Some(column_header(&self.model.theme, self.loaded.column(column)?))
+    }
+
+    fn row(&self, row: usize) -> Option<RowHeader> {
+        Some(row_header(&self.model.theme, self.loaded.row(row)?))
+    }
+
+    fn cell(&self, point: Point) -> Option<GridCell> {
+        let (theme, pane, at) = (&self.model.theme, current(self.model), self.loaded.cell(point)?);
+        let staged = self.model.matrices.draft.edit(at);
+        let access = match staged {
+            Some(edit) => describe::staged_access(at.kind, edit.to),
+            None => at.cell.value.access,
+        };
+        let action = pane.action.filter(|_| point == self.cursor && at.row.offered.is_some());
+        let mut value = match (access, action) {
+            (Access::Actions(held), _) => actions(theme, held, action),
+            (Access::None, Some(_)) => actions(theme, Actions::empty(), action),
+            (Access::Held, _) if shows_places(at.kind) && staged.is_none() => {
+                vec![Span::styled(place_label(&at.cell.value, self.width), theme.good)]
+            }
+            (Access::None, None) if at.cell.edit == Editability::NotOffered => {
+                vec![Span::styled("·", theme.frame)]
+            }
+            _ => signs(theme, at.row, access),
+        };
+        let before = match staged {
+            Some(edit) if edit.overwrites.is_some() => Some(Span::styled("▲", theme.warn)),
+            Some(_) => Some(Span::styled("±", theme.changed)),
+            None => change_mark(theme, at),
+        };
+        if staged.is_some() {
+            value = value.into_iter().map(|span| span.patch_style(theme.changed)).collect();
+        }
+        let is_between =
+            |at: usize, one: usize, other: usize| (one.min(other)..=one.max(other)).contains(&at);
+        let is_selected = pane.range_start.is_some_and(|start| {
+            is_between(point.row, start.row, self.cursor.row)
+                && is_between(point.column, start.column, self.cursor.column)
+        });
+        let after = if access == Access::None { None } else { limit_mark(theme, at) };
+        Some(GridCell { value, before, after, is_selected })
+    }
+}
+
+/// Makes room for the headers and cells of a window.
+pub fn measure(extent: &mut Extent, kind: MatrixKind, window: &MatrixWindow) {
+    let theme = Theme::default();
+    for column in &window.columns {
+        extent.fit_column(&column_header(&theme, column));
+    }
+    for row in &window.rows {
+        extent.fit_row(&row_header(&theme, &row.heading));
+    }
+    extent.fit_value(match kind {
+        MatrixKind::GroupsData | MatrixKind::GroupsConfig => 2,
+        _ if shows_places(kind) => PLACE_WIDTH,
+        _ => 5,
+    });
+}
+
+fn shows_places(kind: MatrixKind) -> bool {
+    matches!(kind, MatrixKind::UsersSets | MatrixKind::UserGroupsControls)
+}
+
+fn column_header(theme: &Theme, column: &Heading) -> ColumnHeader {
+    let name = if column.default { format!("{} ★", column.name) } else { column.name.clone() };
+    let note = match (column.stores, column.user_type) {
+        (Some(stores), _) => count(stores),
+        (None, Some(user_type)) => user_type.to_string(),
+        (None, None) if column.built_in => "built-in".to_owned(),
+        (None, None) => String::new(),
+    };
+    let (note, style) = status(theme, column).unwrap_or((note, theme.title));
+    ColumnHeader { name, note, style }
+}
+
+fn row_header(theme: &Theme, row: &Heading) -> RowHeader {
+    let kind = match (row.children, &row.parent) {
+        (0, None) => RowKind::Plain,
+        (0, Some(_)) => RowKind::Member,
+        _ => RowKind::Group { folded: row.folded },
+    };
+    let note =
+        if row.folded && row.children > 0 { count(row.children as u64) } else { String::new() };
+    let style = if row.kind == HeadingKind::Section { theme.title } else { theme.text };
+    let (note, style) = status(theme, row).unwrap_or((note, style));
+    RowHeader { name: row.name.clone(), note, kind, style }
+}
+
+/// The note and the style of a heading whose object was added, removed or suspended.
+fn status(theme: &Theme, heading: &Heading) -> Option<(String, Style)> {
+    let (note, style) = match heading.change {
+        Some(HeadingChange::Added) => ("added", theme.good),
+        Some(HeadingChange::Removed) => ("removed", theme.disabled),
+        None if heading.inactive && heading.kind == HeadingKind::Resource => {
+            ("no effect", theme.dim)
+        }
+        None if heading.inactive => ("inactive", theme.dim),
+        None => return None,
+    };
+    Some((note.to_owned(), style))
+}
+
+/// The signs of an access.
+pub fn signs(theme: &Theme, row: &Heading, access: Access) -> Vec<Span<'static>> {
+    let sign = |sign: &'static str, style| vec![Span::styled(sign, style)];
+    match access {
+        Access::None if row.kind == HeadingKind::Resource => sign("··", theme.dim),
+        Access::None => sign("·", theme.dim),
+        Access::Levels(levels) => [(Levels::R, "R", theme.read), (Levels::W, "W", theme.write)]
+            .map(|(level, letter, style)| {
+                let (sign, style) =
+                    if levels.contains(level) { (letter, style) } else { ("·", theme.dim) };
+                Span::styled(sign, style)
+            })
+            .into(),
+        Access::Actions(held) => actions(theme, held, None),
+        Access::Held => sign("✓", theme.good),
+        Access::Implied => sign("↳", theme.read),
+        Access::Inactive => sign("◌", theme.warn),
+        Access::Summary(Fraction { count, of }) => {
+            let style = if row.folded { theme.good } else { theme.dim };
+            vec![Span::styled(format!("{count}/{of}"), style)]
+        }
+    }
+}
+
+/// A letter or a dot for each action. The one under the cursor is underlined.
+fn actions(theme: &Theme, held: Actions, cursor: Option<Action>) -> Vec<Span<'static>> {
+    let sign = |action: Action| {
+        let span = if held.has(action) {
+            Span::styled(action.letter().to_string(), action_style(theme, action))
+        } else {
+            Span::styled("·", theme.dim)
+        };
+        if cursor == Some(action) { span.patch_style(Modifier::UNDERLINED) } else { span }
+    };
+    Action::ALL.map(sign).into()
+}
+
+fn action_style(theme: &Theme, action: Action) -> Style {
+    match action {
+        Action::View => theme.read,
+        Action::Create | Action::Edit | Action::Delete => theme.write,
+        Action::Approval => theme.good,
+    }
+}
+
+/// Where an assignment holds, as short as a cell.
+fn place_label(value: &CellValue, room: u16) -> String {
+    let (places, more) = describe::distinct_places(value);
+    match (places.as_slice(), more) {
+        _ if !value.limited => "✓ all".to_owned(),
+        ([only], 0) if width(&only.name) <= room => only.name.clone(),
+        ([only], 0) => shorten(only.place.code(), room),
+        _ => counted((places.len() + more) as u64, "place"),
+    }
+}
+
+/// Marks a cell that has gained access, lost some, or changed in another way.
+fn change_mark(theme: &Theme, at: Located<'_>) -> Option<Span<'static>> {
+    let (before, after) = (at.cell.earlier.as_ref()?.access, at.cell.value.access);
+    let bits = |access: Access| match access {
+        Access::None | Access::Inactive => 0,
+        Access::Levels(levels) => levels.bits(),
+        Access::Actions(actions) => actions.bits(),
+        Access::Held | Access::Implied | Access::Summary(_) => 1,
+    };
+    let (gained, lost) = (bits(after) & !bits(before), bits(before) & !bits(after));
+    Some(match (gained, lost) {
+        (1.., 0) => Span::styled("+", theme.good),
+        (0, 1..) => Span::styled("-", theme.bad),
+        _ => Span::styled("*", theme.warn),
+    })
+}
+
+/// Marks access that expires, or that is limited to some endpoints or places.
+fn limit_mark(theme: &Theme, at: Located<'_>) -> Option<Span<'static>> {
+    let value = &at.cell.value;
+    if value.until.is_some() {
+        Some(Span::styled("→", theme.warn))
+    } else if value.endpoints.is_some() || value.limited && !shows_places(at.kind) {
+        Some(Span::styled("◦", theme.accent))
+    } else {
+        None
+    }
+}
+
+/// The signs that a matrix can show, each with its style and meaning, the most important first.
+pub fn legend(model: &Model, loaded: &Loaded) -> Vec<(String, Style, &'static str)> {
+    use MatrixKind::*;
+    let theme = &model.theme;
+    let item = |sign: &str, style, meaning| (sign.to_owned(), style, meaning);
+    let mut items = Vec::new();
+    if model.matrices.draft.cell_count() > 0 {
+        items.push(item("±", theme.changed, "staged"));
+    }
+    if loaded.request.compare_with.is_some() {
+        items.push(item("+", theme.good, "gained"));
+        items.push(item("-", theme.bad, "lost"));
+        items.push(item("*", theme.warn, "changed"));
+    }
+    let (none, expires) = (item("·", theme.dim, "none"), item("→", theme.warn, "expires"));
+    let (held, inactive) =
+        (item("✓", theme.good, "granted"), item("◌", theme.warn, "not in effect"));
+    let actions = Action::ALL.map(|action| {
+        (action.letter().to_string(), action_style(theme, action), describe::action(action))
+    });
+    let summary = item("2/5", theme.good, "rows with a grant");
+    match loaded.kind() {
+        GroupsData | GroupsConfig => items.extend([
+            item("R", theme.read, "read"),
+            item("W", theme.write, "write"),
+            none,
+            item("◦", theme.accent, "some endpoints only"),
+            item("★", theme.title, "default group"),
+            item("✓", theme.good, "endpoint permitted"),
+        ]),
+        SetsModules => items.extend(actions.into_iter().chain([none, summary])),
+        UsersModules => {
+            let limited = item("◦", theme.accent, "some places only");
+            items.extend(actions.into_iter().chain([limited, expires, none, summary]));
+        }
+        UsersSets | UserGroupsControls => items.extend([
+            item("✓ all", theme.good, "everywhere"),
+            item("Name", theme.good, "at that place"),
+            expires,
+            inactive,
+            none,
+        ]),
+        ControlsScopes => {
+            items.extend([held, item("↳", theme.read, "implied by another scope"), none, summary])
+        }
+        RolesPrivileges => items.extend([held, none, summary]),
+        RolesEndpoints => items.extend([held, item("↳", theme.read, "open to all"), none]),
+        ApplicationsRoles => items.extend([held, expires, inactive, none]),
+    }
+    items
+}

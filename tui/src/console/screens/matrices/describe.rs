@@ -1,0 +1,178 @@
+//! Describes cells in words, for the detail line, the explanation and the titles of changes.
+
+use bailiwick_policy::access::Levels;
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::moment::moment;
+use bailiwick_policy::permission::{Action, Actions};
+use bailiwick_policy::report::matrix::{
+    Access, CellValue, Fraction, Heading, HeadingKind, MatrixKind, NamedPlace, Source,
+};
+
+use super::pane::Located;
+use crate::console::screens::prelude::*;
+
+/// The most names that a sentence lists.
+const NAMES_LISTED: usize = 3;
+
+/// `A, B and C`, or `A, B, C and 4 more`. `more` counts names that aren't known.
+pub fn listed(names: &[String], more: usize) -> String {
+    let (shown, hidden) = names.split_at(names.len().min(NAMES_LISTED));
+    match (shown.split_last(), hidden.len() + more) {
+        (None, _) => "none".to_owned(),
+        (Some((only, [])), 0) => only.clone(),
+        (Some((last, others)), 0) => format!("{} and {last}", others.join(", ")),
+        (Some(_), more) => format!("{} and {} more", shown.join(", "), count(more as u64)),
+    }
+}
+
+/// The name of a row, with the API class if it is a resource.
+pub fn row_name(kind: MatrixKind, name: &str) -> String {
+    match kind.class() {
+        Some(class) => format!("{name} ({class})"),
+        None => name.to_owned(),
+    }
+}
+
+/// `Kiosk × Customer`.
+pub fn title(at: Located<'_>) -> String {
+    format!("{} × {}", at.column.name, full_name(at.row))
+}
+
+/// The name of a row outside its section. That of a scope lacks its domain, so the ID stands for it.
+pub fn full_name(row: &Heading) -> &str {
+    if row.kind == HeadingKind::Scope { &row.id } else { &row.name }
+}
+
+/// The access that a staged value stands for.
+pub fn staged_access(kind: MatrixKind, bits: u8) -> Access {
+    match kind {
+        _ if bits == 0 => Access::None,
+        MatrixKind::GroupsData | MatrixKind::GroupsConfig => {
+            Access::Levels(Levels::from_bits_truncate(bits))
+        }
+        MatrixKind::SetsModules => Access::Actions(Actions::from_bits_truncate(bits)),
+        _ => Access::Held,
+    }
+}
+
+pub fn action(action: Action) -> &'static str {
+    match action {
+        Action::View => "View",
+        Action::Create => "Create",
+        Action::Edit => "Edit",
+        Action::Delete => "Delete",
+        Action::Approval => "Approve",
+    }
+}
+
+pub fn access(access: Access) -> String {
+    match access {
+        Access::None => "No access".to_owned(),
+        Access::Levels(levels) => levels.to_string(),
+        Access::Actions(actions) => actions.each().map(action).collect::<Vec<_>>().join(", "),
+        Access::Held => "Granted".to_owned(),
+        Access::Implied => "Implied".to_owned(),
+        Access::Inactive => "Assigned, but not in effect".to_owned(),
+        Access::Summary(Fraction { count, of }) => format!("Granted in {count} of {of} rows"),
+    }
+}
+
+/// The access of a cell, with its limit to some endpoints.
+pub fn what(value: &CellValue) -> String {
+    let access = access(value.access);
+    match value.endpoints {
+        Some(Fraction { count, of }) => {
+            format!("{access}, limited to {count} of {}", counted(of as u64, "endpoint"))
+        }
+        None => access,
+    }
+}
+
+/// A time to the minute, in UTC.
+pub fn time(tick: Tick) -> String {
+    let text = moment(tick).replace('T', " ");
+    let minutes = text.rsplit_once(':').map_or(&*text, |(minutes, _)| minutes);
+    match minutes.strip_suffix(" 00:00") {
+        Some(date) => date.to_owned(),
+        None => format!("{minutes} UTC"),
+    }
+}
+
+/// The distinct places of the sources that are in effect, and the number of unlisted ones.
+pub fn distinct_places(value: &CellValue) -> (Vec<&NamedPlace>, usize) {
+    let (mut places, mut more) = (Vec::new(), 0);
+    for source in value.sources.iter().filter(|source| source.inactive.is_none()) {
+        for place in &source.places {
+            if !places.contains(&place) {
+                places.push(place);
+            }
+        }
+        more += source.more_places;
+    }
+    (places, more)
+}
+
+/// Where the access of a cell applies. Bundles such as permission sets have no place of their own.
+pub fn places(at: Located<'_>) -> Option<String> {
+    let (column, value) = (at.column, &at.cell.value);
+    if let Some((stores, tills)) = column.stores.zip(column.tills) {
+        return Some(format!("{}, {}", counted(stores, "store"), counted(tills, "till")));
+    }
+    let has_places = matches!(column.kind, HeadingKind::User | HeadingKind::UserGroup);
+    if !has_places || !matches!(value.access, Access::Held | Access::Actions(_)) {
+        return None;
+    }
+    let (places, more) = distinct_places(value);
+    let names: Vec<String> = places.iter().map(|place| place.name.clone()).collect();
+    Some(if value.limited { listed(&names, more) } else { "the whole organisation".to_owned() })
+}
+
+/// The sets, privileges or scopes that a cell's access comes from, unless that is the row itself.
+pub fn through(at: Located<'_>) -> Option<String> {
+    let value = &at.cell.value;
+    let mut names = Vec::new();
+    for source in &value.sources {
+        let name = source_name(source);
+        if (source.kind, &source.id) != (at.row.kind, &at.row.id) && !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    if names.is_empty() { None } else { Some(listed(&names, value.more_sources)) }
+}
+
+pub fn source_name(source: &Source) -> String {
+    match source.kind {
+        HeadingKind::User => "ownership of the organisation".to_owned(),
+        _ => source.name.clone(),
+    }
+}
+
+/// The places, time limits and state of one source.
+pub fn source_limits(source: &Source) -> Vec<String> {
+    let mut parts = Vec::from_iter(source.actions.map(|actions| access(Access::Actions(actions))));
+    if !source.places.is_empty() {
+        let names: Vec<String> = source.places.iter().map(|place| place.name.clone()).collect();
+        parts.push(format!("at {}", listed(&names, source.more_places)));
+    }
+    parts.extend(source.bounds.not_before.map(|from| format!("from {}", time(from))));
+    parts.extend(source.bounds.not_after.map(|until| format!("until {}", time(until))));
+    parts.extend(source.inactive.map(|reason| reason.as_str().to_owned()));
+    parts
+}
+
+/// What a changed cell was at the earlier revision.
+pub fn earlier(at: Located<'_>) -> Option<String> {
+    let cell = at.cell;
+    let value = cell.earlier.as_deref()?;
+    let mut text = what(value);
+    if text != what(&cell.value) {
+        return Some(text);
+    }
+    let limits: Vec<String> = value.sources.iter().flat_map(source_limits).collect();
+    if value.sources != cell.value.sources && !limits.is_empty() {
+        text.push_str(&format!(" {}", limits.join(" ")));
+    } else if at.row.children > 0 {
+        text.push_str(", with differences in the rows below");
+    }
+    Some(text)
+}

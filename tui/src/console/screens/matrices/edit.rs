@@ -1,0 +1,227 @@
+//! The actions that edit cells in place.
+
+use bailiwick_policy::access::Levels;
+use bailiwick_policy::permission::{Action, Actions};
+use bailiwick_policy::report::matrix::{Access, Editability, InactiveReason, MatrixKind};
+
+use super::draft::{self, CellId};
+use super::grants::{CellEdit, column_object};
+use super::pane::{self, Located};
+use super::{current, current_mut, describe};
+use crate::console::effect::Effects;
+use crate::console::screens::prelude::*;
+use crate::console::stage::UNDER_WAY;
+use crate::console::widgets::grid::Point;
+
+/// Why a cell can't be edited, whoever asks.
+pub fn check_editable(at: Located<'_>) -> Result<(), &'static str> {
+    use MatrixKind::*;
+    Err(match (at.cell.edit, at.kind) {
+        (Editability::Direct, _) => return Ok(()),
+        (Editability::BuiltIn, GroupsData | GroupsConfig) => {
+            "built-in groups are read-only; create a custom group in section 2"
+        }
+        (Editability::BuiltIn, _) => "built-in items are read-only; clone this one in section 5",
+        (Editability::Removed, _) => "the row or column no longer exists",
+        (Editability::NotOffered, SetsModules) => "custom sets cannot grant this module",
+        (Editability::NotOffered, UserGroupsControls) => "the control is for another audience",
+        (Editability::NotOffered, _) => "this row cannot be granted to this kind of holder",
+        (Editability::Derived, UsersModules) => "effective rights follow from the assigned sets",
+        (Editability::Derived, RolesEndpoints) => "endpoints follow from the role's privileges",
+        (Editability::Derived, GroupsData | GroupsConfig) => {
+            "endpoints follow from their resource; narrow the grant in section 2"
+        }
+        (Editability::Derived, _) => "this row summarises the rows below it",
+    })
+}
+
+/// Whether the selection can be edited. Within a range, cells that can't be are skipped.
+pub fn can_edit(model: &Model) -> Result<(), &'static str> {
+    let at = pane::selected(model).ok_or("no cell selected")?;
+    if current(model).range_start.is_some() { Ok(()) } else { check_editable(at) }
+}
+
+pub fn has_levels(model: &Model) -> Result<(), &'static str> {
+    pane::kind(model).class().ok_or("this matrix has no access levels")?;
+    can_edit(model)
+}
+
+pub fn has_actions(model: &Model) -> Result<(), &'static str> {
+    match pane::kind(model) {
+        MatrixKind::SetsModules if current(model).action.is_some() => Ok(()),
+        MatrixKind::SetsModules => can_edit(model),
+        _ => Err("only permission sets have actions"),
+    }
+}
+
+pub fn has_staged(model: &Model) -> Result<(), &'static str> {
+    if model.matrices.draft.cell_count() > 0 { Ok(()) } else { Err("no cells are staged") }
+}
+
+pub fn can_unstage(model: &Model) -> Result<(), &'static str> {
+    has_staged(model)?;
+    let is_staged = pane::selected(model).is_some_and(|at| model.matrices.draft.edit(at).is_some());
+    if is_staged || current(model).range_start.is_some() {
+        Ok(())
+    } else {
+        Err("the cell is not staged")
+    }
+}
+
+pub fn toggle_range(model: &mut Model, _: &mut Effects) {
+    let cursor = pane::viewport(model).cursor;
+    let pane = current_mut(model);
+    pane.range_start = if pane.range_start.is_some() { None } else { Some(cursor) };
+}
+
+pub fn toggle_actions(model: &mut Model, _: &mut Effects) {
+    let pane = current_mut(model);
+    pane.action = if pane.action.is_some() { None } else { Some(Action::View) };
+}
+
+pub fn set_read(model: &mut Model, _: &mut Effects) {
+    stage(model, |_, _| Levels::R.bits());
+}
+
+pub fn set_write(model: &mut Model, _: &mut Effects) {
+    stage(model, |_, _| Levels::W.bits());
+}
+
+pub fn set_none(model: &mut Model, _: &mut Effects) {
+    stage(model, |_, _| 0);
+}
+
+pub fn set_all(model: &mut Model, _: &mut Effects) {
+    stage(model, |at, value| value | offered(at));
+}
+
+/// Stages the value that follows that of the cell under the cursor, or toggles one action.
+pub fn cycle(model: &mut Model, _: &mut Effects) {
+    let Some(at) = pane::selected(model) else { return };
+    let value = staged_value(model, at);
+    match (at.kind, current(model).action) {
+        (MatrixKind::SetsModules, Some(action)) => {
+            let bit = Actions::from(action).bits();
+            if value & bit != 0 {
+                stage(model, |_, value| value & !bit);
+            } else if offered(at) & bit != 0 {
+                stage(model, |at, value| value | (bit & offered(at)));
+            } else {
+                model.notify(Tone::Warn, format!("{} does not offer {action}", at.row.name));
+            }
+        }
+        (MatrixKind::SetsModules, None) => stage(model, add_next_action),
+        _ => {
+            let next = (value + 1) % (offered(at) + 1);
+            stage(model, |_, _| next);
+        }
+    }
+}
+
+/// Adds the first action that is missing, or removes all if none is.
+fn add_next_action(at: Located<'_>, value: u8) -> u8 {
+    let missing = Actions::from_bits_truncate(offered(at) & !value).each().next();
+    missing.map_or(0, |action| value | Actions::from(action).bits())
+}
+
+pub fn unstage(model: &mut Model, _: &mut Effects) {
+    match selection(model) {
+        Ok(cells) => {
+            let ids: Vec<CellId> = cells.into_iter().map(CellId::new).collect();
+            model.matrices.draft.retain(|id| !ids.contains(id));
+            current_mut(model).range_start = None;
+        }
+        Err(why) => model.notify(Tone::Warn, why),
+    }
+}
+
+pub fn unstage_all(model: &mut Model, _: &mut Effects) {
+    if draft::is_under_way(model) {
+        return model.notify(Tone::Warn, UNDER_WAY);
+    }
+    let cells = counted(model.matrices.draft.cell_count() as u64, "cell");
+    model.matrices.draft.retain(|_| false);
+    model.notify(Tone::Plain, format!("unstaged {cells}"));
+}
+
+/// The bits of everything that a cell can grant.
+fn offered(at: Located<'_>) -> u8 {
+    match at.kind {
+        MatrixKind::GroupsData | MatrixKind::GroupsConfig => Levels::all().bits(),
+        MatrixKind::SetsModules => at.row.offered.unwrap_or_default().bits(),
+        _ => 1,
+    }
+}
+
+/// The bits of what the column's object itself grants in a cell.
+fn committed_value(at: Located<'_>) -> u8 {
+    let sources = &at.cell.value.sources;
+    match at.cell.value.access {
+        Access::Levels(levels) => levels.bits(),
+        Access::Actions(actions) => actions.bits(),
+        Access::Held => 1,
+        Access::Inactive => {
+            u8::from(!sources.iter().any(|source| source.inactive == Some(InactiveReason::Inert)))
+        }
+        Access::None | Access::Implied | Access::Summary(_) => 0,
+    }
+}
+
+fn staged_value(model: &Model, at: Located<'_>) -> u8 {
+    model.matrices.draft.edit(at).map_or_else(|| committed_value(at), |edit| edit.to)
+}
+
+/// The cells of the range, or the one under the cursor.
+fn selection(model: &Model) -> Result<Vec<Located<'_>>, &'static str> {
+    if draft::is_under_way(model) {
+        return Err(UNDER_WAY);
+    }
+    let loaded = pane::fresh(model).ok_or("no cell selected")?;
+    let end = pane::viewport(model).cursor;
+    let start = current(model).range_start.unwrap_or(end);
+    let between = |one: usize, other: usize| one.min(other)..=one.max(other);
+    between(start.row, end.row)
+        .flat_map(|row| between(start.column, end.column).map(move |column| Point { row, column }))
+        .map(|at| loaded.cell(at).ok_or("the range is too large: select at most one screen"))
+        .collect()
+}
+
+/// Stages a new value for each selected cell, computed from the cell and its present value.
+fn stage(model: &mut Model, change: impl Fn(Located<'_>, u8) -> u8) {
+    let result = edits(model, change).and_then(|edits| draft::put(model, edits));
+    match result {
+        Ok(()) => current_mut(model).range_start = None,
+        Err(why) => model.notify(Tone::Warn, why),
+    }
+}
+
+fn edits(
+    model: &Model,
+    change: impl Fn(Located<'_>, u8) -> u8,
+) -> Result<Vec<(CellId, CellEdit)>, &'static str> {
+    let org = model.org.as_ref().ok_or("no organisation selected")?;
+    let mut edits = Vec::new();
+    for at in selection(model)?.into_iter().filter(|at| check_editable(*at).is_ok()) {
+        let (from, to) = (committed_value(at), change(at, staged_value(model, at)));
+        // Under a limit to a place, the cell doesn't show the assignment's other places.
+        let place = match (at.kind, &current(model).options.place) {
+            (MatrixKind::UsersSets, Some(place)) if to >= from => Some(place.clone()),
+            (MatrixKind::UsersSets | MatrixKind::UserGroupsControls, Some(_)) if to != from => {
+                return Err("this edit applies to all places: remove the limit to a place first");
+            }
+            _ => None,
+        };
+        let edit = CellEdit {
+            object: column_object(org, at.column).ok_or("the column cannot be edited")?,
+            column_name: at.column.name.clone(),
+            row_name: describe::full_name(at.row).to_owned(),
+            seen_at: at.column.revision.unwrap_or_default(),
+            from,
+            to,
+            place,
+            overwrites: None,
+        };
+        edits.push((CellId::new(at), edit));
+    }
+    if edits.is_empty() { Err("the range has no cells that can be edited") } else { Ok(edits) }
+}

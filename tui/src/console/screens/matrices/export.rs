@@ -1,0 +1,80 @@
+//! The `bailiwick matrix` command that is equivalent to a screen, which also saves it as CSV.
+
+use bailiwick_policy::report::matrix::MatrixKind;
+
+use super::pane;
+use crate::cli::args::{MatrixFlags, MatrixVerb};
+use crate::console::effect::Effects;
+use crate::console::screens::prelude::*;
+
+pub fn command_line(model: &Model) -> Option<Vec<String>> {
+    let words = words(pane::kind(model), &flags(model));
+    Some(of_org(model.org.as_ref(), &Vec::from_iter(words.iter().map(String::as_str))))
+}
+
+/// Asks for a file, and saves the matrix with its filters and switches.
+pub fn open(model: &mut Model, _: &mut Effects) {
+    let (kind, flags) = (pane::kind(model), flags(model));
+    let words = words(kind, &flags);
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let file = format!("{}.csv", subcommand(kind).join("").replace("--", "-"));
+    let note = "The file has all rows and columns that pass the filters. An existing file is \
+                never overwritten.";
+    let build = move |[file]: [FormEntry; 1]| {
+        let flags = MatrixFlags { out: Some(file.required()?.into()), ..flags.clone() };
+        Ok(Subcommand::Matrix(MatrixVerb::new(kind, flags)))
+    };
+    Form::command("Save the matrix as CSV", note, &words, [("--out", &file)], build).open(model);
+}
+
+/// The options of the screen. The command can't unfold single rows, so it unfolds all instead.
+fn flags(model: &Model) -> MatrixFlags {
+    let request = pane::window_request(model);
+    let query = request.query;
+    let folding = &query.folding;
+    MatrixFlags {
+        unfold: query.kind.starts_folded()
+            && (folding.all == Some(false) || !folding.toggled.is_empty()),
+        rows: query.row_filter,
+        columns: query.column_filter,
+        granted_only: query.granted_only,
+        differences_only: query.differences_only,
+        place: query.place,
+        compare_with: request.compare_with.map(|revision| revision.0),
+        ..MatrixFlags::default()
+    }
+}
+
+fn subcommand(kind: MatrixKind) -> &'static [&'static str] {
+    match kind {
+        MatrixKind::GroupsData => &["access-groups"],
+        MatrixKind::GroupsConfig => &["access-groups", "--config"],
+        MatrixKind::SetsModules => &["permission-sets"],
+        MatrixKind::UsersSets => &["users"],
+        MatrixKind::UsersModules => &["users", "--modules"],
+        MatrixKind::ControlsScopes => &["access-controls"],
+        MatrixKind::UserGroupsControls => &["access-controls", "--user-groups"],
+        MatrixKind::RolesPrivileges => &["roles"],
+        MatrixKind::RolesEndpoints => &["roles", "--endpoints"],
+        MatrixKind::ApplicationsRoles => &["roles", "--applications"],
+    }
+}
+
+fn words(kind: MatrixKind, flags: &MatrixFlags) -> Vec<String> {
+    let mut words = vec!["matrix".to_owned()];
+    words.extend(subcommand(kind).iter().map(|word| (*word).to_owned()));
+    for (flag, terms) in [("--rows", &flags.rows), ("--columns", &flags.columns)] {
+        if !terms.is_empty() {
+            words.push(format!("{flag}={terms}"));
+        }
+    }
+    let switches = [
+        ("--granted-only", flags.granted_only),
+        ("--differences-only", flags.differences_only),
+        ("--unfold", flags.unfold),
+    ];
+    words.extend(switches.into_iter().filter(|(_, is_on)| *is_on).map(|(flag, _)| flag.to_owned()));
+    words.extend(flags.place.as_ref().map(|place| format!("--place={place}")));
+    words.extend(flags.compare_with.map(|revision| format!("--compare-with={revision}")));
+    words
+}

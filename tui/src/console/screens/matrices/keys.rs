@@ -1,0 +1,141 @@
+//! The keys of the matrix screens.
+
+use super::{edit, export, options, pane};
+use crate::console::effect::Effects;
+use crate::console::keys::Run;
+use crate::console::navigation::step;
+use crate::console::screens::prelude::*;
+
+pub const NEXT_VARIANT: Binding = Binding::new(
+    "toggle-variant",
+    "T",
+    "",
+    "Show the next variant of the matrix, such as Data or Config",
+    options::next_variant,
+)
+.when(options::has_variants)
+.rowless();
+
+pub const KEYS: &[Binding] = &[
+    Binding::new("open", "enter", "Explain", "Explain the cell, or fold a section", options::open)
+        .when(has_cell),
+    Binding::change("cycle", "space", "Change", "Stage the cell's next value", edit::cycle)
+        .when(edit::can_edit),
+    Binding::new(
+        "filter-columns",
+        "f",
+        "Columns",
+        "Filter the columns, as in `POS,Kiosk`",
+        options::filter_columns,
+    )
+    .rowless(),
+    Binding::new("unstage", "u backspace", "Unstage", "Unstage the selected cells", edit::unstage)
+        .when(edit::can_unstage),
+    Binding::change(
+        "edit",
+        "e",
+        "Actions",
+        "Move through the single actions of a permission set, to toggle them with space",
+        edit::toggle_actions,
+    )
+    .when(edit::has_actions),
+    Binding::change("set-read", "r", "Read", "Set the selected cells to Read", edit::set_read)
+        .when(edit::has_levels),
+    Binding::change(
+        "set-write",
+        "w",
+        "Write",
+        "Set the selected cells to Write (does not include Read)",
+        edit::set_write,
+    )
+    .when(edit::has_levels),
+    Binding::change("set-all", "b", "", "Grant everything in the selected cells", edit::set_all)
+        .when(edit::can_edit),
+    Binding::change("set-none", "d delete", "", "Clear the selected cells", edit::set_none)
+        .when(edit::can_edit),
+    Binding::new("fold", ".", "Fold", "Fold or unfold the row", options::fold)
+        .when(options::can_fold),
+    Binding::new(
+        "granted-only",
+        "O",
+        "Granted",
+        "Show only the rows and columns with a grant, or all",
+        options::toggle_granted,
+    )
+    .rowless(),
+    Binding::new(
+        "compare-matrix",
+        "c",
+        "Differences",
+        "Show only the rows that differ, or all",
+        options::toggle_differences,
+    )
+    .rowless(),
+    Binding::new(
+        "limit-to-place",
+        "@",
+        "Place",
+        "Limit the matrix to a zone, store or concept, or remove the limit",
+        options::limit_to_place,
+    )
+    .rowless(),
+    Binding::new(
+        "before",
+        "B",
+        "Earlier",
+        "Compare the matrix with an earlier revision or date",
+        options::compare_with_earlier,
+    )
+    .rowless(),
+    Binding::new("export", "X", "Save", "Save the matrix as shown to a CSV file", export::open)
+        .rowless(),
+    NEXT_VARIANT,
+    Binding::new("fold-all", "Z", "", "Fold or unfold all rows", options::fold_all),
+    Binding::change("range", "v", "", "Start or end a range of cells", edit::toggle_range)
+        .when(has_cell),
+    Binding::new("unstage-all", "U", "", "Unstage the cells of all matrices", edit::unstage_all)
+        .when(edit::has_staged)
+        .rowless(),
+    movement("page-up", "pgup ctrl-b", "Page up", page_up),
+    movement("page-down", "pgdn ctrl-f", "Page down", page_down),
+    movement("page-left", "< H", "Page left", page_left),
+    movement("page-right", "> L", "Page right", page_right),
+    movement("first-column", "^", "Go to the first column", first_column),
+    movement("last-column", "$", "Go to the last column", last_column),
+];
+
+const fn movement(name: &'static str, keys: &'static str, help: &'static str, run: Run) -> Binding {
+    let mut binding = Binding::new(name, keys, "", help, run);
+    binding.moves = true;
+    binding
+}
+
+fn has_cell(model: &Model) -> Result<(), &'static str> {
+    pane::selected(model).map(|_| ()).ok_or("no cell selected")
+}
+
+fn page_up(model: &mut Model, _: &mut Effects) {
+    step(model, -pane::page(model).row.cast_signed());
+}
+
+fn page_down(model: &mut Model, _: &mut Effects) {
+    step(model, pane::page(model).row.cast_signed());
+}
+
+fn page_left(model: &mut Model, _: &mut Effects) {
+    pane::move_columns(model, -pane::page(model).column.cast_signed());
+}
+
+fn page_right(model: &mut Model, _: &mut Effects) {
+    pane::move_columns(model, pane::page(model).column.cast_signed());
+}
+
+fn first_column(model: &mut Model, _: &mut Effects) {
+    pane::move_columns(model, isize::MIN);
+}
+
+fn last_column(model: &mut Model, _: &mut Effects) {
+    if let Some(loaded) = pane::fresh(model) {
+        pane::move_columns(model, loaded.total().column.cast_signed());
+    }
+}
