@@ -1,18 +1,25 @@
-//! How long a frame takes, and how long from a key to its frame, over as many stores as `STORES` says. No test fails because
-//! of a time: the measurements are printed, and `scripts/bench console` shows them.
+//! How long a frame takes, and how long from a key to its frame, over as many stores as `STORES` says, and over
+//! matrices of `MATRIX_PERCENT` percent of the target size. No test fails because of a time: the measurements are printed, and `scripts/bench console` shows them.
 
 use std::time::{Duration, Instant};
 
-use bailiwick_policy::command::{Command, PutMode, StoreRow};
+use bailiwick_policy::access::{Class, Grant, Levels};
+use bailiwick_policy::command::{
+    Assign, Command, EndpointRow, Field, PutMode, StoreRow, UserRow, Verb,
+};
+use bailiwick_policy::permission::ModuleGrant;
+use bailiwick_policy::place::Place;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use super::driver::{Driver, STORES, event_of};
+use super::records::id;
 use super::world::{ORG, retailer};
 use crate::console::effect::Msg;
 use crate::console::screen::View;
 use crate::console::screens::view;
 use crate::console::update::update;
+use crate::testing::Fake;
 
 /// Stores in one command.
 const BATCH: usize = 2_000;
@@ -89,4 +96,115 @@ fn frames_over_many_stores() {
     // Every row looks for what is staged for its store.
     driver.press("esc A");
     println!("{:>9} of them staged: frame p99 {:?}", count.min(20_000), frames(&driver));
+}
+
+/// A number scaled by `MATRIX_PERCENT`.
+fn scaled(number: usize) -> usize {
+    let percent = std::env::var("MATRIX_PERCENT").ok().and_then(|percent| percent.parse().ok());
+    (number * percent.unwrap_or(2usize) / 100).max(1)
+}
+
+#[test]
+fn frames_over_users_and_sets() {
+    let (users, sets, world) = (scaled(10_000), scaled(500), retailer());
+    for set in 0..sets {
+        let grant = ModuleGrant { module: id("Member Care/Customer Profile"), actions: id("VE") };
+        world.given(Command::CreateSet {
+            org: id(ORG),
+            name: id(&format!("Set {set}")),
+            description: "".into(),
+            grants: vec![grant],
+            clone_of: None,
+        });
+    }
+    for from in (0..users).step_by(500) {
+        let row = |user: usize| UserRow {
+            name: Some(id(&format!("Demo user {user}"))),
+            places: Field::To(vec![Place::Org]),
+            ..UserRow::new(id(&format!("user-{user}")))
+        };
+        let rows = (from..users.min(from + 500)).map(row).collect();
+        world.given(Command::PutUsers { org: id(ORG), mode: PutMode::Create, rows });
+    }
+    for user in 0..users {
+        let assign = |(at, place): (usize, &str)| {
+            Assign::new(format!("set-{}", (user + 7 * at) % sets)).at(vec![id(place)])
+        };
+        world.given(Command::AssignSets {
+            org: id(ORG),
+            user: id(&format!("user-{user}")),
+            verb: Verb::Add,
+            sets: ["org", "zone:north", "store:north-4"]
+                .into_iter()
+                .enumerate()
+                .map(assign)
+                .collect(),
+            permissions: Vec::new(),
+        });
+        world.rows.borrow_mut().clear();
+    }
+    measure_matrix(world, View::UserMatrix, &format!("{users} users x {sets} sets"));
+}
+
+#[test]
+fn frames_over_groups_and_resources() {
+    let (groups, resources, world) = (scaled(200), scaled(2_000), retailer());
+    for method in ["GET", "POST"] {
+        let row = |resource: usize| EndpointRow {
+            resource: Field::To(id(&format!("Resource {resource}"))),
+            ..EndpointRow::new(method, format!("/bulk/r{resource}"))
+        };
+        let rows = (0..resources).map(row).collect();
+        world.given(Command::PutEndpoints { org: id(ORG), mode: PutMode::Import, rows });
+    }
+    for group in 0..groups {
+        let grant = |resource: usize| {
+            let levels = [Levels::R, Levels::W, Levels::all()][resource % 3];
+            Grant::whole(id(&format!("Resource {resource}")), Class::Data, levels)
+        };
+        world.given(Command::CreateGroup {
+            org: id(ORG),
+            name: id(&format!("Group {group}")),
+            description: "".into(),
+            grants: (group % 4..resources).step_by(4).map(grant).collect(),
+        });
+    }
+    measure_matrix(world, View::GroupMatrix, &format!("{groups} groups x {resources} resources"));
+}
+
+/// Opens a matrix and moves through it. The time to a window includes computing it, but no network.
+fn measure_matrix(world: Fake, view_of_matrix: View, label: &str) {
+    let mut driver = Driver::new(world, false);
+    driver.size(200, 50);
+    driver.settle();
+    let mut terminal = Terminal::new(TestBackend::new(200, 50)).expect("a screen in memory");
+    let mut draw = |driver: &Driver| {
+        let started = Instant::now();
+        terminal.draw(|frame| view(&driver.model, frame)).expect("it draws");
+        started.elapsed()
+    };
+    (view_of_matrix.screen().open)(&mut driver.model, view_of_matrix);
+    let started = Instant::now();
+    driver.wait(0).settle();
+    draw(&driver);
+    let first = started.elapsed();
+    assert!(driver.screen().contains("row 1 of "), "{}", driver.screen());
+
+    let (mut draws, mut keys, mut windows) = (Vec::new(), Vec::new(), Vec::new());
+    let script = "down right pgdn > pgdn > end $ up left pgup < home ^ O pgdn > O c pgdn c home ^";
+    for key in script.split(' ').cycle().take(scaled(1_200)) {
+        let started = Instant::now();
+        driver.send(Msg::Input(event_of(key)));
+        draw(&driver);
+        keys.push(started.elapsed());
+        driver.settle();
+        draws.push(draw(&driver));
+        windows.push(started.elapsed());
+    }
+    assert!(driver.screen().contains(" · column "), "{}", driver.screen());
+    let (draw, key, window) = (p99(&mut draws), p99(&mut keys), p99(&mut windows));
+    println!(
+        "{label}  200x50: frame p99 {draw:?}, key to frame p99 {key:?}, first window {first:?}, \
+         key to loaded window p99 {window:?}"
+    );
 }
