@@ -70,7 +70,7 @@ fn reported(model: &Model) -> Option<&Abilities> {
     }
 }
 
-fn assignable(model: &Model) -> Option<&Assignable> {
+pub fn assignable(model: &Model) -> Option<&Assignable> {
     reported(model)?.assignable.as_ref()
 }
 

@@ -268,7 +268,7 @@ fn the_explanation_says_what_where_until_when_and_through_what() {
     for fact in [
         "Access View, Edit",
         "Where Norwich Church Street",
-        "Until 2026-11-23 05:00 UTC",
+        "Until 23 November",
         "Through Store desk",
         "Read-only effective rights follow from the assigned sets",
     ] {
@@ -557,4 +557,46 @@ fn every_matrix_has_an_equivalent_command() {
         let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command");
         assert!(matches!(Invocation::parse(words.clone()), Ok(Parsed::Command(_))), "{words:?}");
     }
+}
+
+#[test]
+fn a_matrix_is_compared_with_a_time() {
+    let world = retailer().later(50_000);
+    let before = world.revision();
+    edit_group(&world, "pop-up", grant("Points", Levels::R));
+    let mut driver = opened(world, "6 B");
+    driver.type_text("30s").press("enter c");
+    assert_shows(&driver, &format!("compared with r{before}"));
+    assert_shows(&driver, "[+R· ]");
+    driver.press("B").type_text("last monday").press("enter");
+    assert_shows(&driver, "cannot compare: ");
+    assert_hides(&driver, "compared with");
+}
+
+#[test]
+fn an_admin_is_not_offered_cells_that_would_be_refused() {
+    let world = staffed();
+    world.given(Command::CreateCredential {
+        id: id("editor"),
+        label: id("Editor"),
+        kind: CredentialKind::User { org: id(ORG), user: id("ravi") },
+        secret: Secret::TokenHash([42; 32]),
+    });
+    let mut driver = opened(world.acting_as(id("editor")), "6 tab tab");
+    select(&mut driver, "ravi,tess", "Data Import").press("space");
+    assert_shows(&driver, "only owners can change admins and owners");
+    driver.press("right space");
+    assert_shows(&driver, "you can give only what you hold yourself");
+    assert!(titles(&driver).is_empty());
+}
+
+#[test]
+fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
+    let mut driver = opened(retailer(), "6 f");
+    driver.type_text("Pop-up,Self").press("enter down r right");
+    for key in ["w", "p", "enter"] {
+        driver.send(Msg::Input(event_of(key)));
+    }
+    driver.settle();
+    assert_shows(&driver, "│ Change 2 grants of Pop-up and Self-checkout");
 }

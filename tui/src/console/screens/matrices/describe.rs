@@ -2,7 +2,7 @@
 
 use bailiwick_policy::access::Levels;
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::moment::moment;
+use bailiwick_policy::moment::{describe_day, describe_end};
 use bailiwick_policy::permission::{Action, Actions};
 use bailiwick_policy::report::matrix::{
     Access, CellValue, Fraction, Heading, HeadingKind, MatrixKind, NamedPlace, Source,
@@ -88,14 +88,12 @@ pub fn what(value: &CellValue) -> String {
     }
 }
 
-/// A time to the minute, in UTC.
-pub fn time(tick: Tick) -> String {
-    let text = moment(tick).replace('T', " ");
-    let minutes = text.rsplit_once(':').map_or(&*text, |(minutes, _)| minutes);
-    match minutes.strip_suffix(" 00:00") {
-        Some(date) => date.to_owned(),
-        None => format!("{minutes} UTC"),
-    }
+pub fn day(model: &Model, time: Tick) -> String {
+    describe_day(time, Tick(model.wall_ms))
+}
+
+pub fn end(model: &Model, time: Tick) -> String {
+    describe_end(time, Tick(model.wall_ms))
 }
 
 /// The distinct places of the sources that are in effect, and the number of unlisted ones.
@@ -148,27 +146,28 @@ pub fn source_name(source: &Source) -> String {
 }
 
 /// The places, time limits and state of one source.
-pub fn source_limits(source: &Source) -> Vec<String> {
+pub fn source_limits(model: &Model, source: &Source) -> Vec<String> {
     let mut parts = Vec::from_iter(source.actions.map(|actions| access(Access::Actions(actions))));
     if !source.places.is_empty() {
         let names: Vec<String> = source.places.iter().map(|place| place.name.clone()).collect();
         parts.push(format!("at {}", listed(&names, source.more_places)));
     }
-    parts.extend(source.bounds.not_before.map(|from| format!("from {}", time(from))));
-    parts.extend(source.bounds.not_after.map(|until| format!("until {}", time(until))));
+    parts.extend(source.bounds.not_before.map(|from| format!("from {}", day(model, from))));
+    parts.extend(source.bounds.not_after.map(|until| format!("until {}", end(model, until))));
     parts.extend(source.inactive.map(|reason| reason.as_str().to_owned()));
     parts
 }
 
 /// What a changed cell was at the earlier revision.
-pub fn earlier(at: Located<'_>) -> Option<String> {
+pub fn earlier(model: &Model, at: Located<'_>) -> Option<String> {
     let cell = at.cell;
     let value = cell.earlier.as_deref()?;
     let mut text = what(value);
     if text != what(&cell.value) {
         return Some(text);
     }
-    let limits: Vec<String> = value.sources.iter().flat_map(source_limits).collect();
+    let limits: Vec<String> =
+        value.sources.iter().flat_map(|source| source_limits(model, source)).collect();
     if value.sources != cell.value.sources && !limits.is_empty() {
         text.push_str(&format!(" {}", limits.join(" ")));
     } else if at.row.children > 0 {

@@ -170,7 +170,7 @@ fn chips(model: &Model) -> Vec<Span<'static>> {
     texts.extend(options.place.as_ref().map(|named| (format!("at {}", named.name), theme.accent)));
     texts.extend(options.earlier.map(|earlier| match earlier {
         Earlier::Revision(revision) => (format!("compared with r{revision}"), theme.warn),
-        Earlier::Time(time) => (format!("◌ looking up {}", describe::time(time)), theme.dim),
+        Earlier::Time(time) => (format!("◌ looking up {}", describe::day(model, time)), theme.dim),
     }));
     if options.granted_only {
         texts.push(("granted only".to_owned(), theme.accent));
@@ -192,13 +192,17 @@ fn detail_line(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: Located<'
     let mut parts = vec![(describe::what(value), theme.text)];
     parts
         .extend(explain::staged(model, at).map(|(text, style)| (format!("staged: {text}"), style)));
-    parts.extend(describe::earlier(at).map(|earlier| (format!("before: {earlier}"), theme.warn)));
+    parts.extend(
+        describe::earlier(model, at).map(|earlier| (format!("before: {earlier}"), theme.warn)),
+    );
     if value.access == Access::Inactive {
         let reasons = value.sources.iter().filter_map(|source| source.inactive);
         parts.extend(reasons.take(1).map(|reason| (reason.as_str().to_owned(), theme.warn)));
     }
     parts.extend(describe::places(at).map(|places| (places, theme.dim)));
-    parts.extend(value.until.map(|until| (format!("until {}", describe::time(until)), theme.warn)));
+    parts.extend(
+        value.until.map(|until| (format!("until {}", describe::end(model, until)), theme.warn)),
+    );
     parts.extend(describe::through(at).map(|names| (format!("through {names}"), theme.dim)));
     parts.extend(explain::last_use(model, at).map(|when| (format!("last used {when}"), theme.dim)));
 

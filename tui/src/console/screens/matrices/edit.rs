@@ -1,13 +1,16 @@
 //! The actions that edit cells in place.
 
 use bailiwick_policy::access::Levels;
+use bailiwick_policy::object::UserType;
 use bailiwick_policy::permission::{Action, Actions};
+use bailiwick_policy::report::abilities::Ability;
 use bailiwick_policy::report::matrix::{Access, Editability, InactiveReason, MatrixKind};
 
 use super::draft::{self, CellId};
 use super::grants::{CellEdit, column_object};
 use super::pane::{self, Located};
 use super::{current, current_mut, describe};
+use crate::console::abilities;
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::console::stage::UNDER_WAY;
@@ -38,7 +41,38 @@ pub fn check_editable(at: Located<'_>) -> Result<(), &'static str> {
 /// Whether the selection can be edited. Within a range, cells that can't be are skipped.
 pub fn can_edit(model: &Model) -> Result<(), &'static str> {
     let at = pane::selected(model).ok_or("no cell selected")?;
-    if current(model).range_start.is_some() { Ok(()) } else { check_editable(at) }
+    if current(model).range_start.is_some() { Ok(()) } else { check_permitted(model, at) }
+}
+
+/// Why the signed-in user can't edit a cell, as far as that is known before a preview.
+fn check_permitted(model: &Model, at: Located<'_>) -> Result<(), &'static str> {
+    use MatrixKind::*;
+    check_editable(at)?;
+    let ability = match at.kind {
+        GroupsData | GroupsConfig => Ability::EditAccessGroup,
+        SetsModules => Ability::EditSet,
+        UsersSets | UsersModules => Ability::ManageUser,
+        ControlsScopes => Ability::EditControl,
+        UserGroupsControls => Ability::AssignControls,
+        RolesPrivileges | RolesEndpoints => Ability::EditRole,
+        ApplicationsRoles => Ability::EditApplication,
+    };
+    if !abilities::has(model, ability) {
+        return Err("you have no permission to make this change");
+    }
+    let Some(assignable) = abilities::assignable(model) else { return Ok(()) };
+    if at.column.user_type.is_some_and(|user_type| user_type != UserType::Standard) {
+        return Err("only owners can change admins and owners");
+    }
+    let bundles = match at.kind {
+        UsersSets => &assignable.sets,
+        UserGroupsControls => &assignable.controls,
+        _ => return Ok(()),
+    };
+    if committed_value(at) == 0 && !bundles.contains(&at.row.id) {
+        return Err("you can give only what you hold yourself");
+    }
+    Ok(())
 }
 
 pub fn has_levels(model: &Model) -> Result<(), &'static str> {
@@ -201,7 +235,7 @@ fn edits(
 ) -> Result<Vec<(CellId, CellEdit)>, &'static str> {
     let org = model.org.as_ref().ok_or("no organisation selected")?;
     let mut edits = Vec::new();
-    for at in selection(model)?.into_iter().filter(|at| check_editable(*at).is_ok()) {
+    for at in selection(model)?.into_iter().filter(|at| check_permitted(model, *at).is_ok()) {
         let (from, to) = (committed_value(at), change(at, staged_value(model, at)));
         // Under a limit to a place, the cell doesn't show the assignment's other places.
         let place = match (at.kind, &current(model).options.place) {

@@ -99,7 +99,7 @@ pub fn last_use(model: &Model, at: Located<'_>) -> Option<String> {
     let rows = usage.rows.iter().filter(|row| grants.contains(&row.grant));
     Some(match rows.map(|row| row.last).max()? {
         Some(last) => ago(model.wall_ms, last.0),
-        None => format!("never (recorded since {})", describe::time(usage.since)),
+        None => format!("never (recorded since {})", describe::day(model, usage.since)),
     })
 }
 
@@ -167,13 +167,13 @@ fn facts(model: &Model, at: Located<'_>, columns: u16) -> Vec<Fact> {
         let sentence = model.matrices.draft.sentence(at).filter(|_| style == theme.changed);
         facts.push(("Staged", sentence.unwrap_or(text), style));
     }
-    facts.extend(describe::earlier(at).map(|earlier| ("Before", earlier, theme.warn)));
+    facts.extend(describe::earlier(model, at).map(|earlier| ("Before", earlier, theme.warn)));
     facts.extend(
         at.row.needs.map(|needs| ("Needs", needs.to_string().replace('+', " or "), theme.text)),
     );
     facts.extend(describe::places(at).map(|places| ("Where", places, theme.text)));
     match value.until {
-        Some(until) => facts.push(("Until", describe::time(until), theme.warn)),
+        Some(until) => facts.push(("Until", describe::end(model, until), theme.warn)),
         None if matches!(value.access, Access::Levels(_) | Access::Actions(_) | Access::Held) => {
             facts.push(("Until", "no end date".to_owned(), theme.text))
         }
@@ -255,7 +255,8 @@ fn sources(model: &Model, at: Located<'_>) -> Breakdown {
     let (theme, value) = (&model.theme, &at.cell.value);
     let entry = |source: &matrix::Source| {
         let access = if source.inactive.is_some() { Access::Inactive } else { Access::Held };
-        let parts = [vec![describe::source_name(source)], describe::source_limits(source)].concat();
+        let parts =
+            [vec![describe::source_name(source)], describe::source_limits(model, source)].concat();
         (cells::signs(theme, at.row, access), (parts.join(" · "), theme.text))
     };
     Breakdown {

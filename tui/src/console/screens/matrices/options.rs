@@ -1,7 +1,7 @@
 //! The actions that change what a matrix shows: its variant, filters, folding, place and comparison.
 
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::moment::parse_past;
+use bailiwick_policy::moment::{Direction, date_of, parse_past};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::matrix::{Folding, HeadingKind, NamedPlace};
 use bailiwick_rpc::api::RevisionAtRequest;
@@ -113,8 +113,8 @@ pub fn compare_with_earlier(model: &mut Model, _: &mut Effects) {
         Some(Earlier::Revision(revision)) => revision,
         Some(Earlier::Time(_)) | None => Revision(last_change.0.saturating_sub(1).max(1)),
     };
-    let note = "Enter a revision (r42), a date (2026-05-01) or an age (7d). Leave the line empty \
-                to stop comparing.";
+    let note = "Enter a revision (r42), a date (2026-05-01, last monday) or an age (7d). Leave \
+                the line empty to stop comparing.";
     let lines = [("Compare with", &*format!("r{suggested}"))];
     Form::new("Compare with an earlier state", note, &lines, set_earlier).reopen(model);
 }
@@ -130,7 +130,11 @@ fn set_earlier(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), St
             ));
         }
         Ok(revision) => Some(Earlier::Revision(revision)),
-        Err(_) => Some(Earlier::Time(parse_past(text)?.from(Tick(model.wall_ms)))),
+        Err(_) => {
+            let now = Tick(model.wall_ms);
+            let date = date_of(text, now, Direction::Past);
+            Some(Earlier::Time(parse_past(date.as_deref().unwrap_or(text))?.from(now)))
+        }
     };
     model.requests.forget(QueryKey::Data(model.view, REVISION));
     current_mut(model).options.earlier = earlier;
