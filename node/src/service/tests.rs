@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 13] = [
+const BROWSE: [&str; 19] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -26,6 +26,12 @@ const BROWSE: [&str; 13] = [
     "suggest",
     "lint",
     "who_can",
+    "matrix",
+    "holders",
+    "revision_at",
+    "denials",
+    "abilities",
+    "overview",
 ];
 
 fn deadline() -> Instant {
@@ -122,6 +128,12 @@ async fn call_all(
         ("suggest", service.suggest(caller, SuggestRequest::default()).await.err()),
         ("lint", service.lint(caller, org).await.err()),
         ("who_can", service.who_can(caller, WhoCanRequest::default()).await.err()),
+        ("matrix", service.matrix(caller, MatrixRequest::default()).await.err()),
+        ("holders", service.holders(caller, HoldersRequest::default()).await.err()),
+        ("revision_at", service.revision_at(caller, RevisionAtRequest::default()).await.err()),
+        ("denials", service.denials(caller, DenialsRequest::default()).await.err()),
+        ("abilities", service.abilities(caller, AbilitiesRequest::default()).await.err()),
+        ("overview", service.overview(caller, OverviewRequest::default()).await.err()),
         ("usage", service.usage(caller, UsageRequest::default()).await.err()),
         ("what_can", service.what_can(caller, WhatCanRequest::default()).await.err()),
         (
