@@ -1,1 +1,454 @@
-//! The rights of one subject, with where, through what and until when.
+//! The rights of one subject, arranged for reading: what it may do, where, until when and through
+//! which assignment.
+//!
+//! The rights are those of [`what_can`], which any viewer who may check the subject can request.
+//! Everything added to them, such as names and rights that are not held, is limited to what the
+//! viewer sees.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::what_can::{EndpointCan, WhatCan, what_can};
+use super::whoami::{Who, WhoAmI, whoami};
+use crate::authority::visibility::{Sight, Viewer};
+use crate::decide::index::Index;
+use crate::decide::request::{Context, Obligations, Reason, Subject};
+use crate::model::access::{Class, Levels};
+use crate::model::ids::{ControlId, ModuleId, ResourceId, Revision, Tick, UserGroupId};
+use crate::model::name::Name;
+use crate::model::object::{Group, Store, UserType};
+use crate::model::permission::Actions;
+use crate::model::place::{Bounds, Place};
+use crate::model::platform::Platform;
+use crate::model::state::{OrgState, State, Via};
+
+/// The most entries in one section of the report. It keeps a reply within one message.
+const SECTION_ENTRIES: usize = 10_000;
+/// The most places that a source lists by name.
+const LISTED_PLACES: usize = 20;
+
+/// The rights of a user, an application, a store or a till.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Rights {
+    /// The subject, as `kind:id`.
+    pub subject: String,
+    pub name: String,
+    /// Why the subject has no rights, if it is suspended or locked out.
+    pub closed: Option<Reason>,
+    pub user_type: Option<UserType>,
+    /// The places where a user may act at all.
+    pub places: Vec<Place>,
+    /// Whom to ask for more access.
+    pub contact: Option<String>,
+    /// The access group of a store, a till or an application.
+    pub group: Option<AppliedGroup>,
+    /// The assignments that the other sections refer to by position.
+    pub sources: Vec<Source>,
+    /// A user's sub-modules, sorted. Those without a right are listed if the viewer sees them.
+    pub modules: Vec<ModuleRights>,
+    /// The resources, sorted. Those without a right are listed if the viewer sees them.
+    pub resources: Vec<ResourceRights>,
+    pub roles: Vec<Right>,
+    pub privileges: Vec<Right>,
+    pub scopes: Vec<Right>,
+    /// The endpoints that an application, a store or a till may call.
+    pub endpoints: Vec<Right>,
+    /// Assignments that have not started yet.
+    pub scheduled: Vec<Right>,
+    /// The number of entries that were left out of sections that are too long.
+    pub omitted: u64,
+    pub revision: Revision,
+}
+
+/// An assignment that grants rights.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Source {
+    /// The name of what is assigned, such as a permission set, a role or an access group.
+    pub through: String,
+    /// Where the assignment holds. An empty list means the whole organisation.
+    pub places: Vec<Place>,
+    /// The number of further places that are not listed.
+    pub more_places: u64,
+    pub bounds: Bounds,
+}
+
+/// An access group, and why it applies.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct AppliedGroup {
+    pub name: String,
+    pub basis: Basis,
+    /// Whether calls that the group would deny are permitted and logged (AG-33).
+    pub observes: bool,
+    /// The position of the group in [`Rights::sources`].
+    pub source: usize,
+}
+
+/// Why an access group applies.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Basis {
+    Allocated,
+    /// The group is the organisation's default.
+    Inherited,
+    /// The group is allocated until the given time.
+    BreakGlass(Tick),
+}
+
+/// A user's rights on one sub-module.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ModuleRights {
+    pub module: ModuleId,
+    /// The actions that each source grants, with the source's position.
+    pub grants: Vec<(Actions, usize)>,
+}
+
+/// What an access group grants on one resource.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ResourceRights {
+    pub resource: ResourceId,
+    /// The cells in the order of [`Class::ALL`].
+    pub cells: [ResourceCell; 2],
+}
+
+/// What an access group grants on the Data or the Config endpoints of a resource.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ResourceCell {
+    pub levels: Levels,
+    /// Whether the levels apply to some endpoints only (AG-6).
+    pub is_limited: bool,
+}
+
+/// A role, a privilege, a scope or an endpoint that is held.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Right {
+    pub name: String,
+    /// A description or a condition; empty if there is none.
+    pub note: String,
+    /// Positions in [`Rights::sources`].
+    pub sources: Vec<usize>,
+}
+
+/// Returns the rights of a subject. `None` if it does not exist or the viewer may not check it.
+pub fn rights(
+    state: &State,
+    index: &Index,
+    viewer: &Viewer,
+    org: &str,
+    subject: Subject<'_>,
+) -> Option<Rights> {
+    if !viewer.sees_org(org) || !viewer.may_check(state, org, subject, None) {
+        return None;
+    }
+    let whole = state.orgs.get(org)?;
+    let sight = Sight::of(state, viewer);
+    let mut builder = Builder {
+        state,
+        org: whole,
+        seen_org: sight.state.orgs.get(org)?,
+        seen_platform: &sight.state.platform,
+        positions: BTreeMap::new(),
+        rights: Rights {
+            subject: subject.to_string(),
+            revision: state.revision,
+            ..Rights::default()
+        },
+    };
+    let mut can = what_can(state, index, org, subject, Context::default());
+    builder.rights.closed = can.closed;
+    builder.rights.omitted = truncate(&mut can.scopes) + truncate(&mut can.endpoints);
+    match subject {
+        Subject::User(id) => {
+            let user = whole.users.get(id)?;
+            builder.rights.user_type = Some(user.user_type);
+            builder.rights.places.clone_from(&user.more().places);
+            let held = whoami(state, &whole.org.org, subject)?;
+            builder.add_modules(&can, &held);
+            builder.add_holdings(&can, &held);
+        }
+        Subject::Application(id) => {
+            let group = whole.applications.get(id)?.group.as_ref();
+            if let Some(group) = group.and_then(|id| whole.groups.get(id)) {
+                builder.add_group(group, Basis::Allocated, false, &[]);
+            }
+            builder.add_holdings(&can, &whoami(state, &whole.org.org, subject)?);
+            builder.add_endpoints(&can);
+        }
+        Subject::Store(code) => {
+            let store = whole.stores.get(code)?;
+            builder.rights.name = store.name.to_string();
+            builder.add_store(store);
+            builder.add_endpoints(&can);
+        }
+        Subject::Till(id) => {
+            let (store, code) = id.split_once('/')?;
+            let till = whole.tills.get(&(store.parse().ok()?, code.parse().ok()?))?;
+            builder.rights.name = name_or(till.name.as_ref(), id);
+            if !till.active {
+                builder.rights.closed.get_or_insert(Reason::TillSuspended);
+            }
+            builder.add_store(whole.stores.get(store)?);
+            builder.add_endpoints(&can);
+        }
+    }
+    Some(builder.rights)
+}
+
+struct Builder<'a> {
+    state: &'a State,
+    org: &'a OrgState,
+    /// The organisation and the catalogue without what is hidden from the viewer.
+    seen_org: &'a OrgState,
+    seen_platform: &'a Platform,
+    positions: BTreeMap<Source, usize>,
+    rights: Rights,
+}
+
+impl Builder<'_> {
+    /// Returns the position of a source, and adds the source if it is new.
+    fn source(&mut self, through: String, places: &[Place], bounds: Bounds) -> usize {
+        let places = if places.contains(&Place::Org) { &[] } else { places };
+        let source = Source {
+            through,
+            places: places.iter().take(LISTED_PLACES).cloned().collect(),
+            more_places: places.len().saturating_sub(LISTED_PLACES) as u64,
+            bounds,
+        };
+        *self.positions.entry(source).or_insert_with_key(|source| {
+            self.rights.sources.push(source.clone());
+            self.rights.sources.len() - 1
+        })
+    }
+
+    fn add_modules(&mut self, can: &WhatCan, held: &WhoAmI) {
+        let names: BTreeMap<_, _> = held.sets.iter().map(|set| (&set.set, &set.name)).collect();
+        let mut modules: BTreeMap<ModuleId, Vec<(Actions, usize)>> = self
+            .seen_platform
+            .modules
+            .iter()
+            .map(|module| (module.id.clone(), Vec::new()))
+            .collect();
+        for permission in &can.permissions {
+            let through = match &permission.set {
+                Some(set) => name_or(names.get(set).and_then(|name| name.as_ref()), set.as_str()),
+                None => "owner".to_owned(),
+            };
+            let source = self.source(through, &permission.places, permission.bounds);
+            modules
+                .entry(permission.module.clone())
+                .or_default()
+                .push((permission.actions, source));
+        }
+        self.rights.modules =
+            modules.into_iter().map(|(module, grants)| ModuleRights { module, grants }).collect();
+    }
+
+    /// Adds what users and applications have in common.
+    fn add_holdings(&mut self, can: &WhatCan, held: &WhoAmI) {
+        self.rights.name = held.name.to_string();
+        self.rights.contact = held.contact.as_deref().map(str::to_owned);
+        self.add_roles(can, held);
+        self.add_scopes(can);
+        self.add_scheduled(held);
+    }
+
+    fn add_roles(&mut self, can: &WhatCan, held: &WhoAmI) {
+        if can.closed.is_some() {
+            return;
+        }
+        let mut sources = BTreeMap::new();
+        for role in held.roles.iter().filter(|role| role.in_force && !role.inert) {
+            let name = name_or(role.name.as_ref(), role.role.as_str());
+            sources.insert(&role.role, self.source(name.clone(), &[], role.bounds));
+            let direct = self.source("direct assignment".to_owned(), &[], role.bounds);
+            self.rights.roles.push(Right { name, note: String::new(), sources: vec![direct] });
+        }
+        for privilege in &can.privileges {
+            let Some(source) = sources.get(&privilege.role) else { continue };
+            let id = privilege.privilege.as_str();
+            let note = self.seen_platform.privilege(id).map_or("", |seen| &seen.description);
+            add_right(&mut self.rights.privileges, id, note, *source);
+        }
+    }
+
+    fn add_scopes(&mut self, can: &WhatCan) {
+        let mut scopes: Vec<_> = can.scopes.iter().collect();
+        scopes.sort_by_key(|held| &held.scope);
+        for held in scopes {
+            let through = match (&held.group, &held.control) {
+                (Some(group), Some(control)) => {
+                    format!("{} › {}", self.user_group_name(group), self.control_name(control))
+                }
+                (Some(group), None) => format!("{} › default scopes", self.user_group_name(group)),
+                (None, _) if self.rights.user_type.is_some() => "owner".to_owned(),
+                (None, _) => "direct assignment".to_owned(),
+            };
+            let source = self.source(through, &held.places, held.bounds);
+            let note = held.implied_by.as_ref().map(|scope| format!("included in {scope}"));
+            add_right(
+                &mut self.rights.scopes,
+                held.scope.as_str(),
+                &note.unwrap_or_default(),
+                source,
+            );
+        }
+    }
+
+    fn add_scheduled(&mut self, held: &WhoAmI) {
+        let sets = held.sets.iter().map(|set| {
+            let name = name_or(set.name.as_ref(), set.set.as_str());
+            (name, "permission set", set.places.as_slice(), set.bounds)
+        });
+        let roles = held.roles.iter().map(|role| {
+            (name_or(role.name.as_ref(), role.role.as_str()), "role", &[][..], role.bounds)
+        });
+        let groups = held.groups.iter().map(|membership| {
+            let name = self.user_group_name(&membership.group);
+            (name, "user group", held_places(held), membership.bounds)
+        });
+        let scheduled: Vec<_> = sets
+            .chain(roles)
+            .chain(groups)
+            .filter(|(.., bounds)| bounds.not_before.is_some_and(|from| from > self.state.clock))
+            .collect();
+        for (name, kind, places, bounds) in scheduled {
+            let sources = vec![self.source(kind.to_owned(), places, bounds)];
+            self.rights.scheduled.push(Right { name, note: String::new(), sources });
+        }
+    }
+
+    fn add_store(&mut self, store: &Store) {
+        let org = self.org;
+        if org.closed_by(store).is_some() {
+            self.rights.closed.get_or_insert(Reason::StoreInactive);
+        }
+        let Some((group, via)) = org.effective_group(store) else {
+            self.rights.closed.get_or_insert(Reason::NoAccessGroup);
+            return;
+        };
+        let break_glass = org.overrides.get(&store.code).filter(|over| over.group == group.id);
+        let (basis, observes) = match (via, break_glass) {
+            (Via::Explicit, Some(over)) => (Basis::BreakGlass(over.until), store.observe),
+            (Via::Explicit, None) => (Basis::Allocated, store.observe),
+            (Via::Default, _) => (Basis::Inherited, org.org.default_observe),
+        };
+        self.add_group(group, basis, observes, &[Place::Store(store.code.clone())]);
+    }
+
+    fn add_group(&mut self, group: &Group, basis: Basis, observes: bool, places: &[Place]) {
+        let not_after = if let Basis::BreakGlass(until) = basis { Some(until) } else { None };
+        let name = group.name.to_string();
+        let source = self.source(name.clone(), places, Bounds { not_before: None, not_after });
+        self.rights.group = Some(AppliedGroup { name, basis, observes, source });
+        if self.rights.closed.is_some() || !self.seen_org.groups.contains_key(&group.id) {
+            return;
+        }
+        // Without the catalogue, a viewer still knows the resources that the group names.
+        let mut resources: BTreeSet<&ResourceId> = self.seen_org.resources.keys().collect();
+        if resources.is_empty() && !self.org.resources.is_empty() {
+            resources.extend(group.grants.iter().map(|grant| &grant.resource));
+        }
+        let row = |resource: &ResourceId| ResourceRights {
+            resource: resource.clone(),
+            cells: Class::ALL.map(|class| ResourceCell {
+                levels: group.levels(resource, class),
+                is_limited: group.cell(resource, class).is_some_and(|cell| cell.narrow.is_some()),
+            }),
+        };
+        self.rights.resources = resources.into_iter().map(row).collect();
+        self.rights.omitted += truncate(&mut self.rights.resources);
+    }
+
+    fn add_endpoints(&mut self, can: &WhatCan) {
+        for endpoint in &can.endpoints {
+            let method = endpoint.endpoint.as_str().split(' ').next().unwrap_or_default();
+            let right = Right {
+                name: format!("{method} {}", endpoint.template),
+                note: conditions(endpoint),
+                sources: self.endpoint_sources(endpoint),
+            };
+            self.rights.endpoints.push(right);
+        }
+    }
+
+    fn endpoint_sources(&mut self, endpoint: &EndpointCan) -> Vec<usize> {
+        let through = match (endpoint.decision.reason, &self.rights.group) {
+            (Reason::PermitOpen, _) => "public endpoint",
+            (Reason::PermitScope | Reason::PermitOwn, _) => "scope",
+            (Reason::PermitPrivilege | Reason::PermitEndpointPrivilege, _) => {
+                return self.roles_that_permit(endpoint);
+            }
+            (_, Some(group)) => return vec![group.source],
+            (reason, None) => reason.as_str(),
+        };
+        vec![self.source(through.to_owned(), &[], Bounds::ALWAYS)]
+    }
+
+    fn roles_that_permit(&self, endpoint: &EndpointCan) -> Vec<usize> {
+        let Some(endpoint) = self.state.platform.endpoint(&endpoint.endpoint) else {
+            return Vec::new();
+        };
+        let permits = |held: &&Right| {
+            let mut privileges = endpoint.privileges.iter().chain(&endpoint.endpoint_privilege);
+            privileges.any(|privilege| privilege.as_str() == held.name)
+        };
+        let held = self.rights.privileges.iter().filter(permits);
+        let sources: BTreeSet<usize> = held.flat_map(|held| held.sources.iter().copied()).collect();
+        sources.into_iter().collect()
+    }
+
+    fn user_group_name(&self, id: &UserGroupId) -> String {
+        name_or(self.seen_org.user_groups.get(id).map(|group| &group.name), id.as_str())
+    }
+
+    fn control_name(&self, id: &ControlId) -> String {
+        let custom = self.seen_org.controls.get(id).map(|control| &control.name);
+        let predefined = || self.seen_platform.control(id.as_str()).map(|control| &control.name);
+        name_or(custom.or_else(predefined), id.as_str())
+    }
+}
+
+/// The places where a user may act; none for an application.
+fn held_places(held: &WhoAmI) -> &[Place] {
+    match &held.who {
+        Who::User { places, .. } => places,
+        Who::Application { .. } => &[],
+    }
+}
+
+/// Adds a source to the last right if that has the same name, and otherwise adds a right.
+fn add_right(rights: &mut Vec<Right>, name: &str, note: &str, source: usize) {
+    match rights.last_mut() {
+        Some(last) if last.name == name => last.sources.push(source),
+        _ => rights.push(Right { name: name.into(), note: note.into(), sources: vec![source] }),
+    }
+}
+
+/// Describes what limits a permitted call.
+fn conditions(endpoint: &EndpointCan) -> String {
+    let obliges = |obligation| endpoint.decision.obligations.contains(obligation);
+    let conditions = [
+        (endpoint.decision.would_deny.is_some(), "only in observe mode"),
+        (endpoint.extensions_only, "extensions only"),
+        (obliges(Obligations::OWN_ONLY), "own records only"),
+        (obliges(Obligations::MASK), "masked"),
+        (obliges(Obligations::OMIT_PCI), "without card data"),
+    ];
+    let applying = conditions.into_iter().filter(|(applies, _)| *applies);
+    applying.map(|(_, text)| text).collect::<Vec<_>>().join(", ")
+}
+
+fn name_or(name: Option<&Name>, id: &str) -> String {
+    name.map_or(id, Name::as_str).to_owned()
+}
+
+/// Limits a section's length, and returns the number of entries removed.
+fn truncate<T>(entries: &mut Vec<T>) -> u64 {
+    let removed = entries.len().saturating_sub(SECTION_ENTRIES);
+    entries.truncate(SECTION_ENTRIES);
+    removed as u64
+}
