@@ -40,13 +40,14 @@ pub enum Read {
     AuditEntry(Revision),
     Denies(DeniesRequest),
     Lint(Option<OrgCode>),
-    Usage(UsageRequest),
     Matrix(MatrixRequest),
     Holders(HoldersRequest),
     RevisionAt(RevisionAtRequest),
     DecisionHistory(DecisionHistoryRequest),
     Denials(DenialsRequest),
     Rights(RightsRequest),
+    /// The use of grants, page by page until a screen has enough rows.
+    Usage(UsageRequest),
     Abilities(AbilitiesRequest),
     Overview(OverviewRequest),
     /// The entries of a directory on this machine; the current one if the path is empty.
@@ -95,6 +96,7 @@ impl Response {
             Self::Get(reply) => (reply.revision, reply.staleness_ms),
             Self::Matrix(reply) => (reply.revision, reply.staleness_ms),
             Self::Explain(reply) => (reply.reply.revision, reply.reply.staleness_ms),
+            Self::Rights(reply) => (reply.rights.revision, reply.staleness_ms),
             Self::Preview(_, reply) => (reply.revision, 0),
             Self::Audit(reply) => (reply.revision, 0),
             Self::Watch(reply) => {

@@ -11,9 +11,9 @@ use super::model::{Model, Tone};
 use super::mouse::toggle_mouse;
 use super::navigation::*;
 use super::query::QueryKey;
-use super::screen::{Screen, View, go, open_section, travel};
-use super::screens::records::has_record;
-use super::screens::{answers, audit, explain, matrix, who_can};
+use super::screen::{View, go, open_section, travel};
+use super::screens::records::{has_record, keys_of};
+use super::screens::{answers, audit, explain, matrix, rights, who_can};
 use super::stage::pipeline::preview_again;
 use super::widgets::dialog::{Overlay, ask_to_quit};
 
@@ -307,7 +307,7 @@ pub static EVERYWHERE: &[Binding] = &[
         "matrix",
         "g",
         "",
-        "Open the matrix of the selection's effective access group",
+        "Open the grants of the selection's effective access group",
         |model, _| matrix::open_in_force(model),
     ),
     Binding::new("explain", "x", "", "Explain why a request is permitted or denied", |model, _| {
@@ -320,9 +320,7 @@ pub static EVERYWHERE: &[Binding] = &[
         "List who can access the selected endpoint, scope or place",
         |model, _| who_can::open(model),
     ),
-    Binding::new("what-can", "Q", "", "List what the selected subject can do", |model, _| {
-        answers::what_can(model)
-    }),
+    Binding::new("what-can", "Q", "", "Show the rights of the selected subject", rights::open),
     Binding::new("compare", "c", "", "Compare the access of two subjects", |model, _| {
         answers::compare(model)
     }),
@@ -449,8 +447,8 @@ pub struct Keymap {
 impl Default for Keymap {
     fn default() -> Self {
         let own = View::ALL.iter().flat_map(|view| {
-            let Screen { keys, filter, .. } = view.screen();
-            keys.iter().chain(filter.map(|_| &FILTER)).map(|row| (Some(*view), row))
+            let screen = view.screen();
+            keys_of(screen).chain(screen.filter.map(|_| &FILTER)).map(|row| (Some(*view), row))
         });
         let all = own.chain(EVERYWHERE.iter().map(|row| (None, row)));
         Self { rows: all.map(|(view, row)| (view, row, row.keys.to_owned())).collect() }

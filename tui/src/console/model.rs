@@ -118,12 +118,15 @@ pub struct Model {
     pub cluster: cluster::Cluster,
     /// The pane of a screen of records that has the focus: 0 is its list, the others are its tabs.
     pub panes: BTreeMap<View, u8>,
+    pub open_tab: records::OpenTab,
+    pub till_stores: tills::TillStores,
     pub marks: BTreeMap<View, marks::Marks>,
     /// The query for all stores that are to be marked, while it is under way.
     pub marking: Option<ListQuery>,
     pub matrix: matrix::Matrix,
     pub matrices: matrices::Matrices,
     pub who_can: who_can::WhoCan,
+    pub rights: rights::RightsGrid,
     /// The resource whose endpoints are shown.
     pub resource: Option<ResourceId>,
     pub tree: tree::Tree,

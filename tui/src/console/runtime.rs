@@ -10,6 +10,8 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_rpc::api::{UsageReply, UsageRequest};
 use crossterm::event::Event;
 use futures::{Stream, StreamExt};
 use ratatui::backend::Backend;
@@ -335,13 +337,13 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         }
         Read::Denials(request) => api.denials(request).await.map(Box::new).map(Response::Denials),
         Read::Rights(request) => api.rights(request).await.map(Box::new).map(Response::Rights),
+        Read::Usage(request) => read_usage(api, request).await.map(Response::Usage),
         Read::Abilities(request) => {
             api.abilities(request).await.map(Box::new).map(Response::Abilities)
         }
         Read::Overview(request) => {
             api.overview(request).await.map(Box::new).map(Response::Overview)
         }
-        Read::Usage(request) => api.usage(request).await.map(Response::Usage),
         Read::Lint(org) => api.lint(org).await.map(Response::Lint),
         Read::Directory(path) => Ok(Response::Directory(list_directory(&path))),
         // Command lines are answered on a thread of their own.
@@ -363,4 +365,19 @@ fn list_directory(path: &str) -> Vec<String> {
         entries.into_iter().flatten().flatten().take(ENTRIES_MAX).filter_map(name).collect();
     names.sort();
     names
+}
+
+/// Reads pages of usage until there are enough rows. A page can be empty and still have a successor.
+async fn read_usage<A: Api>(api: &A, request: UsageRequest) -> Result<UsageReply, CallError> {
+    let mut all = api.usage(request.clone()).await?;
+    while all.next.is_some() && all.rows.len() < PAGE_ROWS_MAX {
+        let page = api.usage(UsageRequest { cursor: all.next.take(), ..request.clone() }).await?;
+        all.rows.extend(page.rows);
+        all.windows.extend(page.windows);
+        all.silent.extend(page.silent);
+        (all.next, all.since) = (page.next, all.since.max(page.since));
+    }
+    all.silent.sort_unstable();
+    all.silent.dedup();
+    Ok(all)
 }

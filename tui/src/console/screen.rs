@@ -72,7 +72,8 @@ views! {
     "8" "Cluster": Cluster => cluster::SCREEN, Orgs => orgs::SCREEN;
     "9" "Audit": Audit => audit::SCREEN;
     "0" "Tasks": Proposals => proposals::SCREEN, Jobs => answers::JOBS;
-    none: Matrix => matrix::SCREEN, Endpoints => endpoints::SCREEN, Pending => pending::SCREEN;
+    none: Matrix => matrix::SCREEN, Endpoints => endpoints::SCREEN, Pending => pending::SCREEN,
+        Rights => rights::SCREEN;
 }
 
 impl View {

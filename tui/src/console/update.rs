@@ -15,15 +15,13 @@ use super::navigation::{awaited, is_expected, is_late, list_with_keys};
 use super::query::{Load, QueryKey, on_list, sync};
 use super::screen::{BLANK, Focus, View};
 use super::screens::pulse::{is_operator, on_watch};
-use super::screens::{answers, cluster, matrices};
+use super::screens::{answers, cluster, matrices, rights};
 use super::stage::pipeline;
 use super::text_input::LINE_CHARS_MAX;
 use super::widgets::dialog::{self, Overlay};
 use super::widgets::table::first_shown;
 use super::{command_line, mouse, tour};
 use crate::api::{CallError, Health};
-use crate::cli::args::Subcommand;
-use crate::cli::invocation::Invocation;
 
 /// Maximum number of keys and pastes that wait for a list.
 const TYPEAHEAD_MAX: usize = 64;
@@ -155,7 +153,7 @@ pub fn on_response(
                 && model.who.as_ref().is_some_and(|who| who.kind == "user")
                 && model.view == View::Pulse
             {
-                answers::ask(model, Invocation::shown_as(Subcommand::Whoami, &["whoami"]));
+                rights::show_own(model);
             }
         }
         (QueryKey::Status, Ok(Response::Status(status))) => cluster::on_status(model, status),

@@ -1,4 +1,4 @@
-//! Access groups: the list, and beside it details of the group under the cursor, its stores and their tills.
+//! Access groups: the list with a summary of the selected group, and the sheet of a group's grants.
 
 use std::collections::BTreeSet;
 
@@ -14,6 +14,7 @@ use super::matrix::{self, EDIT, NEW, NEW_LIKE, Sheet};
 use super::prelude::*;
 use super::stores::TILLS;
 use crate::cli::args::GroupVerb;
+use crate::console::effect::Effects;
 use crate::console::filter::with_column;
 use crate::console::stage::Bundle;
 
@@ -24,12 +25,8 @@ pub static SCREEN: Screen = Screen {
             "open",
             "enter",
             "Open",
-            "Open the group's matrix, or the selected store's tills",
-            |model, _| match record(model).cloned() {
-                _ if matches!(model.item(), Some(Item::Store { .. })) => *pane_mut(model) += 1,
-                Some(group) => matrix::open_item(model, &group),
-                None => {}
-            },
+            "Open the group's grants, or the selected store's tills",
+            open,
         )
         .when(has_record),
         NEW,
@@ -63,15 +60,7 @@ pub static SCREEN: Screen = Screen {
             "f",
             "Status",
             "Show all, active or inactive groups",
-            |model, _| {
-                let text = model.filter_text(model.view).to_owned();
-                let next = if text.contains("status:active") {
-                    Some("inactive")
-                } else {
-                    Some("active").filter(|_| !text.contains("status:"))
-                };
-                model.set_filter(model.view, &with_column(&text, "status", next));
-            },
+            cycle_status_filter,
         )
         .rowless(),
     ],
@@ -79,41 +68,19 @@ pub static SCREEN: Screen = Screen {
     list: |text| only(List::Groups { active: None }, text),
     empty: ("No access groups", "Press n to create one."),
     fields: &[
-        field("name", 16, 34, 0),
-        own(text("status", 8, 10, 3), status),
-        own(text("kind", 8, 8, 4), |model, item| {
-            Cell::new(
-                of(item).map(|group| group.kind.to_string()).unwrap_or_default(),
-                model.theme.dim,
-            )
-        }),
-        own(figure("explicit", 8, 1), |_, item| {
-            if let Item::Group { explicit, .. } = item {
-                count(*explicit).into()
-            } else {
-                Cell::default()
-            }
-        }),
-        own(figure("inherited", 9, 2), |_, item| {
-            if let Item::Group { inherited, .. } = item {
-                count(*inherited).into()
-            } else {
-                Cell::default()
-            }
-        }),
-        own(text("default", 9, 9, 5), default_word),
-        own(text("narrowed", 8, 8, 7), |model, item| {
-            match of(item).map_or(0, |group| {
-                group.grants.iter().filter(|grant| grant.narrow.is_some()).count()
-            }) {
-                0 => Cell::default(),
-                narrowed => Cell::new(format!("◑ {}", count(narrowed as u64)), model.theme.accent),
-            }
-        }),
-        own(text("updated", 10, 12, 6), |model, item| {
+        field("name", 16, 28, 0),
+        own(text("status", 8, 10, 4), status),
+        own(text("kind", 8, 8, 6), kind_cell),
+        own(text("default", 13, 13, 3), default_word),
+        own(text("grants", 14, 26, 2), grants_cell),
+        own(figure("stores", 6, 1), |_, item| count(store_counts(item).iter().sum()).into()),
+        own(text("share", 10, 20, 5), share_cell),
+        own(figure("explicit", 8, 7), |_, item| count(store_counts(item)[0]).into()),
+        own(figure("inherited", 9, 7), |_, item| count(store_counts(item)[1]).into()),
+        own(text("updated", 10, 12, 8), |model, item| {
             of(item).map(|group| Cell::age(model, group.meta.updated_at.0)).unwrap_or_default()
         }),
-        named("created by", "created_by", 10, 20, 8),
+        named("created by", "created_by", 10, 20, 9),
     ],
     tabs: &[
         ABOUT,
@@ -137,6 +104,7 @@ pub static SCREEN: Screen = Screen {
         GRANTS,
         HISTORY,
     ],
+    draw: draw_list_above_summary,
     ..RECORDS
 };
 
@@ -182,6 +150,65 @@ pub fn of(item: &Item) -> Option<&Arc<Group>> {
     if let Item::Group { group, .. } = item { Some(group) } else { None }
 }
 
+fn open(model: &mut Model, _: &mut Effects) {
+    if let Some(Item::Store { .. }) = model.item() {
+        *pane_mut(model) += 1;
+    } else if let Some(group) = record(model).cloned() {
+        matrix::open_item(model, &group);
+    }
+}
+
+fn cycle_status_filter(model: &mut Model, _: &mut Effects) {
+    let text = model.filter_text(model.view).to_owned();
+    let next = if text.contains("status:active") {
+        Some("inactive")
+    } else if text.contains("status:") {
+        None
+    } else {
+        Some("active")
+    };
+    show_filtered(model, model.view, &with_column(&text, "status", next));
+}
+
+fn kind_cell(model: &Model, item: &Item) -> Cell {
+    Cell::new(of(item).map(|group| group.kind.to_string()).unwrap_or_default(), model.theme.dim)
+}
+
+/// The numbers of cells with Read and with Write, and of those limited to some endpoints.
+fn grants_cell(model: &Model, item: &Item) -> Cell {
+    let Some(group) = of(item) else { return Cell::default() };
+    if group.wildcard {
+        return Cell::new("everything", model.theme.write);
+    }
+    if group.grants.is_empty() {
+        return Cell::new("·", model.theme.dim);
+    }
+    let with = |level| group.grants.iter().filter(|grant| grant.levels.contains(level)).count();
+    let counts = format!("{:>2} R  {:>2} W", with(Levels::R), with(Levels::W));
+    match group.grants.iter().filter(|grant| grant.narrow.is_some()).count() {
+        0 => counts.into(),
+        narrowed => format!("{counts}  ◑ {narrowed}").into(),
+    }
+}
+
+/// The stores that have the group explicitly, and those that inherit it.
+fn store_counts(item: &Item) -> [u64; 2] {
+    if let Item::Group { explicit, inherited, .. } = item {
+        [*explicit, *inherited]
+    } else {
+        [0; 2]
+    }
+}
+
+/// A bar for the group's share of all stores.
+fn share_cell(model: &Model, item: &Item) -> Cell {
+    let columns = if model.size.0 >= 150 { 20 } else { 10 };
+    match store_counts(item).iter().sum() {
+        0 => Cell::new("·", model.theme.dim),
+        stores => Cell::new(styled::bar(stores, model.org_counts.0, columns), model.theme.accent),
+    }
+}
+
 /// The access group that the cursor is on, or that the tabs are about.
 fn group(model: &Model) -> Option<&Arc<Group>> {
     record(model).and_then(of).or_else(|| of(model.item()?))
@@ -195,8 +222,10 @@ pub fn default_word(model: &Model, item: &Item) -> Cell {
         if let Command::SetDefault { group, .. } = command { Some(group) } else { None }
     });
     match (default, staged) {
-        (_, Some(Some(to))) if *to.0 == *group.id.as_str() => Cell::new("± default", theme.changed),
-        (true, Some(_)) => Cell::new("± default", theme.disabled),
+        (_, Some(Some(to))) if *to.0 == *group.id.as_str() => {
+            Cell::new(if *default { "± mode change" } else { "± new default" }, theme.changed)
+        }
+        (true, Some(_)) => Cell::new("± old default", theme.disabled),
         (true, None) => Cell::new(
             format!("★ {}", if model.default_observes() { "observe" } else { "default" }),
             theme.accent,
@@ -257,6 +286,7 @@ pub static SHEET: Sheet = Sheet {
             .map_or(0, |(group, resource)| group.levels(&resource, class_of(column)).bits())
     },
     offered: |item, column| endpoints_of(item, column) > 0,
+    group: |_| None,
     beside: &[
         own(figure("data endpoints", 14, 2), |model, item| {
             Cell::new(count(endpoints_of(item, 0)), model.theme.dim)
@@ -330,7 +360,7 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     let Some(group) = of(&bundle.item) else { return Vec::new() };
     let mut notes = Vec::new();
     let column = model.matrix.column;
-    if let Some(item) = model.row(matrix::ROWS)
+    if let Some(item) = model.item()
         && let (levels, Some(narrow), _) = matrix::shown(model, bundle, &item.key(), column)
     {
         let names: Vec<&str> =

@@ -15,9 +15,12 @@ use super::access_groups::{MAKE_DEFAULT, OBSERVE, default_word};
 use super::marks::{self, MARK, RANGE, UNMARK, chosen, in_reach, staged};
 use super::prelude::*;
 use super::{Draw, access_groups, matrix, panes, stores};
+use crate::console::effect::Effects;
 use crate::console::filter::{self, STORE_COLUMNS, parse_stores, with_column};
+use crate::console::mouse::Target;
 use crate::console::places;
 use crate::console::stage::GroupLabel;
+use crate::console::widgets::canvas::width;
 
 const ALL: QueryKey = QueryKey::Data(View::Allocate, 0);
 /// Maximum number of marked stores: ten allocations of the largest size.
@@ -29,7 +32,7 @@ pub static SCREEN: Screen = Screen {
     filter: Some(STORE_COLUMNS),
     noun: "store",
     list: parse_stores,
-    empty: ("No stores", "Press esc to clear the filter, or run `bailiwick import stores FILE`."),
+    empty: ("No stores", "Press i to import stores from a CSV file."),
     // Named fields would describe each visible store as JSON, for every frame.
     fields: &[
         own(text("store", 12, 20, 0), |_, item| item.key().into()),
@@ -68,106 +71,35 @@ pub static SCREEN: Screen = Screen {
                     Cell::default()
                 }
             }),
-            own(text("", 9, 9, 2), default_word),
+            own(text("", 13, 13, 2), default_word),
         ],
         empty: ("No active groups", "Press 2, then n to create one."),
     }],
     awaits: |model| model.marking.as_ref().map(|_| ALL),
-    queries: |model| {
-        let mut queries = (RECORDS.queries)(model)?;
-        queries.extend(model.marking.clone().map(|query| {
-            Query::read(ALL, Read::ListAll(query, model.at(), MARKS_MAX), Fresh::Once)
-        }));
-        // To tell which marks a filter by a place hides, the places below it must be known.
-        if !model.marks(View::Allocate).is_empty()
-            && model.filter_text(View::Allocate).contains(':')
-        {
-            queries.extend(places::queries(model));
-        }
-        Ok(queries)
-    },
-    respond: |model, _, _, result| {
-        model.marking = None;
-        match result {
-            Ok(Response::ListAll(rows, more)) => {
-                let marks = model.marks.entry(View::Allocate).or_default();
-                let before = marks.rows.len();
-                // An open range would take them back.
-                marks.range = None;
-                marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
-                let added = counted((marks.rows.len() - before) as u64, "store");
-                let (tone, rest) = if more {
-                    (Tone::Warn, format!("; more than {MARKS_MAX} match, so narrow the filter"))
-                } else {
-                    (Tone::Plain, String::new())
-                };
-                model.notify(tone, format!("{added} marked{rest}"));
-            }
-            Ok(_) => {}
-            Err(error) => model.notify(Tone::Bad, format!("cannot mark the stores: {error}")),
-        }
-    },
+    queries,
+    respond: mark_loaded_stores,
     refresh_derived: marks::refresh,
     close: |model| marks::cancel_range(model) || (RECORDS.close)(model),
     trail: BLANK.trail,
-    draw: |model, canvas, area| {
-        let [lists, foot] =
-            Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
-        let both: [Draw; 2] = [
-            |model, canvas, area| draw_rows(model, canvas, area, 0, "Stores"),
-            |model, canvas, area| draw_rows(model, canvas, area, 1, "Groups"),
-        ];
-        panes(model, canvas, lists, [5, 2], both);
-        footer(model, canvas, foot);
-    },
+    draw,
     ..RECORDS
 };
 
 const KEYS: &[Binding] = &[
-    MAKE_DEFAULT,
     MARK,
-    RANGE,
-    Binding::new(
-        "mark-all",
-        "*",
-        "Mark all",
-        "Mark all stores that match the filter",
-        |model, _| {
-            // The filter may change before the answer is there.
-            let Ok((list, text)) = parse_stores(model.filter_text(View::Allocate)) else { return };
-            let query = ListQuery {
-                org: model.org.clone(),
-                list,
-                text,
-                anchor: Default::default(),
-                limit: PAGE_ROWS_MAX,
-            };
-            model.requests.forget(ALL);
-            model.marking = Some(query);
-        },
-    )
-    .when(|model| {
-        parse_stores(model.filter_text(View::Allocate))
-            .map(|_| ())
-            .map_err(|_| "the filter is invalid")
-    }),
-    UNMARK,
     Binding::change(
         "allocate",
         "a",
         "Allocate",
         "Allocate a group to the marked or selected stores",
-        |model, _| match model.item().cloned() {
-            Some(group @ Item::Group { .. }) => allocate_group(model, &group),
-            _ => Picker::open_for_row(
-                model,
-                "Select a group to allocate",
-                View::Groups,
-                allocate_group,
-            ),
-        },
+        pick_group,
     )
     .when(has_stores),
+    MAKE_DEFAULT,
+    UNMARK,
+    Binding::new("mark-all", "*", "Mark all", "Mark all stores that match the filter", mark_all)
+        .when(has_valid_filter),
+    RANGE,
     Binding::change(
         "inherit",
         "C",
@@ -181,19 +113,7 @@ const KEYS: &[Binding] = &[
         "f",
         "Pick filter",
         "Pick a zone, concept or group to filter by",
-        |model, _| {
-            Picker::open(
-                model,
-                "Filter by zone, concept or group",
-                &[View::Zones, View::Concepts, View::Groups],
-                |model, item| {
-                    let column = id(item).map_or("", |id| id.kind().trim_start_matches("access-"));
-                    let text =
-                        with_column(model.filter_text(View::Allocate), column, Some(&item.key()));
-                    model.set_filter(View::Allocate, &text);
-                },
-            );
-        },
+        pick_filter,
     )
     .rowless(),
     Binding::change(
@@ -212,40 +132,10 @@ const KEYS: &[Binding] = &[
         "m",
         "Move",
         "Move the marked or selected stores to another zone",
-        |model, _| {
-            Picker::open_for_row(
-                model,
-                "Select the destination zone",
-                View::Zones,
-                |model, item| {
-                    let Item::Zone { zone, .. } = item else { return };
-                    let row = |store: &StoreCode| StoreRow {
-                        zone: Field::To(zone.code.clone()),
-                        ..StoreRow::new(store.clone())
-                    };
-                    let command = |org, stores: &[StoreCode]| Command::PutStores {
-                        org,
-                        mode: PutMode::Edit,
-                        rows: stores.iter().map(row).collect(),
-                    };
-                    stage_chosen(model, &format!("move {{}} to {}", zone.name), command);
-                },
-            );
-        },
+        |model, _| Picker::open_for_row(model, "Select the destination zone", View::Zones, move_to),
     )
     .when(has_stores),
-    Binding::new(
-        "open",
-        "enter",
-        "",
-        "Open the store's details or the group's matrix",
-        |model, _| match model.item().cloned() {
-            Some(Item::Store { store, .. }) => {
-                show_filtered(model, View::Stores, store.code.as_str())
-            }
-            _ => matrix::open_in_force(model),
-        },
-    ),
+    Binding::new("open", "enter", "", "Open the store's details or the group's grants", open),
 ];
 
 /// Suspends or resumes the marked stores, else the object under the cursor. Also a key of other screens.
@@ -278,6 +168,120 @@ pub const SUSPEND: Binding = Binding::change(
     _ if model.view == View::Allocate => has_stores(model),
     _ => Ok(()),
 });
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let mut queries = (RECORDS.queries)(model)?;
+    queries.extend(
+        model.marking.clone().map(|query| {
+            Query::read(ALL, Read::ListAll(query, model.at(), MARKS_MAX), Fresh::Once)
+        }),
+    );
+    // To tell which marks a filter by a place hides, the places below it must be known.
+    if !model.marks(View::Allocate).is_empty() && model.filter_text(View::Allocate).contains(':') {
+        queries.extend(places::queries(model));
+    }
+    Ok(queries)
+}
+
+fn mark_loaded_stores(
+    model: &mut Model,
+    _: QueryKey,
+    _: &Read,
+    result: Result<Response, CallError>,
+) {
+    model.marking = None;
+    match result {
+        Ok(Response::ListAll(rows, more)) => {
+            let marks = model.marks.entry(View::Allocate).or_default();
+            let before = marks.rows.len();
+            // An open range would take them back.
+            marks.range = None;
+            marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
+            let added = counted((marks.rows.len() - before) as u64, "store");
+            let (tone, rest) = if more {
+                (Tone::Warn, format!("; more than {MARKS_MAX} match, so narrow the filter"))
+            } else {
+                (Tone::Plain, String::new())
+            };
+            model.notify(tone, format!("{added} marked{rest}"));
+        }
+        Ok(_) => {}
+        Err(error) => model.notify(Tone::Bad, format!("cannot mark the stores: {error}")),
+    }
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let [lists, foot] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
+    let both: [Draw; 2] = [
+        |model, canvas, area| draw_rows(model, canvas, area, 0, "Stores"),
+        |model, canvas, area| draw_rows(model, canvas, area, 1, "Groups"),
+    ];
+    panes(model, canvas, lists, [5, 2], both);
+    footer(model, canvas, foot);
+}
+
+fn mark_all(model: &mut Model, _: &mut Effects) {
+    // The filter may change before the answer is there.
+    let Ok((list, text)) = parse_stores(model.filter_text(View::Allocate)) else { return };
+    let query = ListQuery {
+        org: model.org.clone(),
+        list,
+        text,
+        anchor: Default::default(),
+        limit: PAGE_ROWS_MAX,
+    };
+    model.requests.forget(ALL);
+    model.marking = Some(query);
+}
+
+fn has_valid_filter(model: &Model) -> Result<(), &'static str> {
+    parse_stores(model.filter_text(View::Allocate)).map(|_| ()).map_err(|_| "the filter is invalid")
+}
+
+/// Allocates the group under the cursor, or else one from a picker.
+fn pick_group(model: &mut Model, _: &mut Effects) {
+    match model.item().cloned() {
+        Some(group @ Item::Group { .. }) => allocate_group(model, &group),
+        _ => {
+            Picker::open_for_row(model, "Select a group to allocate", View::Groups, allocate_group)
+        }
+    }
+}
+
+fn pick_filter(model: &mut Model, _: &mut Effects) {
+    let views = [View::Zones, View::Concepts, View::Groups];
+    Picker::open(model, "Filter by zone, concept or group", &views, filter_by);
+}
+
+fn filter_by(model: &mut Model, item: &Item) {
+    let column = id(item).map_or("", |id| id.kind().trim_start_matches("access-"));
+    let text = with_column(model.filter_text(View::Allocate), column, Some(&item.key()));
+    model.set_filter(View::Allocate, &text);
+}
+
+fn move_to(model: &mut Model, item: &Item) {
+    let Item::Zone { zone, .. } = item else { return };
+    let row = |store: &StoreCode| StoreRow {
+        zone: Field::To(zone.code.clone()),
+        ..StoreRow::new(store.clone())
+    };
+    let command = |org, stores: &[StoreCode]| Command::PutStores {
+        org,
+        mode: PutMode::Edit,
+        rows: stores.iter().map(row).collect(),
+    };
+    stage_chosen(model, &format!("move {{}} to {}", zone.name), command);
+}
+
+fn open(model: &mut Model, _: &mut Effects) {
+    match model.item().cloned() {
+        Some(Item::Store { store, .. }) => {
+            show_filtered(model, View::Stores, store.code.as_str());
+            *pane_mut(model) = 1;
+        }
+        _ => matrix::open_in_force(model),
+    }
+}
 
 fn has_stores(model: &Model) -> Result<(), &'static str> {
     if model.marking.is_some() {
@@ -497,6 +501,14 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     };
     let line = parts.into_iter().flatten().collect::<Vec<_>>().join(" · ");
     canvas.text((area.x + 1, area.y), area.width.saturating_sub(1), &line, style);
+    // A narrow terminal shows one list at a time, so this says where the other one is.
+    let hint = if pane(model) > 0 { "← stores" } else { "→ access groups" };
+    let x = area.right().saturating_sub(width(hint) + 1);
+    if model.is_narrow() && area.x + width(&line) + 3 <= x {
+        canvas.text((x, area.y), width(hint), hint, theme.key);
+        let to = Target::Pane(u8::from(pane(model) == 0));
+        canvas.target(Rect { x, width: width(hint), ..area }, to);
+    }
 }
 
 /// Whether an object is active, or will be after the staged edits. It is closed if a place above it is suspended.

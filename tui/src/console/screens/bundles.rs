@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bailiwick_policy::command::Reference;
 use bailiwick_policy::object::{Control, Meta, Object, PermissionSet, Role};
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
+use bailiwick_policy::platform::PrivilegeKind;
 
 use super::matrix::{EDIT, NEW, NEW_LIKE, OPEN, Sheet, TICKS, staged_id};
 use super::prelude::*;
@@ -86,7 +87,7 @@ pub static SET_SHEET: Sheet = Sheet {
     },
     rows: List::Modules,
     row: "sub-module",
-    columns: &["View", "Create", "Edit", "Delete", "Approval"],
+    columns: &["View", "Create", "Edit", "Delete", "Approve"],
     values: TICKS,
     value: |item, module, column| {
         let Item::Set { set, .. } = item else { return 0 };
@@ -94,6 +95,7 @@ pub static SET_SHEET: Sheet = Sheet {
         u8::from(grant.is_some_and(|grant| grant.actions.contains(action(column))))
     },
     offered: |row, column| matches!(row, Item::Module { module } if module.offered.contains(action(column))),
+    group: module_group,
     beside: &[],
     command: |cells, org, name, description| {
         let Item::Set { set, .. } = &cells.bundle.item else { return None };
@@ -137,6 +139,27 @@ pub static SET_SHEET: Sheet = Sheet {
     },
 };
 
+fn module_group(row: &Item) -> Option<(&str, &str)> {
+    let Item::Module { module } = row else { return None };
+    Some(styled::split_module(module.id.as_str()))
+}
+
+fn scope_group(row: &Item) -> Option<(&str, &str)> {
+    let Item::Scope { scope, domain, .. } = row else { return None };
+    let rest = scope.as_str().strip_prefix(&**domain).and_then(|rest| rest.strip_prefix('.'));
+    Some((domain, rest.unwrap_or(scope.as_str())))
+}
+
+fn privilege_group(row: &Item) -> Option<(&str, &str)> {
+    let Item::Privilege { privilege } = row else { return None };
+    let group = match privilege.kind {
+        PrivilegeKind::Application => "Application privileges",
+        PrivilegeKind::Endpoint => "Endpoint privileges",
+        PrivilegeKind::Internal => "User privileges",
+    };
+    Some((group, privilege.id.as_str()))
+}
+
 fn action(column: u8) -> Actions {
     Action::ALL.get(usize::from(column)).map_or(Actions::empty(), |action| (*action).into())
 }
@@ -166,11 +189,8 @@ pub static CONTROL_SHEET: Sheet = Sheet {
         )
     },
     offered: |_, _| true,
-    beside: &[
-        field("domain", 8, 20, 1),
-        field("includes", 10, 40, 2),
-        field("description", 10, 60, 3),
-    ],
+    group: scope_group,
+    beside: &[field("description", 11, 50, 1), field("includes", 16, 70, 2)],
     command: |cells, org, name, description| {
         let Item::Control { control, .. } = &cells.bundle.item else { return None };
         let (verb, scopes) = cells.ticks(&control.scopes);
@@ -220,7 +240,8 @@ pub static ROLE_SHEET: Sheet = Sheet {
         )
     },
     offered: |_, _| true,
-    beside: &[field("kind", 10, 12, 2), named("description", "description", 16, 70, 1)],
+    group: privilege_group,
+    beside: &[field("description", 11, 100, 1)],
     command: |cells, org, name, description| {
         let Item::Role { role, .. } = &cells.bundle.item else { return None };
         let (verb, rights) = cells.ticks(&role.rights);

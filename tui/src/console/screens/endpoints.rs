@@ -155,7 +155,7 @@ fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
         if to == 0 {
             return model.notify(
                 Tone::Warn,
-                format!("{resource} ({class}) grants nothing: set a level in the matrix first"),
+                format!("{resource} ({class}) grants nothing: set a level in its cell first"),
             );
         }
         let narrow = match (how(endpoints), before) {

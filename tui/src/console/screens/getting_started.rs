@@ -35,8 +35,8 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                     )
                 }
                 _ => format!(
-                    "{} has no permission to view this screen.\n\nPress 6 twice to see your \
-                     permissions and whom to contact.",
+                    "{} has no permission to view this screen.\n\nPress Q to see your \
+                     rights and whom to contact.",
                     who.label
                 ),
             },

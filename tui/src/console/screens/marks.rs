@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::prelude::*;
+use crate::console::effect::Effects;
+use crate::console::navigation::step;
 
 /// The marked records of a view.
 #[derive(Clone, Debug, Default)]
@@ -14,14 +16,8 @@ pub struct Marks {
 }
 
 pub const MARK: Binding =
-    Binding::new("mark", "space", "Mark", "Mark or unmark the row", |model, _| {
-        let Some(item) = record(model).cloned() else { return };
-        let marks = model.marks.entry(model.view).or_default();
-        if marks.range.take().is_none() && marks.rows.remove(&item.key()).is_none() {
-            marks.rows.insert(item.key(), item);
-        }
-    })
-    .when(|model| is_in_list(model).and_then(|()| in_reach(model)));
+    Binding::new("mark", "space", "Mark", "Mark or unmark the row, and move down", toggle_mark)
+        .when(|model| is_in_list(model).and_then(|()| in_reach(model)));
 
 pub const RANGE: Binding =
     Binding::new("range", "v", "Range", "Start or end a range of marks", |model, _| {
@@ -47,6 +43,19 @@ pub const UNMARK: Binding = Binding::new(
 )
 .when(|model| if model.marks(model.view).is_empty() { Err("no rows are marked") } else { Ok(()) })
 .rowless();
+
+/// Ends a range, or else toggles the mark of the row and moves to the next one.
+fn toggle_mark(model: &mut Model, _: &mut Effects) {
+    let Some(item) = record(model).cloned() else { return };
+    let marks = model.marks.entry(model.view).or_default();
+    if marks.range.take().is_some() {
+        return;
+    }
+    if marks.rows.remove(&item.key()).is_none() {
+        marks.rows.insert(item.key(), item);
+    }
+    step(model, 1);
+}
 
 fn is_in_list(model: &Model) -> Result<(), &'static str> {
     if pane(model) > 0 { Err("press left to return to the list") } else { Ok(()) }

@@ -1,6 +1,7 @@
 //! Zones, concepts and tills as lists. The tree shows how they are nested.
 
 use super::prelude::*;
+use super::tills;
 use crate::cli::args::{PlaceVerb, TillVerb};
 
 /// The note of the forms for zones and concepts.
@@ -60,9 +61,13 @@ pub static TILLS: Screen = Screen {
     fields: &[
         field("id", 12, 30, 0),
         field("name", 14, 40, 1),
-        own(text("status", 9, 9, 2), status),
+        own(text("group", 14, 30, 2), tills::group_cell),
+        own(text("from", 9, 18, 4), tills::origin_cell),
+        own(text("status", 9, 9, 3), status),
     ],
-    tabs: &[ABOUT, MAY_DO, HISTORY],
+    tabs: SUBJECT_TABS,
+    queries: tills::queries,
+    respond: tills::respond,
     ..RECORDS
 };
 

@@ -1,17 +1,28 @@
-//! The screen for any kind of record: a filtered list, and beside it tabs about the record under the cursor. `RECORDS` has the
-//! defaults, and each screen names what differs.
+//! The screen for any kind of record: a filtered list, from which a record opens with its tabs.
+//! `RECORDS` has the defaults, and each screen names what differs.
+
+mod card;
+mod forms;
+mod overview;
+pub mod report_tabs;
+pub mod styled;
+mod transfer;
+mod view;
 
 use std::cell::LazyCell;
 
+use bailiwick_policy::object::UserType;
 use bailiwick_policy::scopes::Tier;
-use bailiwick_rpc::api::{AuditEntry, AuditQuery};
-use ratatui::text::Span;
 
+pub use self::forms::*;
+use self::report_tabs::ReportTab;
+pub use self::view::{draw_list_above_summary, draw_rows};
 use super::access_groups::default_word;
 use super::prelude::*;
-use super::{Draw, panes};
-use crate::cli::args::{Usage, WhatCan};
+use super::rights;
+use crate::console::effect::Effects;
 use crate::console::filter::{split, status};
+use crate::console::listing::Listing;
 use crate::show;
 
 /// A column and its content: the field of this name as the command line shows it, unless a function makes the cells.
@@ -42,133 +53,73 @@ pub const fn own(column: Column, cell: fn(&Model, &Item) -> Cell) -> Field {
     Field { column, name: "", cell: Some(cell) }
 }
 
-/// A tab beside the list.
+/// A tab of an open record.
 pub enum Tab {
-    Text(&'static str, fn(&Model, &Item) -> Vec<TextLine>),
-    /// A list of objects that belong to the record: its name, the list for the rows chosen so far (the record, then the one of
-    /// each list tab before), its columns, and the message for an empty list.
+    Overview,
+    /// What a user, an application, a store or a till may do.
+    Rights,
+    /// A list of objects that belong to the record.
     Rows {
         name: &'static str,
+        /// The list for the rows chosen so far: the record, then the row of each earlier list tab.
         list: fn(&[&Item]) -> Option<List>,
         fields: &'static [Field],
+        /// The message for an empty list, and a hint.
         empty: (&'static str, &'static str),
     },
-    /// An answer of the cluster about the record.
+    Report(&'static ReportTab),
+    /// The output of a command about the record.
     Asked(&'static str, fn(&Model, &Item) -> Option<Read>),
 }
 
 impl Tab {
     fn name(&self) -> &'static str {
         match self {
-            Self::Text(name, _) | Self::Rows { name, .. } | Self::Asked(name, _) => name,
+            Self::Overview => "Overview",
+            Self::Rights => "Rights",
+            Self::Report(report) => report.name,
+            Self::Rows { name, .. } | Self::Asked(name, _) => name,
         }
     }
 }
 
-/// What is staged for a record, and all its fields as the command line shows them, except those in `but`.
-pub fn card(model: &Model, item: &Item, but: &[&str]) -> Vec<TextLine> {
-    let (theme, object, record) = (&model.theme, id(item), show::item(item));
-    let staged = model
-        .stage
-        .edits
-        .iter()
-        .filter(|staged| object.as_ref().is_some_and(|object| staged.is_about(object)));
-    let staged = staged.map(|staged| (format!("± staged: {}", staged.title()), theme.changed));
-    let fields =
-        record.as_object().into_iter().flatten().filter(|(name, _)| !but.contains(&name.as_str()));
-    let text = |name: &str, value: &serde_json::Value| match value.as_u64() {
-        Some(moment) if name.ends_with("_at") => ago(model.wall_ms, moment),
-        _ => show::word(value),
-    };
-    let texts = fields
-        .map(|(name, value)| (name.replace('_', " "), text(name, value)))
-        .filter(|(_, text)| !text.is_empty());
-    staged.chain(texts.map(|(name, text)| (format!("{name:<15} {text}"), theme.text))).collect()
-}
+pub const ABOUT: Tab = Tab::Overview;
+pub const MAY_DO: Tab = Tab::Rights;
+/// When each grant of the record was last used.
+pub const GRANTS: Tab = Tab::Report(&report_tabs::USAGE);
+/// The changes of the record, the newest first.
+pub const HISTORY: Tab = Tab::Report(&report_tabs::HISTORY);
 
-/// The tab for records that need no special one.
-pub const ABOUT: Tab = Tab::Text("Details", |model, item| card(model, item, &[]));
-
-/// The changes of a record, the newest first.
-pub const HISTORY: Tab = Tab::Asked("History", |model, item| {
-    let object = id(item)?;
-    Some(Read::Audit(AuditQuery {
-        org: object.org().cloned(),
-        object: Some(object),
-        max: 50,
-        at: model.at(),
-        ..AuditQuery::default()
-    }))
-});
-
-/// What a user, an application, a till or a store may do.
-pub const MAY_DO: Tab = Tab::Asked("Access", |model, item| {
-    let args = WhatCan { subject: Some(subject(item)?), ..WhatCan::default() };
-    tab_request(model, Subcommand::WhatCan(args))
-});
-
-/// Who has a bundle, or what a subject has, and when each grant was last used.
-pub const GRANTS: Tab = Tab::Asked("Last used", |model, item| {
-    let args = Usage { of: Some(id(item)?.to_string()), unused: None, limit: None };
-    tab_request(model, Subcommand::Usage(args))
-});
-
-/// The tabs of a user or an application.
+/// The tabs of a user, an application or a till.
 pub const SUBJECT_TABS: &[Tab] = &[ABOUT, MAY_DO, GRANTS, HISTORY];
 
 /// The columns of the user list.
 pub const USER_FIELDS: &[Field] = &[
     field("id", 10, 24, 0),
-    field("name", 14, 30, 1),
-    field("type", 8, 8, 2),
-    own(text("status", 9, 9, 3), super::allocate::status),
-    field("places", 10, 40, 4),
-    field("email", 12, 40, 5),
+    field("name", 14, 26, 1),
+    field("type", 8, 8, 3),
+    own(text("status", 9, 9, 4), super::allocate::status),
+    own(text("permission sets", 16, 36, 2), permission_sets),
+    field("places", 10, 24, 5),
+    field("email", 20, 40, 6),
 ];
 
-/// Requests the result of a subcommand, as wide as a tab.
-pub fn tab_request(model: &Model, command: impl Into<Invocation>) -> Option<Read> {
-    let columns = if model.is_narrow() { model.size.0 } else { model.size.0 * 2 / 5 - 2 };
-    Some(Read::Answer(Request { columns: usize::from(columns), ..request(model, command) }))
-}
+/// The view, the pane and the record that the cursor and the scroll position belong to.
+#[derive(Clone, Debug, Default)]
+pub struct OpenTab(Option<(View, u8, String)>);
 
 /// The defaults for a screen of records. `noun`, `list` and `fields` must be set.
 pub const RECORDS: Screen = Screen {
     filter: Some(COLUMNS),
     tabs: &[ABOUT, GRANTS, HISTORY],
     queries,
-    focus: |model| match (pane(model), shown_tab(model)) {
-        (pane @ 1.., Some((_, Tab::Rows { .. }))) => Focus::List(QueryKey::Rows(model.view, pane)),
-        (1.., _) => Focus::ListOverText(QueryKey::Rows(model.view, 0)),
-        (0, _) => Focus::List(QueryKey::Rows(model.view, 0)),
-    },
-    close: |model| {
-        let pane = pane_mut(model);
-        // From a list that depends on another, go back to that one.
-        let before = std::mem::replace(pane, if *pane > 2 { *pane - 1 } else { 0 });
-        before != *pane
-    },
-    trail: |model| {
-        let name = record(model).filter(|_| pane(model) > 0).map(name_of);
-        std::iter::once(model.view.title().to_owned()).chain(name).collect()
-    },
-    command_line: |model| {
-        let noun = model.view.screen().noun;
-        let list = model.lists.get(&QueryKey::Rows(model.view, pane(model)));
-        let shown = || {
-            Some(of_org(
-                model.org.as_ref(),
-                &[noun, "show", &record(model).filter(|_| pane(model) > 0)?.key()],
-            ))
-        };
-        list.and_then(|list| list_words(model, noun, &list.query.list, &list.query.text))
-            .or_else(shown)
-    },
-    draw: |model, canvas, area| {
-        let list: Draw =
-            |model, canvas, area| draw_rows(model, canvas, area, 0, model.view.title());
-        panes(model, canvas, area, [3, 2], [list, draw_tab]);
-    },
+    refresh_derived,
+    focus,
+    item: selected_item,
+    close,
+    trail,
+    command_line: equivalent_command,
+    draw: view::draw,
     ..BLANK
 };
 
@@ -221,16 +172,9 @@ pub fn has_record(model: &Model) -> Result<(), &'static str> {
     record(model).map(|_| ()).ok_or("no row selected")
 }
 
-pub const OPEN: Binding = Binding::new(
-    "open",
-    "enter",
-    "Details",
-    "Show details (tab switches to access, usage and history)",
-    |model, _| {
-        *pane_mut(model) = 1;
-    },
-)
-.when(has_item);
+pub const OPEN: Binding =
+    Binding::new("open", "enter", "Open", "Open the record, or fold a group of its rights", open)
+        .when(can_open);
 
 pub const NEW: Binding = Binding::create("new", "n", "Create", "Create an item", |model, _| {
     (model.view.screen().new)(model)
@@ -246,101 +190,54 @@ pub const REMOVE: Binding = Binding::change(
     "d delete",
     "Delete",
     "Delete the item and its dependants, with a preview",
-    |model, _| {
-        let target = match model.item() {
-            Some(Item::Scope { scope, tier: Tier::Tenant, .. }) => {
-                model.org.clone().map(|org| ObjectId::Scope(org, scope.clone()))
-            }
-            other => other.and_then(id),
-        };
-        let Some(target) = target else {
-            return model.notify(
-                Tone::Warn,
-                "this item belongs to the catalogue or an entity and cannot be deleted",
-            );
-        };
-        let command = Command::Remove { target: target.clone(), force: true };
-        pipeline::stage(
-            model,
-            [Staged {
-                target: Some(target.clone()),
-                ..Staged::new(format!("delete {target}"), command)
-            }],
-        );
-    },
+    remove,
 )
 .when(has_item);
 
-/// Stands for the record's key in the command line that [`ask`], [`fill`] and [`edit`] show.
-pub const IT: &str = "{}";
-
-fn with_key<'a>(words: &[&'a str], key: &'a str) -> Vec<&'a str> {
-    words.iter().map(|word| if *word == IT { key } else { *word }).collect()
+/// The keys of a screen: those of its tabs, its own, and those that import and export its records.
+pub fn keys_of(screen: &'static Screen) -> impl Iterator<Item = &'static Binding> {
+    let has_rights = screen.tabs.iter().any(|tab| matches!(tab, Tab::Rights));
+    let of_tabs = if has_rights { rights::TAB_KEYS } else { &[] };
+    of_tabs.iter().chain(screen.keys).chain(transfer::keys(screen))
 }
 
-/// Runs the subcommand that `build` returns for the key of the record under the cursor.
-pub fn ask(model: &mut Model, words: &[&str], build: impl FnOnce(String) -> Subcommand) {
-    let Some(item) = record(model) else { return };
-    let (key, about) = (item.key(), id(item));
-    let command = Invocation::shown_as(build(key.clone()), &with_key(words, &key));
-    command_line::ask(model, command, about, None);
+fn can_open(model: &Model) -> Result<(), &'static str> {
+    match shown_tab(model) {
+        None => has_item(model),
+        Some(Tab::Rights) => rights::can_fold(model),
+        Some(_) => Err("the record is already open"),
+    }
 }
 
-/// Opens the form that creates a record of the current screen. See [`Form::command`].
-pub fn create<const N: usize>(
-    model: &mut Model,
-    note: &'static str,
-    lines: [(&'static str, &str); N],
-    build: impl Fn([FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
-) {
-    let noun = model.view.screen().noun;
-    let title = format!("New {}", noun.replace('-', " "));
-    Form::command(title, note, &[noun, "create"], lines, build).open(model);
+fn open(model: &mut Model, fx: &mut Effects) {
+    match shown_tab(model) {
+        Some(Tab::Rights) => rights::fold(model, fx),
+        _ => *pane_mut(model) = 1,
+    }
 }
 
-/// Opens a form about the record under the cursor. `build` also receives the record's key.
-pub fn fill<const N: usize, I: Into<Invocation>>(
-    model: &mut Model,
-    title: &str,
-    note: &'static str,
-    words: &[&str],
-    lines: [(&'static str, &str); N],
-    build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
-) {
-    let Some(item) = record(model) else { return };
-    form_about(item, title, note, words, lines, build).open(model);
-}
-
-/// Opens a form that edits the record under the cursor. Each line has a label and the name of the
-/// field that it starts with. `build` receives only the lines that were changed.
-pub fn edit<const N: usize>(
-    model: &mut Model,
-    note: &'static str,
-    words: &[&str],
-    lines: [(&'static str, &str); N],
-    build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
-) {
-    let Some(item) = record(model) else { return };
-    let texts = lines.map(|(label, field)| (label, typed(item, field)));
-    let lines = texts.each_ref().map(|(label, text)| (*label, text.as_str()));
-    Form { only_changed: true, ..form_about(item, "Edit", note, words, lines, build) }.open(model);
-}
-
-fn form_about<const N: usize, I: Into<Invocation>>(
-    item: &Item,
-    title: &str,
-    note: &'static str,
-    words: &[&str],
-    lines: [(&'static str, &str); N],
-    build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
-) -> Form {
-    let (title, key) = (format!("{title}: {}", name_of(item)), item.key());
-    let words = with_key(words, &key);
-    let build = {
-        let key = key.clone();
-        move |entries| build(key.clone(), entries)
+fn remove(model: &mut Model, _: &mut Effects) {
+    let target = match model.item() {
+        Some(Item::Scope { scope, tier: Tier::Tenant, .. }) => {
+            model.org.clone().map(|org| ObjectId::Scope(org, scope.clone()))
+        }
+        other => other.and_then(id),
     };
-    Form { about: Some(item.clone()), ..Form::command(title, note, &words, lines, build) }
+    let Some(target) = target else {
+        return model.notify(
+            Tone::Warn,
+            "this item belongs to the catalogue or an entity and cannot be deleted",
+        );
+    };
+    let command = Command::Remove { target: target.clone(), force: true };
+    let staged = Staged::new(format!("delete {target}"), command);
+    pipeline::stage(model, [Staged { target: Some(target), ..staged }]);
+}
+
+/// Requests the output of a subcommand, as wide as a tab.
+pub fn tab_request(model: &Model, command: impl Into<Invocation>) -> Option<Read> {
+    let columns = usize::from(model.size.0.saturating_sub(4));
+    Some(Read::Answer(Request { columns, ..request(model, command) }))
 }
 
 /// A field of a record, as the command line shows it.
@@ -348,32 +245,14 @@ pub fn value(item: &Item, name: &str) -> String {
     show::item(item).get(name).map(show::word).unwrap_or_default()
 }
 
-/// A field of a record as a flag takes it: several values are separated by a sign alone, without blanks.
-pub fn typed(item: &Item, name: &str) -> String {
-    match show::item(item).get(name) {
-        Some(serde_json::Value::Array(values)) => values
-            .iter()
-            .map(show::word)
-            .collect::<Vec<_>>()
-            .join(if name == "external_ids" { ";" } else { "," }),
-        one => one.map(show::word).unwrap_or_default(),
-    }
-}
-
-/// What the record has first in a field that lists its grants; none if it has none.
-pub fn first_held(model: &Model, name: &str) -> Option<String> {
-    let held = value(record(model)?, name);
-    held.split([' ', ',']).next().filter(|first| !first.is_empty()).map(str::to_owned)
-}
-
-/// Shows the records of a view that a filter lets through.
+/// Shows the records of a view that match a filter.
 pub fn show_filtered(model: &mut Model, view: View, filter: &str) {
     go(model, view);
     *pane_mut(model) = 0;
     model.set_filter(view, filter);
 }
 
-/// The pane that has the focus.
+/// The pane that has the focus: 0 is the list, and the others are the tabs of the open record.
 pub fn pane(model: &Model) -> u8 {
     model.panes.get(&model.view).copied().unwrap_or(0)
 }
@@ -387,75 +266,15 @@ pub fn record(model: &Model) -> Option<&Item> {
     model.row(QueryKey::Rows(model.view, 0))
 }
 
-/// The tab that is shown: the first one while the list has the focus.
-fn shown_tab(model: &Model) -> Option<(u8, &'static Tab)> {
-    let pane = pane(model).max(1);
-    model.view.screen().tabs.get(usize::from(pane) - 1).map(|tab| (pane, tab))
+/// The tab that is shown; none while the list has the focus.
+pub fn shown_tab(model: &Model) -> Option<&'static Tab> {
+    model.view.screen().tabs.get(usize::from(pane(model)).checked_sub(1)?)
 }
 
 /// The name of a record, else its key.
 pub fn name_of(item: &Item) -> String {
-    Some(value(item, "name")).filter(|name| !name.is_empty()).unwrap_or_else(|| item.key())
-}
-
-fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    let Screen { list, tabs, needs_org, .. } = model.view.screen();
-    let key = |pane| QueryKey::Rows(model.view, pane);
-    let (list, text) = list(model.filter_text(model.view))?;
-    let main = Query::rows(model, key(0), list, text);
-    // Orgs belong to no org, and so do credentials of operators.
-    let mut queries = vec![if *needs_org { main } else { main.with(|query| query.org = None) }];
-    // Each list depends on those before it, up to the one that is shown.
-    let mut chosen = Vec::from_iter(record(model));
-    for (pane, tab) in (1..=pane(model).max(1)).zip(*tabs) {
-        if let Tab::Rows { list, .. } = tab {
-            let Some(list) = list(&chosen) else { break };
-            queries.push(Query::rows(model, key(pane), list, ""));
-            chosen.extend(model.row(key(pane)));
-        }
-    }
-    if let (Some(record), Some((pane, Tab::Asked(name, read)))) = (record(model), shown_tab(model))
-        && let Some(read) = read(model, record)
-    {
-        // The last use of grants is asked from all nodes, so ask only once.
-        let fresh = if *name == "Last used" { Fresh::Once } else { Fresh::OnChange };
-        queries.push(Query::read(QueryKey::Data(model.view, pane), read, fresh));
-    }
-    Ok(queries)
-}
-
-/// The answer to a question about what the cursor is on, or why there is none. Below an old one stands why there is no newer one.
-pub fn answered(model: &Model, key: QueryKey, read: &Read) -> Vec<TextLine> {
-    let theme = &model.theme;
-    let change = |entry: &AuditEntry| {
-        let undone = entry.undone_by.map(|by| format!(", undone in r{by}")).unwrap_or_default();
-        (
-            format!(
-                "r{}  {:<12} {} by {}{undone}",
-                entry.revision,
-                ago(model.wall_ms, entry.at.0),
-                entry.command,
-                entry.actor_label
-            ),
-            theme.text,
-        )
-    };
-    let error = model.requests.error(key);
-    let mut lines: Vec<TextLine> =
-        match model.requests.reply(key).filter(|(asked, _)| asked == read) {
-            Some((_, Response::Audit(reply))) => reply.entries.iter().map(change).collect(),
-            Some((_, Response::Answer(Answer::Lines(lines, _)))) => {
-                lines.iter().map(|line| (line.clone(), theme.text)).collect()
-            }
-            Some(_) => Vec::new(),
-            None => {
-                return vec![error.map_or(("Loading…".to_owned(), theme.dim), |error| {
-                    (format!("✗ {error}"), theme.bad)
-                })];
-            }
-        };
-    lines.extend(error.map(|error| (format!("▲ refresh failed: {error}"), theme.warn)));
-    lines
+    let name = value(item, "name");
+    if name.is_empty() { item.key() } else { name }
 }
 
 /// The columns of a pane's list, and the message for an empty one.
@@ -467,23 +286,6 @@ pub fn listed_in(view: View, pane: u8) -> (&'static [Field], (&'static str, &'st
     }
 }
 
-pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, title: &str) {
-    let (fields, empty) = listed_in(model.view, at);
-    let columns: Vec<Column> = fields.iter().map(|field| field.column).collect();
-    Table::new(title, &columns, at == pane(model)).list(
-        canvas,
-        area,
-        model,
-        QueryKey::Rows(model.view, at),
-        model.none(empty),
-        |_, item| Row {
-            cells: cells(model, fields, item),
-            marked: at == 0 && model.marks(model.view).contains_key(&item.key()),
-            changed: is_staged(model, item),
-        },
-    );
-}
-
 pub fn cells(model: &Model, fields: &[Field], item: &Item) -> Vec<Cell> {
     let record = LazyCell::new(|| show::item(item));
     let cell = |field: &Field| match field.cell {
@@ -493,38 +295,141 @@ pub fn cells(model: &Model, fields: &[Field], item: &Item) -> Vec<Cell> {
     fields.iter().map(cell).collect()
 }
 
-fn draw_tab(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
-    let (Some(record), Some((pane, tab))) = (record(model), shown_tab(model)) else {
-        canvas.titled(area, "Details", "", false);
-        return;
-    };
-    let inner = canvas.titled(area, &name_of(record), "", self::pane(model) > 0);
-    let [tabs, below] = Layout::vertical([Constraint::Length(1), Constraint::Min(0)]).areas(inner);
-    let names = model.view.screen().tabs.iter().zip(1..).map(|(tab, at)| {
-        // The brackets mark the tab on terminals without styles.
-        let (text, style) = if at == pane {
-            (format!("[{}]", tab.name()), theme.accent)
-        } else {
-            (format!(" {} ", tab.name()), theme.dim)
-        };
-        Span::styled(text, style)
-    });
-    canvas.spans(tabs, names.collect());
-    let lines = match tab {
-        Tab::Text(_, text) => {
-            folded(text(model, record), usize::from(below.width.saturating_sub(1)))
+fn permission_sets(model: &Model, item: &Item) -> Cell {
+    let Item::User { user } = item else { return Cell::default() };
+    let mut sets: Vec<&str> = user.more().sets.iter().map(|grant| grant.set.as_str()).collect();
+    sets.dedup();
+    match sets.as_slice() {
+        _ if user.user_type == UserType::Owner => Cell::new("all rights", model.theme.dim),
+        [] => Cell::new("·", model.theme.dim),
+        [set] => (*set).into(),
+        _ => format!("{}: {}", sets.len(), sets.join(", ")).into(),
+    }
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let Screen { list, tabs, needs_org, .. } = model.view.screen();
+    let key = |pane| QueryKey::Rows(model.view, pane);
+    let (list, text) = list(model.filter_text(model.view))?;
+    let main = Query::rows(model, key(0), list, text);
+    // Organisations and the credentials of operators belong to no organisation.
+    let mut queries = vec![if *needs_org { main } else { main.with(|query| query.org = None) }];
+    // Each list depends on those before it, up to the one that is shown.
+    let mut chosen = Vec::from_iter(record(model));
+    for (pane, tab) in (1..=pane(model).max(1)).zip(*tabs) {
+        if let Tab::Rows { list, .. } = tab {
+            let Some(list) = list(&chosen) else { break };
+            queries.push(Query::rows(model, key(pane), list, ""));
+            chosen.extend(model.row(key(pane)));
         }
-        Tab::Asked(_, read) => read(model, record)
-            .map(|read| answered(model, QueryKey::Data(model.view, pane), &read))
-            .unwrap_or_default(),
-        Tab::Rows { name, .. } => {
-            // A list may depend on the row chosen in the tab before.
-            let chosen = model.row(QueryKey::Rows(model.view, pane - 1)).filter(|_| pane > 1);
-            let title =
-                chosen.map_or_else(|| (*name).to_owned(), |row| format!("{name} of {}", row.key()));
-            return draw_rows(model, canvas, below, pane, &title);
-        }
+    }
+    if let Some(read) = tab_read(model) {
+        // Usage is collected from all nodes, so it is read only once.
+        let fresh = if matches!(read, Read::Usage(_)) { Fresh::Once } else { Fresh::OnChange };
+        queries.push(Query::read(tab_key(model), read, fresh));
+    }
+    Ok(queries)
+}
+
+/// The query of the open tab, unless that is a list.
+fn tab_key(model: &Model) -> QueryKey {
+    QueryKey::Data(model.view, pane(model))
+}
+
+fn tab_read(model: &Model) -> Option<Read> {
+    let record = record(model)?;
+    match shown_tab(model)? {
+        Tab::Overview | Tab::Rows { .. } => None,
+        Tab::Rights => Some(rights::read(model, subject(record)?)),
+        Tab::Report(report) => (report.read)(model, record).ok(),
+        Tab::Asked(_, read) => read(model, record),
+    }
+}
+
+/// The response for the open tab; none while the last one is about another record.
+fn tab_response(model: &Model) -> Option<&Response> {
+    let (read, response) = model.requests.reply(tab_key(model))?;
+    let is_current = match (read, tab_read(model)?) {
+        // A change from this console asks for a newer revision of the same history.
+        (Read::Audit(old), Read::Audit(new)) => old.object == new.object,
+        // Output is asked for again when the width of the terminal changes.
+        (Read::Answer(old), Read::Answer(new)) => old.command == new.command,
+        (old, new) => *old == new,
     };
-    canvas.scrolled(below, &lines, model.cursor(model.view).scroll);
+    is_current.then_some(response)
+}
+
+fn is_list_loading(model: &Model) -> bool {
+    model.lists.get(&QueryKey::Rows(model.view, 0)).is_none_or(Listing::is_expected)
+}
+
+fn refresh_derived(model: &mut Model) {
+    let key = record(model).map(Item::key);
+    // The filter belongs to the list, and an empty list has no record to show.
+    if model.is_filtering || key.is_none() && !is_list_loading(model) {
+        model.panes.remove(&model.view);
+    }
+    let shown = key.map(|key| (model.view, pane(model), key));
+    if model.open_tab.0 != shown {
+        model.cursors.remove(&model.view);
+        model.open_tab = OpenTab(shown);
+    }
+    if let Some(Tab::Rights) = shown_tab(model) {
+        rights::refresh(model);
+    }
+}
+
+fn focus(model: &Model) -> Focus {
+    match shown_tab(model) {
+        Some(Tab::Rows { .. }) => Focus::List(QueryKey::Rows(model.view, pane(model))),
+        // Keys that are typed ahead wait for the record that they are meant for.
+        Some(_) if is_list_loading(model) => Focus::List(QueryKey::Rows(model.view, 0)),
+        Some(Tab::Overview | Tab::Asked(..)) => Focus::Text,
+        Some(Tab::Rights) => rights::focus(model),
+        Some(Tab::Report(_)) => Focus::Rows(tab_response(model).map_or(0, report_tabs::row_count)),
+        None => Focus::List(QueryKey::Rows(model.view, 0)),
+    }
+}
+
+fn selected_item(model: &Model) -> Option<&Item> {
+    match shown_tab(model) {
+        Some(Tab::Rows { .. }) => model.row(QueryKey::Rows(model.view, pane(model))),
+        _ => record(model),
+    }
+}
+
+/// The list tab before the open one, if the open one is a list too and so depends on it.
+fn parent_list(model: &Model) -> Option<u8> {
+    let before = model.view.screen().tabs.get(usize::from(pane(model)).checked_sub(2)?)?;
+    let are_lists = matches!((before, shown_tab(model)?), (Tab::Rows { .. }, Tab::Rows { .. }));
+    are_lists.then(|| pane(model) - 1)
+}
+
+fn close(model: &mut Model) -> bool {
+    let to = parent_list(model).unwrap_or(0);
+    std::mem::replace(pane_mut(model), to) != to
+}
+
+fn trail(model: &Model) -> Vec<String> {
+    let mut trail = vec![model.view.title().to_owned()];
+    if pane(model) > 0 {
+        trail.extend(record(model).map(name_of));
+        let parent = parent_list(model).and_then(|at| model.row(QueryKey::Rows(model.view, at)));
+        trail.extend(parent.map(Item::key));
+    }
+    trail
+}
+
+fn equivalent_command(model: &Model) -> Option<Vec<String>> {
+    let noun = model.view.screen().noun;
+    if let Some(Tab::Rights) = shown_tab(model) {
+        return rights::equivalent_command(model);
+    }
+    let list = model.lists.get(&QueryKey::Rows(model.view, pane(model)));
+    match list.and_then(|list| list_words(model, noun, &list.query.list, &list.query.text)) {
+        None if pane(model) > 0 => {
+            Some(of_org(model.org.as_ref(), &[noun, "show", &record(model)?.key()]))
+        }
+        words => words,
+    }
 }

@@ -1,38 +1,29 @@
-//! Stores, each with tabs about it: the group in force, its place, its ids, its tills, who may manage it, and its history.
+//! Stores, each with its rights, its tills, the users who manage it, and its history.
 
 use bailiwick_policy::object::Store;
 
 use super::allocate::group_cells;
-use super::matrix;
 use super::places::create_till;
 use super::prelude::*;
-use crate::cli::args::{Asked, BreakGlass, StoreFields, StoreVerb, SubjectOf, WhoCan};
+use crate::cli::args::{BreakGlass, StoreFields, StoreVerb};
+use crate::console::effect::Effects;
 use crate::console::filter::{STORE_COLUMNS, parse_stores};
 use crate::parse::parse_lifetime;
 
 /// The pane of the tills.
-const TILLS_PANE: u8 = 2;
+const TILLS_PANE: u8 = 3;
 
 pub static SCREEN: Screen = Screen {
     title: "Stores",
     parent: |_| Some(View::Allocate),
     keys: &[
-        Binding::new(
-            "open",
-            "enter",
-            "Matrix",
-            "Open the matrix of the store's effective access group",
-            |model, _| matrix::open_in_force(model),
-        ),
+        OPEN,
         Binding::create(
             "new",
             "n",
             "Create",
             "Create a store (on the Tills tab: a till)",
-            |model, fx| match record(model).map(Item::key) {
-                Some(store) if pane(model) == TILLS_PANE => new_till(model, &store),
-                _ => (NEW.run)(model, fx),
-            },
+            new_store_or_till,
         ),
         Binding::change_record(
             "edit",
@@ -56,13 +47,17 @@ pub static SCREEN: Screen = Screen {
     new: new_store,
     edit: edit_store,
     list: parse_stores,
-    empty: ("No stores", "Press esc to clear the filter, or run `bailiwick import stores FILE`."),
+    empty: ("No stores", "Press i to import stores, or n to create one."),
     fields: &[
         named("store", "code", 12, 20, 0),
         field("name", 16, 32, 1),
-        own(text("status", 9, 9, 2), status),
+        field("zone", 7, 14, 4),
+        own(text("group", 14, 30, 2), |model, item| group_cells(model, item).0),
+        own(text("from", 9, 18, 5), |model, item| group_cells(model, item).1),
+        own(figure("tills", 5, 6), |_, item| value(item, "tills").into()),
+        own(text("status", 9, 9, 3), status),
     ],
-    tabs: &[Tab::Text("Details", about), TILLS, Tab::Asked("Managers", managers), MAY_DO, HISTORY],
+    tabs: &[ABOUT, MAY_DO, TILLS, Tab::Report(&report_tabs::MANAGERS), GRANTS, HISTORY],
     ..RECORDS
 };
 
@@ -88,30 +83,11 @@ pub fn of(item: &Item) -> Option<&Arc<Store>> {
     if let Item::Store { store, .. } = item { Some(store) } else { None }
 }
 
-/// The group in force and where the store has it from, followed by all fields of the store.
-fn about(model: &Model, item: &Item) -> Vec<TextLine> {
-    let (group, from) = group_cells(model, item);
-    let from = if from.text.is_empty() { String::new() } else { format!(" ({})", from.text) };
-    let first = (format!("{:<14} {}{from}", "access group", group.text), model.theme.accent);
-    std::iter::once(first)
-        .chain(card(
-            model,
-            item,
-            &["access_group", "effective_group", "group", "via", "observing", "observe"],
-        ))
-        .collect()
-}
-
-/// Requests the users who may edit a store.
-fn managers(model: &Model, store: &Item) -> Option<Read> {
-    let asked = Asked {
-        module: Some("Administration/Stores".to_owned()),
-        act: Some("edit".to_owned()),
-        place: Some(subject(store)?),
-        ..Asked::default()
-    };
-    let args = WhoCan { asked, kind: Some(SubjectOf::User), limit: Some(100) };
-    tab_request(model, Subcommand::WhoCan(args))
+fn new_store_or_till(model: &mut Model, _: &mut Effects) {
+    match record(model).map(Item::key) {
+        Some(store) if pane(model) == TILLS_PANE => new_till(model, &store),
+        _ => new_store(model),
+    }
 }
 
 fn new_store(model: &mut Model) {

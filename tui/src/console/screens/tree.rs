@@ -3,13 +3,18 @@
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::iter::successors;
 
 use bailiwick_policy::limits::TREE_LEVELS_MAX;
+use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::query::GroupFilter;
 use bailiwick_policy::state::Via;
 
 use super::access_groups::default_word;
 use super::prelude::*;
+use crate::console::effect::Effects;
+use crate::console::filter::{STORE_COLUMNS, parse_stores};
+use crate::console::listing::Listing;
 use crate::console::places;
 
 /// Children asked for at once. Stores in no zone are searched for among all stores, so a page is large. But it must stay smaller than
@@ -43,6 +48,8 @@ pub struct Tree {
     by_group: bool,
     open: BTreeSet<ObjectId>,
     rows: Vec<TreeRow>,
+    /// The filter that the rows were built for.
+    filter: String,
     /// Whether something has changed that the rows are made of.
     pub outdated: bool,
 }
@@ -62,132 +69,37 @@ fn list(model: &Model, branch: &ObjectId) -> List {
 
 /// The key of that list.
 fn key(model: &Model, branch: &ObjectId) -> QueryKey {
-    QueryKey::Branch(
-        BuildHasherDefault::<DefaultHasher>::default().hash_one((model.tree.by_group, branch)),
-    )
+    let is_filtered = matches!(branch, ObjectId::Org(_)) && !model.tree.filter.is_empty();
+    let identity = (model.tree.by_group, is_filtered, branch);
+    QueryKey::Branch(BuildHasherDefault::<DefaultHasher>::default().hash_one(identity))
 }
 
 pub static SCREEN: Screen = Screen {
     title: "Places",
     keys: KEYS,
     age_query: Some(QueryKey::Zones),
-    awaits: |model| {
-        let opened =
-            |row: &TreeRow| row.opens.clone().filter(|branch| model.tree.open.contains(branch));
-        let branch = current(model).and_then(|row| row.rest().cloned().or_else(|| opened(row)));
-        let keys = [Some(QueryKey::Zones), branch.map(|branch| key(model, &branch))];
-        keys.into_iter().flatten().find(|key| model.requests.answered(*key).is_none())
-    },
-    queries: |model| {
-        let children = |branch: &ObjectId| {
-            Query::rows(model, key(model, branch), list(model, branch), "")
-                .with(|list| list.limit = PAGE_ROWS)
-        };
-        Ok(places::queries(model)
-            .into_iter()
-            .chain(shown(model).into_iter().map(children))
-            .collect())
-    },
-    refresh_derived: |model| {
-        if std::mem::take(&mut model.tree.outdated) || model.tree.rows.is_empty() {
-            rebuild(model);
-        }
-        // A list loads the rows around its cursor.
-        let of = current(model).and_then(|row| row.of.as_ref()).map(|branch| key(model, branch));
-        if let (Some(key), Some(here)) = (of, model.item().map(Item::key))
-            && let Some(list) = model.lists.get_mut(&key)
-        {
-            list.go_to(&here);
-        }
-        // Whatever opens at the cursor or below it is shown from its start.
-        let rows = model.tree.rows.iter().skip(model.cursor(View::Tree).at).take(model.list_rows());
-        let below = rows
-            .filter_map(|row| row.opens.as_ref())
-            .filter(|branch| model.tree.open.contains(*branch))
-            .map(|branch| key(model, branch));
-        // An edge that is being read, or couldn't be, isn't asked for again at each message.
-        let is_idle = |key: &QueryKey| {
-            model.requests.since(*key).is_none() && model.requests.error(*key).is_none()
-        };
-        let below: Vec<QueryKey> = below.filter(is_idle).collect();
-        model
-            .lists
-            .iter_mut()
-            .filter(|(key, _)| below.contains(key))
-            .for_each(|(_, list)| list.go_to_edge(true));
-    },
+    filter: Some(STORE_COLUMNS),
+    awaits,
+    queries,
+    refresh_derived,
     focus: |model| Focus::Rows(model.tree.rows.len()),
     item: |model| current(model)?.item.as_ref().filter(|item| !matches!(item, Item::Org { .. })),
     sideways,
-    draw: |model, canvas, area| {
-        const COLUMNS: &[Column] = &[
-            text("place", 24, 60, 0),
-            text("name", 14, 40, 3),
-            text("contains", 20, 34, 2),
-            text("status", 10, 12, 1),
-        ];
-        let (title, other) = if model.tree.by_group {
-            ("By access group", "m: by zone")
-        } else {
-            ("By zone", "m: by group")
-        };
-        let branches = shown(model).into_iter().map(|branch| key(model, branch));
-        let error = std::iter::once(QueryKey::Zones)
-            .chain(branches)
-            .find_map(|key| model.requests.error(key));
-        let table = Table {
-            note: if error.is_none() { other.to_owned() } else { String::new() },
-            ..Table::new(title, COLUMNS, true)
-        };
-        table.rows(canvas, area, &model.tree.rows, Some(model.cursor(View::Tree)), |_, row| {
-            line(model, row)
-        });
-        if let Some(error) = error {
-            // It stands beside the title, where it hides no row.
-            canvas.text(
-                (area.x + 20, area.y),
-                area.width.saturating_sub(21),
-                &format!(" ▲ refresh failed: {error} "),
-                model.theme.warn,
-            );
-        }
-    },
-    command_line: |model| {
-        let children =
-            current(model).and_then(|row| row.opens.as_ref()).map(|branch| list(model, branch));
-        list_words(model, "zone", &children.unwrap_or(List::Zones), "")
-    },
+    draw,
+    command_line: equivalent_command,
     ..BLANK
 };
 
 const KEYS: &[Binding] = &[
     SUSPEND,
-    Binding::new(
-        "open",
-        "enter",
-        "Open",
-        "Expand or collapse a zone, group or store",
-        |model, _| {
-            let rest = current(model).and_then(TreeRow::rest).map(|branch| key(model, branch));
-            if let Some(list) = rest.and_then(|key| model.lists.get_mut(&key)) {
-                // At its end, a list loads more.
-                list.step(isize::MAX);
-            } else if let Some(branch) = current(model).and_then(|row| row.opens.clone()) {
-                toggle(model, branch);
-            }
-        },
-    )
-    .when(|model| current(model).map(|_| ()).ok_or("no row selected")),
+    Binding::new("open", "enter", "Open", "Expand or collapse a zone, group or store", open_row)
+        .when(|model| current(model).map(|_| ()).ok_or("no row selected")),
     Binding::new(
         "tree-mode",
         "T",
         "By group/zone",
         "Group the tree by zone or by access group",
-        |model, _| {
-            model.tree.by_group = !model.tree.by_group;
-            model.tree.rows.clear();
-            model.cursors.remove(&View::Tree);
-        },
+        toggle_grouping,
     ),
     Binding::new(
         "show-stores",
@@ -203,6 +115,184 @@ const KEYS: &[Binding] = &[
     .when(|model| filter_of(model).map(|_| ()).ok_or("select a zone, group or store")),
 ];
 
+fn awaits(model: &Model) -> Option<QueryKey> {
+    // Keys that are typed ahead wait for the matches of a new filter.
+    if let Some(matches) = filtered_root(model).map(|root| key(model, &root))
+        && model.lists.get(&matches).is_some_and(Listing::is_expected)
+    {
+        return Some(matches);
+    }
+    let opened =
+        |row: &TreeRow| row.opens.clone().filter(|branch| model.tree.open.contains(branch));
+    let branch = current(model).and_then(|row| row.rest().cloned().or_else(|| opened(row)));
+    let keys = [Some(QueryKey::Zones), branch.map(|branch| key(model, &branch))];
+    keys.into_iter().flatten().find(|key| model.requests.answered(*key).is_none())
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let mut queries = Vec::from(places::queries(model));
+    let root = filtered_root(model);
+    let mut lists = Vec::new();
+    if let Some(root) = &root {
+        lists.push((root, parse_stores(&model.tree.filter)?));
+    }
+    for branch in shown(model).into_iter().filter(|branch| Some(*branch) != root.as_ref()) {
+        lists.push((branch, (list(model, branch), String::new())));
+    }
+    for (branch, (list, text)) in lists {
+        let query = Query::rows(model, key(model, branch), list, text);
+        queries.push(query.with(|query| query.limit = PAGE_ROWS));
+    }
+    Ok(queries)
+}
+
+fn refresh_derived(model: &mut Model) {
+    if model.tree.filter != model.filter_text(View::Tree) {
+        model.tree.filter = model.filter_text(View::Tree).to_owned();
+        model.tree.rows.clear();
+        model.cursors.remove(&View::Tree);
+    }
+    if std::mem::take(&mut model.tree.outdated) || model.tree.rows.is_empty() {
+        rebuild(model);
+    }
+    // A list loads the rows around its cursor.
+    let of = current(model).and_then(|row| row.of.as_ref()).map(|branch| key(model, branch));
+    if let (Some(key), Some(here)) = (of, model.item().map(Item::key))
+        && let Some(list) = model.lists.get_mut(&key)
+    {
+        list.go_to(&here);
+    }
+    // Whatever opens at the cursor or below it is shown from its start.
+    let rows = model.tree.rows.iter().skip(model.cursor(View::Tree).at).take(model.list_rows());
+    let below = rows
+        .filter_map(|row| row.opens.as_ref())
+        .filter(|branch| model.tree.open.contains(*branch))
+        .map(|branch| key(model, branch));
+    // An edge that is being read, or couldn't be, isn't asked for again at each message.
+    let is_idle = |key: &QueryKey| {
+        model.requests.since(*key).is_none() && model.requests.error(*key).is_none()
+    };
+    let below: Vec<QueryKey> = below.filter(is_idle).collect();
+    model
+        .lists
+        .iter_mut()
+        .filter(|(key, _)| below.contains(key))
+        .for_each(|(_, list)| list.go_to_edge(true));
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    const COLUMNS: &[Column] = &[
+        text("place", 24, 60, 0),
+        text("name", 14, 40, 3),
+        text("contains", 20, 34, 2),
+        text("status", 10, 12, 1),
+    ];
+    let (title, other) = if model.tree.by_group {
+        ("By access group", "T: by zone")
+    } else {
+        ("By zone", "T: by group")
+    };
+    let (title, other) =
+        if filtered_root(model).is_some() { ("Matching places", "") } else { (title, other) };
+    if let Some(root) = filtered_root(model).filter(|_| model.tree.rows.is_empty()) {
+        let load = match parse_stores(&model.tree.filter) {
+            Ok(_) => model.load(key(model, &root)),
+            Err(why) => Load::Refused(why),
+        };
+        let inner = canvas.titled(area, title, "", true);
+        return absent(canvas, inner, &load, true, ("", ""));
+    }
+    let branches = shown(model).into_iter().map(|branch| key(model, branch));
+    let error =
+        std::iter::once(QueryKey::Zones).chain(branches).find_map(|key| model.requests.error(key));
+    let table = Table {
+        note: if error.is_none() { other.to_owned() } else { String::new() },
+        ..Table::new(title, COLUMNS, true)
+    };
+    table.rows(canvas, area, &model.tree.rows, Some(model.cursor(View::Tree)), |_, row| {
+        line(model, row)
+    });
+    if let Some(error) = error {
+        // It stands beside the title, where it hides no row.
+        canvas.text(
+            (area.x + 20, area.y),
+            area.width.saturating_sub(21),
+            &format!(" ▲ refresh failed: {error} "),
+            model.theme.warn,
+        );
+    }
+}
+
+fn equivalent_command(model: &Model) -> Option<Vec<String>> {
+    let children =
+        current(model).and_then(|row| row.opens.as_ref()).map(|branch| list(model, branch));
+    list_words(model, "zone", &children.unwrap_or(List::Zones), "")
+}
+
+fn open_row(model: &mut Model, _: &mut Effects) {
+    let rest = current(model).and_then(TreeRow::rest).map(|branch| key(model, branch));
+    if let Some(list) = rest.and_then(|key| model.lists.get_mut(&key)) {
+        // At its end, a list loads more.
+        list.step(isize::MAX);
+    } else if let Some(branch) = current(model).and_then(|row| row.opens.clone()) {
+        toggle(model, branch);
+    }
+}
+
+fn toggle_grouping(model: &mut Model, _: &mut Effects) {
+    model.tree.by_group = !model.tree.by_group;
+    model.tree.rows.clear();
+    model.cursors.remove(&View::Tree);
+    model.filters.remove(&View::Tree);
+}
+
+/// The organisation while a filter is set. Its children are then the stores that match.
+fn filtered_root(model: &Model) -> Option<ObjectId> {
+    if model.tree.filter.is_empty() { None } else { model.org.clone().map(ObjectId::Org) }
+}
+
+/// The rows for a filter: the zones that match, then the matching stores outside these zones.
+fn matching_rows(model: &Model, root: &ObjectId) -> Vec<TreeRow> {
+    let mut rows = Vec::new();
+    if parse_stores(&model.tree.filter).is_err() {
+        return rows;
+    }
+    let words = search_form(&model.tree.filter);
+    let zones: Vec<&Item> = places::loaded(model, QueryKey::Zones)
+        .unwrap_or_default()
+        .iter()
+        .filter(|item| {
+            matches!(item, Item::Zone { zone, .. }
+                if has_words(zone.code.as_str(), &words) || has_words(zone.name.as_str(), &words))
+        })
+        .collect();
+    let codes: BTreeSet<String> = zones.iter().map(|zone| zone.key()).collect();
+    let is_in_match = |item: &Item| {
+        let above = successors(zone_above(item), |code| {
+            zone_above(places::place(model, QueryKey::Zones, code)?)
+        });
+        above.take(TREE_LEVELS_MAX + 1).any(|code| codes.contains(code))
+    };
+    for zone in zones.iter().filter(|zone| !is_in_match(zone)) {
+        add_zone(model, zone, 0, &mut rows);
+    }
+    add_children_except(model, root, 0, &mut rows, &is_in_match);
+    // Only a list that continues needs a row for its rest.
+    if !model.lists.get(&key(model, root)).is_some_and(|list| list.more_after) {
+        rows.pop_if(|row| row.rest() == Some(root));
+    }
+    rows
+}
+
+/// The code of the zone that a store or a zone lies in.
+fn zone_above(item: &Item) -> Option<&str> {
+    match item {
+        Item::Store { store, .. } => store.zone.as_ref().map(|zone| zone.as_str()),
+        Item::Zone { zone, .. } => zone.parent.as_ref().map(|zone| zone.as_str()),
+        _ => None,
+    }
+}
+
 fn toggle(model: &mut Model, branch: ObjectId) {
     model.tree.outdated = true;
     if !model.tree.open.remove(&branch) {
@@ -217,33 +307,42 @@ fn add_zones(model: &Model, parent: Option<&str>, depth: u16, rows: &mut Vec<Tre
         return;
     }
     for item in places::zones_below(model, parent) {
-        let (Item::Zone { zone, stores, .. }, Some(branch)) = (item, id(item)) else { continue };
-        rows.push(TreeRow {
-            depth,
-            item: Some(item.clone()),
-            opens: Some(branch.clone()),
-            of: None,
-        });
-        if model.tree.open.contains(&branch) {
-            let before = rows.len();
-            add_zones(model, Some(zone.code.as_str()), depth + 1, rows);
-            // A zone that has only zones below it needs no note that it has no stores.
-            if rows.len() == before || *stores > 0 {
-                add_children(model, &branch, depth + 1, rows);
-            }
+        add_zone(model, item, depth, rows);
+    }
+}
+
+fn add_zone(model: &Model, item: &Item, depth: u16, rows: &mut Vec<TreeRow>) {
+    let (Item::Zone { zone, stores, .. }, Some(branch)) = (item, id(item)) else { return };
+    rows.push(TreeRow { depth, item: Some(item.clone()), opens: Some(branch.clone()), of: None });
+    if model.tree.open.contains(&branch) {
+        let before = rows.len();
+        add_zones(model, Some(zone.code.as_str()), depth + 1, rows);
+        // A zone that has only zones below it needs no note that it has no stores.
+        if rows.len() == before || *stores > 0 {
+            add_children(model, &branch, depth + 1, rows);
         }
     }
 }
 
 /// Adds the loaded children of a branch, with what is open in them.
 fn add_children(model: &Model, branch: &ObjectId, depth: u16, rows: &mut Vec<TreeRow>) {
+    let is_shown_in_zone = |item: &Item| {
+        matches!(branch, ObjectId::Org(_))
+            && zone_above(item)
+                .is_some_and(|zone| places::place(model, QueryKey::Zones, zone).is_some())
+    };
+    add_children_except(model, branch, depth, rows, &is_shown_in_zone);
+}
+
+fn add_children_except(
+    model: &Model,
+    branch: &ObjectId,
+    depth: u16,
+    rows: &mut Vec<TreeRow>,
+    is_left_out: &dyn Fn(&Item) -> bool,
+) {
     let (before, key) = (rows.len(), key(model, branch));
-    let is_in_zone = |item: &Item| matches!(item, Item::Store { store, .. } if store.zone.as_ref().is_some_and(|zone| places::place(model, QueryKey::Zones, zone.as_str()).is_some()));
-    for item in model
-        .rows(key)
-        .iter()
-        .filter(|item| !matches!(branch, ObjectId::Org(_)) || !is_in_zone(item))
-    {
+    for item in model.rows(key).iter().filter(|item| !is_left_out(item)) {
         let opens = id(item).filter(|id| !matches!(id, ObjectId::Till(..)));
         rows.push(TreeRow {
             depth,
@@ -284,7 +383,9 @@ fn rebuild(model: &mut Model) {
     let branch = ObjectId::Org(org.org.clone());
     let mut rows =
         vec![TreeRow { item: Some(Item::Org { org, stores, tills }), ..TreeRow::default() }];
-    if model.tree.by_group {
+    if let Some(root) = filtered_root(model) {
+        rows = matching_rows(model, &root);
+    } else if model.tree.by_group {
         add_children(model, &branch, 1, &mut rows);
     } else {
         add_zones(model, None, 1, &mut rows);

@@ -624,7 +624,7 @@ fn a_column_without_its_value_marks_nothing() {
 
 #[test]
 fn the_matrix_is_of_the_group_in_force_at_the_store() {
-    for keys in ["g", "enter enter"] {
+    for keys in ["g", "enter g"] {
         let mut driver = Driver::settled();
         driver.press("3 /").type_text("group:=self-checkout").press("enter").press(keys);
         assert_eq!(driver.sheet(), Some("self-checkout".to_owned()), "{}", driver.screen());
@@ -830,6 +830,6 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
             "{screen}"
         );
     }
-    driver.press("7 backtab");
+    driver.press("Q");
     assert!(driver.screen().contains("Ines, 0191 555 0100"), "{}", driver.screen());
 }

@@ -11,7 +11,6 @@ use super::reports::{apply, cell};
 use super::screens::narrowed;
 use super::world::{ORG, WALL_MS};
 use crate::api::CallError;
-use crate::cli::args::{Subcommand, WhoCan};
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::QueryKey;
 use crate::console::screen::View;
@@ -223,7 +222,8 @@ fn a_group_is_given_to_the_store_that_it_was_picked_for() {
 fn a_late_answer_takes_nobody_from_what_they_type() {
     let mut driver = Driver::over(staffed());
     driver.press("4");
-    quickly(&mut driver, "Q");
+    answers::what_can(&mut driver.model);
+    driver.wait(0);
     let late = driver.hold(answers::ANSWER);
     driver.press("3 /").type_text("zone:east");
     driver.waiting.extend(late);
@@ -247,11 +247,13 @@ fn a_late_answer_takes_nobody_from_what_they_type() {
 fn a_second_question_takes_the_place_of_the_first() {
     let mut driver = Driver::over(staffed());
     driver.press("4");
-    quickly(&mut driver, "Q");
+    answers::what_can(&mut driver.model);
+    driver.wait(0);
     let first = driver.hold(answers::ANSWER);
     driver.press("4 down");
     let second = driver.model.item().expect("a user").key();
-    driver.press("Q");
+    answers::what_can(&mut driver.model);
+    driver.wait(0).settle();
     driver.waiting.extend(first);
     driver.settle();
     assert!(
@@ -457,16 +459,13 @@ fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
 
 #[test]
 fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
-    let (mut driver, managers) = (Driver::settled(), QueryKey::Data(View::Stores, 3));
-    let is_limited = |subcommand: &Subcommand| {
-        matches!(subcommand, Subcommand::WhoCan(WhoCan { limit: Some(100), .. }))
-    };
-    driver.press("3 tab right tab tab").wait(6_000);
+    let (mut driver, managers) = (Driver::settled(), QueryKey::Data(View::Stores, 4));
+    driver.press("3 tab enter tab tab tab").wait(6_000);
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {
             Effect::Read { ticket, read, .. } if ticket.key == managers => {
                 assert!(
-                    matches!(&read, Read::Answer(request) if is_limited(&request.command.subcommand)),
+                    matches!(&read, Read::WhoCan(request) if request.max == 100),
                     "not everybody is read: {read:?}"
                 );
                 driver.send(Msg::Reply {
@@ -479,10 +478,10 @@ fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
     }
     let screen = driver.screen();
     assert!(
-        screen.contains("user:ines") && screen.contains("▲ refresh failed: no node answered"),
+        screen.contains("ines") && screen.contains("▲ refresh failed: no node answered"),
         "{screen}"
     );
-    quickly(&mut driver, "down");
+    quickly(&mut driver, "esc down enter tab tab tab");
     assert!(!driver.screen().contains("no node answered"), "{}", driver.screen());
 }
 
@@ -621,7 +620,7 @@ fn a_key_behind_the_opening_of_a_sheet_waits_for_its_bundle() {
         .press("enter enter 3 tab /")
         .type_text("group:=self-checkout")
         .press("enter");
-    quickly(&mut driver, "enter r");
+    quickly(&mut driver, "g r");
     driver.settle();
     assert_eq!(
         (driver.sheet().as_deref(), driver.model.stage.edits.len()),

@@ -197,7 +197,7 @@ fn who_may_see_little_is_told_so() {
 #[test]
 fn another_org_is_entered_when_nothing_is_staged() {
     let mut driver = Driver::over(staffed());
-    driver.press("3 space down").seconds(1);
+    driver.press("3 space").seconds(1);
     driver.press("A 8 tab end =");
     assert!(driver.screen().contains("discard the pending changes first"), "{}", driver.screen());
     assert_eq!(driver.model.org.as_ref().map(OrgCode::as_str), Some(ORG));

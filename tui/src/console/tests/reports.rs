@@ -306,11 +306,7 @@ fn questions_are_about_the_call_on_the_screen() {
             driver.screen()
         );
         driver.press(place).press("Q");
-        assert!(
-            driver.screen().contains("what-can --subject till:north-4/t1"),
-            "{}",
-            driver.screen()
-        );
+        assert!(driver.screen().contains("Rights › till:north-4/t1"), "{}", driver.screen());
         driver.press(place).press("c");
         let Some(Overlay::Form(form)) = &driver.model.overlay else {
             panic!("a form:\n{}", driver.screen())
@@ -335,7 +331,7 @@ fn silent_nodes_are_named_in_the_denies() {
 #[test]
 fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("group:=self-checkout").press("enter space down space o p");
+    driver.press("3 /").type_text("group:=self-checkout").press("enter space space o p");
     assert!(driver.screen().contains("observing"), "{}", driver.screen());
     apply(&mut driver);
     let sent = driver.sent.first().expect("it was sent");

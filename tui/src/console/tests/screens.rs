@@ -33,7 +33,7 @@ const WAYS: [Way; 12] = [
     Way {
         name: "allocate",
         go: |d| {
-            d.press("3 space down space down down space down");
+            d.press("3 space space down space");
         },
         slots: &[STORES, TARGETS],
     },
@@ -259,7 +259,7 @@ fn overlays() {
         ("palette", ":"),
         ("new-group", "2 n"),
         ("pick-zone", "3 f"),
-        ("pick-target", "3 space down a"),
+        ("pick-target", "3 space a"),
         ("confirm-plain", "2 end enter down b p enter"),
         ("confirm-loss", "2 end enter down n p enter"),
         ("confirm-typed", "2 end = p enter"),
@@ -372,7 +372,7 @@ fn states() {
         }),
         ("endpoints-marked", |d| {
             narrowed(d);
-            d.press("/").type_text("coupon").press("enter enter space down space down");
+            d.press("/").type_text("coupon").press("enter enter space space");
         }),
         ("store", |d| {
             d.press("3 enter");
@@ -415,7 +415,7 @@ fn narrowed_elsewhere(driver: &mut Driver) {
 #[test]
 fn too_small_keeps_the_selection() {
     let mut driver = Driver::settled();
-    driver.press("3 space down space down");
+    driver.press("3 space space");
     driver.size(50, 10);
     insta::assert_snapshot!("too-small", driver.screen());
     driver.press("space");

@@ -69,7 +69,7 @@ fn ag_16_ten_marked_stores_of_one_zone_are_one_change() {
     assert_eq!(driver.model.filter_text(View::Allocate), "zone:north");
     assert!(driver.model.rows(STORES).iter().all(|row| row.key().starts_with("north-")));
     for _ in 0..10 {
-        driver.press("space down");
+        driver.press("space");
     }
     driver.press("a").type_text("click").press("enter");
     assert_eq!(driver.model.stage.edits.len(), 1);
@@ -275,12 +275,10 @@ fn keys_typed_ahead_of_a_list_wait_for_it() {
     let mut driver = Driver::settled();
     driver.press("3");
     // The filter's answer is still on its way when the first mark is typed: it must not hit a row of the old list.
-    for key in
-        ["/", "z", "o", "n", "e", ":", "w", "e", "s", "t", "enter", "space", "down", "space", "a"]
-    {
+    for key in ["/", "z", "o", "n", "e", ":", "w", "e", "s", "t", "enter", "space", "space", "a"] {
         driver.send(Msg::Input(event_of(key)));
     }
-    assert!(driver.model.marks(View::Allocate).is_empty() && driver.model.typeahead.len() == 4);
+    assert!(driver.model.marks(View::Allocate).is_empty() && driver.model.typeahead.len() == 3);
     driver.settle();
     assert!(driver.model.typeahead.is_empty());
     assert_eq!(
@@ -356,7 +354,7 @@ fn a_paste_waits_behind_the_keys_typed_before_it() {
 #[test]
 fn marks_hidden_by_a_filter_are_counted() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("zone:east").press("enter space down space");
+    driver.press("3 /").type_text("zone:east").press("enter space space");
     driver.press("esc /").type_text("zone:west").press("enter space");
     assert_eq!((driver.model.marks(View::Allocate).len(), marks_hidden(&driver.model)), (3, 2));
     assert!(driver.screen().contains("2 hidden by the filter"), "{}", driver.screen());
@@ -398,7 +396,7 @@ fn only_active_groups_are_offered_and_a_staged_one_is_shown_by_its_name() {
 #[test]
 fn a_range_marks_both_ends_and_what_lies_between() {
     let mut driver = Driver::settled();
-    driver.press("3 down down space up v down down down up esc");
+    driver.press("3 down down space up up v down down down up esc");
     assert_eq!(
         driver.model.marks(View::Allocate).len(),
         1,
@@ -573,7 +571,7 @@ fn a_store_that_is_to_be_moved_says_so_in_its_row() {
 fn marked_stores_are_suspended_or_moved_as_one_change() {
     let mut driver = Driver::settled();
     let sent = |driver: &Driver| driver.sent.last().map(|sent| decode_command(&sent.command));
-    driver.press("3 space down space A");
+    driver.press("3 space space up A");
     assert!(driver.model.marks(View::Allocate).is_empty(), "{}", driver.screen());
     driver.press("A");
     assert_eq!(
@@ -589,7 +587,7 @@ fn marked_stores_are_suspended_or_moved_as_one_change() {
         "{:?}",
         sent(&driver)
     );
-    driver.press("3 home space down space m").type_text("west").press("enter p");
+    driver.press("3 home space space m").type_text("west").press("enter p");
     apply(&mut driver);
     assert!(
         matches!(sent(&driver), Some(Ok(Command::PutStores { rows, .. })) if rows.len() == 2),
@@ -722,7 +720,7 @@ fn a_range_whose_start_is_out_of_reach_does_nothing() {
     let world = with_stores(1_900);
     for key in ["space", "a", "C", "o", "A", "m"] {
         let mut driver = Driver::over(world.copy());
-        driver.press("3 space down v end").press(key);
+        driver.press("3 space v end").press(key);
         assert!(driver.screen().contains("the range is too long"), "{key}: {}", driver.screen());
         assert!(
             driver.model.stage.edits.is_empty()
@@ -923,14 +921,15 @@ fn a_store_has_a_page_of_its_own() {
     driver.press("3 /").type_text("group:=self-checkout").press("enter enter");
     assert_eq!(driver.model.view, View::Stores);
     assert!(
-        driver.screen().contains("access group   Self-checkout (explicit)"),
+        driver.screen().contains("Access group  Self-checkout")
+            && driver.screen().contains("explicit allocation"),
         "{}",
         driver.screen()
     );
     driver.press("right tab");
     assert!(driver.screen().contains("Front till 1"), "{}", driver.screen());
     driver.press("tab");
-    assert!(driver.screen().contains("user:ines"), "the owner may manage it: {}", driver.screen());
+    assert!(driver.screen().contains("ines"), "the owner may manage it: {}", driver.screen());
 }
 
 #[test]
@@ -938,7 +937,7 @@ fn enter_goes_from_a_group_to_the_tills_of_its_store() {
     let mut driver = Driver::settled();
     driver.press("2 end right tab enter");
     assert!(
-        driver.model.view == View::Groups && driver.screen().contains("Tills of north-4"),
+        driver.model.view == View::Groups && driver.screen().contains("Self-checkout › north-4"),
         "{}",
         driver.screen()
     );

@@ -68,7 +68,7 @@ fn what_is_staged_is_taken_back_though_others_have_done_it_meanwhile() {
 #[test]
 fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
     let mut driver = Driver::settled();
-    driver.press("3 space down space a").type_text("click").press("enter");
+    driver.press("3 space space a").type_text("click").press("enter");
     others(
         &mut driver,
         Command::Remove { target: ObjectId::Store(id(ORG), id("east-1")), force: true },
@@ -92,7 +92,7 @@ fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
 fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
     for (key, picked) in [("A", ""), ("m", "west")] {
         let mut driver = Driver::settled();
-        driver.press("3 space down space").press(key);
+        driver.press("3 space space").press(key);
         if !picked.is_empty() {
             driver.type_text(picked).press("enter");
         }

@@ -1,0 +1,94 @@
+//! Forms and commands about the selected record.
+
+use crate::console::screens::prelude::*;
+use crate::show;
+
+/// Stands for the record's key in the command line that [`ask`], [`fill`] and [`edit`] show.
+pub const IT: &str = "{}";
+
+fn with_key<'a>(words: &[&'a str], key: &'a str) -> Vec<&'a str> {
+    words.iter().map(|word| if *word == IT { key } else { *word }).collect()
+}
+
+/// Runs the subcommand that `build` returns for the key of the record under the cursor.
+pub fn ask(model: &mut Model, words: &[&str], build: impl FnOnce(String) -> Subcommand) {
+    let Some(item) = record(model) else { return };
+    let (key, about) = (item.key(), id(item));
+    let command = Invocation::shown_as(build(key.clone()), &with_key(words, &key));
+    command_line::ask(model, command, about, None);
+}
+
+/// Opens the form that creates a record of the current screen. See [`Form::command`].
+pub fn create<const N: usize>(
+    model: &mut Model,
+    note: &'static str,
+    lines: [(&'static str, &str); N],
+    build: impl Fn([FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
+) {
+    let noun = model.view.screen().noun;
+    let title = format!("New {}", noun.replace('-', " "));
+    Form::command(title, note, &[noun, "create"], lines, build).open(model);
+}
+
+/// Opens a form about the record under the cursor. `build` also receives the record's key.
+pub fn fill<const N: usize, I: Into<Invocation>>(
+    model: &mut Model,
+    title: &str,
+    note: &'static str,
+    words: &[&str],
+    lines: [(&'static str, &str); N],
+    build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
+) {
+    let Some(item) = record(model) else { return };
+    form_about(item, title, note, words, lines, build).open(model);
+}
+
+/// Opens a form that edits the record under the cursor. Each line has a label and the name of the
+/// field that it starts with. `build` receives only the lines that were changed.
+pub fn edit<const N: usize>(
+    model: &mut Model,
+    note: &'static str,
+    words: &[&str],
+    lines: [(&'static str, &str); N],
+    build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
+) {
+    let Some(item) = record(model) else { return };
+    let texts = lines.map(|(label, field)| (label, typed(item, field)));
+    let lines = texts.each_ref().map(|(label, text)| (*label, text.as_str()));
+    Form { only_changed: true, ..form_about(item, "Edit", note, words, lines, build) }.open(model);
+}
+
+fn form_about<const N: usize, I: Into<Invocation>>(
+    item: &Item,
+    title: &str,
+    note: &'static str,
+    words: &[&str],
+    lines: [(&'static str, &str); N],
+    build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
+) -> Form {
+    let (title, key) = (format!("{title}: {}", name_of(item)), item.key());
+    let words = with_key(words, &key);
+    let build = {
+        let key = key.clone();
+        move |entries| build(key.clone(), entries)
+    };
+    Form { about: Some(item.clone()), ..Form::command(title, note, &words, lines, build) }
+}
+
+/// A field of a record as a flag takes it: several values are separated by a sign alone, without blanks.
+pub fn typed(item: &Item, name: &str) -> String {
+    match show::item(item).get(name) {
+        Some(serde_json::Value::Array(values)) => values
+            .iter()
+            .map(show::word)
+            .collect::<Vec<_>>()
+            .join(if name == "external_ids" { ";" } else { "," }),
+        one => one.map(show::word).unwrap_or_default(),
+    }
+}
+
+/// What the record has first in a field that lists its grants; none if it has none.
+pub fn first_held(model: &Model, name: &str) -> Option<String> {
+    let held = value(record(model)?, name);
+    held.split([' ', ',']).next().filter(|first| !first.is_empty()).map(str::to_owned)
+}

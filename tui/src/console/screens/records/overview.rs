@@ -1,0 +1,387 @@
+//! The overview of each kind of record: what matters most comes first, and timestamps come last.
+
+use std::collections::BTreeMap;
+
+use bailiwick_policy::access::{Class, Grant, Levels};
+use bailiwick_policy::ids::{ResourceId, Tick};
+use bailiwick_policy::object::{
+    Application, Credential, CredentialKind, Group, Meta, PermissionSet, RoleGrant, Store, User,
+    UserGroup, UserType,
+};
+use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::scopes::Tier;
+use bailiwick_policy::state::Via;
+
+use super::card::Card;
+use super::styled::{self, Spans};
+use crate::console::screens::access_groups::default_word;
+use crate::console::screens::bundles::is_predefined;
+use crate::console::screens::prelude::*;
+use crate::console::screens::tills;
+use crate::show;
+
+/// The name, the type and the status of a record.
+pub fn heading(model: &Model, item: &Item) -> Spans {
+    let theme = &model.theme;
+    let name = match item {
+        Item::Credential { credential } => credential.label.to_string(),
+        Item::Proposal { .. } => value(item, "command"),
+        _ => name_of(item),
+    };
+    let mut spans = vec![(name, theme.title), (format!(" · {}", kind(item)), theme.dim)];
+    let status = match (item, status(model, item)) {
+        (Item::Credential { credential }, _) => credential_status(model, credential),
+        (_, status) if status.text == "active" => Cell::new(status.text, theme.good),
+        (_, status) => status,
+    };
+    for cell in [status, default_word(model, item)] {
+        if !cell.text.is_empty() {
+            spans.extend([(" · ".to_owned(), theme.dim), (cell.text, cell.style)]);
+        }
+    }
+    spans
+}
+
+pub fn card<'a>(model: &'a Model, item: &Item) -> Card<'a> {
+    let mut card = Card::new(&model.theme);
+    card.section("Staged");
+    if let Some(object) = id(item) {
+        for staged in model.stage.edits.iter().filter(|staged| staged.is_about(&object)) {
+            card.styled("", format!("± {}", staged.title()), model.theme.changed);
+        }
+    }
+    card.section("Description");
+    card.fact("", value(item, "description"));
+    add_details(&mut card, model, item);
+    card.section("Record");
+    card.fact("ID", item.key());
+    if let Some(object) = show::object_of(item.clone()).filter(|_| !is_predefined(item)) {
+        add_timestamps(&mut card, model, object.meta());
+    }
+    card
+}
+
+pub fn user_kind(user_type: UserType) -> &'static str {
+    match user_type {
+        UserType::Owner => "owner",
+        UserType::Admin => "admin",
+        UserType::Standard => "standard user",
+    }
+}
+
+fn kind(item: &Item) -> String {
+    let origin = if is_predefined(item) { "predefined" } else { "custom" };
+    match item {
+        Item::User { user } => user_kind(user.user_type).to_owned(),
+        Item::Group { group, .. } => format!("{} access group", group.kind),
+        Item::Set { standard: true, .. } => "standard permission set".to_owned(),
+        Item::Set { .. } => "custom permission set".to_owned(),
+        Item::Control { .. } => format!("{origin} access control"),
+        Item::Role { .. } => format!("{origin} role"),
+        Item::Application { application, .. } => application.kind.to_string(),
+        Item::Org { .. } => "organisation".to_owned(),
+        Item::Scope { .. } => "scope".to_owned(),
+        other => id(other).map(|id| id.kind().replace('-', " ")).unwrap_or_default(),
+    }
+}
+
+fn credential_status(model: &Model, credential: &Credential) -> Cell {
+    if credential.revoked {
+        Cell::new("revoked", model.theme.warn)
+    } else if credential.bounds.not_after.is_some_and(|end| end.0 <= model.wall_ms) {
+        Cell::new("expired", model.theme.warn)
+    } else {
+        Cell::new("active", model.theme.good)
+    }
+}
+
+fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
+    match item {
+        Item::Org { org, stores, tills } => {
+            card.section("Organisation");
+            card.fact("Stores", count(*stores));
+            card.fact("Tills", count(*tills));
+            let mode = if org.default_observe { " (observe mode)" } else { "" };
+            let group = org.default_group.as_ref().map_or("none", |group| group.as_str());
+            card.fact("Default group", format!("{group}{mode}"));
+        }
+        Item::Zone { stores, below, closed_by, .. }
+        | Item::Concept { stores, below, closed_by, .. } => {
+            card.section("Stores");
+            add_closure(card, model, closed_by.as_ref());
+            card.fact("Direct", count(*stores));
+            card.fact("In total", count(*below));
+            card.section("Hierarchy");
+            let parent = value(item, "parent");
+            card.fact("Parent", if parent.is_empty() { "none (top level)" } else { &parent });
+        }
+        Item::Store { store, tills, closed_by, .. } => {
+            card.section("Access");
+            add_closure(card, model, closed_by.as_ref());
+            add_effective_group(card, model, item);
+            card.fact("Tills", count(*tills));
+            add_location(card, item, store);
+        }
+        Item::Till { till, closed_by } => {
+            card.section("Access");
+            add_closure(card, model, closed_by.as_ref());
+            card.fact("Store", &till.store);
+            if let Some(store) = tills::store_of(model, item) {
+                add_effective_group(card, model, store);
+            }
+        }
+        Item::Resource { data, config, .. } => {
+            card.section("Endpoints");
+            card.fact("Data", count(*data));
+            card.fact("Config", count(*config));
+        }
+        Item::Group { group, explicit, inherited, .. } => {
+            card.section("Stores");
+            card.fact("Allocated", count(*explicit));
+            card.fact("Inheriting", count(*inherited));
+            add_grants(card, model, group);
+        }
+        Item::User { user } => add_user(card, model, user),
+        Item::UserGroup { group, members } => add_user_group(card, model, group, *members),
+        Item::Application { application, keys } => add_application(card, model, application, *keys),
+        Item::Set { set, users, .. } => add_set(card, model, set, *users),
+        Item::Control { control, groups, .. } => {
+            card.section("Assigned to");
+            card.fact("User groups", count(*groups));
+            card.optional("Audience", control.audience);
+            add_list(card, "Scopes", &control.scopes);
+        }
+        Item::Role { role, internal, users, applications, .. } => {
+            card.section("Assigned to");
+            card.fact("Applications", count(*applications));
+            if *internal {
+                card.fact("Users", count(*users));
+            }
+            add_list(card, "Privileges", &role.rights);
+        }
+        Item::Scope { tier, domain, own, implies, .. } => {
+            card.section("Scope");
+            card.fact("Domain", domain);
+            card.fact("Covers", if *own { "the holder's own records" } else { "all records" });
+            let origin = match tier {
+                Tier::Platform => "the platform",
+                Tier::Tenant => "the organisation",
+                Tier::Generated => "a custom entity",
+            };
+            card.fact("Defined by", origin);
+            add_list(card, "Includes", implies);
+        }
+        Item::Entity { scopes, .. } => add_list(card, "Scopes", scopes),
+        Item::Credential { credential } => add_credential(card, credential),
+        Item::Proposal { proposal } => {
+            card.section("Proposal");
+            card.fact("Proposed by", value(item, "proposed_by"));
+            card.optional("Reason", proposal.reason.as_ref());
+            card.fact("Expires", styled::date_and_time(proposal.until));
+        }
+        // No screen opens these as records.
+        Item::Endpoint { .. }
+        | Item::Module { .. }
+        | Item::Privilege { .. }
+        | Item::Settings { .. }
+        | Item::Override { .. }
+        | Item::Platform { .. } => {}
+    }
+}
+
+fn add_closure(card: &mut Card<'_>, model: &Model, closed_by: Option<&Place>) {
+    if let Some(place) = closed_by {
+        let text = format!("▲ Closed: {} {} is suspended", place.level(), place.code());
+        card.styled("", text, model.theme.warn);
+    }
+}
+
+fn add_effective_group(card: &mut Card<'_>, model: &Model, item: &Item) {
+    let Item::Store { store, group, via, over, .. } = item else { return };
+    let theme = &model.theme;
+    let Some((_, name)) = group else {
+        return card.styled("Access group", "▲ none: every request is denied", theme.warn);
+    };
+    card.styled("Access group", name, theme.title);
+    let is_inherited = *via == Some(Via::Default);
+    match over {
+        Some(over) => {
+            let text = format!("▲ break-glass until {}", styled::date_and_time(over.until));
+            card.styled("Applies as", text, theme.warn);
+            let before = over.before.as_ref().map_or("the default", |(group, _)| group.as_str());
+            card.fact("Returns to", before);
+        }
+        None if is_inherited => card.fact("Applies as", "inherited default"),
+        None => card.fact("Applies as", "explicit allocation"),
+    }
+    let observes = if is_inherited { model.default_observes() } else { store.observe };
+    if observes {
+        card.styled("Mode", "▲ observing: denials are logged, not enforced", theme.warn);
+    }
+}
+
+fn add_location(card: &mut Card<'_>, item: &Item, store: &Store) {
+    card.section("Location");
+    card.optional("Zone", store.zone.as_ref());
+    card.optional("Concept", store.concept.as_ref());
+    let fields = [
+        ("Latitude", "latitude"),
+        ("Longitude", "longitude"),
+        ("Time zone", "time_zone"),
+        ("Language", "language"),
+        ("Currency", "currency"),
+        ("External IDs", "external_ids"),
+    ];
+    let record = show::item(item);
+    for (label, field) in fields {
+        card.optional(label, record.get(field).map(show::word));
+    }
+}
+
+fn add_grants(card: &mut Card<'_>, model: &Model, group: &Group) {
+    let theme = &model.theme;
+    card.section("Grants");
+    if group.wildcard {
+        return card.fact("", "Read and Write on all current and future resources");
+    }
+    if group.grants.is_empty() {
+        return card.styled("", "none", theme.dim);
+    }
+    let mut resources: BTreeMap<&ResourceId, Vec<&Grant>> = BTreeMap::new();
+    for grant in group.grants.iter() {
+        resources.entry(&grant.resource).or_default().push(grant);
+    }
+    for (resource, grants) in resources {
+        let mut spans = Spans::new();
+        for class in Class::ALL {
+            let grant = grants.iter().find(|grant| grant.class == class);
+            let levels = grant.map_or(Levels::empty(), |grant| grant.levels);
+            let is_limited = grant.is_some_and(|grant| grant.narrow.is_some());
+            spans.push((format!("{class} "), theme.dim));
+            spans.extend(styled::levels(theme, levels, is_limited));
+            spans.push((" ".to_owned(), theme.dim));
+        }
+        spans.pop();
+        card.spans(resource.as_str(), spans);
+    }
+}
+
+fn add_user(card: &mut Card<'_>, model: &Model, user: &User) {
+    let (theme, more) = (&model.theme, user.more());
+    card.section("Access");
+    if user.user_type == UserType::Owner {
+        card.fact("Rights", "all, everywhere");
+    } else if more.places.is_empty() {
+        card.styled("Places", "▲ none: the user cannot act anywhere", theme.warn);
+    } else {
+        card.fact("Places", styled::places(&more.places));
+    }
+    card.fact("Audience", more.audience);
+    card.optional("Designation", more.designation.as_ref().map(|designation| &designation.name));
+    card.section("Permission sets");
+    for grant in &more.sets {
+        add_assignment(card, model, grant.set.as_str(), Some(&grant.places), grant.bounds);
+    }
+    if more.sets.is_empty() && user.user_type != UserType::Owner {
+        card.styled("", "none", theme.dim);
+    }
+    card.section("User groups");
+    for membership in &more.groups {
+        add_assignment(card, model, membership.group.as_str(), None, membership.bounds);
+    }
+    add_roles(card, model, &more.roles);
+    card.section("Contact");
+    let profile = &more.profile;
+    let parts = [&profile.title, &profile.first, &profile.middle, &profile.last];
+    card.fact("Full name", parts.into_iter().flatten().cloned().collect::<Vec<_>>().join(" "));
+    card.optional("Email", more.email.as_ref());
+    card.optional("Mobile", profile.mobile.as_ref());
+}
+
+fn add_user_group(card: &mut Card<'_>, model: &Model, group: &UserGroup, members: u64) {
+    card.section("Members");
+    card.fact("Users", count(members));
+    card.fact("Audience", group.audience);
+    card.section("Access controls");
+    for grant in group.controls.iter() {
+        add_assignment(card, model, grant.control.as_str(), Some(&grant.places), grant.bounds);
+    }
+    if group.controls.is_empty() {
+        card.styled("", "none", model.theme.dim);
+    }
+}
+
+fn add_application(card: &mut Card<'_>, model: &Model, application: &Application, keys: u64) {
+    card.section("Access");
+    card.fact("Valid keys", count(keys));
+    card.optional("Access group", application.group.as_ref());
+    card.fact("Owned by", if application.external { "a third party" } else { "the organisation" });
+    card.optional("Source", application.source.as_ref());
+    add_roles(card, model, &application.roles);
+    add_list(card, "Roles without effect", &application.inert_roles);
+    add_list(card, "Scopes", &application.scopes);
+}
+
+fn add_set(card: &mut Card<'_>, model: &Model, set: &PermissionSet, users: u64) {
+    card.section("Assigned to");
+    card.fact("Users", count(users));
+    for grant in set.grants.iter() {
+        let (module, name) = styled::split_module(grant.module.as_str());
+        card.section(module);
+        card.styled(name, styled::action_names(grant.actions), model.theme.good);
+    }
+}
+
+fn add_credential(card: &mut Card<'_>, credential: &Credential) {
+    card.section("Credential");
+    let holder = match &credential.kind {
+        CredentialKind::Operator => "a platform operator".to_owned(),
+        CredentialKind::User { user, .. } => format!("user {user}"),
+        CredentialKind::EnforcementPoint { .. } => "an enforcement point".to_owned(),
+        CredentialKind::Application { application, .. } => format!("application {application}"),
+        CredentialKind::Invitation { user, .. } => format!("user {user} (invitation)"),
+    };
+    card.fact("Held by", holder);
+    card.optional("Organisation", credential.kind.org());
+    card.optional("Valid from", credential.bounds.not_before.map(styled::date_and_time));
+    let expiry = credential.bounds.not_after.map(styled::date_and_time);
+    card.fact("Expires", expiry.as_deref().unwrap_or("never"));
+}
+
+fn add_roles(card: &mut Card<'_>, model: &Model, roles: &[RoleGrant]) {
+    card.section("Roles");
+    for grant in roles {
+        add_assignment(card, model, grant.role.as_str(), None, grant.bounds);
+    }
+}
+
+fn add_assignment(
+    card: &mut Card<'_>,
+    model: &Model,
+    name: &str,
+    places: Option<&[Place]>,
+    bounds: Bounds,
+) {
+    let mut parts = vec![name.to_owned()];
+    parts.extend(places.map(styled::places));
+    parts.push(styled::period(model.wall_ms, bounds));
+    parts.retain(|part| !part.is_empty());
+    let style = if bounds.hold(Tick(model.wall_ms)) { model.theme.text } else { model.theme.dim };
+    card.styled("", parts.join(" · "), style);
+}
+
+fn add_list(card: &mut Card<'_>, title: &str, entries: &[impl ToString]) {
+    card.section(title);
+    for entry in entries {
+        card.fact("", entry.to_string());
+    }
+}
+
+fn add_timestamps(card: &mut Card<'_>, model: &Model, meta: &Meta) {
+    let event = |at: Tick, by: &str| format!("{} by {by}", ago(model.wall_ms, at.0));
+    card.fact("Created", event(meta.created_at, &meta.created_by));
+    if (meta.updated_at, &meta.updated_by) != (meta.created_at, &meta.created_by) {
+        card.fact("Updated", event(meta.updated_at, &meta.updated_by));
+    }
+    card.fact("Revision", format!("r{}", meta.revision));
+}

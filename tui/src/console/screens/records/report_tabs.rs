@@ -1,0 +1,202 @@
+//! The tabs that show a report about a record as a table: Usage, History and Managers.
+
+use bailiwick_policy::outcome::Change;
+use bailiwick_rpc::api::{
+    AbleRow, AuditEntry, AuditQuery, CheckContext, UsageReply, UsageRequest, UsageRow,
+    WhoCanRequest,
+};
+
+use crate::console::reasons;
+use crate::console::screens::prelude::*;
+use crate::show;
+
+/// The most changes that History lists.
+const HISTORY_ENTRIES: usize = 50;
+/// The most users that Managers lists.
+const MANAGER_ROWS: usize = 100;
+
+pub struct ReportTab {
+    pub name: &'static str,
+    /// The request for a record, or why the report is not available.
+    pub read: fn(&Model, &Item) -> Result<Read, &'static str>,
+    pub columns: &'static [Column],
+    /// The message for a report without rows.
+    pub empty: &'static str,
+}
+
+pub const USAGE: ReportTab = ReportTab {
+    name: "Usage",
+    read: read_usage,
+    columns: &[text("last used", 10, 12, 0), text("kind", 10, 18, 1), text("grant", 40, 140, 0)],
+    empty: "No grants are in force",
+};
+
+pub const HISTORY: ReportTab = ReportTab {
+    name: "History",
+    read: read_history,
+    columns: &[
+        text("revision", 8, 8, 1),
+        text("when", 10, 12, 0),
+        text("by", 12, 24, 2),
+        text("command", 16, 24, 3),
+        text("change", 30, 140, 0),
+    ],
+    empty: "No changes are visible in the audit log",
+};
+
+/// The users who may edit a store.
+pub const MANAGERS: ReportTab = ReportTab {
+    name: "Managers",
+    read: read_managers,
+    columns: &[text("user", 16, 36, 0), text("may edit this store because", 30, 60, 0)],
+    empty: "No visible user may edit this store",
+};
+
+pub(super) fn row_count(response: &Response) -> usize {
+    match response {
+        Response::Usage(reply) => reply.rows.len(),
+        Response::Audit(reply) => reply.entries.len(),
+        Response::WhoCan(reply) => reply.rows.len(),
+        _ => 0,
+    }
+}
+
+pub(super) fn row(model: &Model, response: &Response, at: usize) -> Vec<Cell> {
+    let cells = match response {
+        Response::Usage(reply) => reply.rows.get(at).map(|row| usage_row(model, row)),
+        Response::Audit(reply) => reply.entries.get(at).map(|entry| history_row(model, entry)),
+        Response::WhoCan(reply) => reply.rows.get(at).map(|row| manager_row(model, row)),
+        _ => None,
+    };
+    cells.unwrap_or_default()
+}
+
+/// The lines below the table: the selected row in full, and what the report leaves out.
+pub(super) fn notes(model: &Model, response: &Response, at: usize) -> Vec<TextLine> {
+    let theme = &model.theme;
+    let mut notes = Vec::new();
+    match response {
+        Response::Usage(reply) => {
+            notes.extend(reply.rows.get(at).map(|row| (row.grant.replace('`', ""), theme.text)));
+            notes.push(usage_coverage(model, reply));
+        }
+        Response::Audit(reply) => {
+            if let Some(entry) = reply.entries.get(at) {
+                notes.push((describe_change(model, entry), theme.text));
+                let reason = entry.reason.as_ref().map(|reason| format!(" · reason: {reason}"));
+                let when = styled::date_and_time(entry.at);
+                let line = format!("{when} · {}{}", entry.command, reason.unwrap_or_default());
+                notes.push((line, theme.dim));
+            }
+            if reply.next.is_some() && at + 1 >= reply.entries.len() {
+                notes.push(("Older changes may be in the audit log (9).".to_owned(), theme.dim));
+            }
+        }
+        Response::WhoCan(reply) if reply.next.is_some() => {
+            notes.push(("▲ More users may edit this store: press W.".to_owned(), theme.warn));
+        }
+        _ => {}
+    }
+    notes
+}
+
+fn read_usage(model: &Model, item: &Item) -> Result<Read, &'static str> {
+    if !model.sees_all() {
+        return Err("Usage is visible to owners and platform operators");
+    }
+    let of = match (item, id(item)) {
+        // A till has no grants of its own.
+        (Item::Till { till, .. }, _) => ObjectId::Store(till.org.clone(), till.store.clone()),
+        (_, id) => id.ok_or("Usage is not recorded for this item")?,
+    };
+    let (org, of) = (model.org.clone(), Some(of.to_string()));
+    Ok(Read::Usage(UsageRequest { org, of, ..UsageRequest::default() }))
+}
+
+fn read_history(model: &Model, item: &Item) -> Result<Read, &'static str> {
+    let object = id(item).ok_or("Items of the platform's catalogue have no history")?;
+    Ok(Read::Audit(AuditQuery {
+        org: object.org().cloned(),
+        object: Some(object),
+        max: HISTORY_ENTRIES,
+        at: model.at(),
+        ..AuditQuery::default()
+    }))
+}
+
+fn read_managers(model: &Model, store: &Item) -> Result<Read, &'static str> {
+    Ok(Read::WhoCan(WhoCanRequest {
+        org: model.org.clone(),
+        action: "edit".to_owned(),
+        resource: "module:Administration/Stores".to_owned(),
+        context: CheckContext { place: subject(store), ..CheckContext::default() },
+        kind: Some("user".to_owned()),
+        max: MANAGER_ROWS,
+        at: model.at(),
+        ..WhoCanRequest::default()
+    }))
+}
+
+fn usage_row(model: &Model, row: &UsageRow) -> Vec<Cell> {
+    let last = match row.last {
+        Some(last) => Cell::new(ago(model.wall_ms, last.0), model.theme.good),
+        None => Cell::new("never", model.theme.dim),
+    };
+    let kind = Cell::new(row.kind.replace('-', " "), model.theme.dim);
+    vec![last, kind, row.grant.replace('`', "").into()]
+}
+
+fn usage_coverage(model: &Model, reply: &UsageReply) -> TextLine {
+    let mut gaps = Vec::new();
+    if !reply.silent.is_empty() {
+        gaps.push(format!("no response from {}", show::node_list(&reply.silent)));
+    }
+    if reply.windows.iter().any(|window| window.missed + window.pending > 0) {
+        gaps.push("some uses were dropped or are not counted yet".to_owned());
+    }
+    if reply.next.is_some() {
+        gaps.push("`bailiwick usage` lists more grants".to_owned());
+    }
+    let since = styled::date_and_time(reply.since);
+    if gaps.is_empty() {
+        (format!("Counted since {since}. Press R to refresh."), model.theme.dim)
+    } else {
+        (format!("▲ Counted since {since}; {}.", gaps.join("; ")), model.theme.warn)
+    }
+}
+
+fn history_row(model: &Model, entry: &AuditEntry) -> Vec<Cell> {
+    let theme = &model.theme;
+    let style = if entry.undone_by.is_some() { theme.dim } else { theme.text };
+    vec![
+        Cell::new(format!("r{}", entry.revision), theme.dim),
+        Cell::age(model, entry.at.0),
+        entry.actor_label.as_str().into(),
+        Cell::new(entry.command.as_str(), theme.dim),
+        Cell::new(describe_change(model, entry), style),
+    ]
+}
+
+/// What an audit entry did to the open record.
+fn describe_change(model: &Model, entry: &AuditEntry) -> String {
+    let object = record(model).and_then(id);
+    let text = match entry.changes.iter().find(|change| change.id() == object) {
+        Some(Change { before: None, .. }) => "created".to_owned(),
+        Some(Change { after: None, .. }) => "deleted".to_owned(),
+        Some(change) => {
+            // The first line names the object.
+            let lines = show::change_lines(change);
+            lines.iter().skip(1).map(|line| line.trim()).collect::<Vec<_>>().join("; ")
+        }
+        None => format!("{} ({})", entry.command, counted(entry.changes_total, "change")),
+    };
+    match entry.undone_by {
+        Some(revision) => format!("(undone in r{revision}) {text}"),
+        None => text,
+    }
+}
+
+fn manager_row(model: &Model, row: &AbleRow) -> Vec<Cell> {
+    let reason = reasons::describe(&row.reason).unwrap_or(&row.reason);
+    vec![row.subject.trim_start_matches("user:").into(), Cell::new(reason, model.theme.dim)]
+}

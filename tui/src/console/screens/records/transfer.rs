@@ -1,0 +1,76 @@
+//! Imports and exports the kind of record that a list shows.
+
+use std::path::PathBuf;
+
+use bailiwick_admin::import::ImportKind;
+
+use crate::cli::args::{Destination, Export, Import, LayoutFlags};
+use crate::console::effect::Effects;
+use crate::console::screens::answers::none_runs;
+use crate::console::screens::prelude::*;
+use crate::parse::parse_map;
+
+const KEYS: &[Binding] = &[
+    Binding::create("import", "i", "Import", "Import a CSV file, starting with a dry run", import)
+        .when(none_runs),
+    Binding::new("export", "X", "Export", "Export all records of this kind as a CSV file", export)
+        .rowless(),
+];
+
+/// The keys for a screen; none if its records cannot be imported.
+pub fn keys(screen: &Screen) -> &'static [Binding] {
+    if kind_of(screen).is_some() { KEYS } else { &[] }
+}
+
+fn kind_of(screen: &Screen) -> Option<ImportKind> {
+    match screen.noun {
+        "store" => Some(ImportKind::Stores),
+        "till" => Some(ImportKind::Tills),
+        "zone" => Some(ImportKind::Zones),
+        "concept" => Some(ImportKind::Concepts),
+        "user" => Some(ImportKind::Users),
+        "endpoint" | "resource" => Some(ImportKind::Endpoints),
+        _ => None,
+    }
+}
+
+fn import(model: &mut Model, _: &mut Effects) {
+    let Some(kind) = kind_of(model.view.screen()) else { return };
+    let note = "A dry run comes first. Map matches fields to columns, as in code=Store No.";
+    let build = move |[file, maps, reason]: [FormEntry; 3]| {
+        let args = Import {
+            kind,
+            file: Some(file.required()?.into()),
+            layout: LayoutFlags { maps: maps.parse_list(parse_map)?, ..LayoutFlags::default() },
+            dry_run: false,
+            resume: None,
+            errors: None,
+            sha256: None,
+            expect: None,
+        };
+        Ok(Invocation::with_reason(reason.text, Subcommand::Import(args)))
+    };
+    let lines = [("file", ""), ("--map", ""), ("--reason", "")];
+    let title = format!("Import {}", kind.name());
+    Form::command(title, note, &["import", kind.name()], lines, build).open(model);
+}
+
+fn export(model: &mut Model, _: &mut Effects) {
+    let Some(kind) = kind_of(model.view.screen()) else { return };
+    let note = "The file lists all records, whatever the filter. An import can read it.";
+    // The revision keeps the name apart from that of an imported file, which probably exists.
+    let file = format!("{}-r{}.csv", kind.name(), model.revision);
+    let build = move |[file]: [FormEntry; 1]| {
+        let to = Destination { file: Some(PathBuf::from(file.required()?)), delimiter: None };
+        Ok(Subcommand::Export(match kind {
+            ImportKind::Stores | ImportKind::Allocations => Export::Stores { group: None, to },
+            ImportKind::Tills => Export::Tills { to },
+            ImportKind::Zones => Export::Zones { to },
+            ImportKind::Concepts => Export::Concepts { to },
+            ImportKind::Users => Export::Users { to },
+            ImportKind::Endpoints => Export::Endpoints { to },
+        }))
+    };
+    let title = format!("Export {}", kind.name());
+    Form::command(title, note, &["export", kind.name()], [("file", &file)], build).open(model);
+}

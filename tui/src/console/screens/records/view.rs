@@ -1,0 +1,180 @@
+//! Draws a screen of records: the list with a summary of the selected record, or the open record.
+
+use super::report_tabs::{self, ReportTab};
+use super::styled::{self, padded};
+use super::{overview, tab_key, tab_response};
+use crate::console::mouse::Target;
+use crate::console::screens::prelude::*;
+use crate::console::screens::rights;
+use crate::console::widgets::canvas::width;
+use crate::console::widgets::tabs;
+
+/// The terminal width from which a summary is shown beside the list.
+const SUMMARY_FROM_COLUMNS: u16 = 150;
+const SUMMARY_WIDTH: u16 = 50;
+/// The fewest free lines in which a summary is shown below the list.
+const SUMMARY_LINES: u16 = 5;
+/// The most lines of notes below a report.
+const NOTE_LINES: usize = 4;
+
+pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    match (record(model), shown_tab(model)) {
+        (Some(record), Some(tab)) => draw_record(model, canvas, area, record, tab),
+        (Some(record), None) if area.width >= SUMMARY_FROM_COLUMNS => {
+            let widths = [Constraint::Min(0), Constraint::Length(SUMMARY_WIDTH)];
+            let [list, side] = Layout::horizontal(widths).spacing(1).areas(area);
+            draw_list(model, canvas, list);
+            let side = canvas.left_border(side);
+            draw_summary(model, canvas, side, record, 1);
+        }
+        _ => draw_list(model, canvas, area),
+    }
+}
+
+/// Like `draw`, but with the summary in the space that a short list leaves free.
+pub fn draw_list_above_summary(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let rows = u16::try_from(model.rows(QueryKey::Rows(model.view, 0)).len()).unwrap_or(u16::MAX);
+    // The list has a title, column headings and a blank line below.
+    let height = rows.saturating_add(3);
+    match record(model) {
+        Some(record) if pane(model) == 0 && height.saturating_add(SUMMARY_LINES) <= area.height => {
+            let heights = [Constraint::Length(height), Constraint::Min(0)];
+            let [list, below] = Layout::vertical(heights).areas(area);
+            draw_list(model, canvas, list);
+            draw_summary(model, canvas, below, record, (area.width / 50).clamp(2, 4));
+        }
+        _ => draw(model, canvas, area),
+    }
+}
+
+/// Draws the list of a pane.
+pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, title: &str) {
+    let (fields, empty) = listed_in(model.view, at);
+    // A filter by columns alone leaves no search text by which the table would recognise it.
+    let empty = if at == 0 && !model.filter_text(model.view).is_empty() {
+        ("No rows match the filter", "Press esc to clear the filter.")
+    } else {
+        model.none(empty)
+    };
+    let columns: Vec<Column> = fields.iter().map(|field| field.column).collect();
+    let row = |_, item: &Item| Row {
+        cells: cells(model, fields, item),
+        marked: at == 0 && model.marks(model.view).contains_key(&item.key()),
+        changed: is_staged(model, item),
+    };
+    let key = QueryKey::Rows(model.view, at);
+    Table::new(title, &columns, at == pane(model)).list(canvas, area, model, key, empty, row);
+}
+
+fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let title = model.view.title();
+    draw_rows(model, canvas, area, 0, title);
+    // Enter opens the grants or endpoints of these records, so the key bar does not lead to the tabs.
+    if let Some(
+        Item::Group { .. }
+        | Item::Set { .. }
+        | Item::Control { .. }
+        | Item::Role { .. }
+        | Item::Resource { .. },
+    ) = record(model)
+    {
+        let hint = Rect::new(area.x + width(title) + 5, area.y, 11, 1).intersection(area);
+        let theme = &model.theme;
+        styled::draw(canvas, hint, &[(" →".into(), theme.key), (" Details ".into(), theme.dim)]);
+        canvas.target(hint, Target::Pane(1));
+    }
+}
+
+fn draw_summary(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Item, columns: u16) {
+    let theme = &model.theme;
+    let below = draw_rule(canvas, area);
+    let blank = vec![(" ".to_owned(), theme.text)];
+    let heading = [blank.clone(), overview::heading(model, record), blank].concat();
+    styled::draw(canvas, Rect { x: area.x + 1, width: area.width - 1, ..area }, &heading);
+    overview::card(model, record).draw_summary(canvas, padded(below, 2), columns);
+    canvas.target(area, Target::Pane(1));
+}
+
+/// Draws a horizontal rule, and returns the area below it.
+fn draw_rule(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+    let rule = "─".repeat(usize::from(area.width));
+    canvas.text((area.x, area.y), area.width, &rule, canvas.theme.frame);
+    Rect { y: area.y + 1, height: area.height.saturating_sub(1), ..area }
+}
+
+fn draw_record(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Item, tab: &Tab) {
+    let [heading, body] = Layout::vertical([Constraint::Length(1), Constraint::Min(0)]).areas(area);
+    styled::draw(canvas, padded(heading, 1), &overview::heading(model, record));
+    // The content starts with a rule, and the tabs are drawn over it.
+    match tab {
+        Tab::Overview => {
+            let mut inner = padded(canvas.titled(body, "", "", true), 2);
+            if inner.height > 20 {
+                inner = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };
+            }
+            let (columns, top) = ((area.width / 55).clamp(1, 3), model.cursor(model.view).scroll);
+            overview::card(model, record).draw_scrolled(canvas, inner, columns, top);
+        }
+        Tab::Rights => {
+            let inner = canvas.titled(body, "", "", true);
+            rights::draw_grid(model, canvas, inner);
+        }
+        Tab::Rows { .. } => draw_rows(model, canvas, body, pane(model), ""),
+        Tab::Report(report) => draw_report(model, canvas, body, record, report),
+        Tab::Asked(..) => draw_output(model, canvas, body),
+    }
+    let names = model.view.screen().tabs.iter().zip(1..);
+    let names: Vec<_> = names.map(|(tab, at)| (tab.name(), Target::Pane(at))).collect();
+    tabs::draw(canvas, padded(body, 1), &names, usize::from(pane(model)).saturating_sub(1));
+}
+
+/// Draws why the open tab has no response yet.
+fn draw_pending(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let load = model.requests.error(tab_key(model)).cloned().map_or(Load::Loading, Load::Failed);
+    let inner = canvas.titled(area, "", "", true);
+    absent(canvas, inner, &load, false, ("", ""));
+}
+
+fn refresh_failure(model: &Model) -> Option<TextLine> {
+    let error = model.requests.error(tab_key(model))?;
+    Some((format!("▲ refresh failed: {error}"), model.theme.warn))
+}
+
+fn draw_report(model: &Model, canvas: &mut Canvas<'_>, area: Rect, item: &Item, tab: &ReportTab) {
+    let theme = &model.theme;
+    if let Err(why) = (tab.read)(model, item) {
+        let inner = canvas.titled(area, "", "", true);
+        return canvas.centered(inner, why, theme.text, "");
+    }
+    let Some(response) = tab_response(model) else { return draw_pending(model, canvas, area) };
+    let (cursor, rows) = (model.cursor(model.view), report_tabs::row_count(response));
+    let notes = refresh_failure(model).into_iter();
+    let notes = notes.chain(report_tabs::notes(model, response, cursor.at));
+    let notes = folded(notes, usize::from(area.width.saturating_sub(2)));
+    let height = if notes.is_empty() { 0 } else { notes.len().clamp(2, NOTE_LINES) as u16 + 1 };
+    let [table, foot] =
+        Layout::vertical([Constraint::Min(0), Constraint::Length(height)]).areas(area);
+    if rows == 0 {
+        let inner = canvas.titled(table, "", "", true);
+        canvas.centered(inner, tab.empty, theme.text, "");
+    } else {
+        let note = format!("{} of {}", count(cursor.at as u64 + 1), count(rows as u64));
+        let row = |at, (): &()| report_tabs::row(model, response, at).into();
+        let view = Table { note, ..Table::new("", tab.columns, true) };
+        view.rows(canvas, table, &vec![(); rows], Some(cursor), row);
+    }
+    if height > 0 {
+        let inner = draw_rule(canvas, foot);
+        canvas.lines(padded(inner, 1), &notes);
+    }
+}
+
+fn draw_output(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let Some(Response::Answer(Answer::Lines(lines, _))) = tab_response(model) else {
+        return draw_pending(model, canvas, area);
+    };
+    let lines = lines.iter().map(|line| (line.clone(), model.theme.text));
+    let inner = padded(canvas.titled(area, "", "", true), 2);
+    let lines = folded(lines.chain(refresh_failure(model)), usize::from(inner.width) + 2);
+    canvas.paged(inner, &lines, model.cursor(model.view).scroll);
+}

@@ -1,0 +1,287 @@
+//! Arranges a subject's rights as the lines of the grid.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bailiwick_policy::name::{has_words, search_form};
+use bailiwick_policy::permission::Actions;
+use bailiwick_policy::place::Bounds;
+use bailiwick_policy::report::rights::{ResourceCell, Right, Rights, Source};
+
+use crate::console::screens::records::styled::{self, split_module};
+use crate::console::widgets::canvas::width;
+
+/// The number of scopes from which they are grouped by domain.
+const GROUP_SCOPES_FROM: usize = 16;
+
+pub struct Options<'a> {
+    pub shows_all: bool,
+    pub toggled: &'a BTreeSet<String>,
+    pub filter: &'a str,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Outline {
+    pub lines: Vec<Line>,
+    pub widths: Widths,
+}
+
+/// The widths that the columns need, including the lines that are folded away.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Widths {
+    /// The labels that are followed by cells.
+    pub label: u16,
+    /// The labels that are followed by a note instead.
+    pub label_and_note: u16,
+    pub places: u16,
+    pub through: u16,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Line {
+    /// 0 for the heading of a section.
+    pub depth: u16,
+    pub label: String,
+    /// The full name of a right.
+    pub name: String,
+    /// The count of a group, or a remark on a right.
+    pub note: String,
+    pub fold: Option<Fold>,
+    /// For the heading of a section, only the kind of cells matters.
+    pub cells: Cells,
+    /// None for headings, and for rights that are not held.
+    pub extent: Option<Extent>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Fold {
+    pub key: String,
+    pub is_open: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub enum Cells {
+    #[default]
+    None,
+    Actions(Actions),
+    Levels([ResourceCell; 2]),
+}
+
+/// Where and when a right holds, and the assignments that grant it there.
+#[derive(Clone, Debug)]
+pub struct Extent {
+    pub places: String,
+    pub bounds: Bounds,
+    pub through: Vec<String>,
+}
+
+impl Extent {
+    /// The only assignment, or the number of assignments followed by their names.
+    pub fn through_text(&self) -> String {
+        match self.through.as_slice() {
+            [only] => only.clone(),
+            all => format!("{}: {}", all.len(), all.join(", ")),
+        }
+    }
+}
+
+/// A right with one line for each of its extents.
+struct Entry {
+    /// The module or domain; empty in a section without groups.
+    group: String,
+    is_held: bool,
+    lines: Vec<Line>,
+}
+
+struct Section {
+    title: &'static str,
+    cells: Cells,
+    starts_open: bool,
+    entries: Vec<Entry>,
+}
+
+impl Outline {
+    pub fn new(rights: &Rights, options: &Options<'_>) -> Self {
+        let mut outline = Self::default();
+        for section in sections(rights) {
+            outline.add_section(section, options);
+        }
+        outline
+    }
+
+    fn add_section(&mut self, section: Section, options: &Options<'_>) {
+        let words = search_form(options.filter);
+        let is_listed = |entry: &Entry| {
+            let matches = |line: &Line| {
+                let mut through = line.extent.iter().flat_map(|extent| &extent.through);
+                has_words(&line.name, &words) || through.any(|name| has_words(name, &words))
+            };
+            (entry.is_held || options.shows_all) && entry.lines.iter().any(matches)
+        };
+        if !section.entries.iter().any(is_listed) {
+            return;
+        }
+        let heading = |depth, label: &str, entries: &[&Entry], starts_open: bool| {
+            let key = format!("{}/{depth}/{label}", section.title);
+            let is_open = (starts_open || !words.is_empty()) != options.toggled.contains(&key);
+            let held = entries.iter().filter(|entry| entry.is_held).count();
+            let note = match entries.len() {
+                total if total == held => held.to_string(),
+                total => format!("{held} of {total}"),
+            };
+            let fold = Some(Fold { key, is_open });
+            (Line { depth, label: label.to_owned(), note, fold, ..Line::default() }, is_open)
+        };
+        let all: Vec<&Entry> = section.entries.iter().collect();
+        let (line, is_section_open) = heading(0, section.title, &all, section.starts_open);
+        self.add(Line { cells: section.cells, ..line }, true);
+        let mut groups: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
+        for entry in all {
+            groups.entry(&entry.group).or_default().push(entry);
+        }
+        for (group, entries) in groups {
+            let (mut depth, mut is_open) = (1, is_section_open);
+            if !group.is_empty() && entries.iter().any(|entry| is_listed(entry)) {
+                let (line, is_group_open) = heading(1, group, &entries, true);
+                self.add(line, is_section_open);
+                (depth, is_open) = (2, is_section_open && is_group_open);
+            }
+            for entry in entries.into_iter().filter(|entry| is_listed(entry)) {
+                for line in &entry.lines {
+                    self.add(Line { depth, ..line.clone() }, is_open);
+                }
+            }
+        }
+    }
+
+    fn add(&mut self, line: Line, is_shown: bool) {
+        let widths = &mut self.widths;
+        let label = line.indent() + width(&line.label);
+        let with_note = label + if line.note.is_empty() { 0 } else { 2 + width(&line.note) };
+        match line.cells {
+            Cells::None => widths.label_and_note = widths.label_and_note.max(with_note),
+            _ => widths.label = widths.label.max(with_note),
+        }
+        if let Some(extent) = &line.extent {
+            widths.places = widths.places.max(width(&extent.places));
+            widths.through = widths.through.max(width(&extent.through_text()));
+        }
+        if is_shown {
+            self.lines.push(line);
+        }
+    }
+}
+
+impl Line {
+    /// The columns before the label, including those of a fold sign.
+    pub fn indent(&self) -> u16 {
+        if self.fold.is_some() { self.depth + 2 } else { self.depth + 1 }
+    }
+}
+
+fn sections(rights: &Rights) -> [Section; 7] {
+    let section = |title, cells, entries| Section { title, cells, starts_open: true, entries };
+    let plain = |title, all: &[Right], groups: bool| {
+        let entries = all.iter().map(|right| plain_entry(rights, right, groups)).collect();
+        section(title, Cells::None, entries)
+    };
+    // For stores and tills, the resources summarise the endpoints.
+    let is_summarised = !rights.resources.is_empty() && !rights.subject.starts_with("application:");
+    [
+        section("Modules", Cells::Actions(Actions::empty()), module_entries(rights)),
+        plain("Roles", &rights.roles, false),
+        section("Resources", Cells::Levels(Default::default()), resource_entries(rights)),
+        plain("Scopes", &rights.scopes, rights.scopes.len() >= GROUP_SCOPES_FROM),
+        plain("Privileges", &rights.privileges, false),
+        Section { starts_open: !is_summarised, ..plain("Endpoints", &rights.endpoints, false) },
+        plain("Scheduled", &with_start_dates(rights), false),
+    ]
+}
+
+/// The scheduled assignments, each with its start as the note.
+fn with_start_dates(rights: &Rights) -> Vec<Right> {
+    let start = |right: &Right| rights.sources.get(*right.sources.first()?)?.bounds.not_before;
+    let noted = |right: &Right| {
+        let note = start(right).map(|start| format!("from {}", styled::date_and_time(start)));
+        Right { note: note.unwrap_or_default(), ..right.clone() }
+    };
+    rights.scheduled.iter().map(noted).collect()
+}
+
+fn module_entries(rights: &Rights) -> Vec<Entry> {
+    let entries = rights.modules.iter().map(|module| {
+        let (group, label) = split_module(module.module.as_str());
+        let line = Line {
+            label: label.to_owned(),
+            name: module.module.to_string(),
+            cells: Cells::Actions(Actions::empty()),
+            ..Line::default()
+        };
+        entry(rights, group, &line, &module.grants)
+    });
+    entries.collect()
+}
+
+fn resource_entries(rights: &Rights) -> Vec<Entry> {
+    let entries = rights.resources.iter().map(|resource| {
+        let name = resource.resource.to_string();
+        let cells = Cells::Levels(resource.cells);
+        let line = Line { label: name.clone(), name, cells, ..Line::default() };
+        let is_held = resource.cells.iter().any(|cell| !cell.levels.is_empty());
+        match &rights.group {
+            Some(group) if is_held => entry(rights, "", &line, &[(Actions::empty(), group.source)]),
+            _ => entry(rights, "", &line, &[]),
+        }
+    });
+    entries.collect()
+}
+
+fn plain_entry(rights: &Rights, right: &Right, is_grouped: bool) -> Entry {
+    let (group, label) = match right.name.split_once('.') {
+        Some(parts) if is_grouped => parts,
+        _ if is_grouped => ("other", right.name.as_str()),
+        _ => ("", right.name.as_str()),
+    };
+    let (label, name, note) = (label.to_owned(), right.name.clone(), right.note.clone());
+    let grants: Vec<_> = right.sources.iter().map(|source| (Actions::empty(), *source)).collect();
+    Entry {
+        is_held: true,
+        ..entry(rights, group, &Line { label, name, note, ..Line::default() }, &grants)
+    }
+}
+
+/// Gives a right one line for each combination of places and period, so that a tick never appears
+/// beside a place or a date for which it is not granted.
+fn entry(rights: &Rights, group: &str, line: &Line, grants: &[(Actions, usize)]) -> Entry {
+    let mut extents: BTreeMap<(String, Bounds), (Actions, Vec<String>)> = BTreeMap::new();
+    for (actions, source) in grants {
+        let Some(source) = rights.sources.get(*source) else { continue };
+        let (held, through) = extents.entry((places(source), source.bounds)).or_default();
+        *held |= *actions;
+        if !through.contains(&source.through) {
+            through.push(source.through.clone());
+        }
+    }
+    let mut lines = Vec::new();
+    for ((places, bounds), (actions, through)) in extents {
+        let mut line = Line { extent: Some(Extent { places, bounds, through }), ..line.clone() };
+        if let Cells::Actions(held) = &mut line.cells {
+            *held = actions;
+        }
+        if !lines.is_empty() {
+            (line.label, line.note) = (" ↳ also".to_owned(), String::new());
+        }
+        lines.push(line);
+    }
+    let is_held = !lines.is_empty();
+    if !is_held {
+        lines.push(line.clone());
+    }
+    Entry { group: group.to_owned(), is_held, lines }
+}
+
+fn places(source: &Source) -> String {
+    match source.more_places {
+        0 => styled::places(&source.places),
+        more => format!("{} and {more} more", styled::places(&source.places)),
+    }
+}
