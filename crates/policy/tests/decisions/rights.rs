@@ -7,7 +7,7 @@ use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::path::example;
 use bailiwick_policy::permission::{ADMINISTRATION, Action};
 use bailiwick_policy::place::{Place, cover};
-use bailiwick_policy::reference;
+use bailiwick_policy::reference::{self, MatchedEndpoint};
 use bailiwick_policy::report::rights::{Rights, rights};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::view::Viewer;
@@ -105,6 +105,10 @@ proptest! {
                 let listed = rights.endpoints.iter().any(|right| right.name == name);
                 prop_assert_eq!(listed, decision.verdict() == Verdict::Permit, "{} {}", subject, name);
 
+                // A more specific endpoint can take the example's call.
+                let Ok(MatchedEndpoint::Own(endpoint)) = MatchedEndpoint::find(&state.platform, org, method, &path) else {
+                    continue;
+                };
                 let row = rights.resources.iter().find(|row| Some(&row.resource) == endpoint.resource.as_ref());
                 let cell = row.map(|row| row.cells[usize::from(endpoint.class == Class::Config)]);
                 let cell = cell.unwrap_or_default();
@@ -112,8 +116,7 @@ proptest! {
                 match decision.would_deny.unwrap_or(decision.reason) {
                     Reason::PermitGroup | Reason::PermitDefaultGroup => prop_assert!(has_level),
                     Reason::EndpointExcluded => prop_assert!(has_level && cell.is_limited),
-                    // These are decided before the cell is read.
-                    Reason::PermitOpen | Reason::PathMalformed => {}
+                    Reason::PermitOpen => {}
                     reason => prop_assert!(!has_level, "{} {}: {:?}", subject, name, reason),
                 }
             }
@@ -126,6 +129,11 @@ proptest! {
         let applications = reports(&state, ORGS[0]).into_iter();
         for rights in applications.filter(|rights| rights.subject.starts_with("application:")) {
             prop_assert!(rights.endpoints.iter().all(|right| !right.sources.is_empty()));
+            // A locked-out application can only call public endpoints, as anybody can.
+            if rights.closed.is_some() {
+                prop_assert!(rights.endpoints.is_empty() && rights.privileges.is_empty());
+                continue;
+            }
             let platform = state.platform.endpoints.iter();
             for endpoint in platform.filter(|endpoint| !org.endpoints.contains_key(&endpoint.id)) {
                 let (method, template) = endpoint.id.as_str().split_once(' ').unwrap();
