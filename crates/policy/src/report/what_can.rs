@@ -276,10 +276,11 @@ fn endpoints(
     open
 }
 
-/// A segment that no template has as a literal.
+/// A segment that no template has as a literal. It is a plain ID, since applications are denied
+/// calls about a registration with any other ID (APP-4).
 fn unheard_of<'a>(templates: impl Iterator<Item = &'a str>) -> String {
-    let only = |literal: &str| literal.bytes().all(|byte| byte == b'~');
+    let only = |literal: &str| literal.bytes().all(|byte| byte == b'_');
     let longest =
         templates.flat_map(|id| id.split('/')).filter(|literal| only(literal)).map(str::len).max();
-    "~".repeat(longest.unwrap_or(0) + 1)
+    "_".repeat(longest.unwrap_or(0) + 1)
 }
