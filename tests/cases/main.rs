@@ -6,6 +6,7 @@ mod matrices;
 mod overview;
 mod support;
 
+mod abilities;
 mod apart;
 mod backups;
 mod catch_up;
