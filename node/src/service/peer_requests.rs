@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::write::{Origin, replicate};
-use super::{Inner, Service, denials, status, usage};
+use super::{Inner, Service, denials, overview, status, usage};
 use crate::cluster::{PeerRequests, wire};
 
 /// The topic of [`OperatorRequest`]. A node accepts it only from the holder of its own key.
@@ -50,6 +50,10 @@ impl PeerRequests for Service {
         let reply =
             match topic {
                 denials::TOPIC => wire::encode(&denials::local(&self.0, &wire::decode(request)?)),
+                overview::TOPIC => {
+                    let org: Option<_> = wire::decode(request)?;
+                    wire::encode(&overview::local_traffic(&self.0, org.as_ref()))
+                }
                 usage::TOPIC => {
                     let marks = self.0.usage.local_marks(wire::decode(request)?).await;
                     wire::encode(&marks.map_err(|error| {
