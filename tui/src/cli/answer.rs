@@ -20,7 +20,7 @@ use super::import::{self, Tried};
 use super::invocation::Invocation;
 use super::out::{Out, to_lines};
 use super::render::Report;
-use super::{build, dispatch, members, run};
+use super::{as_of, build, dispatch, members, run};
 use crate::api::{Api, CallError};
 use crate::sentence::{self, Names};
 use crate::show;
@@ -101,11 +101,19 @@ pub(crate) async fn run_confirmed<A: Api>(
 
 async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError> {
     let Invocation { subcommand, common, .. } = &request.command;
-    let at = Some(common.at.clone().unwrap_or_else(|| request.at.clone()));
-    let common = Common { at, ..(**common).clone() };
+    let (common, notes) = match as_of::pin(&context(api, request, common)?, subcommand).await? {
+        Some(pinned) => (pinned.common, pinned.notes),
+        None => {
+            let at = Some(common.at.clone().unwrap_or_else(|| request.at.clone()));
+            (Common { at, ..(**common).clone() }, Vec::new())
+        }
+    };
+    if let Subcommand::WhoCan(args) = &**subcommand {
+        refuse_overwrite(args.out.as_deref())?;
+    }
     let context = context(api, request, &common)?;
 
-    let (content, notes) = (RefCell::new(Vec::new()), RefCell::new(Vec::new()));
+    let (content, notes) = (RefCell::new(Vec::new()), RefCell::new(notes));
     let mut content_writer = LineWriter::new(|line| content.borrow_mut().push(line));
     let mut notes_writer = LineWriter::new(|line| notes.borrow_mut().push(line));
     let mut out = progress(&mut content_writer, &mut notes_writer, request, common.json);

@@ -298,7 +298,7 @@ impl Render for AuditRecord {
 }
 
 /// Describes an entry, except for its changes.
-pub(crate) fn entry_lines(entry: &AuditRecord) -> Vec<String> {
+fn entry_lines(entry: &AuditRecord) -> Vec<String> {
     let reason = entry.reason.as_deref().map(|reason| format!("“{reason}”"));
     let actor = entry
         .actor
@@ -322,7 +322,7 @@ pub(crate) fn entry_lines(entry: &AuditRecord) -> Vec<String> {
 
 /// Describes the proposal that an entry approves or declines, as in
 /// `default by ada at 2026-01-01T10:00:00Z “new tills”`.
-fn proposed(proposed: &Proposed) -> String {
+pub(crate) fn proposed(proposed: &Proposed) -> String {
     let reason =
         proposed.reason.as_deref().map(|reason| format!(" “{reason}”")).unwrap_or_default();
     format!("{} by {} at {}{reason}", proposed.command, proposed.by, moment(proposed.at))

@@ -3,15 +3,16 @@
 
 use bailiwick_admin::check::{Target, unknown_target};
 use bailiwick_admin::results::decision::{Decision, ExplanationRecord, NoDecision};
+use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_policy::decide::request::Subject;
-use bailiwick_rpc::api::{CheckContext, CheckReply, CheckRequest};
+use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest};
 use serde::Serialize;
 
 use super::args::{Asked, Question};
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::render::{Render, Text};
-use crate::api::Api;
+use crate::api::{Api, CallError};
 
 /// The result of `check` or `explain`.
 #[derive(Serialize)]
@@ -27,6 +28,12 @@ pub(crate) struct DecisionView {
     decision: Decision,
     #[serde(flatten)]
     explanation: Option<ExplanationRecord>,
+    /// The current decision, if a past one is explained.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    now: Option<CurrentDecision>,
+    /// Why the current decision is unknown.
+    #[serde(skip)]
+    now_error: Option<String>,
     /// Whether the command was `explain`. The cluster may still send no explanation.
     #[serde(skip)]
     is_explain: bool,
@@ -56,14 +63,53 @@ pub(crate) async fn explain<A: Api>(
     question: &Question,
     request: CheckRequest,
 ) -> Result<CheckResult, CliError> {
-    Ok(match context.api.explain(request).await {
-        Ok(reply) => CheckResult::Decided(Box::new(DecisionView {
-            explanation: reply.explanation.map(Into::into),
-            is_explain: true,
-            ..DecisionView::new(&reply.reply, question)
-        })),
-        Err(error) => CheckResult::Unavailable(error.try_into()?),
-    })
+    let reply = match context.api.explain(request.clone()).await {
+        Ok(reply) => reply,
+        Err(error) => return Ok(CheckResult::Unavailable(error.try_into()?)),
+    };
+    let mut view = DecisionView {
+        explanation: reply.explanation.map(Into::into),
+        is_explain: true,
+        ..DecisionView::new(&reply.reply, question)
+    };
+    if view.explanation.is_some() && request.given.is_empty() {
+        match current_decision(context, request).await {
+            Ok(now) => view.now = now,
+            Err(error) => {
+                view.now_error = Some(format!("cannot show what has changed since: {error}"))
+            }
+        }
+    }
+    Ok(CheckResult::Decided(Box::new(view)))
+}
+
+/// The current decision on a request, and the change that led to it. `None` unless the request is
+/// about a past revision.
+pub(crate) async fn current_decision<A: Api>(
+    context: &Context<'_, A>,
+    request: CheckRequest,
+) -> Result<Option<CurrentDecision>, CallError> {
+    let At::AtExactly(since) = request.at else { return Ok(None) };
+    let request = DecisionHistoryRequest {
+        org: context.org.clone(),
+        subject: request.subject,
+        action: request.action,
+        resource: request.resource,
+        context: request.context,
+        since,
+        at: At::Local,
+    };
+    let reply = context.api.decision_history(request).await?;
+    // A node that lags behind knows nothing about the time since.
+    Ok((reply.current.revision >= since).then(|| CurrentDecision::from(&reply)))
+}
+
+/// Describes a current decision, as in `permitted since r42: allocate store:north-7, by Ada …`.
+pub(crate) fn current_line(now: &CurrentDecision) -> String {
+    match &now.cause {
+        Some(cause) => format!("{}: {cause}", now.summary),
+        None => now.summary.clone(),
+    }
 }
 
 /// Validates the flags and builds the request.
@@ -118,7 +164,7 @@ fn exit_code(decision: &str) -> Exit {
 }
 
 /// Describes the obligations of a decision.
-pub fn obligation_lines(decision: &Decision) -> Vec<String> {
+fn obligation_lines(decision: &Decision) -> Vec<String> {
     let mut lines = Vec::new();
     if !decision.obligations.is_empty() {
         lines.push(format!("obligations: {}", decision.obligations.join(", ")));
@@ -144,6 +190,8 @@ impl DecisionView {
         Self {
             decision: reply.into(),
             explanation: None,
+            now: None,
+            now_error: None,
             is_explain: false,
             unknown_target: unknown_target(
                 &reply.reason,
@@ -175,11 +223,14 @@ impl Render for CheckResult {
         if view.is_explain {
             text.line(freshness(decision));
         }
+        text.lines(view.now.iter().map(current_line));
     }
 
     fn remarks(&self) -> Vec<String> {
         match self {
-            Self::Decided(view) => Vec::from_iter(view.unknown_target.clone()),
+            Self::Decided(view) => {
+                view.unknown_target.iter().chain(&view.now_error).cloned().collect()
+            }
             Self::Unavailable(_) => Vec::new(),
         }
     }

@@ -1,4 +1,5 @@
-//! Prints denied calls: what the nodes have refused lately, or would have refused if the group didn't only observe.
+//! The `denies` command: the requests that the nodes have denied recently, or would have denied
+//! without observe mode.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,16 +8,20 @@ use std::time::Duration;
 use bailiwick_admin::results::denies::{DeniedCall, DeniesReport};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
-use bailiwick_rpc::api::{DENIES_MAX, DeniesReply, DeniesRequest, DenyRow};
+use bailiwick_rpc::api::{
+    ApiError, At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialsReply, DenialsRequest,
+};
+use serde::Serialize;
 use tokio::time::sleep;
 
 use super::args::Denies;
+use super::check::{current_decision, current_line};
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
 use super::render::{Render, Text};
 use super::watch;
-use crate::api::Api;
+use crate::api::{Api, CallError};
 use crate::show::node_list;
 use crate::time::moment;
 
@@ -25,9 +30,10 @@ const ASK_AGAIN: Duration = Duration::from_secs(2);
 /// How long following goes on without an answer, unless `--deadline` says otherwise.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
-const COLUMNS: [&str; 7] = ["last", "count", "subject", "method", "path", "reason", "first"];
+const COLUMNS: [&str; 8] =
+    ["last", "count", "subject", "method", "path", "reason", "revision", "first"];
 
-type Key = (String, String, String, String, bool);
+type Key = (String, String, String, Option<String>, String, bool);
 
 /// The rows that each node has returned. A row can only come again from a node that had a part in the last answer with that row.
 #[derive(Default)]
@@ -44,7 +50,7 @@ struct NodeRows {
 
 impl Printed {
     /// Whether a row of an answer was printed before, and hasn't grown since.
-    fn has(&self, row: &DenyRow, answered_by: &[u64]) -> bool {
+    fn has(&self, row: &Denial, answered_by: &[u64]) -> bool {
         let key = key(row);
         let is_older =
             |node: &u64| self.0.get(node).is_some_and(|known| row.last <= known.full_from);
@@ -53,7 +59,7 @@ impl Printed {
     }
 
     /// Remembers an answer.
-    fn add(&mut self, reply: &DeniesReply) {
+    fn add(&mut self, reply: &DenialsReply) {
         let rows: Arc<BTreeMap<Key, Tick>> =
             Arc::new(reply.rows.iter().map(|row| (key(row), row.last)).collect());
         let full_from =
@@ -65,14 +71,74 @@ impl Printed {
     }
 }
 
+/// The result of `denies`.
+#[derive(Serialize)]
+pub(crate) struct DeniesView {
+    #[serde(flatten)]
+    report: DeniesReport,
+    #[serde(skip)]
+    is_explained: bool,
+}
+
 /// Reads the recently denied calls.
 pub(crate) async fn list<A: Api>(
     context: &Context<'_, A>,
     args: &Denies,
-) -> Result<DeniesReport, CliError> {
-    let mut reply = context.api.denies(request(context, args, args.limit)).await?;
-    reply.rows.retain(|row| is_selected(args, row));
-    Ok(reply.into())
+) -> Result<DeniesView, CliError> {
+    let request = request(context, args, args.limit).await?;
+    let mut reply = read(context.api, request.clone()).await?;
+    reply.rows.retain(|row| is_selected(&request, row));
+    let mut report = DeniesReport::from(reply);
+    if args.explain {
+        for row in &mut report.rows {
+            explain(context, row).await?;
+        }
+    }
+    Ok(DeniesView { report, is_explained: args.explain })
+}
+
+/// Reads denials. Nodes that lack `denials` report them without places and revisions.
+pub(crate) async fn read<A: Api>(
+    api: &A,
+    request: DenialsRequest,
+) -> Result<DenialsReply, CallError> {
+    match api.denials(request.clone()).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+            let mut reply = DenialsReply::from(api.denies(request.clone().into()).await?);
+            reply.rows.retain(|row| is_selected(&request, row));
+            Ok(reply)
+        }
+        reply => reply,
+    }
+}
+
+/// Adds to a row why it was denied at its revision, and the current decision.
+async fn explain<A: Api>(context: &Context<'_, A>, row: &mut DeniedCall) -> Result<(), CliError> {
+    let Some(revision) = row.revision else { return Ok(()) };
+    let request = CheckRequest {
+        org: context.org.as_ref().map(ToString::to_string),
+        subject: row.subject.clone(),
+        action: row.method.clone(),
+        resource: row.path.clone(),
+        context: CheckContext { place: row.place.clone(), ..CheckContext::default() },
+        at: At::AtExactly(revision),
+        ..CheckRequest::default()
+    };
+    let answers = async {
+        let then = context.api.explain(request.clone()).await?.explanation;
+        // The recorded request lacks some details, such as an instance's owner, that may matter.
+        let then =
+            then.filter(|then| then.would_deny.unwrap_or(then.reason).as_str() == row.reason);
+        let Some(then) = then else { return Ok((None, None)) };
+        Ok::<_, CallError>((Some(then.sentence), current_decision(context, request).await?))
+    };
+    match answers.await {
+        Ok(answers) => (row.sentence, row.now) = answers,
+        Err(error) if error.is_temporary() => return Err(error.into()),
+        // One row that cannot be explained must not hide the others.
+        Err(error) => row.sentence = Some(format!("of {} (cannot explain: {error})", row.reason)),
+    }
+    Ok(())
 }
 
 /// Prints the recently denied calls, and then new ones as they occur.
@@ -83,16 +149,17 @@ pub(crate) async fn follow<A: Api>(
 ) -> Result<Exit, CliError> {
     let mut patience = watch::Patience::new(context.common.deadline.unwrap_or(SILENCE_MAX));
     let (mut printed, mut silent, mut is_first) = (Printed::default(), Vec::<u64>::new(), true);
+    let request = request(context, args, DENIES_MAX).await?;
     loop {
-        let reply = context.api.denies(request(context, args, DENIES_MAX)).await;
+        let reply = read(context.api, request.clone()).await;
         if let Some(reply) = patience.hear(reply).await? {
             if silent != reply.silent {
                 out.note(&silence(&reply.silent))?;
                 silent.clone_from(&reply.silent);
             }
             // Print the oldest first.
-            let rows: Vec<&DenyRow> =
-                reply.rows.iter().filter(|row| is_selected(args, row)).collect();
+            let rows: Vec<&Denial> =
+                reply.rows.iter().filter(|row| is_selected(&request, row)).collect();
             for (at, row) in rows.into_iter().enumerate().rev() {
                 let is_new =
                     if is_first { at < args.limit } else { !printed.has(row, &reply.answered_by) };
@@ -109,35 +176,68 @@ pub(crate) async fn follow<A: Api>(
 }
 
 /// The properties by which calls are counted together.
-pub(crate) fn key(row: &DenyRow) -> Key {
-    (row.subject.clone(), row.method.clone(), row.path.clone(), row.reason.clone(), row.observed)
+pub(crate) fn key(row: &Denial) -> Key {
+    let Denial { subject, method, path, place, reason, observed, .. } = row.clone();
+    (subject, method, path, place, reason, observed)
 }
 
-fn request<A>(context: &Context<'_, A>, args: &Denies, max: usize) -> DeniesRequest {
+async fn request<A: Api>(
+    context: &Context<'_, A>,
+    args: &Denies,
+    max: usize,
+) -> Result<DenialsRequest, CliError> {
     let observed = if args.observed { Some(true) } else { args.denied.then_some(false) };
-    DeniesRequest { org: context.org.clone(), text: args.text.clone(), max, observed }
+    let [since] = context.moments([args.since]).await?;
+    Ok(DenialsRequest { org: context.org.clone(), text: args.text.clone(), max, observed, since })
 }
 
-/// Applies `--denied` and `--observed`, which older nodes ignore.
-fn is_selected(args: &Denies, row: &DenyRow) -> bool {
-    if row.observed { !args.denied } else { !args.observed }
+/// Applies the filters that older nodes ignore.
+fn is_selected(request: &DenialsRequest, row: &Denial) -> bool {
+    request.observed.is_none_or(|observed| row.observed == observed)
+        && request.since.is_none_or(|since| row.last >= since)
 }
 
-impl Render for DeniesReport {
+impl Render for DeniesView {
     fn render(&self, text: &mut Text) {
-        if self.rows.is_empty() {
+        let report = &self.report;
+        if report.rows.is_empty() {
             text.note("no denials");
+        } else if self.is_explained {
+            text.lines(report.rows.iter().flat_map(explanation_lines));
         } else {
-            text.table(&COLUMNS, self.rows.iter().map(cells));
+            text.table(&COLUMNS, report.rows.iter().map(cells));
         }
-        text.note(format!(
-            "recorded since {} on {}",
-            moment(self.since),
-            node_list(&self.answered_by)
-        ));
-        for line in missing(&self.silent, self.dropped) {
+        let (since, nodes) = (moment(report.since), node_list(&report.answered_by));
+        text.note(format!("recorded since {since} on {nodes}"));
+        if report.visible_only {
+            text.note("the list has only the subjects that you are permitted to see");
+        }
+        for line in missing(&report.silent, report.dropped) {
             text.note(line);
         }
+    }
+}
+
+fn explanation_lines(row: &DeniedCall) -> Vec<String> {
+    let (request, times) = (path_and_place(row), counted(row.count, "time"));
+    let last = moment(row.last);
+    let mut lines =
+        vec![format!("{} {} {request} ({times}, last at {last})", row.subject, row.method)];
+    let at =
+        row.revision.map_or("an unknown revision".to_owned(), |revision| format!("r{revision}"));
+    lines.push(match &row.sentence {
+        Some(sentence) if row.observed => format!("  at {at}: {sentence}"),
+        Some(sentence) => format!("  denied at {at} because {sentence}"),
+        None => format!("  denied at {at}: {}", row.reason),
+    });
+    lines.extend(row.now.iter().map(|now| format!("  {}", current_line(now))));
+    lines
+}
+
+fn path_and_place(row: &DeniedCall) -> String {
+    match &row.place {
+        Some(place) => format!("{} at {place}", row.path),
+        None => row.path.clone(),
     }
 }
 
@@ -166,7 +266,10 @@ fn silence(silent: &[u64]) -> String {
     if silent.is_empty() {
         return "all nodes are responding again".to_owned();
     }
-    format!("no response from {}: denials recorded there are missing", node_list(silent))
+    format!(
+        "no response from {}: rows and counts lack the denials recorded there",
+        node_list(silent)
+    )
 }
 
 fn cells(row: &DeniedCall) -> Vec<String> {
@@ -180,8 +283,9 @@ fn cells(row: &DeniedCall) -> Vec<String> {
         row.count.to_string(),
         row.subject.clone(),
         row.method.clone(),
-        row.path.clone(),
+        path_and_place(row),
         reason,
+        row.revision.map(|revision| revision.to_string()).unwrap_or_default(),
         moment(row.first),
     ]
 }
@@ -192,12 +296,11 @@ mod tests {
 
     #[test]
     fn only_rows_that_can_come_again_are_remembered() {
-        let row =
-            |at: u64| DenyRow { path: format!("/{at}"), last: Tick(at), ..DenyRow::default() };
-        let reply = |at: u64, answered_by: &[u64]| DeniesReply {
+        let row = |at: u64| Denial { path: format!("/{at}"), last: Tick(at), ..Denial::default() };
+        let reply = |at: u64, answered_by: &[u64]| DenialsReply {
             rows: vec![row(at)],
             answered_by: answered_by.to_vec(),
-            ..DeniesReply::default()
+            ..DenialsReply::default()
         };
         let mut printed = Printed::default();
         printed.add(&reply(1, &[1, 2]));

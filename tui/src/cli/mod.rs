@@ -31,6 +31,7 @@ mod credential;
 pub(crate) mod denies;
 mod export;
 mod files;
+mod holders;
 pub(crate) mod import;
 mod input;
 pub(crate) mod invocation;

@@ -9,7 +9,8 @@ use super::out::Out;
 use super::retry_key::retry_key;
 use super::write::{self, WriteOptions};
 use super::{
-    audit, backup, denies, dispatch, export, files, import, members, proposals, secret, watch,
+    as_of, audit, backup, denies, dispatch, export, files, import, members, proposals, secret,
+    watch,
 };
 use crate::api::Api;
 
@@ -19,6 +20,12 @@ pub(crate) async fn subcommand<A: Api>(
     subcommand: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
+    let pinned = as_of::pin(context, subcommand).await?;
+    for note in pinned.iter().flat_map(|pinned| &pinned.notes) {
+        out.note(note)?;
+    }
+    let in_the_past = pinned.as_ref().map(|pinned| pinned.context(context));
+    let context = in_the_past.as_ref().unwrap_or(context);
     match dispatch::action(context, subcommand) {
         Action::Query(_) if context.proposing.is_some() => {
             Err(CliError::Usage("nothing to propose: this command makes no changes".to_owned()))
@@ -52,6 +59,7 @@ pub(crate) async fn preview<A: Api>(
     subcommand: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
+    as_of::refuse(context.common)?;
     match dispatch::action(context, subcommand) {
         Action::Change(change) => {
             let (plan, _secret) = dispatch::plan(context, change).await?;

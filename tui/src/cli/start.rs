@@ -23,7 +23,7 @@ use super::exit::{CliError, Exit};
 use super::login::{self, Place};
 use super::out::Out;
 use super::settings::{self, Settings};
-use super::{lint, run};
+use super::{as_of, lint, run};
 use crate::remote::{Remote, call_error};
 use crate::{console, show};
 
@@ -272,6 +272,7 @@ pub(crate) fn reader(is_seen: bool) -> ReadLine {
 }
 
 fn console_of(cli: &Cli, out: &mut Out<'_>) -> Result<Exit, CliError> {
+    as_of::refuse(&cli.common)?;
     console::need_terminal()?;
     let mut settings = settings::resolve(&cli.common, &environment)?.signed_in()?;
     settings.client.probe_every = Some(PROBE_EVERY);

@@ -1,20 +1,18 @@
-//! The `who-can`, `what-can` and `user scopes` commands. Each reads all its pages at one revision
-//! (AC-14, AC-23).
+//! The `what-can` and `user scopes` commands. Each reads all its pages at one revision (AC-14,
+//! AC-23).
 
 use bailiwick_admin::check::unknown_target;
-use bailiwick_admin::results::access::{EffectiveScopes, WhatCanReport, WhoCanReport};
-use bailiwick_policy::place::Place;
+use bailiwick_admin::results::access::{EffectiveScopes, WhatCanReport};
 use bailiwick_policy::report::what_can::WhatCan as Rights;
-use bailiwick_rpc::api::{
-    CheckContext, ScopesRequest, WhatCanReply, WhatCanRequest, WhoCanReply, WhoCanRequest,
-};
+use bailiwick_rpc::api::{CheckContext, ScopesRequest, WhatCanReply, WhatCanRequest};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::args::{SubjectOf, WhatCan, WhoCan};
-use super::check::{action_and_resource, validate_subject};
+use super::args::WhatCan;
+use super::check::validate_subject;
 use super::context::Context;
 use super::exit::{CliError, Exit};
+pub(crate) use super::holders::who_can;
 use super::render::{Render, Text};
 use crate::api::Api;
 use crate::show;
@@ -22,86 +20,6 @@ use crate::show;
 /// The columns of a table of scopes.
 pub const SCOPE_COLUMNS: [&str; 7] =
     ["scope", "included_by", "group", "control", "places", "from", "until"];
-
-/// The result of `who-can`.
-#[derive(Serialize)]
-pub(crate) struct WhoCanView {
-    #[serde(flatten)]
-    report: WhoCanReport,
-    /// Set if the list omits users who have the right only in a part of this place.
-    #[serde(skip)]
-    incomplete_for: Option<String>,
-}
-
-/// Finds the subjects that may do something.
-pub(crate) async fn who_can<A: Api>(
-    context: &Context<'_, A>,
-    args: &WhoCan,
-) -> Result<WhoCanView, CliError> {
-    let (action, resource) = action_and_resource(&args.asked)?;
-    let mut request = WhoCanRequest {
-        org: Some(context.org().await?),
-        action,
-        resource,
-        context: CheckContext { place: args.asked.place.clone(), ..CheckContext::default() },
-        kind: args.kind.map(|kind| kind.word().to_owned()),
-        at: context.at(),
-        ..WhoCanRequest::default()
-    };
-    let mut found = WhoCanReply::default();
-    while let Some(max) = page_size(args.limit, found.rows.len()) {
-        request.max = max;
-        let reply = context.api.who_can(request.clone()).await?;
-        (found.revision, found.staleness_ms) = (reply.revision, reply.staleness_ms);
-        if found.totals.is_empty() {
-            found.totals = reply.totals;
-        }
-        found.rows.extend(reply.rows);
-        found.next = reply.next;
-        request.cursor = found.next.clone();
-        if found.next.is_none() {
-            break;
-        }
-    }
-    let place = args.asked.place.as_deref();
-    let omits_users = match place.map(str::parse::<Place>) {
-        None => {
-            // A user who may read only at some places is listed together with those places.
-            let lists_places =
-                found.rows.iter().any(|row| row.obligations.iter().any(|name| name == "places"));
-            !lists_places && !matches!(&*request.action, "GET" | "HEAD" | "view" | "read")
-        }
-        Some(place) => matches!(place, Ok(Place::Org | Place::Zone(_) | Place::Concept(_))),
-    };
-    let incomplete = omits_users && args.kind.is_none_or(|kind| kind == SubjectOf::User);
-    let incomplete_for = incomplete.then(|| place.unwrap_or("the organisation").to_owned());
-    Ok(WhoCanView { report: found.into(), incomplete_for })
-}
-
-impl Render for WhoCanView {
-    fn render(&self, text: &mut Text) {
-        let WhoCanReport { rows, totals, more, .. } = &self.report;
-        if rows.is_empty() {
-            text.note("no subjects are permitted");
-        } else {
-            let columns = ["subject", "reason", "obligations", "places", "would_deny"];
-            sparse_table(&columns, &fields_of(rows), text);
-            if *more {
-                let shown = match totals.values().sum::<u64>() {
-                    0 => "more rows are available".to_owned(),
-                    total => format!("showing {} of {total}", rows.len()),
-                };
-                text.note(format!("{shown}: raise or omit --limit"));
-            }
-        }
-        if let Some(place) = &self.incomplete_for {
-            text.note(format!(
-                "users who are permitted in only part of {place} may be missing: use --place to \
-                 query that part"
-            ));
-        }
-    }
-}
 
 /// The result of `what-can`.
 #[derive(Serialize)]

@@ -33,7 +33,7 @@ use super::widgets::canvas::width;
 use crate::api::{Api, CallError};
 use crate::cli::answer::{answer, run_confirmed};
 use crate::cli::exit::{CliError, Exit};
-use crate::cli::list_all;
+use crate::cli::{denies, list_all};
 
 /// Least time between frames.
 const FRAME: Duration = Duration::from_millis(16);
@@ -335,7 +335,9 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::DecisionHistory(request) => {
             api.decision_history(request).await.map(Box::new).map(Response::DecisionHistory)
         }
-        Read::Denials(request) => api.denials(request).await.map(Box::new).map(Response::Denials),
+        Read::Denials(request) => {
+            denies::read(api, request).await.map(Box::new).map(Response::Denials)
+        }
         Read::Rights(request) => api.rights(request).await.map(Box::new).map(Response::Rights),
         Read::Usage(request) => read_usage(api, request).await.map(Response::Usage),
         Read::Abilities(request) => {

@@ -1,6 +1,6 @@
-//! Access reports: who may do something, what a subject may do, and how two subjects differ.
+//! Access reports: what a subject may do, and how two subjects differ.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_policy::compare::{Comparison, Kind, Terms};
@@ -11,7 +11,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::what_can::EndpointCan;
 use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
-use bailiwick_rpc::api::{AbleRow, WhatCanReply, WhoAmI, WhoCanReply};
+use bailiwick_rpc::api::{WhatCanReply, WhoAmI};
 use serde::{Serialize, Serializer};
 
 use super::time::Validity;
@@ -23,46 +23,6 @@ pub struct Identity {
     pub caller: WhoAmI,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub holds: Option<Holdings>,
-}
-
-/// The subjects that may do something.
-#[derive(Clone, Debug, Serialize)]
-pub struct WhoCanReport {
-    pub rows: Vec<PermittedSubject>,
-    /// The number of subjects of each kind, including those beyond the limit.
-    pub totals: BTreeMap<String, u64>,
-    /// Whether the limit cut the list short.
-    pub more: bool,
-    pub revision: Revision,
-    pub staleness_ms: u64,
-}
-
-impl From<WhoCanReply> for WhoCanReport {
-    fn from(reply: WhoCanReply) -> Self {
-        Self {
-            rows: reply.rows.into_iter().map(Into::into).collect(),
-            totals: reply.totals.into_iter().collect(),
-            more: reply.next.is_some(),
-            revision: reply.revision,
-            staleness_ms: reply.staleness_ms,
-        }
-    }
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub struct PermittedSubject {
-    pub subject: String,
-    pub reason: String,
-    pub obligations: Vec<String>,
-    pub places: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub would_deny: Option<String>,
-}
-
-impl From<AbleRow> for PermittedSubject {
-    fn from(AbleRow { subject, reason, obligations, places, would_deny }: AbleRow) -> Self {
-        Self { subject, reason, obligations, places, would_deny }
-    }
 }
 
 /// What a subject may do.

@@ -44,7 +44,7 @@ async fn two_zones() -> (Fixture, CallerIdentity) {
         EndpointRow { resource: Field::To(id("Orders")), ..EndpointRow::new("GET", "/orders") };
     let key = Key::generate("nora");
     for command in [
-        Command::SetDefault { org: org(), group: None, observe: false },
+        Command::SetDefault { org: org(), group: Some("POS".into()), observe: false },
         Command::PutZones { org: org(), mode, rows: vec![zone("north"), zone("south")] },
         Command::PutStores {
             org: org(),

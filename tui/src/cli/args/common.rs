@@ -7,6 +7,7 @@ use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::At;
 use clap::Args;
 
+use crate::cli::as_of::AsOf;
 use crate::parse::{parse_at, parse_duration};
 
 /// The flags that every subcommand accepts.
@@ -48,6 +49,10 @@ pub struct Common {
     /// or at_exactly=REVISION [default: local]
     #[arg(long, global = true, value_name = "LEVEL", value_parser = parse_at)]
     pub at: Option<At>,
+    /// Read the policy as it was at a time: a date (the end of that day, UTC), `last monday`, an
+    /// RFC 3339 timestamp, or a duration ago (2h, 7d)
+    #[arg(long, global = true, value_name = "DATE", value_parser = AsOf::parse, conflicts_with = "at")]
+    pub as_of: Option<AsOf>,
     /// Request timeout, such as 500ms, 10s or 2m
     #[arg(long, global = true, value_name = "DURATION", value_parser = parse_duration)]
     pub deadline: Option<Duration>,

@@ -1,5 +1,7 @@
 //! Arguments for access queries: `check`, `explain`, `who-can`, `what-can` and `compare`.
 
+use std::path::PathBuf;
+
 use clap::{ArgGroup, Args, ValueEnum};
 
 /// The access to check: an API call, an action on a sub-module, a scope, or an action on an entity.
@@ -82,8 +84,7 @@ impl SubjectOf {
     }
 }
 
-/// Arguments of `who-can`. With a place, access is evaluated there, and only the stores and tills
-/// in that place are listed.
+/// Arguments of `who-can`. With a place, the search is limited to it and the places within it.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct WhoCan {
     /// The access to check.
@@ -95,6 +96,12 @@ pub struct WhoCan {
     /// Maximum number of subjects [default: all]
     #[arg(long, value_name = "N")]
     pub limit: Option<usize>,
+    /// Print CSV, with one row for each subject, grant and place
+    #[arg(long)]
+    pub csv: bool,
+    /// Write the CSV to this file (JSON with --json)
+    #[arg(long, value_name = "FILE")]
+    pub out: Option<PathBuf>,
 }
 
 /// Arguments of `what-can`.

@@ -105,6 +105,13 @@ pub struct Denies {
     /// Maximum number of rows, newest first
     #[arg(long, value_name = "N", default_value_t = 50)]
     pub limit: usize,
+    /// Show only requests last denied since a date (from 00:00 UTC), an RFC 3339 timestamp, or a
+    /// duration ago (30m, 2h, 7d)
+    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_past)]
+    pub since: Option<Moment>,
+    /// Explain each denial at its own revision, followed by what has changed since
+    #[arg(long, conflicts_with = "follow")]
+    pub explain: bool,
     /// Keep streaming new denials until interrupted
     #[arg(long)]
     pub follow: bool,

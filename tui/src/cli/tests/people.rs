@@ -434,32 +434,15 @@ fn ac_22_um_2_questions_about_one_place() {
         .filter_map(|row| row.get("subject")?.as_str())
         .collect();
     assert_eq!(subjects, ["user:ada", "store:north-8", "till:north-8/t1"]);
-    for (place, is_told) in
-        [("zone:north", true), ("zone:north --kind till", false), ("store:north-8", false)]
-    {
-        let seen = bailiwick(
-            &fake,
-            &format!("--org acme who-can --action post --resource /v2/customers --place {place}"),
+    // Lee may do both at one store. Mia's own places exclude that store.
+    for scope in ["warranty.warranty_manage", "warranty.warranty_read"] {
+        let seen = bailiwick(&fake, &format!("--org acme who-can --scope {scope}"));
+        let lee = seen.stdout.lines().find(|line| line.starts_with("user:lee")).unwrap_or_default();
+        assert!(
+            lee.contains("store:east-1  Desk (access control) via Desk (user group)"),
+            "{seen:?}"
         );
-        assert_eq!(
-            seen.stderr.contains("in only part of zone:north may be missing"),
-            is_told,
-            "{place}: {}",
-            seen.stderr
-        );
-    }
-    // Lee may do both at one store. Without a place, only reading is permitted there.
-    for (asked, is_listed) in
-        [("--scope warranty.warranty_manage", false), ("--scope warranty.warranty_read", true)]
-    {
-        let seen = bailiwick(&fake, &format!("--org acme who-can {asked}"));
-        assert_eq!(seen.stdout.contains("user:lee"), is_listed, "{asked}: {}", seen.stdout);
-        assert_eq!(
-            seen.stderr.contains("in only part of the organisation may be missing"),
-            !is_listed,
-            "{asked}: {}",
-            seen.stderr
-        );
+        assert!(!seen.stdout.contains("user:mia") && seen.stderr.is_empty(), "{seen:?}");
     }
     let scopes = bailiwick(&fake, "--org acme user scopes mia");
     assert!(!scopes.stdout.contains("warranty"), "{}", scopes.stdout);
@@ -730,7 +713,9 @@ fn who_sees_a_part_is_told_that_it_is_one() {
             && endpoints.stderr.contains("no results that you are permitted to see"),
         "{endpoints:?}"
     );
-    for list in ["endpoint list", "audit list"] {
+    let audit = bailiwick(&nell, "--org acme audit list").stdout;
+    assert!(audit.contains("store:north-7") && !audit.contains("east-1"), "{audit}");
+    for list in ["endpoint list", "audit list --object store:east-1"] {
         let listed = bailiwick(&nell, &format!("--org acme {list}"));
         assert!(
             listed.exit == Exit::Done

@@ -1,23 +1,23 @@
-//! Command lines and their output. Answers has what questions print: who can do something, what a subject can do, how two subjects
-//! differ. Jobs has command lines that are tried first and run once they are confirmed: imports, which are sent batch by batch, and
-//! changes of the cluster's members. Also exports.
+//! Commands and their output. Results shows what a query prints. Jobs shows the commands that start
+//! with a dry run and continue once they are confirmed: imports and membership changes.
+
+pub(super) mod sheet;
 
 use std::path::PathBuf;
 
 use bailiwick_admin::import::ImportKind;
 
+use self::sheet::{Sheet, output_style, padded};
 use super::explain::question_here;
 use super::prelude::*;
-use crate::cli::args::{
-    self, Asked, Common, Compare, Destination, Export, Import, SubjectOf, WhatCan, WhoCan,
-};
+use crate::cli::args::{self, Compare, Destination, Export, Import, WhatCan};
 use crate::cli::exit::Exit;
 use crate::cli::import::Tried;
 use crate::cli::invocation::Parsed;
 use crate::console::effect::{Effect, Effects};
 use crate::console::stage::Risk;
 use crate::console::widgets::dialog::{Act, Confirm};
-use crate::parse::{parse_at, parse_map};
+use crate::parse::parse_map;
 
 /// The query for what Answers shows.
 pub const ANSWER: QueryKey = QueryKey::Data(View::Answers, 0);
@@ -67,103 +67,103 @@ impl Output {
         if self.lines.is_empty() {
             return canvas.centered(inner, empty.0, model.theme.dim, empty.1);
         }
+        let (theme, inner) = (&model.theme, padded(inner, 1));
         let text = model.filter_text(model.view).to_lowercase();
-        let shown = self
-            .lines
-            .iter()
-            .filter(|(_, line)| line.to_lowercase().contains(&text))
-            .map(|(how, line)| (line.clone(), tone(&model.theme, *how).1));
-        let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-        canvas.scrolled(
-            inner,
-            &folded(shown, usize::from(inner.width)),
-            model.cursor(model.view).scroll,
-        );
+        let mut sheet = Sheet::new(inner.width);
+        for (how, line) in self.lines.iter().filter(|(_, line)| line.to_lowercase().contains(&text))
+        {
+            let style =
+                if *how == Tone::Plain { output_style(theme, line) } else { tone(theme, *how).1 };
+            sheet.line(line, style);
+        }
+        sheet.draw(canvas, inner, model.cursor(model.view).scroll);
     }
 }
 
 pub static ANSWERS: Screen = Screen {
     title: "Results",
     needs_org: false,
-    keys: &[Binding::new("again", "R", "Rerun", "Run the command again", |model, _| {
-        if let Some(command) = model.answers.command.clone() {
-            ask(model, command);
-        }
-    })],
+    keys: &[Binding::new("again", "R", "Rerun", "Run the command again", rerun).when(has_command)],
     filter: Some("any text in a line"),
-    draw: |model, canvas, area| {
-        let empty = match (model.answers.words.is_empty(), model.asked.contains_key(&ANSWER)) {
-            (true, _) => {
-                ("No results yet", "Press Q (what can), c (compare) or ! (run a command).")
-            }
-            (false, true) => ("Loading…", ""),
-            (false, false) => ("No output", "Press R to retry."),
-        };
-        model.answers.draw(model, canvas, area, "", empty);
-    },
+    draw: draw_results,
     command_line: |model| {
-        Some(of_org(
-            model.org.as_ref(),
-            &model.answers.words.iter().map(String::as_str).collect::<Vec<_>>(),
-        ))
+        Some([of_org(model.org.as_ref(), &[]), model.answers.words.clone()].concat())
     },
     ..BLANK
 };
 
 pub static JOBS: Screen = Screen {
     title: "Jobs",
-    // Changes of members are told here too.
+    // Membership changes are shown here too.
     needs_org: false,
     keys: KEYS,
     age_query: Some(BEGUN),
-    queries: |model| {
-        Ok(vec![Query::read(
-            BEGUN,
-            Read::Answer(request(model, Subcommand::Jobs)),
-            Fresh::Every(5_000),
-        )])
-    },
-    draw: |model, canvas, area| {
-        if model.no_org && model.jobs.words.is_empty() {
-            return super::getting_started::draw(model, canvas, area);
-        }
-        let [now, begun] = Layout::vertical([Constraint::Fill(2), Constraint::Fill(1)]).areas(area);
-        let note = if model.jobs.tried.is_some() { "dry run: press enter to import" } else { "" };
-        let note = if model.jobs.is_running { "running" } else { note };
-        let empty = (
-            "Import stores, tills, users, endpoints and more from a CSV file",
-            "Press i to validate a file and preview its changes.",
-        );
-        model.jobs.draw(
-            model,
-            canvas,
-            now,
-            note,
-            if is_trying(model) { (TRYING, "") } else { empty },
-        );
-        let below = canvas.titled(begun, "Imports started on this machine", "", false);
-        if let Some((_, Response::Answer(Answer::Lines(lines, _)))) = model.requests.reply(BEGUN) {
-            canvas.lines(
-                below,
-                &lines.iter().map(|line| (line.clone(), model.theme.dim)).collect::<Vec<_>>(),
-            );
-        }
-    },
-    command_line: |model| {
-        Some(
-            [
-                of_org(model.org.as_ref(), &[]),
-                if model.jobs.words.is_empty() {
-                    vec!["jobs".to_owned()]
-                } else {
-                    model.jobs.words.clone()
-                },
-            ]
-            .concat(),
-        )
-    },
+    queries: job_queries,
+    draw: draw_jobs,
+    command_line: job_command_line,
     ..BLANK
 };
+
+fn has_command(model: &Model) -> Result<(), &'static str> {
+    model.answers.command.as_ref().map(|_| ()).ok_or("no command has been run")
+}
+
+fn rerun(model: &mut Model, _: &mut Effects) {
+    if let Some(command) = model.answers.command.clone() {
+        ask(model, command);
+    }
+}
+
+fn draw_results(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let empty = match (model.answers.words.is_empty(), model.asked.contains_key(&ANSWER)) {
+        (true, _) => ("No results yet", "Press Q (what can), c (compare) or ! (run a command)."),
+        (false, true) => ("Loading…", ""),
+        (false, false) => ("No output", "Press R to retry."),
+    };
+    model.answers.draw(model, canvas, area, "", empty);
+}
+
+fn job_queries(model: &Model) -> Result<Vec<Query>, String> {
+    let jobs = Read::Answer(request(model, Subcommand::Jobs));
+    Ok(vec![Query::read(BEGUN, jobs, Fresh::Every(5_000))])
+}
+
+fn job_command_line(model: &Model) -> Option<Vec<String>> {
+    let words = &model.jobs.words;
+    let words = if words.is_empty() { vec!["jobs".to_owned()] } else { words.clone() };
+    Some([of_org(model.org.as_ref(), &[]), words].concat())
+}
+
+fn draw_jobs(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    if model.no_org && model.jobs.words.is_empty() {
+        return super::getting_started::draw(model, canvas, area);
+    }
+    let earlier = match model.requests.reply(BEGUN) {
+        Some((_, Response::Answer(Answer::Lines(lines, _)))) => lines.as_slice(),
+        _ => &[],
+    };
+    // The list of earlier imports takes only the rows that it needs.
+    let height = u16::try_from(earlier.len() + 1).unwrap_or(u16::MAX).min(area.height / 3);
+    let [current, list] =
+        Layout::vertical([Constraint::Min(1), Constraint::Length(height)]).areas(area);
+    let note = match (model.jobs.is_running, &model.jobs.tried) {
+        (true, _) => "running",
+        (false, Some(_)) => "dry run: press enter to import",
+        (false, None) => "",
+    };
+    let empty = if is_trying(model) {
+        (TRYING, "")
+    } else {
+        (
+            "Import stores, tills, users, endpoints and more from a CSV file",
+            "Press i to validate a file and preview its changes.",
+        )
+    };
+    model.jobs.draw(model, canvas, current, note, empty);
+    let list = canvas.titled(list, "Imports started on this machine", "", false);
+    let styled = |line: &String| (line.clone(), output_style(&model.theme, line));
+    canvas.lines(padded(list, 1), &earlier.iter().map(styled).collect::<Vec<_>>());
+}
 
 const KEYS: &[Binding] = &[
     Binding::new("import", "i", "Import", "Import a file, starting with a dry run", |model, _| {
@@ -320,7 +320,7 @@ pub fn on_tried(
                 if exit == Exit::Done { (Tone::Plain, Some(tried)) } else { (Tone::Bad, None) };
             let lines = lines.into_iter().map(|line| (tone, line)).collect();
             model.jobs = Output { tried, lines, ..command.into() };
-            lead(model, View::Jobs, "dry run finished: open Jobs (0 0) to review it", is_busy);
+            lead(model, View::Jobs, "dry run finished: open Jobs (`:jobs`) to review it", is_busy);
         }
     }
 }
@@ -342,7 +342,7 @@ pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, fx: &mut Ef
 pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     model.jobs.is_running = false;
     let (what, look) = if model.jobs.is_import() {
-        ("the import", "open Jobs (0 0) for details")
+        ("the import", "open Jobs (`:jobs`) for details")
     } else {
         ("the membership change", "open Cluster (8) to check the members")
     };
@@ -378,67 +378,6 @@ pub fn show(model: &mut Model, output: Output, (tone, lines): (Tone, Vec<String>
         "the command finished: open Results (`:results`) to see its output",
         is_busy,
     );
-}
-
-/// Asks who can do the thing under the cursor. Without one, opens a form that asks.
-pub fn who_can(model: &mut Model) {
-    let command = |asked, words: &[&str]| {
-        Invocation::shown_as(Subcommand::WhoCan(WhoCan { asked, kind: None, limit: None }), words)
-    };
-    let call = |action: &str, resource: &str| {
-        let words = ["who-can", "--action", action, "--resource", resource];
-        command(call_args(action.to_owned(), resource.to_owned()), &words)
-    };
-    let command = match (model.item(), question_here(model)) {
-        (Some(Item::Endpoint { endpoint }), _) => call(&endpoint.method, &endpoint.template),
-        (Some(Item::Scope { scope, .. }), _) => {
-            let asked = Asked { scope: Some(scope.to_string()), ..Asked::default() };
-            command(asked, &["who-can", "--scope", scope.as_str()])
-        }
-        (Some(Item::Module { module }), _) => {
-            let (id, act) = (module.id.as_str(), Some("view".to_owned()));
-            let asked = Asked { module: Some(id.to_owned()), act, ..Asked::default() };
-            command(asked, &["who-can", "--module", id, "--do", "view"])
-        }
-        (None, Some(question)) => call(&question.action, &question.resource),
-        _ => return who_can_form(model),
-    };
-    ask(model, command);
-}
-
-fn call_args(action: String, resource: String) -> Asked {
-    Asked { action: Some(action), resource: Some(resource), ..Asked::default() }
-}
-
-fn who_can_form(model: &mut Model) {
-    let note = "Example: GET and /v2/customers/42. Optional: place, kind (user, application, \
-        store or till) and at (at_exactly=REVISION).";
-    let place = match model.item() {
-        Some(
-            item @ (Item::Store { .. }
-            | Item::Zone { .. }
-            | Item::Concept { .. }
-            | Item::Till { .. }),
-        ) => id(item).map(|id| id.to_string()),
-        _ => None,
-    };
-    let place = place.as_deref().unwrap_or_default();
-    let lines =
-        [("--action", ""), ("--resource", ""), ("--place", place), ("--kind", ""), ("--at", "")];
-    let build = |[action, resource, place, kind, at]: [FormEntry; 5]| {
-        let kinds = [SubjectOf::User, SubjectOf::Application, SubjectOf::Store, SubjectOf::Till];
-        let args = WhoCan {
-            asked: Asked {
-                place: place.text,
-                ..call_args(action.required()?, resource.required()?)
-            },
-            kind: kind.parse(one_of(kinds.map(|kind| (kind.word(), kind))))?,
-            limit: None,
-        };
-        let common = Common { at: at.parse(parse_at)?, ..Common::default() };
-        Ok(Invocation::new(Subcommand::WhoCan(args), common))
-    };
-    Form::command("Who can do this?", note, &["who-can"], lines, build).open(model);
 }
 
 /// The subject under the cursor, or the one that the screen's question is about.

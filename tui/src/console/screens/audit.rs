@@ -1,17 +1,18 @@
 //! Audit: who changed what, the newest first, with the details of the entry under the cursor, and undo.
 
-use bailiwick_admin::results::audit::AuditRecord;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::outcome::Change;
 use bailiwick_rpc::api::{AuditEntry, AuditQuery, AuditReply, Event};
 
+use super::answers::sheet::{Sheet, output_style, padded};
 use super::panes;
 use super::prelude::*;
-use crate::cli::audit::entry_lines;
+use crate::cli::audit::proposed;
+use crate::console::effect::Effects;
 use crate::console::filter::split;
 use crate::parse::parse_object;
 use crate::show::changes_lines;
-use crate::time::{parse_past, parse_past_until};
+use crate::time::{moment, parse_past, parse_past_until};
 
 const ENTRIES: QueryKey = QueryKey::Data(View::Audit, 0);
 const ENTRY: QueryKey = QueryKey::Data(View::Audit, 1);
@@ -50,48 +51,15 @@ pub static SCREEN: Screen = Screen {
     keys: KEYS,
     filter: Some(COLUMNS),
     age_query: Some(ENTRIES),
-    awaits: |model| {
-        (model.requests.answered(ENTRIES).is_none() || !is_held(model)).then_some(ENTRIES)
-    },
-    queries: |model| {
-        if model.who.is_none() {
-            return Ok(Vec::new());
-        }
-        let (query, AuditReply { entries, next, .. }) = (filter(model)?, &model.audit.loaded);
-        let mut queries = vec![Query::read(ENTRIES, Read::Audit(query.clone()), Fresh::OnChange)];
-        let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
-        if next.is_some()
-            && is_near_end
-            && entries.len() < HELD_MAX
-            && !is_paused(&model.audit)
-            && is_held(model)
-        {
-            queries.push(Query::read(
-                OLDER,
-                Read::Audit(AuditQuery { cursor: *next, ..query }),
-                Fresh::Once,
-            ));
-        }
-        queries.extend(
-            current(model)
-                .filter(is_part)
-                .map(|entry| Query::read(ENTRY, Read::AuditEntry(entry.revision), Fresh::Once)),
-        );
-        Ok(queries)
-    },
+    awaits,
+    queries,
     respond,
     focus: |model| if pane(model) > 0 { Focus::Text } else { Focus::Rows(rows(model).len()) },
     copied: |model| current(model).map(|entry| entry.revision.to_string()),
     pane: |model| (pane_mut(model), 1),
     close: |model| std::mem::take(pane_mut(model)) > 0,
-    draw: |model, canvas, area| panes(model, canvas, area, [3, 2], [list, draw_detail]),
-    command_line: |model| {
-        let (columns, text) = split(model.filter_text(View::Audit), COLUMNS).ok()?;
-        let text = Some(("text", text.as_str())).filter(|(_, text)| !text.is_empty());
-        let flags =
-            columns.into_iter().chain(text).map(|(column, value)| format!("--{column}={value}"));
-        Some(of_org(model.org.as_ref(), &["audit", "list"]).into_iter().chain(flags).collect())
-    },
+    draw,
+    command_line,
     ..BLANK
 };
 
@@ -101,23 +69,65 @@ const KEYS: &[Binding] = &[
         "enter",
         "Details",
         "Show the entry's changes, or continue a paused search",
-        |model, _| {
-            model.audit.empty_pages = 0;
-            *pane_mut(model) = u8::from(current(model).is_some());
-        },
+        open_entry,
     )
-    .when(|model| {
-        if current(model).is_some() || is_paused(&model.audit) {
-            Ok(())
-        } else {
-            Err("no entry selected")
-        }
-    }),
-    Binding::change("undo", "z", "Undo", "Undo the selected change, with a preview", |model, _| {
-        undo(model, current(model).map(|entry| (entry.revision, entry.command.clone())));
-    })
-    .when(|model| current(model).map(|_| ()).ok_or("no entry selected")),
+    .when(can_open),
+    Binding::change("undo", "z", "Undo", "Undo the selected change, with a preview", undo_entry)
+        .when(has_entry),
 ];
+
+fn awaits(model: &Model) -> Option<QueryKey> {
+    (model.requests.answered(ENTRIES).is_none() || !is_held(model)).then_some(ENTRIES)
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    if model.who.is_none() {
+        return Ok(Vec::new());
+    }
+    let (query, AuditReply { entries, next, .. }) = (filter(model)?, &model.audit.loaded);
+    let mut queries = vec![Query::read(ENTRIES, Read::Audit(query.clone()), Fresh::OnChange)];
+    let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
+    if next.is_some()
+        && is_near_end
+        && entries.len() < HELD_MAX
+        && !is_paused(&model.audit)
+        && is_held(model)
+    {
+        let older = Read::Audit(AuditQuery { cursor: *next, ..query });
+        queries.push(Query::read(OLDER, older, Fresh::Once));
+    }
+    if let Some(entry) = current(model).filter(is_part) {
+        queries.push(Query::read(ENTRY, Read::AuditEntry(entry.revision), Fresh::Once));
+    }
+    Ok(queries)
+}
+
+fn command_line(model: &Model) -> Option<Vec<String>> {
+    let (columns, text) = split(model.filter_text(View::Audit), COLUMNS).ok()?;
+    let mut words = of_org(model.org.as_ref(), &["audit", "list"]);
+    words.extend(columns.into_iter().map(|(column, value)| format!("--{column}={value}")));
+    if !text.is_empty() {
+        words.push(format!("--text={text}"));
+    }
+    Some(words)
+}
+
+fn has_entry(model: &Model) -> Result<(), &'static str> {
+    current(model).map(|_| ()).ok_or("no entry selected")
+}
+
+fn can_open(model: &Model) -> Result<(), &'static str> {
+    if is_paused(&model.audit) { Ok(()) } else { has_entry(model) }
+}
+
+fn open_entry(model: &mut Model, _: &mut Effects) {
+    model.audit.empty_pages = 0;
+    *pane_mut(model) = u8::from(current(model).is_some());
+}
+
+fn undo_entry(model: &mut Model, _: &mut Effects) {
+    undo(model, current(model).map(|entry| (entry.revision, entry.command.clone())));
+}
 
 /// The query that the filter makes.
 fn filter(model: &Model) -> Result<AuditQuery, String> {
@@ -233,6 +243,15 @@ pub fn undo(model: &mut Model, of: Option<(Revision, String)>) {
         asked.request.org = None;
         asked.title = Some(format!("undo r{revision}: {what}"));
         model.notify(Tone::Plain, format!("preparing to undo r{revision}: {what}"));
+    }
+}
+
+/// Draws the list, and beside it the selected entry if there is one.
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    if current(model).is_some() {
+        panes(model, canvas, area, [3, 2], [list, draw_detail]);
+    } else {
+        list(model, canvas, area);
     }
 }
 
@@ -359,30 +378,52 @@ fn beyond(model: &Model) -> TextLine {
     }
 }
 
-/// Draws all that is known of the entry under the cursor. Until all its changes have come, those that came with its page.
+/// Draws the selected entry: who made it and why, its changes, and last its identifiers. Until all
+/// its changes have arrived, it shows those that came with its page.
 fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let (theme, entry) = (&model.theme, current(model));
-    let title =
-        entry.map_or("Entry".to_owned(), |entry| format!("r{}: {}", entry.revision, entry.command));
-    let inner = canvas.titled(area, &title, "", pane(model) > 0);
-    let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-    let Some(entry) = entry else { return };
-    let whole = Some(&model.audit.whole).filter(|(revision, _)| *revision == entry.revision);
-    let changes = whole.map_or_else(
-        || changes_lines(&entry.changes, entry.changes_total, LINES_MAX),
-        |(_, lines)| lines.clone(),
-    );
-    let error = model.requests.error(ENTRY).filter(|_| whole.is_none() && is_part(&entry));
-    let error =
-        error.map(|error| (format!("▲ cannot load the remaining changes: {error}"), theme.warn));
-    let lines = entry_lines(&AuditRecord::without_changes(entry))
-        .into_iter()
-        .chain(changes)
-        .map(|line| (line, theme.text))
-        .chain(error);
-    canvas.scrolled(
-        inner,
-        &folded(lines, usize::from(inner.width)),
-        model.cursor(View::Audit).scroll,
-    );
+    let (theme, Some(entry)) = (&model.theme, current(model)) else { return };
+    let title = format!("r{}: {}", entry.revision, entry.command);
+    let inner = padded(canvas.titled(area, &title, "", pane(model) > 0), 1);
+    let mut sheet = Sheet::new(inner.width);
+    let when = ago(model.wall_ms, entry.at.0);
+    sheet.field("by", &format!("{}, {when}", entry.actor_label), theme.title);
+    if let Some(reason) = &entry.reason {
+        sheet.field("reason", &format!("“{reason}”"), theme.text);
+    }
+    if let Some(proposal) = &entry.proposed {
+        sheet.field("proposed", &proposed(proposal), theme.text);
+    }
+    if let Some(by) = entry.undone_by {
+        sheet.field("undone", &format!("by r{by}"), theme.warn);
+    }
+
+    sheet.heading(theme, &counted(entry.changes_total, "change"));
+    let is_whole = model.audit.whole.0 == entry.revision;
+    let changes = if is_whole {
+        model.audit.whole.1.clone()
+    } else {
+        changes_lines(&entry.changes, entry.changes_total, LINES_MAX)
+    };
+    for line in changes {
+        let style = output_style(theme, &line);
+        sheet.line(line, style);
+    }
+    if let Some(error) = model.requests.error(ENTRY).filter(|_| !is_whole && is_part(&entry)) {
+        sheet.line(format!("▲ cannot load the remaining changes: {error}"), theme.warn);
+    }
+
+    sheet.line("", theme.text);
+    let identifiers = [
+        ("time", Some(moment(entry.at))),
+        ("org", entry.org.as_ref().map(ToString::to_string)),
+        ("credential", entry.actor.clone()),
+        ("request", Some(entry.request_id.to_string())),
+        ("job", entry.job.map(|job| job.to_string())),
+    ];
+    for (label, value) in identifiers {
+        if let Some(value) = value {
+            sheet.field(label, &value, theme.dim);
+        }
+    }
+    sheet.draw(canvas, inner, model.cursor(View::Audit).scroll);
 }

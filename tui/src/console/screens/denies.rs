@@ -1,170 +1,230 @@
-//! Denies: calls that were refused, or would have been, as the nodes count them. Equal calls share a row.
+//! Denials: the requests that were denied, or would have been, as the nodes count them. Equal
+//! requests share a row.
 
-use bailiwick_rpc::api::{DeniesReply, DeniesRequest, DenyRow};
+use bailiwick_policy::ids::Tick;
+use bailiwick_rpc::api::{Denial, DenialsReply, DenialsRequest};
 
+use super::answers::sheet::padded;
 use super::explain;
 use super::prelude::*;
 use crate::cli::denies::{key, missing};
+use crate::console::effect::Effects;
 use crate::console::reasons;
+use crate::time::{moment, parse_past};
 
 const ROWS: QueryKey = QueryKey::Data(View::Denies, 0);
 /// Milliseconds between reads.
 const EVERY_MS: u64 = 2_000;
 const ROWS_MAX: usize = 500;
+const MINUTE_MS: u64 = 60_000;
 
 pub static SCREEN: Screen = Screen {
     title: "Denials",
     keys: KEYS,
-    filter: Some("status:denied|observed, or text in the subject, path or reason"),
+    filter: Some("status:denied|observed since:2h, or text in the subject, path or reason code"),
     age_query: Some(ROWS),
-    awaits: |model| {
-        (request(model).ok().as_ref() != answer(model).map(|(request, _)| request)).then_some(ROWS)
-    },
-    queries: |model| {
-        Ok(vec![Query::read(ROWS, Read::Denies(request(model)?), Fresh::Every(EVERY_MS))])
-    },
-    respond: |model, query, read, result| {
-        // The cursor stays on its call, wherever the row has moved.
-        let here = current(model).map(key).filter(|_| model.cursor(View::Denies).at > 0);
-        (BLANK.respond)(model, query, read, result);
-        if let Some(at) = here.and_then(|here| rows(model).iter().position(|row| key(row) == here))
-        {
-            model.cursors.entry(View::Denies).or_default().at = at;
-        }
-    },
+    awaits,
+    queries,
+    respond,
     focus: |model| Focus::Rows(rows(model).len()),
-    copied: |model| {
-        current(model).map(|row| format!("{} {} {}", row.subject, row.method, row.path))
-    },
+    copied,
     draw,
-    command_line: |model| {
-        let (text, observed) = filter(model).ok()?;
-        let mut words = of_org(model.org.as_ref(), &["denies"]);
-        words.extend(
-            observed.map(|observed| if observed { "--observed" } else { "--denied" }.to_owned()),
-        );
-        words.extend((!text.is_empty()).then(|| format!("--text={text}")));
-        Some(words)
-    },
+    command_line,
     ..BLANK
 };
 
-const KEYS: &[Binding] =
-    &[Binding::new("open", "enter x", "Explain", "Explain the selected denial", |model, _| {
-        explain::open(model, View::Explain)
-    })
-    .when(|model| current(model).map(|_| ()).ok_or("no denial selected"))];
+const KEYS: &[Binding] = &[Binding::new(
+    "open",
+    "enter x",
+    "Explain",
+    "Explain the selected denial at its revision, and what has changed since",
+    explain_selected,
+)
+.when(has_selection)];
 
-fn request(model: &Model) -> Result<DeniesRequest, String> {
-    let (text, observed) = filter(model)?;
-    Ok(DeniesRequest { org: model.org.clone(), text, max: ROWS_MAX, observed })
+const COLUMNS: &[Column] = &[
+    figure("last seen", 10, 0),
+    figure("rev", 5, 0),
+    text("subject", 14, 30, 0),
+    text("request", 22, 64, 0),
+    text("reason", 12, 40, 1),
+    figure("count", 5, 2),
+    text("place", 12, 24, 3),
+    figure("first seen", 10, 4),
+];
+
+/// The parts of the filter. Other words are text, because subjects contain colons too.
+#[derive(Default)]
+struct Filter<'a> {
+    words: Vec<&'a str>,
+    observed: Option<bool>,
+    since: Option<&'a str>,
 }
 
-/// The text that the cluster searches for, and whether to show only denied or only observed calls. The only column is
-/// `status:`, because subjects contain colons.
-fn filter(model: &Model) -> Result<(String, Option<bool>), String> {
-    let (mut observed, mut words) = (None, Vec::new());
-    for word in model.filter_text(View::Denies).split_whitespace() {
-        match word.strip_prefix("status:") {
-            None => words.push(word),
-            Some("") => {
-                return Err(
-                    "missing value after `status:`: expected `denied` or `observed`".to_owned()
-                );
-            }
-            Some(status) if "observed".starts_with(status) => observed = Some(true),
-            Some(status) if "denied".starts_with(status) => observed = Some(false),
-            Some(status) => {
-                return Err(format!("invalid status `{status}`: expected `denied` or `observed`"));
-            }
-        }
-    }
-    Ok((words.join(" "), observed))
-}
-
-/// The last answer, with its question.
-fn answer(model: &Model) -> Option<(&DeniesRequest, &DeniesReply)> {
-    if let (Read::Denies(request), Response::Denies(reply)) = model.requests.reply(ROWS)? {
-        Some((request, reply))
-    } else {
-        None
+/// The rows that the cluster has found; none while the filter is invalid.
+pub fn rows(model: &Model) -> &[Denial] {
+    match answer(model) {
+        Some((_, reply)) if request(model).is_ok() => &reply.rows,
+        _ => &[],
     }
 }
 
-/// The rows that the cluster has found; none while the filter is faulty.
-pub fn rows(model: &Model) -> &[DenyRow] {
-    answer(model).filter(|_| filter(model).is_ok()).map_or(&[], |(_, reply)| &reply.rows)
-}
-
-pub fn current(model: &Model) -> Option<&DenyRow> {
+pub fn current(model: &Model) -> Option<&Denial> {
     rows(model).get(model.cursor(View::Denies).at)
 }
 
-const FIELDS: &[FieldOf<DenyRow>] = &[
-    (text("subject", 16, 34, 0), |_, row| row.subject.as_str().into()),
-    (text("method", 6, 8, 2), |_, row| row.method.as_str().into()),
-    (text("path", 16, 70, 0), |_, row| row.path.as_str().into()),
-    (text("reason", 14, 20, 1), |model, row| Cell::new(row.reason.as_str(), model.theme.warn)),
-    (text("", 8, 8, 4), |model, row| {
-        if row.observed {
-            Cell::new("observed", model.theme.accent)
-        } else {
-            Cell::new("denied", model.theme.dim)
+fn has_selection(model: &Model) -> Result<(), &'static str> {
+    current(model).map(|_| ()).ok_or("no denial selected")
+}
+
+fn explain_selected(model: &mut Model, _: &mut Effects) {
+    explain::open(model, View::Explain);
+}
+
+fn awaits(model: &Model) -> Option<QueryKey> {
+    let answered = answer(model).map(|(request, _)| request);
+    (request(model).ok().as_ref() != answered).then_some(ROWS)
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    Ok(vec![Query::read(ROWS, Read::Denials(request(model)?), Fresh::Every(EVERY_MS))])
+}
+
+/// Stores a reply. The cursor stays on its denial, wherever the row has moved.
+fn respond(model: &mut Model, query: QueryKey, read: &Read, result: Result<Response, CallError>) {
+    let selected = current(model).map(key).filter(|_| model.cursor(View::Denies).at > 0);
+    (BLANK.respond)(model, query, read, result);
+    if let Some(selected) = selected
+        && let Some(at) = rows(model).iter().position(|row| key(row) == selected)
+    {
+        model.cursors.entry(View::Denies).or_default().at = at;
+    }
+}
+
+fn copied(model: &Model) -> Option<String> {
+    current(model).map(|row| format!("{} {} {}", row.subject, row.method, row.path))
+}
+
+fn command_line(model: &Model) -> Option<Vec<String>> {
+    let filter = filter(model).ok()?;
+    let mut words = of_org(model.org.as_ref(), &["denies"]);
+    if let Some(observed) = filter.observed {
+        words.push(if observed { "--observed" } else { "--denied" }.to_owned());
+    }
+    words.extend(filter.since.map(|since| format!("--since={since}")));
+    if !filter.words.is_empty() {
+        words.push(format!("--text={}", filter.words.join(" ")));
+    }
+    Some(words)
+}
+
+fn request(model: &Model) -> Result<DenialsRequest, String> {
+    let Filter { words, observed, since } = filter(model)?;
+    // A duration counts from a whole minute, so that the request does not change more often.
+    let now = Tick(model.wall_ms / MINUTE_MS * MINUTE_MS);
+    let since = since.map(parse_past).transpose()?.map(|since| since.from(now));
+    let (org, text) = (model.org.clone(), words.join(" "));
+    Ok(DenialsRequest { org, text, max: ROWS_MAX, observed, since })
+}
+
+fn filter(model: &Model) -> Result<Filter<'_>, String> {
+    let mut filter = Filter::default();
+    for word in model.filter_text(View::Denies).split_whitespace() {
+        match word.split_once(':') {
+            Some(("status", status)) => filter.observed = Some(is_observed(status)?),
+            Some(("since", since)) => filter.since = Some(since),
+            _ => filter.words.push(word),
         }
-    }),
-    (figure("count", 7, 3), |_, row| count(row.count).into()),
-    (figure("last seen", 10, 5), |model, row| Cell::age(model, row.last.0)),
-];
+    }
+    Ok(filter)
+}
+
+fn is_observed(status: &str) -> Result<bool, String> {
+    match status {
+        "" => Err("missing value after `status:`: expected `denied` or `observed`".to_owned()),
+        _ if "observed".starts_with(status) => Ok(true),
+        _ if "denied".starts_with(status) => Ok(false),
+        _ => Err(format!("invalid status `{status}`: expected `denied` or `observed`")),
+    }
+}
+
+/// The last reply, with its request.
+fn answer(model: &Model) -> Option<(&DenialsRequest, &DenialsReply)> {
+    match model.requests.reply(ROWS)? {
+        (Read::Denials(request), Response::Denials(reply)) => Some((request, reply)),
+        _ => None,
+    }
+}
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let rows = rows(model);
-    let columns: Vec<Column> = FIELDS.iter().map(|(column, _)| *column).collect();
-    // Since when calls are counted, and whether the list is updated.
-    let since = answer(model).map(|(_, reply)| reply.since.0).filter(|since| *since > 0);
-    let since =
-        since.map(|since| format!("since {}, ", ago(model.wall_ms, since))).unwrap_or_default();
-    let note = format!("{since}{}", if model.frozen { "frozen" } else { "live" });
-    let table = Table { note, ..Table::new("Denials", &columns, true) };
-    if rows.is_empty() {
-        let inner = canvas.titled(area, table.title, &table.note, true);
-        let empty = ("No recent denials", "A node resets its denial counts when it restarts.");
-        return absent(
-            canvas,
-            inner,
-            &model.load(ROWS),
-            !model.filter_text(View::Denies).is_empty(),
-            empty,
-        );
-    }
-    let outdated = model.requests.error(ROWS).map(|error| format!("refresh failed: {error}"));
-    let missing = outdated
-        .into_iter()
-        .chain(
-            answer(model)
-                .map(|(_, reply)| missing(&reply.silent, reply.dropped))
-                .unwrap_or_default(),
-        )
-        .collect::<Vec<_>>()
-        .join("; ");
-    // The last line shows a warning or, without one, what the selected row's reason code means.
-    let meaning = current(model).and_then(|row| {
-        Some((format!("{}: {}", row.reason, reasons::describe(&row.reason)?), model.theme.dim))
-    });
-    let footnote = if missing.is_empty() {
-        meaning
-    } else {
-        Some((format!("▲ {missing}"), model.theme.warn))
+    let reply = answer(model).map(|(_, reply)| reply);
+    let title = match reply {
+        Some(reply) if reply.visible_only => "Denials in your scope",
+        _ => "Denials",
     };
-    let above = Rect { height: area.height.saturating_sub(u16::from(footnote.is_some())), ..area };
-    table.rows(canvas, above, rows, Some(model.cursor(View::Denies)), |_, row| {
-        FIELDS.iter().map(|(_, cell)| cell(model, row)).collect::<Vec<_>>().into()
-    });
-    if let Some((text, style)) = footnote {
-        canvas.text(
-            (area.x + 2, area.bottom().saturating_sub(1)),
-            area.width.saturating_sub(2),
-            &text,
-            style,
-        );
+    let state = if model.frozen { "frozen" } else { "live" };
+    let note = match reply.map(|reply| reply.since.0) {
+        Some(since @ 1..) => format!("since {}, {state}", ago(model.wall_ms, since)),
+        _ => state.to_owned(),
+    };
+    let footer = folded(footer(model), usize::from(area.width.saturating_sub(4)));
+    let height = u16::try_from(footer.len()).unwrap_or(u16::MAX).min(area.height / 3);
+    let [list, below] =
+        Layout::vertical([Constraint::Min(1), Constraint::Length(height)]).areas(area);
+    canvas.lines(padded(below, 2), &footer);
+
+    let rows = rows(model);
+    if rows.is_empty() {
+        let inner = canvas.titled(list, title, &note, true);
+        let empty = ("No recent denials", "A node resets its denial counts when it restarts.");
+        let is_filtered = !model.filter_text(View::Denies).is_empty();
+        return absent(canvas, inner, &model.load(ROWS), is_filtered, empty);
     }
+    let table = Table { note, ..Table::new(title, COLUMNS, true) };
+    table.rows(canvas, list, rows, Some(model.cursor(View::Denies)), |_, row| cells(model, row));
+}
+
+fn cells(model: &Model, row: &Denial) -> Row {
+    let theme = &model.theme;
+    let reason = reasons::describe(&row.reason).unwrap_or(&row.reason);
+    let reason = if row.observed {
+        Cell::new(format!("◑ observed: {reason}"), theme.warn)
+    } else {
+        Cell::new(format!("✗ {reason}"), theme.bad)
+    };
+    let or_dot = |text: Option<String>| text.map_or(Cell::new("·", theme.dim), Cell::from);
+    vec![
+        Cell::age(model, row.last.0),
+        or_dot(row.revision.map(|revision| format!("r{revision}"))),
+        row.subject.as_str().into(),
+        explain::describe_access(&row.method, &row.path).into(),
+        reason,
+        count(row.count).into(),
+        or_dot(row.place.clone()),
+        Cell::age(model, row.first.0),
+    ]
+    .into()
+}
+
+/// The lines below the table: what the counts lack, and the details of the selected row.
+fn footer(model: &Model) -> Vec<TextLine> {
+    let theme = &model.theme;
+    let mut warnings =
+        answer(model).map(|(_, reply)| missing(&reply.silent, reply.dropped)).unwrap_or_default();
+    if let Some(error) = model.requests.error(ROWS).filter(|_| !rows(model).is_empty()) {
+        warnings.insert(0, format!("refresh failed: {error}"));
+    }
+    let mut lines: Vec<TextLine> =
+        warnings.into_iter().map(|warning| (format!("▲ {warning}"), theme.warn)).collect();
+    if let Some(row) = current(model) {
+        let place = row.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
+        let details = format!(
+            "{}{place} · {}× · {}",
+            reasons::with_code(&row.reason),
+            count(row.count),
+            moment(row.last)
+        );
+        lines.push((details, theme.dim));
+    }
+    lines
 }

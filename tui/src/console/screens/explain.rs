@@ -1,232 +1,324 @@
-//! Explain: the decision on one call, the facts that led to it, and for a deny the changes that would allow the call. A key
-//! stages one of them.
+//! Explain: the decision on one request, the facts that led to it, and for a denial the changes
+//! that would permit it. A past decision is explained at its own revision, followed by what has
+//! changed since.
+
+mod draw;
 
 use bailiwick_policy::decision::Subject;
 use bailiwick_policy::explain::Remedy;
-use bailiwick_rpc::api::{CheckRequest, ExplainReply, WhoCanRequest, encode_command};
+use bailiwick_policy::ids::Revision;
+use bailiwick_policy::permission::Action;
+use bailiwick_rpc::api::{
+    At, CheckContext, CheckRequest, DecisionHistoryReply, DecisionHistoryRequest, Denial,
+    ExplainReply, WhoCanRequest, encode_command,
+};
 
-use super::denies;
 use super::prelude::*;
-use crate::cli::check::{freshness, obligation_lines};
+use super::{denies, who_can};
+use crate::console::effect::Effects;
 use crate::console::navigation::step;
-use crate::console::reasons;
 
+/// The current decision, with its suggested fixes.
 const ANSWER: QueryKey = QueryKey::Data(View::Explain, 0);
+/// The number of subjects that have the access.
 const OTHERS: QueryKey = QueryKey::Data(View::Explain, 1);
+/// The decision at a past revision.
+const PAST: QueryKey = QueryKey::Data(View::Explain, 2);
+/// What has changed since that revision.
+const HISTORY_SINCE: QueryKey = QueryKey::Data(View::Explain, 3);
 
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
 pub struct Explain {
-    /// The subject, the action and the resource that are asked about. `request` adds the rest.
-    pub question: CheckRequest,
-    /// Whether the answer assumes that all staged edits are made.
-    pub as_if: bool,
+    /// The request. If it is about the past, `at` names the revision.
+    question: CheckRequest,
+    /// The recorded denial that the request comes from.
+    denial: Option<Denial>,
+    /// Whether the answer assumes that all staged edits are applied.
+    as_if: bool,
 }
 
 impl Explain {
-    /// Whether the question is complete, so that it is asked.
+    #[cfg(test)]
+    pub fn question(&self) -> &CheckRequest {
+        &self.question
+    }
+
+    /// Whether the request is complete, so that it is sent.
     fn is_asked(&self) -> bool {
-        [&self.question.subject, &self.question.action, &self.question.resource]
-            .iter()
-            .all(|text| !text.is_empty())
+        let CheckRequest { subject, action, resource, .. } = &self.question;
+        [subject, action, resource].iter().all(|text| !text.is_empty())
+    }
+
+    /// The past revision to explain. Pending changes apply only to the present.
+    fn past_revision(&self) -> Option<Revision> {
+        match self.question.at {
+            At::AtExactly(revision) if !self.as_if => Some(revision),
+            _ => None,
+        }
     }
 }
 
 pub static SCREEN: Screen = Screen {
     title: "Explain",
     keys: KEYS,
-    queries: |model| {
-        let request = request(model);
-        let (action, resource) = (request.action.clone(), request.resource.clone());
-        let others = WhoCanRequest {
-            org: model.org.clone(),
-            action,
-            resource,
-            max: 1,
-            at: model.at(),
-            ..WhoCanRequest::default()
-        };
-        let queries = [(ANSWER, Read::Explain(request)), (OTHERS, Read::WhoCan(others))];
-        Ok(queries
-            .into_iter()
-            .filter(|_| model.explain.is_asked())
-            .map(|(key, read)| Query::read(key, read, Fresh::Once))
-            .collect())
-    },
-    awaits: |model| (model.explain.is_asked() && reply(model).is_none()).then_some(ANSWER),
+    queries,
+    awaits,
     focus: |model| Focus::RowsOverText(remedies(model).len()),
     open,
-    draw,
-    command_line: |model| {
-        let Explain { question: CheckRequest { subject, action, resource, .. }, as_if } =
-            &model.explain;
-        let mut words = model.explain.is_asked().then(|| {
-            of_org(
-                model.org.as_ref(),
-                &["explain", "--subject", subject, "--action", action, "--resource", resource],
-            )
-        })?;
-        for staged in model.stage.edits.iter().filter(|_| *as_if) {
-            words.extend(["--if".to_owned(), quoted(staged.words()?)]);
-        }
-        Some(words)
-    },
+    draw: draw::draw,
+    command_line,
     ..BLANK
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new(
-        "open",
-        "enter",
-        "",
-        "Preview the selected fix, or enter a request",
-        |model, _| {
-            if can_remedy(model).is_ok() && !model.read_only {
-                stage_remedy(model)
-            } else {
-                question(model)
-            }
-        },
-    ),
+    Binding::new("open", "enter", "", "Preview the selected fix, or enter a request", fix_or_edit),
     Binding::change(
         "stage-fix",
         "a",
         "Fix",
         "Stage and preview the selected suggested fix",
-        |model, _| stage_remedy(model),
+        stage_fix,
     )
-    .when(can_remedy),
+    .when(has_fix),
     Binding::new(
         "as-if",
         "P",
         "What if",
         "Toggle evaluation with pending changes applied",
-        |model, _| model.explain.as_if = !model.explain.as_if,
+        toggle_as_if,
     )
-    .when(|model| {
-        if model.explain.as_if || !model.stage.edits.is_empty() {
-            Ok(())
-        } else {
-            Err("no pending changes")
-        }
-    }),
+    .when(has_pending_changes),
     Binding::new(
         "edit-request",
         "e",
         "Edit",
-        "Edit the request's subject, method and path",
-        |model, _| question(model),
+        "Edit the request's subject, action and resource",
+        edit,
     )
     .rowless(),
+    Binding::new("pick-place", "f", "Place", "Choose the place of the request", pick_place)
+        .rowless()
+        .when(takes_place),
+    Binding::new("clear-place", "d", "No place", "Check the request without a place", clear_place)
+        .rowless()
+        .when(has_place),
 ];
 
-/// The question that is open, with the edits that it assumes to be made.
-fn request(model: &Model) -> CheckRequest {
-    let staged = model
-        .stage
-        .edits
-        .iter()
-        .filter(|staged| model.explain.as_if && !staged.phase.is_under_way());
-    let given = staged.filter_map(|staged| encode_command(&staged.command).ok()).collect();
-    CheckRequest {
-        org: model.org.as_ref().map(ToString::to_string),
-        at: model.at(),
-        given,
-        ..model.explain.question.clone()
-    }
-}
-
-/// The answer to the question that is open; none until it has come.
+/// The current decision on the open request; none until it has arrived.
 pub fn reply(model: &Model) -> Option<&ExplainReply> {
     let (Read::Explain(asked), Response::Explain(reply)) = model.requests.reply(ANSWER)? else {
         return None;
     };
-    // After a change the question is sent again, with a later state to read from. Its old answer stays until then.
+    // After a change the request is sent again for a later state. Its old answer stays until then.
     (CheckRequest { at: asked.at.clone(), ..request(model) } == *asked).then_some(reply)
 }
 
-fn remedies(model: &Model) -> &[Remedy] {
-    reply(model)
-        .and_then(|reply| reply.explanation.as_ref())
-        .map_or(&[][..], |explanation| &explanation.remedies)
-}
-
-fn can_remedy(model: &Model) -> Result<(), &'static str> {
-    if remedies(model).is_empty() { Err("no suggested fix") } else { Ok(()) }
-}
-
-/// The call under the cursor of Denies, or the question of Explain; none on other screens.
+/// The request that the current screen shows or has selected.
 pub fn question_here(model: &Model) -> Option<CheckRequest> {
     match model.view {
         View::Denies => denies::current(model).cloned().map(|row| CheckRequest {
             subject: row.subject,
             action: row.method,
             resource: row.path,
-            ..Default::default()
+            context: CheckContext { place: row.place, ..CheckContext::default() },
+            at: row.revision.map_or(At::Local, At::AtExactly),
+            ..CheckRequest::default()
         }),
+        View::WhoCan => who_can::selected_request(model),
         View::Explain if model.explain.is_asked() => Some(model.explain.question.clone()),
         _ => None,
     }
 }
 
-/// Opens Explain for the object or the call under the cursor.
-pub fn open(model: &mut Model, _: View) {
-    let came_from = model.view;
-    let CheckRequest { subject, action, resource, .. } =
-        question_here(model).unwrap_or_else(|| model.explain.question.clone());
-    let subject = model.item().and_then(super::records::subject).unwrap_or(subject);
-    let (action, resource) = match model.item() {
-        Some(Item::Endpoint { endpoint }) => {
-            (endpoint.method.to_string(), endpoint.template.to_string())
+/// The action and the resource of a selected endpoint, scope or sub-module.
+pub fn access_of(item: &Item) -> Option<(String, String)> {
+    match item {
+        Item::Endpoint { endpoint } => {
+            Some((endpoint.method.to_string(), endpoint.template.to_string()))
         }
-        Some(Item::Scope { scope, .. }) => ("use".to_owned(), format!("scope:{scope}")),
-        _ => (action, resource),
-    };
-    ask(model, subject, action, resource);
-    go(model, View::Explain);
-    // Who sees no org is shown whom to ask instead.
-    if !model.no_org && (!model.explain.is_asked() || came_from == View::Endpoints) {
-        question(model);
+        Item::Scope { scope, .. } => Some(("use".to_owned(), format!("scope:{scope}"))),
+        Item::Module { module } => Some(("view".to_owned(), format!("module:{}", module.id))),
+        _ => None,
     }
 }
 
-fn question(model: &mut Model) {
-    let CheckRequest { subject, action, resource, .. } = model.explain.question.clone();
-    let fields = [("subject", &*subject), ("method", &*action), ("path", &*resource)];
-    Form::new(
-        "Explain a request",
-        "Subject: till:STORE/TILL, user:ID, … Method and path: GET and /v2/customers/42, or view \
-         and module:Member Care/Goodwill.",
-        &fields,
-        |model, form, _| {
-            let (subject, resource) = (form.text(0), form.text(2));
-            let action = if resource.starts_with('/') {
-                form.text(1).to_uppercase()
-            } else {
-                form.text(1).to_owned()
-            };
-            Subject::parse(subject)?;
-            if action.is_empty() || resource.is_empty() {
-                return Err(
-                    "method and path are required, such as `GET` and `/v2/customers/42`".to_owned()
-                );
-            }
-            ask(model, subject.to_owned(), action, resource.to_owned());
-            Ok(())
-        },
-    )
-    .open(model);
+/// Describes an action on a resource, as in `POST /v2/customers` or `approve Member Care/Goodwill`.
+pub fn describe_access(action: &str, resource: &str) -> String {
+    match resource.split_once(':') {
+        Some(("module", module)) if action == "approval" => format!("approve {module}"),
+        Some(("module" | "endpoint", id)) => format!("{action} {id}"),
+        Some((kind @ ("scope" | "entity"), id)) => format!("{action} {kind} {id}"),
+        _ => format!("{action} {resource}"),
+    }
 }
 
-/// Asks for a decision.
-fn ask(model: &mut Model, subject: String, action: String, resource: String) {
-    model.requests.forget(ANSWER);
-    model.cursors.remove(&View::Explain);
-    model.explain.question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
+/// Opens Explain for the selected object or request.
+pub fn open(model: &mut Model, _: View) {
+    let came_from = model.view;
+    let mut question = question_here(model).unwrap_or_else(|| model.explain.question.clone());
+    let mut denial = match came_from {
+        View::Denies => denies::current(model).cloned(),
+        View::WhoCan => None,
+        _ => model.explain.denial.clone(),
+    };
+    let subject = model.item().and_then(subject);
+    let access = model.item().and_then(access_of);
+    if subject.is_some() || access.is_some() {
+        let (action, resource) = access.unwrap_or((question.action, question.resource));
+        let subject = subject.unwrap_or(question.subject);
+        question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
+        denial = None;
+    }
+    ask(model, question);
+    model.explain.denial = denial;
+    go(model, View::Explain);
+    // A user who sees no organisation is shown whom to ask instead.
+    if !model.no_org && (!model.explain.is_asked() || came_from == View::Endpoints) {
+        open_form(model);
+    }
 }
 
-/// Stages the remedy under the cursor. If it can't be seen, scrolls to it instead.
-fn stage_remedy(model: &mut Model) {
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    if !model.explain.is_asked() {
+        return Ok(Vec::new());
+    }
+    let request = request(model);
+    let others = WhoCanRequest {
+        org: model.org.clone(),
+        action: request.action.clone(),
+        resource: request.resource.clone(),
+        max: 1,
+        at: model.at(),
+        ..WhoCanRequest::default()
+    };
+    let mut queries = vec![
+        Query::read(ANSWER, Read::Explain(request), Fresh::Once),
+        Query::read(OTHERS, Read::WhoCan(others), Fresh::Once),
+    ];
+    if let Some(revision) = model.explain.past_revision() {
+        let history = Read::DecisionHistory(history_request(model, revision));
+        queries.push(Query::read(PAST, Read::Explain(past_request(model, revision)), Fresh::Once));
+        queries.push(Query::read(HISTORY_SINCE, history, Fresh::Once));
+    }
+    Ok(queries)
+}
+
+fn awaits(model: &Model) -> Option<QueryKey> {
+    if !model.explain.is_asked() {
+        return None;
+    }
+    if reply(model).is_none() {
+        return Some(ANSWER);
+    }
+    is_loading_past(model).then_some(PAST)
+}
+
+fn is_loading_past(model: &Model) -> bool {
+    model.explain.past_revision().is_some()
+        && past_reply(model).is_none()
+        && model.requests.error(PAST).is_none()
+}
+
+/// The open request at the current revision, with the edits that it assumes.
+fn request(model: &Model) -> CheckRequest {
+    let edits = if model.explain.as_if { model.stage.edits.as_slice() } else { &[] };
+    let staged = edits.iter().filter(|staged| !staged.phase.is_under_way());
+    CheckRequest {
+        org: model.org.as_ref().map(ToString::to_string),
+        at: model.at(),
+        given: staged.filter_map(|staged| encode_command(&staged.command).ok()).collect(),
+        ..model.explain.question.clone()
+    }
+}
+
+fn past_request(model: &Model, revision: Revision) -> CheckRequest {
+    CheckRequest { at: At::AtExactly(revision), ..request(model) }
+}
+
+fn history_request(model: &Model, since: Revision) -> DecisionHistoryRequest {
+    let CheckRequest { subject, action, resource, context, at, .. } = request(model);
+    DecisionHistoryRequest { org: model.org.clone(), subject, action, resource, context, since, at }
+}
+
+fn past_reply(model: &Model) -> Option<&ExplainReply> {
+    let wanted = past_request(model, model.explain.past_revision()?);
+    match model.requests.reply(PAST)? {
+        (Read::Explain(asked), Response::Explain(reply)) if *asked == wanted => Some(reply),
+        _ => None,
+    }
+}
+
+fn history(model: &Model) -> Option<&DecisionHistoryReply> {
+    let wanted = history_request(model, model.explain.past_revision()?);
+    match model.requests.reply(HISTORY_SINCE)? {
+        (Read::DecisionHistory(asked), Response::DecisionHistory(reply)) if *asked == wanted => {
+            Some(reply)
+        }
+        _ => None,
+    }
+}
+
+fn remedies(model: &Model) -> &[Remedy] {
+    let explanation = reply(model).and_then(|reply| reply.explanation.as_ref());
+    explanation.map_or(&[][..], |explanation| &explanation.remedies)
+}
+
+fn command_line(model: &Model) -> Option<Vec<String>> {
+    let explain = &model.explain;
+    if !explain.is_asked() {
+        return None;
+    }
+    let CheckRequest { subject, action, resource, context, .. } = &explain.question;
+    let words = ["explain", "--subject", subject, "--action", action, "--resource", resource];
+    let mut words = of_org(model.org.as_ref(), &words);
+    words.extend(context.place.as_ref().map(|place| format!("--place={place}")));
+    words.extend(explain.past_revision().map(|revision| format!("--at=at_exactly={revision}")));
+    if explain.as_if {
+        for staged in &model.stage.edits {
+            words.extend(["--if".to_owned(), quoted(staged.words()?)]);
+        }
+    }
+    Some(words)
+}
+
+fn has_fix(model: &Model) -> Result<(), &'static str> {
+    if remedies(model).is_empty() { Err("no suggested fix") } else { Ok(()) }
+}
+
+fn has_pending_changes(model: &Model) -> Result<(), &'static str> {
+    if model.explain.as_if || !model.stage.edits.is_empty() {
+        Ok(())
+    } else {
+        Err("no pending changes")
+    }
+}
+
+fn takes_place(model: &Model) -> Result<(), &'static str> {
+    match Subject::parse(&model.explain.question.subject) {
+        Ok(Subject::User(_) | Subject::Application(_)) => Ok(()),
+        _ => Err("only the request of a user or an application has a place"),
+    }
+}
+
+fn has_place(model: &Model) -> Result<(), &'static str> {
+    model.explain.question.context.place.as_ref().map(|_| ()).ok_or("the request has no place")
+}
+
+fn toggle_as_if(model: &mut Model, _: &mut Effects) {
+    model.explain.as_if = !model.explain.as_if;
+}
+
+fn fix_or_edit(model: &mut Model, fx: &mut Effects) {
+    if has_fix(model).is_ok() && !model.read_only {
+        stage_fix(model, fx);
+    } else {
+        open_form(model);
+    }
+}
+
+/// Stages the selected fix. If it is not on the screen, scrolls to it instead.
+fn stage_fix(model: &mut Model, _: &mut Effects) {
     let seen = model.cursor(View::Explain);
     step(model, 0);
     if model.cursor(View::Explain) != seen {
@@ -239,101 +331,64 @@ fn stage_remedy(model: &mut Model) {
     );
 }
 
-fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
-    let Explain { question: CheckRequest { subject, action, resource, .. }, as_if } =
-        &model.explain;
-    let title = if resource.is_empty() {
-        "Explain".to_owned()
-    } else {
-        format!(
-            "{}Can {subject} {action} {resource}?",
-            if *as_if { "With pending changes: " } else { "" }
-        )
-    };
-    let inner = canvas.titled(area, &title, "", true);
-    match (model.requests.error(ANSWER), reply(model)) {
-        (Some(error), _) => {
-            canvas.centered(inner, &format!("✗ {error}"), theme.bad, "Press e to edit the request.")
-        }
-        (None, None) if model.explain.is_asked() => {
-            canvas.centered(inner, "Loading…", theme.dim, "")
-        }
-        (None, None) => canvas.centered(
-            inner,
-            "Find out why a request is permitted or denied",
-            theme.dim,
-            "Press e to enter a subject, a method and a path.",
-        ),
-        (None, Some(reply)) => {
-            let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner };
-            let (cursor, columns) = (model.cursor(View::Explain), usize::from(inner.width));
-            // The remedies are the last lines. So many of them are behind the chosen one:
-            let (text, left) =
-                (text(model, reply), remedies(model).len().saturating_sub(cursor.at + 1));
-            let [behind, from] = [left, left + 1]
-                .map(|last| folded(text.iter().rev().take(last).cloned(), columns).len());
-            let lines = folded(text, columns);
-            canvas.paged(inner, &lines, cursor.scroll);
-            // The last row may say that there is more.
-            let first = (lines.len() + 1)
-                .saturating_sub(behind + usize::from(inner.height))
-                .min(canvas.scroll_end);
-            canvas.scroll_chosen = (first, lines.len().saturating_sub(from));
-        }
-    }
+fn pick_place(model: &mut Model, _: &mut Effects) {
+    let lists = [View::Stores, View::Zones, View::Concepts];
+    Picker::open(model, "Where is the request made?", &lists, |model, place| {
+        set_place(model, id(place).map(|id| id.to_string()));
+    });
 }
 
-fn text(model: &Model, reply: &ExplainReply) -> Vec<TextLine> {
-    let (theme, answer) = (&model.theme, &reply.reply);
-    let (glyph, style) = match answer.decision.as_str() {
-        "permit" => ("✓", theme.good),
-        "deny" => ("✗", theme.bad),
-        _ => ("◌", theme.warn),
-    };
-    let mut out = vec![
-        (
-            format!(
-                "{glyph} {} · {} · code {}",
-                answer.decision.to_uppercase(),
-                reasons::with_code(&answer.reason),
-                answer.code
-            ),
-            style,
-        ),
-        (format!("at {}", freshness(&answer.into())), theme.dim),
-    ];
-    // A caller without the right to this question still sees the decision.
-    if let Some((Read::WhoCan(asked), Response::WhoCan(others))) = model.requests.reply(OTHERS)
-        && (&asked.action, &asked.resource)
-            == (&model.explain.question.action, &model.explain.question.resource)
-    {
-        let totals: Vec<String> =
-            others.totals.iter().map(|(kind, total)| counted(*total, kind)).collect();
-        // Only who sees the whole org is told how many there are.
-        if !totals.is_empty() || model.sees_all() {
-            out.push((
-                format!(
-                    "subjects with this access: {}",
-                    if totals.is_empty() { "none".to_owned() } else { totals.join(", ") }
-                ),
-                theme.dim,
-            ));
-        }
+fn clear_place(model: &mut Model, _: &mut Effects) {
+    set_place(model, None);
+}
+
+fn set_place(model: &mut Model, place: Option<String>) {
+    let context = CheckContext { place, ..CheckContext::default() };
+    ask(model, CheckRequest { context, at: At::Local, ..model.explain.question.clone() });
+}
+
+fn edit(model: &mut Model, _: &mut Effects) {
+    open_form(model);
+}
+
+fn open_form(model: &mut Model) {
+    let CheckRequest { subject, action, resource, .. } = model.explain.question.clone();
+    let fields = [("Subject", &*subject), ("Action", &*action), ("Resource", &*resource)];
+    let note = "Enter who wants to do what. For example, till:north-7/t1 may want to POST \
+        /v2/customers, or user:bob to view Member Care/Customer PII.";
+    Form::new("Explain a request", note, &fields, submit).open(model);
+}
+
+fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let (subject, action, resource) = (form.text(0), form.text(1), form.text(2));
+    // Only a till's ID contains a slash.
+    let is_till = subject.contains('/') && !subject.contains(':');
+    let subject = if is_till { format!("till:{subject}") } else { subject.to_owned() };
+    Subject::parse(&subject)?;
+    if action.is_empty() || resource.is_empty() {
+        let example = "such as `GET` and `/v2/customers/42`";
+        return Err(format!("an action and a resource are required, {example}"));
     }
-    out.push((String::new(), theme.text));
-    out.extend(obligation_lines(&answer.into()).into_iter().map(|line| (line, theme.warn)));
-    let Some(explanation) = &reply.explanation else { return out };
-    // The remedies are the last lines: one can be chosen.
-    let lines = explanation.lines();
-    let chosen = lines.len() - explanation.remedies.len() + model.cursor(View::Explain).at;
-    let marked = |(at, line): (usize, String)| {
-        if at == chosen {
-            (line.replacen("    ", "  ▸ ", 1), theme.accent)
-        } else {
-            (line, theme.text)
-        }
+    let (action, resource) = if resource.starts_with('/') {
+        (action.to_uppercase(), resource.to_owned())
+    } else if !resource.contains(':') && action.parse::<Action>().is_ok() {
+        (action.to_owned(), format!("module:{resource}"))
+    } else {
+        (action.to_owned(), resource.to_owned())
     };
-    out.extend(lines.into_iter().enumerate().map(marked));
-    out
+    let mut question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
+    if question.subject == model.explain.question.subject {
+        question.context = model.explain.question.context.clone();
+    }
+    ask(model, question);
+    Ok(())
+}
+
+fn ask(model: &mut Model, question: CheckRequest) {
+    for key in [ANSWER, HISTORY_SINCE] {
+        model.requests.forget(key);
+    }
+    model.cursors.remove(&View::Explain);
+    model.explain.question = question;
+    model.explain.denial = None;
 }

@@ -1,14 +1,355 @@
-//! The screen that lists everyone who may do something.
+//! Who can: everyone who may do something within a place, with where, through what and until when.
+//!
+//! `chooser` has the lists from which the question is put together, `found` the loaded rows, and
+//! `draw` the layout.
 
+mod chooser;
+mod draw;
+mod found;
+
+use std::path::PathBuf;
+
+use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_rpc::api::{
+    At, CheckContext, CheckRequest, HoldersRequest, RevisionAtReply, RevisionAtRequest,
+};
+
+use self::chooser::{Choice, Chooser, Topic};
+use self::found::{Found, Line};
+use super::explain;
 use super::prelude::*;
+use crate::cli::args::{self, Asked, Common, SubjectOf};
+use crate::cli::as_of::AsOf;
+use crate::console::effect::Effects;
+
+/// The first page of the answer.
+const ROWS: QueryKey = QueryKey::Data(View::WhoCan, 0);
+/// A further page.
+const MORE: QueryKey = QueryKey::Data(View::WhoCan, 1);
+/// The revision for the chosen date.
+const REVISION: QueryKey = QueryKey::Data(View::WhoCan, 2);
+/// The distance from the last loaded row at which the next page is requested.
+const MARGIN_ROWS: usize = 100;
 
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
-pub struct WhoCan {}
+pub struct WhoCan {
+    access: Option<Access>,
+    /// `None` for the whole organisation.
+    place: Option<Place>,
+    /// `None` for the present.
+    date: Option<Date>,
+    /// `None` for subjects of all kinds.
+    kind: Option<SubjectOf>,
+    chooser: Option<Chooser>,
+    found: Option<Found>,
+}
 
-pub static SCREEN: Screen = Screen { title: "Who can", ..BLANK };
+/// An action on a resource, as in a check.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Access {
+    action: String,
+    resource: String,
+}
 
-/// Opens the screen for the selected endpoint, scope or place.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Place {
+    /// As in a check: `zone:north`.
+    id: String,
+    name: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Date {
+    /// The value for `--as-of`.
+    text: String,
+    time: Tick,
+}
+
+pub static SCREEN: Screen = Screen {
+    title: "Who can",
+    keys: KEYS,
+    filter: Some("any text in a row"),
+    awaits,
+    queries,
+    respond,
+    refresh_derived,
+    focus,
+    copied: |model| selected(model).map(|line| line.subject.clone()),
+    draw: draw::draw,
+    command_line,
+    ..BLANK
+};
+
+const KEYS: &[Binding] = &[
+    Binding::new("open", "enter", "Explain", "Explain the selected subject's access", open_row)
+        .when(has_row),
+    Binding::new("export", "X", "Save CSV", "Save the whole list as a CSV file", open_save_form)
+        .when(has_answer),
+    Binding::new(
+        "edit-request",
+        "e",
+        "Access",
+        "Choose the sub-module and action, endpoint or scope",
+        choose_access,
+    ),
+    Binding::new("pick-place", "f", "Place", "Choose the place to search in", choose_place),
+    Binding::new("pick-date", "@", "Date", "Show who had access on an earlier date", choose_date),
+    Binding::new(
+        "pick-kind",
+        "T",
+        "Kind",
+        "Show only users, applications, stores or tills",
+        next_kind,
+    ),
+];
+
+/// Opens the screen for the selected endpoint, scope, request or place. Without a selected access,
+/// it starts with the list of them.
 pub fn open(model: &mut Model) {
-    super::answers::who_can(model);
+    let request = explain::question_here(model).filter(|_| model.view != View::WhoCan);
+    let access = model.item().and_then(explain::access_of);
+    let access = access.or(request.map(|request| (request.action, request.resource)));
+    let place = model.item().and_then(chooser::place_of);
+    if model.view != View::WhoCan {
+        let access = access.clone().map(|(action, resource)| Access { action, resource });
+        model.who_can = WhoCan { access, place, ..WhoCan::default() };
+        model.filters.remove(&View::WhoCan);
+    }
+    go(model, View::WhoCan);
+    if access.is_none() && !model.no_org {
+        chooser::open(model, Topic::Access);
+    }
+}
+
+/// The check that the selected row stands for.
+pub fn selected_request(model: &Model) -> Option<CheckRequest> {
+    let (line, access) = (selected(model)?, model.who_can.access.clone()?);
+    Some(CheckRequest {
+        subject: line.subject.clone(),
+        action: access.action,
+        resource: access.resource,
+        context: CheckContext { place: line.place_to_check(), ..CheckContext::default() },
+        at: past(model).map_or(At::Local, |past| At::AtExactly(past.revision)),
+        ..CheckRequest::default()
+    })
+}
+
+/// The request for the first page; none until the question is complete and its date is resolved.
+fn request(model: &Model) -> Option<HoldersRequest> {
+    let state = &model.who_can;
+    let Access { action, resource } = state.access.clone()?;
+    let at = match state.date {
+        Some(_) => At::AtExactly(past(model)?.revision),
+        None => model.at(),
+    };
+    let place = state.place.as_ref().map(|place| place.id.clone());
+    Some(HoldersRequest {
+        org: model.org.clone(),
+        action,
+        resource,
+        context: CheckContext { place, ..CheckContext::default() },
+        kind: state.kind.map(|kind| kind.word().to_owned()),
+        at,
+        ..HoldersRequest::default()
+    })
+}
+
+/// The revision for the chosen date, once it is known.
+fn past(model: &Model) -> Option<&RevisionAtReply> {
+    let time = model.who_can.date.as_ref()?.time;
+    match model.requests.reply(REVISION)? {
+        (Read::RevisionAt(asked), Response::RevisionAt(reply)) if asked.time == time => Some(reply),
+        _ => None,
+    }
+}
+
+/// The loaded rows, if they answer the current question.
+fn found(model: &Model) -> Option<&Found> {
+    let request = request(model)?;
+    model.who_can.found.as_ref().filter(|found| found.answers(&request))
+}
+
+fn selected(model: &Model) -> Option<&Line> {
+    if model.who_can.chooser.is_some() {
+        return None;
+    }
+    found(model)?.shown(model.cursor(View::WhoCan).at)
+}
+
+/// The query whose reply is needed next for the current question.
+fn pending_query(model: &Model) -> Option<QueryKey> {
+    model.who_can.access.as_ref()?;
+    if request(model).is_none() {
+        return Some(REVISION);
+    }
+    found(model).is_none().then_some(ROWS)
+}
+
+fn awaits(model: &Model) -> Option<QueryKey> {
+    match &model.who_can.chooser {
+        Some(chooser) => chooser.awaits(model),
+        None => pending_query(model).filter(|key| model.requests.error(*key).is_none()),
+    }
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    if let Some(chooser) = &model.who_can.chooser {
+        return Ok(chooser.queries(model));
+    }
+    let mut queries = Vec::new();
+    if let Some(date) = &model.who_can.date {
+        let request = RevisionAtRequest { org: model.org.clone(), time: date.time };
+        queries.push(Query::read(REVISION, Read::RevisionAt(request), Fresh::Once));
+    }
+    let Some(request) = request(model) else { return Ok(queries) };
+    let fresh = if model.who_can.date.is_some() { Fresh::Once } else { Fresh::OnChange };
+    queries.push(Query::read(ROWS, Read::Holders(request.clone()), fresh));
+    if let Some(found) = found(model)
+        && model.cursor(View::WhoCan).at + MARGIN_ROWS >= found.shown_count()
+        && let Some(cursor) = found.next_cursor()
+    {
+        let request = HoldersRequest { cursor: Some(cursor.to_owned()), ..request };
+        queries.push(Query::read(MORE, Read::Holders(request), Fresh::Once));
+    }
+    Ok(queries)
+}
+
+fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
+    let (request, reply) = match (read, result) {
+        (Read::Holders(request), Ok(Response::Holders(reply))) => (request, *reply),
+        (_, result) => return (BLANK.respond)(model, key, read, result),
+    };
+    let cursor = model.cursor(View::WhoCan).at;
+    match &mut model.who_can.found {
+        Some(found) if request.cursor.is_some() => found.append(request, reply),
+        None if request.cursor.is_some() => {}
+        // A newer revision would drop the later pages, in which the user is reading.
+        Some(found) if found.answers(request) && found.should_stay(reply.revision, cursor) => {}
+        found => {
+            *found = Some(Found::new(request.clone(), reply));
+            model.requests.forget(MORE);
+        }
+    }
+}
+
+fn refresh_derived(model: &mut Model) {
+    if let Some(choice) = chooser::refresh(model) {
+        match choice {
+            Choice::Access(access) => model.who_can.access = Some(access),
+            Choice::Place(place) => model.who_can.place = place,
+            Choice::Date(date) => model.who_can.date = date,
+        }
+        model.requests.forget(ROWS);
+    }
+    if model.who_can.chooser.is_none() {
+        if found(model).is_none() && model.who_can.found.take().is_some() {
+            model.requests.forget(ROWS);
+        }
+        let filter = model.filter_text(View::WhoCan).to_owned();
+        if let Some(found) = &mut model.who_can.found {
+            found.filter(&filter);
+        }
+    }
+}
+
+fn focus(model: &Model) -> Focus {
+    Focus::Rows(match &model.who_can.chooser {
+        Some(chooser) => chooser.entries().len(),
+        None => found(model).map_or(0, Found::shown_count),
+    })
+}
+
+fn has_row(model: &Model) -> Result<(), &'static str> {
+    // A click on the selected entry of a chooser arrives as this action.
+    if selected(model).is_some() || model.who_can.chooser.is_some() {
+        Ok(())
+    } else {
+        Err("no subject selected")
+    }
+}
+
+fn has_answer(model: &Model) -> Result<(), &'static str> {
+    found(model).map(|_| ()).ok_or("there is no list to save yet")
+}
+
+fn open_row(model: &mut Model, _: &mut Effects) {
+    if selected(model).is_some() {
+        explain::open(model, View::Explain);
+    }
+}
+
+fn choose_access(model: &mut Model, _: &mut Effects) {
+    chooser::open(model, Topic::Access);
+}
+
+fn choose_place(model: &mut Model, _: &mut Effects) {
+    chooser::open(model, Topic::Place);
+}
+
+fn choose_date(model: &mut Model, _: &mut Effects) {
+    chooser::open(model, Topic::Date);
+}
+
+fn next_kind(model: &mut Model, _: &mut Effects) {
+    model.who_can.kind = match model.who_can.kind {
+        None => Some(SubjectOf::User),
+        Some(SubjectOf::User) => Some(SubjectOf::Application),
+        Some(SubjectOf::Application) => Some(SubjectOf::Store),
+        Some(SubjectOf::Store) => Some(SubjectOf::Till),
+        Some(SubjectOf::Till) => None,
+    };
+    model.cursors.remove(&View::WhoCan);
+}
+
+fn open_save_form(model: &mut Model, _: &mut Effects) {
+    let Some(found) = found(model) else { return };
+    let place = model.who_can.place.as_ref().and_then(|place| place.id.split_once(':'));
+    let place = place.map(|(_, code)| format!("{}-", code.replace('/', "-"))).unwrap_or_default();
+    let file = format!("who-can-{place}r{}.csv", found.revision());
+    let note = "The file lists every subject with place, source and end date, whatever the filter.";
+    Form::new("Save the list as CSV", note, &[("File", &file)], save).open(model);
+}
+
+fn save(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let file = form.text(0);
+    if file.is_empty() || file == "-" {
+        return Err("enter a file name, such as approvers.csv".to_owned());
+    }
+    let revision = found(model).map(Found::revision);
+    let command = invocation(model, revision, Some(file)).ok_or("choose an access first")?;
+    command_line::ask(model, command, None, Some(Box::new(form.clone())));
+    Ok(())
+}
+
+fn command_line(model: &Model) -> Option<Vec<String>> {
+    let words = invocation(model, None, None)?.words;
+    Some([of_org(model.org.as_ref(), &[]), words].concat())
+}
+
+/// The `who-can` command for the question. Unless a date is chosen, it reads `revision`.
+fn invocation(model: &Model, revision: Option<Revision>, file: Option<&str>) -> Option<Invocation> {
+    let state = &model.who_can;
+    let Access { action, resource } = state.access.clone()?;
+    let place = state.place.as_ref().map(|place| place.id.clone());
+    let date = state.date.as_ref().map(|date| date.text.as_str());
+    let revision = revision.filter(|_| date.is_none());
+
+    let mut words =
+        ["who-can", "--action", &action, "--resource", &resource].map(str::to_owned).to_vec();
+    words.extend(place.as_ref().map(|place| format!("--place={place}")));
+    words.extend(state.kind.map(|kind| format!("--kind={}", kind.word())));
+    words.extend(date.map(|date| format!("--as-of={date}")));
+    words.extend(revision.map(|revision| format!("--at=at_exactly={revision}")));
+    words.extend(file.map(|file| format!("--out={file}")));
+
+    let asked = Asked { action: Some(action), resource: Some(resource), place, ..Asked::default() };
+    let out = file.map(PathBuf::from);
+    let args = args::WhoCan { asked, kind: state.kind, limit: None, csv: false, out };
+    let common = Common {
+        as_of: date.and_then(|date| AsOf::parse(date).ok()),
+        at: revision.map(At::AtExactly),
+        ..Common::default()
+    };
+    Some(Invocation { words, ..Invocation::new(Subcommand::WhoCan(args), common) })
 }

@@ -525,7 +525,7 @@ fn an_entry_shows_what_came_with_its_page_until_the_rest_comes() {
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".into())));
     let next = &audit::rows(&driver.model)[1];
     assert!(next.changes_total > 3);
-    let told = format!("revision  {}", next.revision);
+    let told = format!("r{}: {}", next.revision, next.command);
     driver.press("down");
     let is_told =
         |driver: &Driver, parts: &[&str]| parts.iter().all(|part| driver.screen().contains(*part));

@@ -607,7 +607,7 @@ fn keys_behind_the_filter_of_denies_wait_for_its_rows_and_for_the_explanation() 
     driver.press("7 /");
     quickly(&mut driver, "n o r t h enter x a");
     driver.settle();
-    assert_eq!(driver.model.explain.question.subject, "till:north-4/t1");
+    assert_eq!(driver.model.explain.question().subject, "till:north-4/t1");
     assert!(!driver.model.stage.edits.is_empty(), "its remedy is staged: {}", driver.screen());
 }
 

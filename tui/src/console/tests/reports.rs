@@ -166,6 +166,8 @@ fn enter_opens_the_details_of_an_entry() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
     driver.press("9 enter");
+    assert!(driver.screen().contains("group: none → Admin"), "{}", driver.screen());
+    driver.press("end");
     assert!(driver.screen().contains("request  "), "{}", driver.screen());
 }
 
@@ -241,11 +243,11 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
     assert_eq!(denies::rows(&driver.model).len(), 1);
     driver.press("x");
     assert_eq!(
-        (driver.model.view, driver.model.explain.question.subject.as_str()),
+        (driver.model.view, driver.model.explain.question().subject.as_str()),
         (View::Explain, "till:north-4/t1")
     );
     let screen = driver.screen();
-    assert!(screen.contains("suggested fixes:"), "{screen}");
+    assert!(screen.contains("Suggested fixes, smallest first"), "{screen}");
     driver.press("a p");
     assert_eq!(driver.model.view, View::Pending);
     assert!(
@@ -278,7 +280,7 @@ fn a_remedy_is_seen_before_it_is_staged() {
     driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
     for key in ["a", "enter"] {
-        driver.press("7 x").press(key);
+        driver.press("7 x pgdn pgdn").press(key);
         assert!(
             driver.model.stage.edits.is_empty() && driver.screen().contains("▸ set Points Data"),
             "{}",
@@ -301,7 +303,7 @@ fn questions_are_about_the_call_on_the_screen() {
     for place in ["7", "7 x"] {
         driver.press(place).press("W");
         assert!(
-            driver.screen().contains("who-can --action POST --resource /v2/points/7/redeem"),
+            driver.screen().contains("Who can POST /v2/points/7/redeem"),
             "{}",
             driver.screen()
         );
@@ -316,7 +318,7 @@ fn questions_are_about_the_call_on_the_screen() {
     }
     driver.world.call(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
     driver.press("7 /").type_text("nothing").press("enter x");
-    assert_eq!(driver.model.explain.question.resource, "/v2/nothing");
+    assert_eq!(driver.model.explain.question().resource, "/v2/nothing");
 }
 
 #[test]
@@ -345,7 +347,8 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
     driver.press("7 enter");
     let screen = driver.screen();
     assert!(
-        screen.contains("permitted in observe mode") && screen.contains("would deny: needs_write"),
+        screen.contains("permitted in observe mode")
+            && screen.contains("would deny: Write access required"),
         "{screen}"
     );
     // Again, and it enforces.

@@ -963,14 +963,9 @@ fn a_till_is_made_where_the_tills_of_a_store_are() {
 #[test]
 fn who_could_do_something_then_is_asked_by_its_revision() {
     let mut driver = Driver::settled();
-    driver
-        .press("1 W")
-        .type_text("GET")
-        .press("enter")
-        .type_text("/v2/customers/42")
-        .press("enter")
-        .type_text("store:north-4")
-        .press("enter enter");
-    driver.type_text("at_exactly=12").press("enter");
-    assert!(driver.screen().contains("--at=at_exactly=12"), "{}", driver.screen());
+    let who_can = "who-can --action GET --resource /v2/customers/42 --place store:west-7";
+    driver.press("1 !").type_text(&format!("{who_can} --at at_exactly=12")).press("enter");
+    assert!(driver.screen().contains("POS (default group)"), "{}", driver.screen());
+    driver.press("!").type_text(who_can).press("enter");
+    assert!(driver.screen().contains("Admin (access group)"), "{}", driver.screen());
 }

@@ -1,1 +1,216 @@
-//! Tests of the console: who_can.
+//! The Who can screen, and the explanation of past denials.
+
+use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::object::{CredentialKind, Secret, UserType};
+use bailiwick_policy::place::Bounds;
+use bailiwick_rpc::api::ApiError;
+
+use super::driver::Driver;
+use super::world::{ORG, WALL_MS, retailer};
+use crate::api::CallError;
+use crate::console::effect::{Effect, Msg};
+use crate::console::query::QueryKey;
+use crate::console::screen::View;
+use crate::testing::Fake;
+
+const DAY_MS: u64 = 86_400_000;
+
+fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
+    text.parse().expect("a valid value")
+}
+
+fn hire(world: &Fake, user: &str, name: &str, user_type: UserType, place: &str) {
+    let row = UserRow {
+        name: Some(id(name)),
+        user_type: Some(user_type),
+        places: Field::To(vec![id(place)]),
+        ..UserRow::new(id(user))
+    };
+    world.given(Command::PutUsers { org: id(ORG), mode: PutMode::Create, rows: vec![row] });
+}
+
+fn authorise(world: &Fake, user: &str, places: &[&str], until: Option<u64>) {
+    let bounds = Bounds { not_before: None, not_after: until.map(Tick) };
+    let places = places.iter().map(|place| id(place)).collect();
+    world.given(Command::AssignSets {
+        org: id(ORG),
+        user: id(user),
+        verb: Verb::Add,
+        sets: vec![Assign { bounds, ..Assign::new("membercare-authorise").at(places) }],
+        permissions: Vec::new(),
+    });
+}
+
+/// Kit approves at two northern stores for three days, Nora in the north, and Sid in the south.
+fn approvers() -> Fake {
+    let world = retailer();
+    hire(&world, "kit", "Kit Arden", UserType::Standard, "zone:north");
+    hire(&world, "nora", "Nora Vale", UserType::Admin, "zone:north");
+    hire(&world, "sid", "Sid Marsh", UserType::Standard, "zone:south");
+    authorise(&world, "kit", &["store:north-4", "store:north-8"], Some(WALL_MS + 3 * DAY_MS));
+    authorise(&world, "nora", &["zone:north"], None);
+    authorise(&world, "sid", &["zone:south"], None);
+    world
+}
+
+fn as_nora(world: Fake) -> Fake {
+    let kind = CredentialKind::User { org: id(ORG), user: id("nora") };
+    let secret = Secret::TokenHash([9; 32]);
+    world.given(Command::CreateCredential { id: id("nora"), label: id("nora"), kind, secret });
+    world.acting_as(id("nora"))
+}
+
+fn ask_for_approvers(driver: &mut Driver) {
+    driver.press("W").type_text("approve goodwill points").press("enter");
+}
+
+#[track_caller]
+fn assert_shows(driver: &Driver, present: &[&str], absent: &[&str]) {
+    let screen = driver.screen();
+    println!("{screen}");
+    let text = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+    for wanted in present {
+        assert!(text.contains(wanted), "`{wanted}` is missing");
+    }
+    for unwanted in absent {
+        assert!(!text.contains(unwanted), "`{unwanted}` is shown");
+    }
+}
+
+#[test]
+fn the_approvers_of_a_zone_are_listed_with_place_source_and_end_and_saved() {
+    let mut driver = Driver::over(approvers());
+    driver.size(160, 45);
+    ask_for_approvers(&mut driver);
+    assert_shows(&driver, &["4 users", "user:ines Ines Marlow everywhere owner", "user:sid"], &[]);
+    driver.press("f").type_text("north").press("enter");
+    let kit = "user:kit Kit Arden Norwich Church Street, Cardiff Church Street MemberCare \
+        Authorise (permission set) 2026-11-25";
+    assert_shows(&driver, &["3 users", "within zone North of England", kit], &["user:sid"]);
+    for size in [(80, 24), (60, 15)] {
+        driver.size(size.0, size.1);
+        assert_shows(&driver, &["user:kit", "2026-11-25"], &[]);
+    }
+
+    let file = driver.world.jobs.path().join("approvers.csv");
+    driver.press("X").type_text(&file.display().to_string()).press("enter");
+    let csv = std::fs::read_to_string(&file).expect("the file");
+    assert_eq!(csv.lines().count(), 5, "{csv}");
+    assert!(csv.contains("user:kit,Kit Arden,store:north-8,"), "{csv}");
+    assert_eq!(driver.model.view, View::WhoCan);
+
+    driver.size(160, 45);
+    driver.press("X").type_text(&file.display().to_string()).press("enter");
+    assert_shows(&driver, &["exists"], &[]);
+}
+
+#[test]
+fn a_row_is_explained_at_its_place() {
+    let mut driver = Driver::over(approvers());
+    ask_for_approvers(&mut driver);
+    driver.press("/").type_text("arden").press("enter enter");
+    let title = "Can user:kit approve Member Care/Requests Goodwill Points at store:north-4?";
+    assert_shows(&driver, &[title, "✓ PERMIT"], &[]);
+    driver.press("d");
+    assert_shows(&driver, &["✗ DENY · not granted at this place"], &[": out_of_scope"]);
+    driver.press("esc");
+    assert_shows(&driver, &["Kit Arden"], &["Nora Vale"]);
+}
+
+#[test]
+fn an_earlier_date_lists_a_grant_that_has_since_expired() {
+    let world = approvers().later(5 * DAY_MS);
+    world.apply_time_limits();
+    let mut driver = Driver::over(world);
+    driver.cluster_clock = Some(Tick(WALL_MS + 5 * DAY_MS));
+    driver.press("R").seconds(1);
+    ask_for_approvers(&mut driver);
+    assert_shows(&driver, &["as of now", "user:nora"], &["user:kit"]);
+    driver.press("@");
+    assert_shows(&driver, &["Yesterday, Thursday 2026-11-26", "End of last month 2026-10-31"], &[]);
+    driver.type_text("2027-01-01").press("enter");
+    assert_shows(&driver, &["is in the future"], &[]);
+    driver.press("esc @").type_text("last monday").press("enter");
+    assert_shows(&driver, &["as of 2026-11-23", "user:kit"], &[]);
+    driver.press("down enter");
+    assert_shows(&driver, &["✓ PERMIT at r", "✗ denied since r", "a time limit took effect"], &[]);
+    driver.press("esc @").type_text("2020-01-01").press("enter");
+    assert_shows(&driver, &["before the retained history"], &["user:kit"]);
+}
+
+#[test]
+fn further_pages_load_as_the_cursor_nears_the_end() {
+    let mut driver = Driver::settled();
+    driver.world.page.set(200);
+    driver.press("W").type_text("get /v2/customers").press("enter");
+    assert_shows(&driver, &["1 user, 212 stores, 636 tills"], &[]);
+    driver.press("end end end end end end");
+    assert_shows(&driver, &["till:west-99/t3"], &[]);
+    driver.press("T");
+    assert_shows(&driver, &["showing users", "user:ines"], &["till:"]);
+}
+
+#[test]
+fn keys_typed_ahead_wait_for_the_lists() {
+    let mut driver = Driver::over(approvers());
+    let keys = "W a p p r o v e space g o o d w i l l space p o i enter f n o r t h enter";
+    for key in keys.split(' ') {
+        driver.send(Msg::Input(super::driver::event_of(key)));
+    }
+    driver.settle();
+    assert_shows(&driver, &["within zone North of England", "user:kit"], &["user:sid"]);
+}
+
+#[test]
+fn older_nodes_are_named_as_the_reason_for_a_missing_list() {
+    let mut driver = Driver::over(approvers());
+    driver.press("W").type_text("approve goodwill points");
+    driver.send(Msg::Input(super::driver::event_of("enter")));
+    let Some(Effect::Read { ticket, .. }) = driver.hold(QueryKey::Data(View::WhoCan, 0)).pop_back()
+    else {
+        panic!("the list is requested")
+    };
+    driver.send(Msg::Reply { ticket, result: Err(CallError::new(ApiError::UNSUPPORTED, "old")) });
+    assert_shows(&driver, &["The nodes need an upgrade"], &["Nobody"]);
+}
+
+#[test]
+fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
+    let mut driver = Driver::settled();
+    driver.size(80, 24);
+    let denied = driver.world.revision();
+    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.press("7");
+    assert_shows(&driver, &[&format!("ago r{denied} till:north-4/t1")], &[]);
+    driver.press("enter");
+    assert_shows(&driver, &[&format!("✗ DENY at r{denied}"), "Suggested fixes"], &["Since then"]);
+
+    driver.world.given(Command::Allocate {
+        org: id(ORG),
+        stores: vec![id("north-4")],
+        tills: Vec::new(),
+        group: Some("POS".into()),
+        observe: false,
+    });
+    let since = format!("✓ permitted since r{}", driver.world.revision());
+    driver.press("7 enter");
+    let shown = [&format!("✗ DENY at r{denied}"), &since, "allocate store:north-4, by"];
+    assert_shows(&driver, &shown, &["Suggested fix"]);
+}
+
+#[test]
+fn a_zone_admin_sees_their_own_denials_holders_and_audit_entries() {
+    let world = approvers();
+    world.call(ORG, "north-4/t1", "GET", "/v2/nothing", 1);
+    world.call(ORG, "south-2/t1", "GET", "/v2/nothing", 1);
+    let mut driver = Driver::over(as_nora(world));
+    driver.press("7");
+    assert_shows(&driver, &["Denials in your scope", "till:north-4/t1"], &["south-2"]);
+    driver.press("W");
+    assert_shows(&driver, &["Nobody may do this here"], &["user:"]);
+    driver.press("e").type_text("approve goodwill points").press("enter");
+    assert_shows(&driver, &["2 subjects in your scope", "user:kit"], &["user:sid", "user:ines"]);
+    driver.press("9 down");
+    assert_shows(&driver, &["user:kit", "store:north-"], &["user:sid", "south"]);
+}

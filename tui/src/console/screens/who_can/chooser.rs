@@ -1,0 +1,324 @@
+//! The searchable lists from which the access, the place and the date are chosen.
+//!
+//! A chooser takes the place of the table, and uses the screen's filter as its search field. It
+//! ends when the filter does: Enter keeps the filter and so confirms, and Esc removes it.
+
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::name::fold;
+use bailiwick_policy::permission::Action;
+use bailiwick_policy::query::{Anchor, ListQuery};
+
+use super::{Access, Date, Place};
+use crate::cli::as_of::AsOf;
+use crate::console::places;
+use crate::console::screens::explain::{access_of, describe_access};
+use crate::console::screens::prelude::*;
+use crate::time::moment;
+
+const MODULES: QueryKey = QueryKey::Data(View::WhoCan, 3);
+const ENDPOINTS: QueryKey = QueryKey::Data(View::WhoCan, 4);
+const SCOPES: QueryKey = QueryKey::Data(View::WhoCan, 5);
+const STORES: QueryKey = QueryKey::Data(View::WhoCan, 6);
+/// The most sub-modules, endpoints and scopes that are loaded. Others can be typed in full.
+const CATALOGUE_ROWS: usize = 10_000;
+/// The stores that are loaded for one search text.
+const STORE_ROWS: usize = 100;
+const DAY_MS: u64 = 86_400_000;
+/// Starts with the weekday of 1 January 1970.
+const WEEKDAYS: [&str; 7] =
+    ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Topic {
+    Access,
+    Place,
+    Date,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Choice {
+    Access(Access),
+    Place(Option<Place>),
+    Date(Option<Date>),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    pub label: String,
+    /// The kind of the entry, or its ID.
+    pub detail: String,
+    choice: Choice,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Chooser {
+    topic: Topic,
+    /// The search text that `entries` match.
+    text: String,
+    entries: Vec<Entry>,
+    /// The position in the screen history. The chooser closes once the user has been elsewhere.
+    visit: (usize, usize),
+}
+
+pub(super) fn open(model: &mut Model, topic: Topic) {
+    let visit = (model.history_at, model.history.len());
+    model.who_can.chooser =
+        Some(Chooser { topic, text: String::new(), entries: Vec::new(), visit });
+    model.cursors.remove(&View::WhoCan);
+    model.set_filter(View::WhoCan, "");
+    model.is_filtering = true;
+}
+
+/// Updates the entries of the open chooser. Returns the choice if one has just been made.
+pub(super) fn refresh(model: &mut Model) -> Option<Choice> {
+    let mut chooser = model.who_can.chooser.take()?;
+    let is_cancelled = !model.filters.contains_key(&View::WhoCan)
+        || chooser.visit != (model.history_at, model.history.len());
+    if is_cancelled {
+        close(model);
+        return None;
+    }
+    let text = model.filter_text(View::WhoCan).to_owned();
+    if chooser.text != text {
+        model.cursors.remove(&View::WhoCan);
+    }
+    chooser.entries = entries(model, chooser.topic, &text);
+    chooser.text = text;
+    if !model.is_filtering && chooser.awaits(model).is_none() {
+        if let Some(entry) = chooser.entries.get(model.cursor(View::WhoCan).at) {
+            close(model);
+            return Some(entry.choice.clone());
+        }
+        // Nothing matches, so the search goes on.
+        model.is_filtering = true;
+    }
+    model.who_can.chooser = Some(chooser);
+    None
+}
+
+fn close(model: &mut Model) {
+    model.filters.remove(&View::WhoCan);
+    model.cursors.remove(&View::WhoCan);
+}
+
+/// The place that a selected zone, concept, store or till stands for.
+pub(super) fn place_of(item: &Item) -> Option<Place> {
+    let (id, name) = match item {
+        Item::Zone { zone, .. } => (format!("zone:{}", zone.code), zone.name.as_str()),
+        Item::Concept { concept, .. } => {
+            (format!("concept:{}", concept.code), concept.name.as_str())
+        }
+        Item::Store { store, .. } => (format!("store:{}", store.code), store.name.as_str()),
+        Item::Till { till, .. } => (format!("store:{}", till.store), till.store.as_str()),
+        _ => return None,
+    };
+    Some(Place { id, name: name.to_owned() })
+}
+
+/// The UTC date of a time, as in `2026-12-21`.
+pub(super) fn date_of(time: Tick) -> String {
+    moment(time).chars().take_while(|c| *c != 'T').collect()
+}
+
+impl Chooser {
+    pub fn topic(&self) -> Topic {
+        self.topic
+    }
+
+    pub fn entries(&self) -> &[Entry] {
+        &self.entries
+    }
+
+    pub fn queries(&self, model: &Model) -> Vec<Query> {
+        let catalogue = |(key, list)| {
+            let query = list_query(model, list, "", PAGE_ROWS_MAX);
+            Query::read(key, Read::ListAll(query, model.at(), CATALOGUE_ROWS), Fresh::OnChange)
+        };
+        match self.topic {
+            Topic::Access => {
+                let endpoints = List::Endpoints { resource: None, class: None };
+                [(MODULES, List::Modules), (ENDPOINTS, endpoints), (SCOPES, List::Scopes)]
+                    .map(catalogue)
+                    .into()
+            }
+            Topic::Place => {
+                let stores = Read::List(store_query(model, &self.text), model.at());
+                let stores = Query::read(STORES, stores, Fresh::OnChange);
+                places::queries(model).into_iter().chain([stores]).collect()
+            }
+            Topic::Date => Vec::new(),
+        }
+    }
+
+    /// A list that has neither arrived nor failed.
+    pub fn awaits(&self, model: &Model) -> Option<QueryKey> {
+        let is_missing = |key: QueryKey| match key {
+            STORES => stores(model, &self.text).is_none(),
+            _ => places::loaded(model, key).is_none(),
+        };
+        let mut keys = self.queries(model).into_iter().map(|query| query.key);
+        keys.find(|key| is_missing(*key) && model.requests.error(*key).is_none())
+    }
+
+    /// Why nothing matches the search text.
+    pub fn problem(&self, model: &Model) -> String {
+        let mut keys = self.queries(model).into_iter().map(|query| query.key);
+        let error = keys.find_map(|key| model.requests.error(key)).map(ToString::to_string);
+        match self.topic {
+            Topic::Date => typed_date(model, &self.text).err(),
+            Topic::Access | Topic::Place => error,
+        }
+        .unwrap_or_else(|| format!("Nothing matches “{}”", self.text))
+    }
+}
+
+fn list_query(model: &Model, list: List, text: &str, limit: usize) -> ListQuery {
+    ListQuery { org: model.org.clone(), list, text: text.to_owned(), anchor: Anchor::Start, limit }
+}
+
+fn store_query(model: &Model, text: &str) -> ListQuery {
+    let list = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+    list_query(model, list, text.strip_prefix("store:").unwrap_or(text), STORE_ROWS)
+}
+
+/// The stores that the cluster has found for a search text.
+fn stores<'a>(model: &'a Model, text: &str) -> Option<&'a [Item]> {
+    match model.requests.reply(STORES)? {
+        (Read::List(query, _), Response::List(reply)) if *query == store_query(model, text) => {
+            Some(&reply.window.items)
+        }
+        _ => None,
+    }
+}
+
+fn entries(model: &Model, topic: Topic, text: &str) -> Vec<Entry> {
+    match topic {
+        Topic::Access => {
+            let mut entries = search(accesses(model), text);
+            entries.extend(typed_access(text).filter(|_| entries.is_empty()));
+            entries
+        }
+        Topic::Place => {
+            let org = Entry {
+                label: "The whole organisation".to_owned(),
+                detail: "org".to_owned(),
+                choice: Choice::Place(None),
+            };
+            let trees = [QueryKey::Zones, QueryKey::Concepts];
+            let trees = trees.into_iter().filter_map(|key| places::loaded(model, key)).flatten();
+            let stores = stores(model, text).unwrap_or_default();
+            let places = trees.chain(stores).filter_map(place_of).map(|place| Entry {
+                label: place.name.clone(),
+                detail: place.id.clone(),
+                choice: Choice::Place(Some(place)),
+            });
+            search(std::iter::once(org).chain(places).collect(), text)
+        }
+        Topic::Date => match typed_date(model, text) {
+            Ok(date) => vec![Entry {
+                label: text.to_owned(),
+                detail: moment(date.time),
+                choice: Choice::Date(Some(date)),
+            }],
+            Err(_) => search(recent_dates(model), text),
+        },
+    }
+}
+
+/// Keeps the entries that contain every word of the text. Exact matches come first.
+fn search(mut entries: Vec<Entry>, text: &str) -> Vec<Entry> {
+    let text = fold(text);
+    if text.is_empty() {
+        return entries;
+    }
+    entries.retain(|entry| {
+        let searched = fold(&format!("{} {}", entry.label, entry.detail));
+        text.split_whitespace().all(|word| searched.contains(word))
+    });
+    entries.sort_by_cached_key(|entry| {
+        let code = entry.detail.split_once(':').map_or("", |(_, code)| code);
+        ![&entry.label, &entry.detail, code].iter().any(|name| fold(name) == text)
+    });
+    entries
+}
+
+/// Every action on a sub-module, and every endpoint and scope.
+fn accesses(model: &Model) -> Vec<Entry> {
+    let loaded = |key| places::loaded(model, key).unwrap_or_default();
+    // Standard sets can grant actions that a sub-module does not offer to custom sets.
+    let (mut entries, mut unusual) = (Vec::new(), Vec::new());
+    for item in loaded(MODULES) {
+        let Item::Module { module } = item else { continue };
+        for action in Action::ALL {
+            let verb =
+                if action == Action::Approval { "approve".to_owned() } else { action.to_string() };
+            let entry = access_entry(verb, format!("module:{}", module.id), "sub-module");
+            if module.offered.has(action) { entries.push(entry) } else { unusual.push(entry) }
+        }
+    }
+    for item in loaded(ENDPOINTS).iter().chain(loaded(SCOPES)) {
+        let detail = match item {
+            Item::Endpoint { endpoint } => match &endpoint.resource {
+                Some(resource) => format!("endpoint of {resource}"),
+                None => "endpoint".to_owned(),
+            },
+            _ => "scope".to_owned(),
+        };
+        let access = access_of(item);
+        entries.extend(access.map(|(action, resource)| access_entry(action, resource, &detail)));
+    }
+    entries.extend(unusual);
+    entries
+}
+
+/// An access that is typed in full, as in `GET /v2/customers/42` or `read entity:warranty`.
+fn typed_access(text: &str) -> Option<Entry> {
+    let (action, resource) = text.split_once(' ')?;
+    let resource = resource.trim();
+    let action = if resource.starts_with('/') { action.to_uppercase() } else { action.to_owned() };
+    bailiwick_policy::decision::Ask::parse(&action, resource).ok()?;
+    Some(access_entry(action, resource.to_owned(), "as typed"))
+}
+
+fn access_entry(action: String, resource: String, detail: &str) -> Entry {
+    Entry {
+        label: describe_access(&action, &resource),
+        detail: detail.to_owned(),
+        choice: Choice::Access(Access { action, resource }),
+    }
+}
+
+fn typed_date(model: &Model, text: &str) -> Result<Date, String> {
+    let time = AsOf::parse(text)?.time(Tick(model.wall_ms))?;
+    // The text is made absolute, so that it means the same time when the list is saved later.
+    if (time.0 + 1).is_multiple_of(DAY_MS) {
+        return Ok(Date { text: date_of(time), time });
+    }
+    let time = Tick(time.0 / 1_000 * 1_000);
+    Ok(Date { text: moment(time), time })
+}
+
+/// The present, the ends of the last seven days, and the end of the last month.
+fn recent_dates(model: &Model) -> Vec<Entry> {
+    let today = model.wall_ms / DAY_MS;
+    let end_of = |day: u64| Tick((day + 1) * DAY_MS - 1);
+    let entry = |label: String, day: u64| {
+        let (text, time) = (date_of(end_of(day)), end_of(day));
+        Entry { label, detail: text.clone(), choice: Choice::Date(Some(Date { text, time })) }
+    };
+    let mut entries = vec![Entry {
+        label: "Now".to_owned(),
+        detail: "live".to_owned(),
+        choice: Choice::Date(None),
+    }];
+    for day in (today.saturating_sub(7)..today).rev() {
+        let weekday = WEEKDAYS.get((day % 7) as usize).copied().unwrap_or_default();
+        let label = if day + 1 == today { "Yesterday," } else { "Last" };
+        entries.push(entry(format!("{label} {weekday}"), day));
+    }
+    let ends_month = |day: &u64| date_of(end_of(day + 1)).ends_with("-01");
+    let last_month = (today.saturating_sub(31)..today).rev().find(ends_month);
+    entries.extend(last_month.map(|day| entry("End of last month".to_owned(), day)));
+    entries
+}

@@ -1,0 +1,249 @@
+//! Draws the question, and below it the table of subjects or the open chooser.
+
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::report::holders::NamedPlace;
+use bailiwick_rpc::api::ApiError;
+
+use super::chooser::{Chooser, Topic, date_of};
+use super::found::{Found, Line};
+use super::{KEYS, MORE, ROWS, found, past, pending_query, selected};
+use crate::cli::as_of::OVERDUE;
+use crate::console::mouse::Target;
+use crate::console::screens::answers::sheet::padded;
+use crate::console::screens::explain::describe_access;
+use crate::console::screens::prelude::*;
+use crate::console::widgets::canvas::width;
+use crate::time::moment;
+
+/// A grant that ends within this time is highlighted.
+const ENDS_SOON_MS: u64 = 14 * 86_400_000;
+
+const COLUMNS: &[Column] = &[
+    text("subject", 12, 26, 0),
+    text("name", 10, 26, 1),
+    text("place", 10, 40, 0),
+    text("through", 14, 56, 0),
+    text("until", 10, 12, 0),
+    text("conditions", 16, 30, 2),
+];
+
+pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let gap = u16::from(area.height >= 16);
+    let heights = [gap, 2, gap].map(Constraint::Length);
+    let [_, question, _, rest] =
+        Layout::vertical(heights.into_iter().chain([Constraint::Min(1)])).areas(area);
+    draw_question(model, canvas, padded(question, 2));
+    match (&model.who_can.chooser, found(model)) {
+        (Some(chooser), _) => draw_chooser(model, canvas, rest, chooser),
+        (None, Some(found)) => draw_table(model, canvas, rest, found),
+        (None, None) => draw_placeholder(model, canvas, rest),
+    }
+}
+
+/// Draws the parts of the question. A click on one changes it.
+fn draw_question(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let state = &model.who_can;
+    let access = match &state.access {
+        Some(access) => describe_access(&access.action, &access.resource),
+        None => "…".to_owned(),
+    };
+    let place = match &state.place {
+        Some(place) => format!("{} {}", place.id.split(':').next().unwrap_or_default(), place.name),
+        None => "the organisation".to_owned(),
+    };
+    let date = state.date.as_ref().map_or("now", |date| date.text.as_str());
+    let kind = state.kind.map_or("everyone".to_owned(), |kind| format!("{}s", kind.word()));
+
+    // The part that is being chosen shows the search text instead.
+    let typed = format!("{}▏", model.filter_text(View::WhoCan));
+    let topic = state.chooser.as_ref().map(Chooser::topic);
+    let [access, place, date] =
+        [(Topic::Access, &*access), (Topic::Place, &*place), (Topic::Date, date)]
+            .map(|(part, value)| if topic == Some(part) { typed.as_str() } else { value });
+
+    let first = Rect { height: 1, ..area };
+    draw_part(canvas, first, ("Who can", access), "edit-request");
+    let mut rest = Rect { y: area.y + 1, ..first };
+    rest = draw_part(canvas, rest, ("within ", place), "pick-place");
+    rest = draw_part(canvas, rest, ("as of", date), "pick-date");
+    draw_part(canvas, rest, ("showing", &kind), "pick-kind");
+}
+
+/// Draws a label and its value. Returns the area to their right.
+fn draw_part(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    (label, value): (&str, &str),
+    action: &str,
+) -> Rect {
+    let theme = canvas.theme;
+    let indent = (width(label) + 1).min(area.width);
+    canvas.text((area.x, area.y), area.width, label, theme.dim);
+    canvas.text((area.x + indent, area.y), area.width - indent, value, theme.accent);
+    let used = indent.saturating_add(width(value)).min(area.width);
+    if let Some(binding) = KEYS.iter().find(|binding| binding.name == action) {
+        canvas.target(Rect { width: used, ..area }, Target::Action(binding));
+    }
+    let taken = used.saturating_add(3).min(area.width);
+    Rect { x: area.x + taken, width: area.width - taken, ..area }
+}
+
+fn draw_chooser(model: &Model, canvas: &mut Canvas<'_>, area: Rect, chooser: &Chooser) {
+    const COLUMNS: &[Column] = &[text("", 24, 28, 0), text("", 12, 40, 1)];
+    let (title, note) = match chooser.topic() {
+        Topic::Access => ("Choose an action", "type to search: approve goodwill, POST coupon"),
+        Topic::Place => ("Choose a place", "type to search zones, concepts and stores"),
+        Topic::Date => ("Choose a date", "or type one: 31 March, 2026-03-31T08:30, 3d"),
+    };
+    let theme = &model.theme;
+    if chooser.entries().is_empty() {
+        let inner = canvas.titled(area, title, note, true);
+        return match chooser.awaits(model) {
+            Some(_) => canvas.centered(inner, "Loading…", theme.dim, ""),
+            None => {
+                canvas.centered(inner, &chooser.problem(model), theme.text, "Press esc to cancel.")
+            }
+        };
+    }
+    let table = Table { note: note.to_owned(), ..Table::new(title, COLUMNS, true) };
+    table.rows(canvas, area, chooser.entries(), Some(model.cursor(View::WhoCan)), |_, entry| {
+        vec![Cell::from(entry.label.as_str()), Cell::new(entry.detail.as_str(), theme.dim)].into()
+    });
+}
+
+/// Draws what stands in for the table: a hint, an error, or that it is loading.
+fn draw_placeholder(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let theme = &model.theme;
+    let inner = canvas.titled(area, "Subjects", "", true);
+    let Some(query) = pending_query(model) else {
+        let key = model.keymap.key(Some(View::WhoCan), "edit-request");
+        let hint =
+            format!("Press {key} to choose an action on a sub-module, an endpoint or a scope.");
+        return canvas.centered(inner, "List everyone who may do something", theme.text, &hint);
+    };
+    match model.requests.error(query) {
+        None => canvas.centered(inner, "Loading…", theme.dim, ""),
+        Some(error) if error.code() == ApiError::UNSUPPORTED => canvas.centered(
+            inner,
+            "▲ The nodes need an upgrade for this screen",
+            theme.warn,
+            "Press ! and run `who-can` for a list that may be incomplete.",
+        ),
+        Some(error) => absent(canvas, inner, &Load::Failed(error.clone()), false, ("", "")),
+    }
+}
+
+fn draw_table(model: &Model, canvas: &mut Canvas<'_>, area: Rect, found: &Found) {
+    let footer = footer(model, found);
+    let height = u16::try_from(footer.len()).unwrap_or(u16::MAX).min(area.height / 3);
+    let [list, below] =
+        Layout::vertical([Constraint::Min(1), Constraint::Length(height)]).areas(area);
+    canvas.lines(padded(below, 2), &footer);
+
+    let (title, note) = (totals(found), format!("at r{}", found.revision()));
+    if found.shown_count() == 0 {
+        let inner = canvas.titled(list, &title, &note, true);
+        let load = if found.next_cursor().is_some() { Load::Loading } else { Load::Ready };
+        let is_filtered = found.subjects() > 0;
+        return absent(canvas, inner, &load, is_filtered, ("Nobody may do this here", ""));
+    }
+    let table = Table { note, ..Table::new(&title, COLUMNS, true) };
+    table.rows(canvas, list, found.indices(), Some(model.cursor(View::WhoCan)), |_, index| {
+        found.line(*index).map(|line| cells(model, line)).unwrap_or_default()
+    });
+}
+
+/// The number of subjects, as in `3 users, 1 application`.
+fn totals(found: &Found) -> String {
+    let summary = found.summary();
+    let totals = summary.totals.iter().filter(|(_, total)| *total > 0);
+    let totals: Vec<String> = totals.map(|(kind, total)| counted(*total, kind)).collect();
+    if !totals.is_empty() {
+        return totals.join(", ");
+    }
+    let prefix = if summary.next.is_some() { "More than " } else { "" };
+    let suffix = if summary.visible_only { " in your scope" } else { "" };
+    format!("{prefix}{}{suffix}", counted(found.subjects(), "subject"))
+}
+
+fn cells(model: &Model, line: &Line) -> Row {
+    let theme = &model.theme;
+    let dot = || Cell::new("·", theme.dim);
+    let until = line.until.map_or_else(dot, |until| {
+        let ends_soon = until.0 < model.wall_ms.saturating_add(ENDS_SOON_MS);
+        // The end is exclusive, so a grant that ends at midnight last holds on the day before.
+        let last_day = date_of(Tick(until.0.saturating_sub(1)));
+        Cell::new(last_day, if ends_soon { theme.warn } else { theme.text })
+    });
+    let conditions = conditions(line).map_or_else(dot, |text| Cell::new(text, theme.warn));
+    vec![
+        Cell::from(line.subject.as_str()),
+        Cell::new(line.name.as_str(), theme.title),
+        // A store or till is already named, so its place is shown by ID.
+        Cell::from(list_places(line, if line.is_site() { place_id } else { place_name })),
+        Cell::new(line.through.as_str(), theme.good),
+        until,
+        conditions,
+    ]
+    .into()
+}
+
+fn place_id(place: &NamedPlace) -> String {
+    place.id.clone()
+}
+
+fn place_name(place: &NamedPlace) -> String {
+    match place.id.split_once(':') {
+        None => "everywhere".to_owned(),
+        Some(("store", _)) => place.name.clone(),
+        Some((level, _)) => format!("{level} {}", place.name),
+    }
+}
+
+/// Lists the first places of a line, and counts the others.
+fn list_places(line: &Line, name: fn(&NamedPlace) -> String) -> String {
+    const NAMED: usize = 3;
+    let names: Vec<String> = line.places.iter().take(NAMED).map(name).collect();
+    match line.places.len().saturating_sub(NAMED) {
+        0 => names.join(", "),
+        _ => format!("{} places: {}, …", count(line.places.len() as u64), names.join(", ")),
+    }
+}
+
+/// The obligations of a grant, in words.
+fn conditions(line: &Line) -> Option<String> {
+    let words = line.obligations.iter().map(|obligation| match obligation.as_str() {
+        "mask" => "personal data masked",
+        "omit_pci" => "without card data",
+        "own_only" => "own records only",
+        "empty" => "without content",
+        other => other,
+    });
+    let text = words.collect::<Vec<_>>().join(", ");
+    if text.is_empty() { None } else { Some(text) }
+}
+
+/// The lines below the table: warnings, and what its columns cut off in the selected row.
+fn footer(model: &Model, found: &Found) -> Vec<TextLine> {
+    let theme = &model.theme;
+    let mut warnings = Vec::new();
+    if let Some(error) = model.requests.error(ROWS).or(model.requests.error(MORE)) {
+        warnings.push(format!("refresh failed: {error}"));
+    }
+    if found.is_cut_short() {
+        let loaded = count(found.subjects());
+        warnings.push(format!("showing the first {loaded} subjects: save the list to get all"));
+    }
+    if past(model).is_some_and(|past| past.has_overdue_limits) {
+        warnings.push(OVERDUE.to_owned());
+    }
+    let mut lines: Vec<TextLine> =
+        warnings.into_iter().map(|warning| (format!("▲ {warning}"), theme.warn)).collect();
+    if let Some(line) = selected(model) {
+        let mut parts = vec![line.through.clone(), list_places(line, place_id)];
+        parts.extend(conditions(line));
+        parts.extend(line.until.map(|until| format!("ends {}", moment(until))));
+        lines.push((parts.join(" · "), theme.dim));
+    }
+    lines
+}
