@@ -5,6 +5,8 @@
 //! - `expect TEXT` waits until a line of the screen has the text, and `expect-not TEXT` until none has. Runs of spaces count as
 //!   one.
 //! - `answer SUBJECT[@PLACE] METHOD PATH REASON` asks every node. So a script shows whether what the screen says is in force.
+//! - `type-file NAME` types the path of a file in a temporary directory. `expect-file NAME TEXT`
+//!   checks that the file contains the text.
 //! - `picture NAME` marks a screen for the docs: `scripts/pictures` writes it to `docs/pictures/NAME.svg`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -27,6 +29,8 @@ const SIZE: (u16, u16) = (120, 40);
 enum Step {
     Press(String, usize),
     Type(String),
+    TypeFile(String),
+    ExpectFile { name: String, text: String },
     Expect(String),
     ExpectNot(String),
     Picture(String),
@@ -51,6 +55,11 @@ fn step(line: &str) -> Result<Option<Step>, String> {
             )
         }
         "type" => Step::Type(rest.to_owned()),
+        "type-file" => Step::TypeFile(rest.to_owned()),
+        "expect-file" => {
+            let (name, text) = rest.split_once(' ').ok_or("write `expect-file NAME TEXT`")?;
+            Step::ExpectFile { name: name.to_owned(), text: text.to_owned() }
+        }
         "expect" => Step::Expect(rest.to_owned()),
         "expect-not" => Step::ExpectNot(rest.to_owned()),
         "picture" => Step::Picture(rest.to_owned()),
@@ -140,8 +149,10 @@ fn run(cluster: &Cluster, org: &str, script: &Path) {
     );
     let console = cluster.cli(org).console(SIZE);
     console.expect("Harbour & Field");
+    let files = tempfile::tempdir().expect("a temporary directory");
     for (at, line, step) in steps {
-        let done = catch_unwind(AssertUnwindSafe(|| perform(cluster, org, &console, &step)));
+        let done =
+            catch_unwind(AssertUnwindSafe(|| perform(cluster, org, &console, files.path(), &step)));
         if let Err(panic) = done {
             eprintln!("{}:{at}: {line}", script.display());
             resume_unwind(panic);
@@ -149,10 +160,15 @@ fn run(cluster: &Cluster, org: &str, script: &Path) {
     }
 }
 
-fn perform(cluster: &Cluster, org: &str, console: &Terminal, step: &Step) {
+fn perform(cluster: &Cluster, org: &str, console: &Terminal, files: &Path, step: &Step) {
     match step {
         Step::Press(keys, times) => (0..*times).for_each(|_| console.press(keys)),
         Step::Type(text) => console.type_text(text),
+        Step::TypeFile(name) => console.type_text(&files.join(name).display().to_string()),
+        Step::ExpectFile { name, text } => {
+            let content = std::fs::read_to_string(files.join(name)).expect("the saved file");
+            assert!(content.contains(text), "`{text}` not found in `{name}`:\n{content}");
+        }
         Step::Expect(text) => console.expect(text),
         Step::ExpectNot(text) => console.expect_gone(text),
         Step::Picture(name) => {
