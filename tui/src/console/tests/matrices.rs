@@ -390,6 +390,12 @@ fn a_colleagues_change_to_a_staged_cell_is_named_even_when_frozen() {
         let [title] = titles(&driver)[..] else { panic!("{}", driver.screen()) };
         assert!(title.contains(", overwriting Pop-up × Coupon (set by "), "{title}");
         assert!(title.ends_with(&format!(" in r{revision})")), "{title}");
+        let phase = driver.model.stage.edits.first().map(|staged| &staged.phase);
+        assert!(
+            matches!(phase, Some(crate::console::stage::Phase::Conflict { .. })),
+            "{}",
+            driver.screen()
+        );
         driver.press("6");
         assert_shows(&driver, "[▲R· ]");
     }

@@ -77,12 +77,6 @@ async fn run_step(client: AdminClient, step: &Step, is_resuming: bool) -> Result
     }
 }
 
-/// The commands that create the demo under the given org code, in order. A platform operator may
-/// submit all of them.
-pub fn commands(org: &OrgCode) -> Result<Vec<Command>, BoxError> {
-    Ok(script(org, wall_clock())?.steps.into_iter().map(|step| step.command).collect())
-}
-
 fn script(org: &OrgCode, now: Tick) -> Result<Script, BoxError> {
     let mut script = Script::new(org.clone(), now);
     let create = Command::CreateOrg {

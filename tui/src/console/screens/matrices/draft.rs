@@ -5,7 +5,8 @@
 //! platform operators may send that command, so anyone else gets one pending change per object.
 //!
 //! The edited objects are read again whenever the policy changes, and the change is rebased on
-//! them. If a colleague has changed a staged cell itself, the change's title says so.
+//! them. If a colleague has changed a staged cell itself, the change's title says so, and its
+//! preview shows the conflict.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,6 +45,8 @@ pub struct Draft {
     cells: BTreeMap<CellId, CellEdit>,
     /// The edited objects and the signed-in user, as they were last read.
     objects: BTreeMap<ObjectId, Object>,
+    /// The same objects, as they were first read.
+    originals: BTreeMap<ObjectId, Object>,
     /// Whether the signed-in user's own record could not be read.
     is_user_hidden: bool,
     /// The pending changes, each with the cells that it contains.
@@ -81,6 +84,7 @@ impl Draft {
     fn learn(&mut self, object: &Object) {
         let known = self.objects.get(&object.id()).map(|known| known.meta().revision);
         if known < Some(object.meta().revision) {
+            self.originals.entry(object.id()).or_insert_with(|| object.clone());
             self.objects.insert(object.id(), object.clone());
             self.is_outdated = true;
         }
@@ -150,7 +154,14 @@ impl Draft {
 
     fn change(&self, command: Command, cells: &[Entry<'_>]) -> (Staged, Vec<CellId>) {
         let ids = cells.iter().map(|(id, _)| (*id).clone()).collect();
-        (Staged::new(self.title(cells), command), ids)
+        let mut staged = Staged::new(self.title(cells), command);
+        // The preview then shows the conflict with the colleague's edit.
+        for (_, edit) in cells.iter().filter(|(_, edit)| edit.overwrites.is_some()) {
+            if let Some(original) = self.originals.get(&edit.object) {
+                staged.baseline.record(original.clone());
+            }
+        }
+        (staged, ids)
     }
 
     fn title(&self, cells: &[Entry<'_>]) -> String {
@@ -312,6 +323,7 @@ fn forget_finished(model: &mut Model) {
     }
     if draft.cells.is_empty() {
         draft.objects.clear();
+        draft.originals.clear();
     }
 }
 
