@@ -130,8 +130,10 @@ pub fn back(model: &mut Model, fx: &mut Effects) {
         model.filters.remove(&model.view);
         return;
     }
-    if matches!(model.view, View::Pending | View::Explain | View::WhoCan | View::Answers)
-        && model.history_at > 0
+    if matches!(
+        model.view,
+        View::Pending | View::Explain | View::WhoCan | View::Answers | View::Rights
+    ) && model.history_at > 0
     {
         // These are opened from anywhere.
         travel(model, model.history_at - 1);

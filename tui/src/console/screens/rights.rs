@@ -24,8 +24,6 @@ const RIGHTS: QueryKey = QueryKey::Data(View::Rights, 0);
 pub struct RightsGrid {
     /// The subject of the screen. A tab shows its record instead.
     subject: Option<String>,
-    /// The view that Esc returns to.
-    opened_from: Option<View>,
     /// Whether rights that are not held are listed too.
     shows_all: bool,
     /// The groups that were folded or unfolded by hand.
@@ -37,7 +35,6 @@ pub struct RightsGrid {
 
 pub static SCREEN: Screen = Screen {
     title: "Rights",
-    parent: |model| model.rights.opened_from.or(Some(View::Pulse)),
     needs_org: false,
     keys: &[
         Binding::new("open", "enter space", "Fold", "Fold or unfold a group of rights", fold)
@@ -143,9 +140,6 @@ pub fn fold(model: &mut Model, _: &mut Effects) {
 }
 
 fn show(model: &mut Model, subject: String) {
-    if model.view != View::Rights {
-        model.rights.opened_from = Some(model.view);
-    }
     model.rights.subject = Some(subject);
     model.filters.remove(&View::Rights);
     model.cursors.remove(&View::Rights);
