@@ -1,1 +1,86 @@
-//! matrices
+//! Permission matrices on a cluster: every node gives the same answer, and a zone admin sees only
+//! their zone, also in the past.
+
+use bailiwick_policy::command::Command;
+use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_rpc::token::Token;
+use bailiwick_tests::harness::*;
+use serde_json::{Value, json};
+
+use crate::support::settings;
+
+const ORG: &str = "acme";
+
+fn run(cli: &Cli, code: i32, line: &str) -> Ran {
+    cli.expect(code, &line.split(' ').collect::<Vec<_>>())
+}
+
+fn column_ids(matrix: &Value) -> Vec<&str> {
+    let columns = matrix["columns"].as_array().expect("columns");
+    columns.iter().map(|column| column["id"].as_str().expect("an ID")).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
+    let story = Story::begin("matrices::a_zone_admin_sees_their_zone_now_and_in_the_past");
+    story.phase("establish: a user in each of two zones, and an admin of one");
+    let cluster = Cluster::start(settings()).await;
+    let caller = &cluster.node(1).caller;
+    seed::retailer(caller, ORG, 3).await;
+    let (_, before_admin) = caller.change(&seed::zones(ORG, &["north", "south"])).await;
+    let operator = cluster.cli(ORG);
+    for line in [
+        "user create nia --name Nia --type admin --place zone:north",
+        "user create kit --name Kit --place zone:north",
+        "user create sam --name Sam --place zone:south",
+        "permission-set create Desk --grant Campaign/Workflow=V",
+    ] {
+        run(&operator, 0, line);
+    }
+    let token = Token::generate();
+    let (_, before_sets) = caller
+        .change(&Command::CreateCredential {
+            id: code("nia-1"),
+            label: code("nia-1"),
+            kind: CredentialKind::User { org: code(ORG), user: code("nia") },
+            secret: Secret::TokenHash(token.hash()),
+        })
+        .await;
+    run(&operator, 0, "user sets add kit Desk --place zone:north");
+    run(&operator, 0, "user sets add sam Desk --place zone:south");
+    cluster.equal().await;
+
+    story.phase("every node reports the same changes to the operator");
+    let changes = format!("matrix users --compare-with {before_sets} --differences-only --json");
+    for node in cluster.nodes() {
+        let matrix = run(&operator.at(std::slice::from_ref(&node.client_addr)), 0, &changes).json();
+        assert_eq!(column_ids(&matrix), ["kit", "sam"]);
+        let cell = &matrix["rows"][0]["cells"]["sam"];
+        assert_eq!((&cell["access"], &cell["earlier"]["access"]), (&json!(["held"]), &json!([])));
+        assert_eq!(cell["sources"][0]["places"], json!(["zone:south"]));
+    }
+
+    story.phase("the admin sees neither the other zone nor a time when they had other rights");
+    let token_file = cluster.folder().join("nia.token");
+    std::fs::write(&token_file, token.reveal()).expect("a token file");
+    let program =
+        Cli::bare(env!("CARGO_BIN_EXE_bailiwick-tests-console").as_ref(), cluster.folder());
+    let (nodes, ca) = (cluster.addresses().join(","), cluster.ca());
+    let admin = |code: i32, line: &str| {
+        let (ca, token_file) = (ca.to_string_lossy(), token_file.to_string_lossy());
+        let flags = ["--nodes", &nodes, "--ca", &ca, "--token-file", &token_file];
+        program.expect(code, &flags.into_iter().chain(line.split(' ')).collect::<Vec<_>>())
+    };
+    assert_eq!(column_ids(&admin(0, &changes).json()), ["kit"]);
+    let past = admin(0, &format!("matrix users --at at_exactly={before_sets} --json"));
+    assert_eq!(column_ids(&past.json()), ["kit", "nia"]);
+    assert!(past.stderr.contains("only what you are permitted to see"), "{past}");
+    for (line, error) in [
+        ("matrix users --place zone:south".to_owned(), "place `zone:south` not found"),
+        (format!("matrix users --compare-with {before_admin}"), "your permissions have changed"),
+        ("matrix users --compare-with 9999".to_owned(), "cannot compare with revision 9999"),
+    ] {
+        let ran = admin(1, &line);
+        assert!(ran.stderr.contains(error), "{ran}");
+    }
+}
