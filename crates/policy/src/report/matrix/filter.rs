@@ -22,12 +22,25 @@ impl Filter {
     }
 
     pub fn matches(&self, entry: &Entry<'_>) -> bool {
-        self.0.is_empty()
-            || self.0.iter().any(|term| term.matches(&entry.name) || term.matches(&entry.id))
+        self.0.is_empty() || self.has_term_for(entry)
+    }
+
+    /// Like [`Self::matches`], except that a filter without terms matches nothing.
+    pub fn has_term_for(&self, entry: &Entry<'_>) -> bool {
+        self.0.iter().any(|term| term.matches_entry(entry))
+    }
+
+    /// Removes the terms that match an entry.
+    pub fn remove_terms_for(&mut self, entry: &Entry<'_>) {
+        self.0.retain(|term| !term.matches_entry(entry));
     }
 }
 
 impl Term {
+    fn matches_entry(&self, entry: &Entry<'_>) -> bool {
+        self.matches(&entry.name) || self.matches(&entry.id)
+    }
+
     fn matches(&self, text: &str) -> bool {
         match self {
             Self::Words(words) => has_words(text, words),

@@ -165,13 +165,21 @@ fn matching_rows(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<Branch> {
     }
     rows.sort(&mut top_level);
 
+    // A term that names a resource does not also select the endpoints of other resources.
+    let mut child_filter = Filter::parse(&query.row_filter);
+    for (_, entry) in rows.entries().filter(|(_, entry)| entry.kind == HeadingKind::Resource) {
+        child_filter.remove_terms_for(entry);
+    }
+
     let changes_only = query.differences_only && grid.is_comparison();
     let branch = |row: usize| {
         let entry = rows.entry(row)?;
         let mut children = std::mem::take(children_of.get_mut(row)?);
         let matches = filter.matches(entry);
         if !matches {
-            children.retain(|&child| rows.entry(child).is_some_and(|child| filter.matches(child)));
+            children.retain(|&child| {
+                rows.entry(child).is_some_and(|child| child_filter.has_term_for(child))
+            });
         }
         let uses_own_cells = matches && entry.kind != HeadingKind::Section;
         if children.is_empty() && !uses_own_cells {

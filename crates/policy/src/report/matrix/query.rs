@@ -138,6 +138,7 @@ pub struct MatrixQuery {
     pub columns: Span,
     /// Comma-separated terms, of which a row's name or ID must contain one, in any case. A term
     /// that starts with `=` must equal the name or ID. The children of a matching row match too.
+    /// Endpoints are searched only for the terms that match no resource.
     pub row_filter: String,
     /// Terms for the columns, in the syntax of `row_filter`.
     pub column_filter: String,

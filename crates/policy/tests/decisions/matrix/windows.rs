@@ -180,6 +180,7 @@ fn example(assignments: &[(&[&str], Option<u64>)]) -> State {
         endpoint(ORG, "GET", "/coupons", Some("Coupon"), Class::Data, Level::Read),
         endpoint(ORG, "GET", "/points", Some("Points"), Class::Data, Level::Read),
         endpoint(ORG, "POST", "/points/redeem", Some("Points"), Class::Data, Level::Write),
+        endpoint(ORG, "GET", "/points/coupons", Some("Points"), Class::Data, Level::Read),
         group(ORG, "POS", true, true, &[]),
         group(ORG, "POS-lite", true, false, &[("Points", Class::Data, Levels::R)]),
         group(ORG, "Kiosk", true, false, &[("Points", Class::Data, Levels::all())]),
@@ -222,7 +223,7 @@ fn filters_match_any_term_and_unfold_to_matching_children() {
     };
     assert_eq!(ids(&read(&state, &query("", "pos")).columns), ["POS", "POS-lite"]);
     assert_eq!(ids(&read(&state, &query("", "=pos, KIO,")).columns), ["Kiosk", "POS"]);
-    assert_eq!(row_ids(&read(&state, &query("points", ""))), ["Points"]);
+    assert_eq!(row_ids(&read(&state, &query("coupon", ""))), ["Coupon"]);
     assert_eq!(row_ids(&read(&state, &query("redeem", ""))), ["Points", "POST /points/redeem"]);
 
     let writers = MatrixQuery { granted_only: true, ..query("redeem", "") };
