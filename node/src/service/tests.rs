@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 19] = [
+const BROWSE: [&str; 21] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -32,6 +32,8 @@ const BROWSE: [&str; 19] = [
     "denials",
     "abilities",
     "overview",
+    "rights",
+    "decision_history",
 ];
 
 fn deadline() -> Instant {
@@ -134,6 +136,8 @@ async fn call_all(
         ("denials", service.denials(caller, DenialsRequest::default()).await.err()),
         ("abilities", service.abilities(caller, AbilitiesRequest::default()).await.err()),
         ("overview", service.overview(caller, OverviewRequest::default()).await.err()),
+        ("rights", service.rights(caller, RightsRequest::default()).await.err()),
+        ("decision_history", service.decision_history(caller, Default::default()).await.err()),
         ("usage", service.usage(caller, UsageRequest::default()).await.err()),
         ("what_can", service.what_can(caller, WhatCanRequest::default()).await.err()),
         (

@@ -208,9 +208,8 @@ pub enum Subcommand {
     Catalogue(CatalogueVerb),
     /// List the tills, users and applications that have a given access
     ///
-    /// All pages of the result are read at one revision. A user who has access in only part of
-    /// --place is not listed; query that part instead. Without --place, the same rule applies to
-    /// the whole organisation, except for read-only access.
+    /// Lists everyone who is permitted anywhere within --place or the organisation, with place,
+    /// source and end date. All pages of the result are read at one revision.
     #[command(
         after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north"
     )]

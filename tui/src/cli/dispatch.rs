@@ -16,8 +16,8 @@ use super::context::Context;
 use super::exit::CliError;
 use super::secret::NewSecret;
 use super::{
-    allocate, audit, check, cluster, compare, credential, denies, files, jobs, lint, matrix,
-    policy_tests, proposals, read, suggest, suspend, usage, who_can, whoami,
+    allocate, audit, check, cluster, compare, credential, denies, files, holders, jobs, lint,
+    matrix, policy_tests, proposals, read, suggest, suspend, usage, who_can, whoami,
 };
 use crate::api::{Api, CallError};
 
@@ -29,7 +29,7 @@ pub(crate) fn action<'a, A: Api>(
     match subcommand {
         Subcommand::Check(question) => Action::query(check::check(context, question)),
         Subcommand::Explain(question) => Action::query(explain(context, question)),
-        Subcommand::WhoCan(args) => Action::query(who_can::who_can(context, args)),
+        Subcommand::WhoCan(args) => Action::query(holders::who_can(context, args)),
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
         Subcommand::Compare(args) => Action::query(compare::compare(context, args)),
         Subcommand::Matrix(verb) => Action::query(matrix::matrix(context, verb)),

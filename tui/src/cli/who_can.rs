@@ -12,7 +12,7 @@ use super::args::WhatCan;
 use super::check::validate_subject;
 use super::context::Context;
 use super::exit::{CliError, Exit};
-pub(crate) use super::holders::who_can;
+
 use super::render::{Render, Text};
 use crate::api::Api;
 use crate::show;

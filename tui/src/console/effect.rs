@@ -6,11 +6,10 @@ use bailiwick_policy::query::{Item, ListQuery};
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, CheckRequest,
     ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest,
-    DeniesReply, DeniesRequest, ExplainReply, GetReply, HoldersReply, HoldersRequest, LintReply,
-    ListReply, MatrixReply, MatrixRequest, OutcomeReply, OverviewReply, OverviewRequest,
-    PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
-    SubmitRequest, UsageReply, UsageRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply,
-    WhoCanRequest,
+    ExplainReply, GetReply, HoldersReply, HoldersRequest, LintReply, ListReply, MatrixReply,
+    MatrixRequest, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest,
+    RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest, SubmitRequest, UsageReply,
+    UsageRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use crossterm::event::Event;
 
@@ -38,7 +37,7 @@ pub enum Read {
     Audit(AuditQuery),
     /// An entry of the audit with all its changes.
     AuditEntry(Revision),
-    Denies(DeniesRequest),
+
     Lint(Option<OrgCode>),
     Matrix(MatrixRequest),
     Holders(HoldersRequest),
@@ -72,7 +71,7 @@ pub enum Response {
     WhoCan(WhoCanReply),
     Audit(AuditReply),
     AuditEntry(Box<AuditEntry>),
-    Denies(DeniesReply),
+
     Lint(LintReply),
     Usage(UsageReply),
     Matrix(Box<MatrixReply>),

@@ -11,7 +11,7 @@ use super::effect::{Effect, Effects};
 use super::keys::Binding;
 use super::model::{Model, Tone};
 use super::navigation::step;
-use super::screen::{Focus, View, open_tab};
+use super::screen::{View, open_tab};
 use super::screens::draw_all;
 use super::widgets::canvas::Canvas;
 use super::widgets::{dialog, form};
@@ -58,8 +58,8 @@ pub fn on_mouse(model: &mut Model, event: &MouseEvent, fx: &mut Effects) {
             model.confirming = None;
             click(model, Position::new(event.column, event.row), fx);
         }
-        MouseEventKind::ScrollUp => scroll(model, -WHEEL_ROWS, fx),
-        MouseEventKind::ScrollDown => scroll(model, WHEEL_ROWS, fx),
+        MouseEventKind::ScrollUp => move_rows(model, -WHEEL_ROWS, fx),
+        MouseEventKind::ScrollDown => move_rows(model, WHEEL_ROWS, fx),
         MouseEventKind::ScrollLeft if model.overlay.is_none() => move_columns(model, -1),
         MouseEventKind::ScrollRight if model.overlay.is_none() => move_columns(model, 1),
         _ => {}
@@ -120,14 +120,6 @@ fn open_selection(model: &mut Model, fx: &mut Effects) {
     let open = model.keymap.of_view(model.view).find(|(_, binding, _)| binding.name == "open");
     if let Some((_, binding, _)) = open {
         binding.perform(model, fx);
-    }
-}
-
-fn scroll(model: &mut Model, rows: isize, fx: &mut Effects) {
-    // Beside a list, only a step of more than one row scrolls the text.
-    match (model.view.screen().focus)(model) {
-        Focus::ListOverText(_) if model.overlay.is_none() => step(model, rows),
-        _ => move_rows(model, rows, fx),
     }
 }
 

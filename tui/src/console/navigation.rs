@@ -18,8 +18,7 @@ use super::widgets::{form, palette};
 pub fn step(model: &mut Model, by: isize) {
     let focus = (model.view.screen().focus)(model);
     let (len, scrolls) = match focus {
-        Focus::ListOverText(_) if by.unsigned_abs() > 1 => (0, true),
-        Focus::List(key) | Focus::ListOverText(key) => {
+        Focus::List(key) => {
             if let Some(list) = model.lists.get_mut(&key) {
                 list.step(by);
             }
@@ -183,7 +182,7 @@ pub fn is_late(model: &Model) -> bool {
 pub fn list_with_keys(model: &Model) -> Option<QueryKey> {
     match (&model.overlay, (model.view.screen().focus)(model)) {
         (Some(Overlay::Picker(_)), _) => Some(QueryKey::Picker),
-        (None, Focus::List(key) | Focus::ListOverText(key)) => Some(key),
+        (None, Focus::List(key)) => Some(key),
         _ => None,
     }
 }

@@ -326,7 +326,7 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::AuditEntry(revision) => {
             api.audit_entry(revision).await.map(|entry| Response::AuditEntry(Box::new(entry)))
         }
-        Read::Denies(request) => api.denies(request).await.map(Response::Denies),
+
         Read::Matrix(request) => api.matrix(request).await.map(Box::new).map(Response::Matrix),
         Read::Holders(request) => api.holders(request).await.map(Box::new).map(Response::Holders),
         Read::RevisionAt(request) => {

@@ -105,8 +105,6 @@ pub enum Focus {
     Text,
     /// Rows that the view makes itself, with a text below them. Arrows move through the rows, page keys scroll the text.
     RowsOverText(usize),
-    /// A list that the cluster sends, with a text beside it. Arrows move through the list, page keys scroll the text.
-    ListOverText(QueryKey),
 }
 
 /// Everything that the rest of the console knows about a screen. `BLANK` has the defaults.
@@ -190,7 +188,7 @@ pub const BLANK: Screen = Screen {
     refresh_derived: |_| {},
     focus: |_| Focus::Text,
     item: |model| match (model.view.screen().focus)(model) {
-        Focus::List(key) | Focus::ListOverText(key) => model.row(key),
+        Focus::List(key) => model.row(key),
         Focus::Rows(_) | Focus::Text | Focus::RowsOverText(_) => None,
     },
     copied: |model| model.item().map(Item::key),

@@ -55,7 +55,10 @@ async fn nodes_that_lack_a_service_stay_in_use_for_the_others() {
     let fakes = Fakes::start(3).await;
     let client = fakes.client();
     let error = within("it fails at once", client.holders(Default::default())).await.unwrap_err();
-    assert_eq!(error.code(), Some(ApiError::UNSUPPORTED));
+    assert!(
+        matches!(&error, ClientError::Api(api) if api.code == ApiError::UNSUPPORTED),
+        "{error}"
+    );
     assert!(client.health().borrow().nodes.iter().all(|node| node.up != Some(false)));
     client.whoami().await.unwrap();
 }

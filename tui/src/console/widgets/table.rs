@@ -46,13 +46,11 @@ pub struct Cell {
     pub style: Style,
     /// The value that the cell is sorted by, if that isn't its text.
     value: Option<u64>,
-    /// Whether the cursor is on this cell, and not only on its row.
-    lit: bool,
 }
 
 impl Cell {
     pub fn new(text: impl Into<String>, style: Style) -> Self {
-        Self { text: text.into(), style, value: None, lit: false }
+        Self { text: text.into(), style, value: None }
     }
 
     /// How long ago something was: the newest sorts first.
@@ -69,10 +67,6 @@ impl Cell {
             value: Some(then_ms),
             ..Self::new(span_of(then_ms.saturating_sub(model.wall_ms)), model.theme.dim)
         }
-    }
-
-    pub fn lit(self, lit: bool) -> Self {
-        Self { lit, ..self }
     }
 
     /// What a column is sorted by.
@@ -187,12 +181,6 @@ impl<'a> Table<'a> {
             }
             if cursor.is_some_and(|cursor| cursor.at == at) {
                 canvas.select(Rect { y, height: 1, ..inner }, self.focused);
-                for (_, left, width) in
-                    places.iter().filter(|(at, ..)| cells.get(*at).is_some_and(|cell| cell.lit))
-                {
-                    let lit = Rect { x: table.x + left, y, width: *width, height: 1 };
-                    canvas.buffer.set_style(lit, canvas.theme.accent.patch(canvas.theme.cursor));
-                }
             }
             let (sign, style) = if marked {
                 ("●", canvas.theme.marked)
