@@ -70,13 +70,15 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
 
     story.phase("both are previewed and committed");
     console.press("p up");
-    console.expect("edit Kiosk: 1 cell");
+    console.expect("Set Customer (Data) to Read+Write in Kiosk");
     console.expect("2 tills gain Write on Customer (Data)");
-    console.press("enter tab enter");
+    console.press("enter y");
     console.expect("± 1 pending");
-    console.expect("no change in access");
-    console.press("enter tab enter");
-    console.expect("No pending changes");
+    console.expect_gone("in flight");
+    console.expect("previewed Create access group Night shift tills");
+    console.press("enter y");
+    console.expect_gone("1 pending");
+    console.expect_gone("in flight");
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
     console.press("2 esc");
     console.expect("Night shift tills active custom");
@@ -110,10 +112,11 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
         now.0
     ));
     console.press("enter p");
-    console.expect("allocate Instore to 1 store");
+    console.expect("Allocate Instore to 1 store");
     console.expect("1 till gains");
-    console.press("enter tab enter");
-    console.expect("No pending changes");
+    console.press("enter y");
+    console.expect_gone("1 pending");
+    console.expect_gone("in flight");
     answers(&cluster, ORG, "till:s12/t1", "GET", "/v2/tasks", "permit_group").await;
 
     story.phase("judge: it ends in order, and all nodes are the same");

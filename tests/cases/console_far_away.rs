@@ -123,8 +123,8 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
     step("enter", "Customer [Read]");
     step("b", "±Read+Write");
     step("p", "2 tills gain Write on Customer (Data)");
-    step("enter", "[ Cancel ]");
-    step("tab enter", "No pending changes");
+    step("enter", "[ Apply (y) ]");
+    step("y", "press z to undo");
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
     console.press("q");
     assert!(console.ended(BOUND).success());

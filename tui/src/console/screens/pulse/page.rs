@@ -140,7 +140,8 @@ impl Page {
             *lines += extra;
             spare -= extra;
         }
-        for _ in 0..spare {
+        let rounds = spare;
+        for _ in 0..rounds {
             for (pane, lines) in panes.iter().zip(&mut lines).rev() {
                 if spare > 0 && *lines < needed(pane) {
                     *lines += 1;
