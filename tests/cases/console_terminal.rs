@@ -72,7 +72,7 @@ async fn the_terminal_is_given_back_and_taken_again() {
     shell.type_text("fg\r");
     shell.expect("Kiosk (custom)");
     shell.expect("± 1 pending");
-    shell.expect("n None r Read w Write");
+    shell.expect("space Cycle T All/granted");
     shell.press("1");
     shell.expect(HOME);
     shell.resize(SIZE.0, SIZE.1);
@@ -170,7 +170,7 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.resize(SIZE.0, SIZE.1);
     console.expect("Kiosk (custom)");
     console.expect("± 1 pending");
-    console.expect("n None r Read w Write");
+    console.expect("space Cycle T All/granted");
 
     story.phase("judge: what is on the screen is what a screen drawn anew has");
     // The header shows the age of the data, and the message disappears by itself. Both are left out.
