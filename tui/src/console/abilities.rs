@@ -30,6 +30,12 @@ pub fn allows(model: &Model, view: View, action: &str) -> bool {
     if model.who.as_ref().and_then(|who| who.administers) == Some(false) {
         return false;
     }
+    if action == "give-role"
+        && assignable(model).is_some_and(|own| own.roles.is_empty())
+        && view == View::Users
+    {
+        return false;
+    }
     let needed = needed(model, view, action);
     needed.is_empty() || needed.iter().any(|ability| has(model, *ability))
 }

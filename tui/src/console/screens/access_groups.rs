@@ -94,7 +94,7 @@ pub static SCREEN: Screen = Screen {
             fields: &[
                 named("store", "code", 8, 18, 0),
                 field("name", 8, 34, 2),
-                own(text("group", 9, 20, 1), |model, item| group_cells(model, item).1),
+                own(text("from", 9, 20, 1), |model, item| group_cells(model, item).1),
                 own(figure("tills", 5, 3), |_, item| value(item, "tills").into()),
                 own(text("status", 9, 9, 4), status),
             ],

@@ -2,11 +2,11 @@
 
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::outcome::Change;
-use bailiwick_rpc::api::{AuditEntry, AuditQuery, AuditReply, Event};
+use bailiwick_rpc::api::{AuditEntry, AuditQuery, AuditReply};
 
 use super::answers::sheet::{Sheet, output_style, padded};
-use super::panes;
 use super::prelude::*;
+use super::{panes, pulse};
 use crate::cli::audit::proposed;
 use crate::console::effect::Effects;
 use crate::console::filter::split;
@@ -86,6 +86,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     }
     let (query, AuditReply { entries, next, .. }) = (filter(model)?, &model.audit.loaded);
     let mut queries = vec![Query::read(ENTRIES, Read::Audit(query.clone()), Fresh::OnChange)];
+    queries.extend(pulse::summary_query(model));
     let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
     if next.is_some()
         && is_near_end
@@ -259,9 +260,8 @@ fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     const COLUMNS: &[Column] = &[
         figure("rev", 7, 0),
         text("time", 10, 10, 2),
-        text("command", 14, 24, 0),
         text("by", 10, 18, 1),
-        text("objects", 14, 80, 3),
+        text("change", 24, 120, 0),
     ];
     let (audit, rows) = (&model.audit, rows(model));
     let note = match (model.frozen, model.cursor(View::Audit).at) {
@@ -295,9 +295,8 @@ fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     }
     // The last line says what comes after the last entry: older entries, or none.
     let above = Rect { height: area.height.saturating_sub(1), ..area };
-    let left = table.rows(canvas, above, rows, Some(model.cursor(View::Audit)), |_, entry| {
-        row(model, &event(entry), entry.undone_by)
-    });
+    let left = table
+        .rows(canvas, above, rows, Some(model.cursor(View::Audit)), |_, entry| row(model, entry));
     let seen =
         model.cursor(View::Audit).top + usize::from(above.height.saturating_sub(2)) >= rows.len();
     if seen {
@@ -311,38 +310,33 @@ fn is_part(entry: &&AuditEntry) -> bool {
     entry.changes_total > entry.changes.len() as u64
 }
 
-fn event(entry: &AuditEntry) -> Event {
-    let objects = entry.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
-    let (actor, command, reason) =
-        (entry.actor_label.clone(), entry.command.clone(), entry.reason.clone());
-    Event {
-        revision: entry.revision,
-        at: entry.at,
-        org: None,
-        actor,
-        command,
-        reason,
-        objects,
-        objects_total: entry.changes_total,
+/// What an entry did. The overview has a sentence for each of the latest entries. Any other entry
+/// is described by its command and some of its objects.
+fn describe(model: &Model, entry: &AuditEntry) -> String {
+    let mut latest = pulse::summary(model).into_iter().flat_map(|reply| &reply.changes);
+    if let Some(change) = latest.find(|change| change.revision == entry.revision) {
+        return change.action.clone();
+    }
+    let objects: Vec<String> =
+        entry.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
+    let (command, listed) = (&entry.command, objects.join(", "));
+    match entry.changes_total.saturating_sub(objects.len() as u64) {
+        _ if objects.is_empty() => format!("ran `{command}`"),
+        0 => format!("ran `{command}` on {listed}"),
+        more => format!("ran `{command}` on {listed} and {} more", count(more)),
     }
 }
 
-/// A change in a list: its revision, when it was made, what and by whom, and some of the objects that were changed, and why.
-pub fn row(model: &Model, change: &Event, undone_by: Option<Revision>) -> Row {
+fn row(model: &Model, entry: &AuditEntry) -> Row {
     let theme = &model.theme;
-    let undone = undone_by.map(|by| format!("undone by r{by}: ")).unwrap_or_default();
-    let more = change.objects_total.saturating_sub(change.objects.len() as u64);
-    let more = if more > 0 { format!(" and {} more", count(more)) } else { String::new() };
-    let reason = change.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    let undone = entry.undone_by.map(|by| format!("undone by r{by}: ")).unwrap_or_default();
+    let reason = entry.reason.as_ref().map(|reason| format!(" · {reason}")).unwrap_or_default();
+    let style = if entry.undone_by.is_some() { theme.disabled } else { theme.text };
     vec![
-        Cell::from(format!("r{}", change.revision)),
-        Cell::age(model, change.at.0),
-        Cell::new(
-            change.command.as_str(),
-            if undone_by.is_some() { theme.disabled } else { theme.text },
-        ),
-        Cell::from(change.actor.as_str()),
-        Cell::new(format!("{undone}{}{more}{reason}", change.objects.join(", ")), theme.dim),
+        Cell::from(format!("r{}", entry.revision)),
+        Cell::age(model, entry.at.0),
+        Cell::from(entry.actor_label.as_str()),
+        Cell::new(format!("{undone}{}{reason}", describe(model, entry)), style),
     ]
     .into()
 }

@@ -201,8 +201,25 @@ fn staleness(theme: &Theme, node: &NodeStatus) -> Cell {
     Cell::new(if ms < 1_000 { format!("{ms} ms") } else { span_of(ms) }, style)
 }
 
+fn health(model: &Model, node: &NodeStatus) -> Cell {
+    let theme = &model.theme;
+    match node.state.as_str() {
+        _ if is_outdated(model) => Cell::new("◌ unknown", theme.dim),
+        "shutdown" => Cell::new("✗ stopped", theme.bad),
+        "leader" | "follower" | "learner" if node.alarms.is_empty() => {
+            Cell::new("✓ running", theme.good)
+        }
+        _ => Cell::new("▲ degraded", theme.warn),
+    }
+}
+
+const NODE: FieldOf<NodeStatus> = (text("node", 4, 5, 0), |_, node| format!("n{}", node.id).into());
+
+/// The columns for everybody but platform operators.
+const HEALTH_FIELDS: &[FieldOf<NodeStatus>] = &[NODE, (text("health", 12, 15, 0), health)];
+
 const FIELDS: &[FieldOf<NodeStatus>] = &[
-    (text("node", 4, 5, 0), |_, node| format!("n{}", node.id).into()),
+    NODE,
     (text("state", 12, 15, 0), state),
     (text("role", 7, 8, 8), |_, node| node.role.as_str().into()),
     (figure("term", 5, 5), |_, node| node.term.to_string().into()),
@@ -220,9 +237,7 @@ const FIELDS: &[FieldOf<NodeStatus>] = &[
     (figure("stale", 8, 3), |model, node| staleness(&model.theme, node)),
     (figure("read index", 10, 9), |_, node| micros(node.read_index_us).into()),
     (figure("write p99", 9, 7), |_, node| micros(node.write_p99_us).into()),
-    (figure("writes", 9, 12), |model, node| {
-        is_operator(model).map(|()| count(node.writes)).unwrap_or_default().into()
-    }),
+    (figure("writes", 9, 12), |_, node| count(node.writes).into()),
     (figure("disk free", 9, 11), |_, node| bytes(node.disk_free_bytes).into()),
     (figure("memory", 9, 13), |_, node| bytes(node.resident_bytes).into()),
     (figure("uptime", 7, 14), |_, node| span_of(node.uptime_s.saturating_mul(1_000)).into()),
@@ -266,7 +281,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         Rect { x: nodes.x + 3, width: nodes.width.saturating_sub(3), height: notice_rows, ..below },
         &notices,
     );
-    if let Some(current) = current(model) {
+    if let Some(current) = current(model).filter(|_| is_operator(model).is_ok()) {
         node::draw(model, canvas, (details, frame), status, current);
     }
     if chart_rows > 0 {
@@ -288,11 +303,18 @@ fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
     for alarm in current(model).into_iter().flat_map(|node| &node.alarms) {
         lines.push((format!("✗ alarm: {alarm}"), theme.bad));
     }
+    if model.who.is_some() && is_operator(model).is_err() {
+        lines.push((
+            "The details of the nodes are for platform operators only.".to_owned(),
+            theme.dim,
+        ));
+    }
     lines
 }
 
 fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &ClusterStatus) {
-    let columns: Vec<Column> = FIELDS.iter().map(|(column, _)| *column).collect();
+    let fields = if is_operator(model).is_ok() { FIELDS } else { HEALTH_FIELDS };
+    let columns: Vec<Column> = fields.iter().map(|(column, _)| *column).collect();
     let note = format!("reported by node {}", status.answered_by);
     let table = Table { note, ..Table::new("Nodes", &columns, true) };
     table.rows(canvas, area, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| {
@@ -302,7 +324,7 @@ fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &Clust
                 let text = format!("n{:<5} ✗ unreachable", node.id);
                 vec![Cell::new(text, model.theme.bad)].into()
             }
-            None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
+            None => fields.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
         }
     });
 }

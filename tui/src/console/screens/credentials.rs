@@ -23,18 +23,10 @@ pub static SCREEN: Screen = Screen {
         Binding::create(
             "new-login",
             "K",
-            "New user",
+            "User credential",
             "Create a user credential (or invite the user from Users)",
             |model, _| new_user_credential(model),
         ),
-        Binding::create(
-            "new-operator",
-            "N",
-            "New operator",
-            "Create a platform operator credential (full access)",
-            |model, _| new_operator(model),
-        )
-        .when(is_operator),
         Binding::new(
             "revoke",
             "d delete",
@@ -52,6 +44,14 @@ pub static SCREEN: Screen = Screen {
             Some(_) => Ok(()),
             None => Err("no credential selected"),
         }),
+        Binding::create(
+            "new-operator",
+            "N",
+            "New operator",
+            "Create a platform operator credential (full access)",
+            |model, _| new_operator(model),
+        )
+        .when(is_operator),
     ],
     list: |text| only(List::Credentials, text),
     empty: ("No credentials", "Press n to create one."),
@@ -85,12 +85,19 @@ pub static SCREEN: Screen = Screen {
                 (false, false) => Cell::new("active", theme.good),
             }
         }),
-        field("until", 10, 20, 4),
+        own(text("expires", 11, 11, 4), expiry),
         field("label", 12, 40, 3),
     ],
     tabs: &[ABOUT, HISTORY],
     ..RECORDS
 };
+
+fn expiry(model: &Model, item: &Item) -> Cell {
+    match of(item).and_then(|credential| credential.bounds.not_after) {
+        Some(end) => Cell::sorted_by(styled::date(model.wall_ms, end), end.0),
+        None => Cell::new("·", model.theme.dim),
+    }
+}
 
 fn may_revoke(model: &Model, kind: &CredentialKind) -> bool {
     let me = model.who.as_ref().and_then(|who| who.user.as_deref());

@@ -43,11 +43,11 @@ const KEYS: &[Binding] = &[Binding::new(
 .when(has_selection)];
 
 const COLUMNS: &[Column] = &[
-    figure("last seen", 10, 0),
+    figure("age", 6, 0),
     figure("rev", 5, 0),
     text("subject", 14, 30, 0),
-    text("request", 22, 64, 0),
-    text("reason", 12, 40, 1),
+    text("request", 20, 64, 0),
+    text("reason", 22, 40, 1),
     figure("count", 5, 2),
     text("place", 12, 24, 3),
     figure("first seen", 10, 4),
@@ -192,9 +192,11 @@ fn cells(model: &Model, row: &Denial) -> Row {
     } else {
         Cell::new(format!("✗ {reason}"), theme.bad)
     };
+    let mut age = Cell::age(model, row.last.0);
+    age.text = span_of(model.wall_ms.saturating_sub(row.last.0));
     let or_dot = |text: Option<String>| text.map_or(Cell::new("·", theme.dim), Cell::from);
     vec![
-        Cell::age(model, row.last.0),
+        age,
         or_dot(row.revision.map(|revision| format!("r{revision}"))),
         row.subject.as_str().into(),
         explain::describe_access(&row.method, &row.path).into(),

@@ -127,9 +127,10 @@ fn apply(model: &mut Model, _: &mut Effects) {
 fn can_apply(model: &Model) -> Result<(), &'static str> {
     match current(model).map(|staged| &staged.phase) {
         Some(Phase::Conflict { .. }) => Err("rebase or discard the conflicting change"),
-        Some(Phase::Refused(_) | Phase::Failed(_)) if allocated_group(model).is_none() => {
-            Err("press R to preview the change again")
+        Some(Phase::Refused(_)) if allocated_group(model).is_none() => {
+            Err("the change was rejected; press d to discard it")
         }
+        Some(Phase::Failed(_)) => Err("press R to preview the change again"),
         _ => not_sent(model),
     }
 }
@@ -333,7 +334,7 @@ fn preview_lines(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<Te
 }
 
 /// Indented lines below a heading.
-fn section(theme: &Theme, title: String, lines: Vec<TextLine>) -> Vec<TextLine> {
+pub(super) fn section(theme: &Theme, title: String, lines: Vec<TextLine>) -> Vec<TextLine> {
     let mut out = vec![(String::new(), theme.text), (title, theme.heading)];
     out.extend(lines.into_iter().map(|(line, style)| (format!("  {line}"), style)));
     out

@@ -2,9 +2,13 @@
 
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::proposal::Proposal;
+use bailiwick_policy::report::overview::PendingProposal;
+use bailiwick_rpc::api::{PreviewReply, PreviewRequest};
 
 use super::prelude::*;
-use crate::cli::args::{Approve, ProposalVerb};
+use super::{pending, pulse};
+use crate::cli::args::Approve;
+use crate::console::stage::summary;
 
 pub static SCREEN: Screen = Screen {
     title: "Proposals",
@@ -39,18 +43,15 @@ pub static SCREEN: Screen = Screen {
         "A change that requires approval becomes a proposal when you apply it.",
     ),
     fields: &[
-        field("command", 14, 24, 0),
-        named("by", "proposed_by", 10, 20, 1),
+        own(text("change", 30, 90, 0), |model, item| at(item, |it| change(model, it).into())),
+        own(text("by", 10, 20, 1), |model, item| proposer(model, item).into()),
         WHEN,
         UNTIL,
         field("reason", 12, 60, 2),
     ],
-    tabs: &[
-        Tab::Asked("Preview", |model, item| {
-            tab_request(model, Subcommand::Proposal(ProposalVerb::Show { id: proposal_id(item)? }))
-        }),
-        ABOUT,
-    ],
+    tabs: &[Tab::Text { name: "Preview", read: read_preview, lines: preview_lines }, ABOUT],
+    queries,
+    trail,
     ..RECORDS
 };
 
@@ -63,6 +64,87 @@ const UNTIL: Field = own(text("expires", 7, 8, 4), |model, item| {
 
 fn at(item: &Item, moment: impl FnOnce(&Proposal) -> Cell) -> Cell {
     if let Item::Proposal { proposal } = item { moment(proposal) } else { Cell::default() }
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let mut queries = (RECORDS.queries)(model)?;
+    queries.extend(pulse::summary_query(model));
+    Ok(queries)
+}
+
+fn trail(model: &Model) -> Vec<String> {
+    let mut trail = vec![model.view.title().to_owned()];
+    if let Some(Item::Proposal { proposal }) = record(model).filter(|_| pane(model) > 0) {
+        trail.push(change(model, proposal));
+    }
+    trail
+}
+
+/// A proposal in words, if it is among those that the overview lists.
+fn described(model: &Model, id: RequestId) -> Option<&PendingProposal> {
+    let overview = pulse::summary(model)?.summary.as_ref()?;
+    overview.proposals.items.iter().find(|proposal| proposal.id == id)
+}
+
+fn change(model: &Model, proposal: &Proposal) -> String {
+    match described(model, proposal.id) {
+        Some(described) => described.change.clone(),
+        None => format!("run `{}`", proposal.command.name()),
+    }
+}
+
+fn proposer(model: &Model, item: &Item) -> String {
+    let described = proposal_id(item).and_then(|id| described(model, id));
+    described.map_or_else(|| value(item, "proposed_by"), |it| it.proposer.clone())
+}
+
+/// Requests a preview of the approval. The proposer may not approve, and so gets a preview of
+/// proposing the command again, which has the same impact.
+fn read_preview(model: &Model, item: &Item) -> Option<Read> {
+    let Item::Proposal { proposal } = item else { return None };
+    let org = proposal.org.clone();
+    let proposer = proposal.user.as_ref().map(|user| user.as_str());
+    let command = if model.who.as_ref()?.user.as_deref() == proposer {
+        Command::Propose { org, command: Box::new((*proposal.command).clone()), lasts_ms: None }
+    } else {
+        Command::Approve { org, proposal: proposal.id }
+    };
+    let commands = vec![Staged::new(String::new(), command).encoded()?];
+    let at_least = model.receipt.clone();
+    Some(Read::Preview(PreviewRequest { commands, without_impact: false, at_least }))
+}
+
+fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLine> {
+    let (Item::Proposal { proposal }, Response::Preview(_, reply)) = (item, response) else {
+        return Vec::new();
+    };
+    let theme = &model.theme;
+    let title = format!("{} wants to {}", proposer(model, item), change(model, proposal));
+    let mut lines = vec![(title, theme.title)];
+    lines.extend(proposal.reason.as_ref().map(|reason| (format!("“{reason}”"), theme.text)));
+    lines.push((String::new(), theme.text));
+    if let Some((_, rejection)) = &reply.rejected {
+        lines.push((format!("✗ An approval would be rejected: {rejection}"), theme.bad));
+    } else {
+        lines.extend(summary::outcome(theme, &proposal.command, reply));
+        lines.extend(summary::warnings(theme, &reply.warnings));
+        if !reply.impact.is_none() {
+            let details = summary::details(theme, &reply.impact, true);
+            lines.extend(pending::section(theme, "Access".to_owned(), details));
+        }
+    }
+    // The removal or creation of the proposal itself is only bookkeeping.
+    let mut changes = reply.changes.clone();
+    changes.retain(|change| !matches!(change.id(), Some(ObjectId::Proposal(..))));
+    let total = reply.changes_total.saturating_sub((reply.changes.len() - changes.len()) as u64);
+    let changes = if changes.is_empty() {
+        vec![(Staged::new(String::new(), (*proposal.command).clone()).text(), theme.text)]
+    } else {
+        let reply = PreviewReply { changes, changes_total: total, ..reply.clone() };
+        summary::changes(theme, &reply, true)
+    };
+    lines.extend(pending::section(theme, "Changes".to_owned(), changes));
+    lines
 }
 
 fn proposal_id(item: &Item) -> Option<RequestId> {

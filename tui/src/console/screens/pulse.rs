@@ -128,8 +128,7 @@ pub fn on_watch(model: &mut Model, read: &Read, mut reply: WatchReply) {
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let Some(record) = &model.org_record else { return Ok(Vec::new()) };
     let org = Some(record.org.clone());
-    let request = OverviewRequest { org: org.clone(), part: OverviewPart::Summary, at: model.at() };
-    let mut queries = vec![Query::read(SUMMARY, Read::Overview(request), Fresh::OnChange)];
+    let mut queries = Vec::from_iter(summary_query(model));
     if model.sees_all() {
         queries.push(cluster::traffic_query(TRAFFIC, org.clone()));
         queries.push(Query::read(LINT, Read::Lint(org), Fresh::Every(LINT_EVERY_MS)));
@@ -137,7 +136,14 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     Ok(queries)
 }
 
-fn summary(model: &Model) -> Option<&OverviewReply> {
+/// The query for the overview. Audit and Proposals take their sentences from it too.
+pub(super) fn summary_query(model: &Model) -> Option<Query> {
+    let org = Some(model.org_record.as_ref()?.org.clone());
+    let request = OverviewRequest { org, part: OverviewPart::Summary, at: model.at() };
+    Some(Query::read(SUMMARY, Read::Overview(request), Fresh::OnChange))
+}
+
+pub(super) fn summary(model: &Model) -> Option<&OverviewReply> {
     match model.requests.reply(SUMMARY) {
         Some((_, Response::Overview(reply))) => Some(reply),
         _ => None,

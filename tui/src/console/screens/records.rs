@@ -70,6 +70,12 @@ pub enum Tab {
     Report(&'static ReportTab),
     /// The output of a command about the record.
     Asked(&'static str, fn(&Model, &Item) -> Option<Read>),
+    /// Styled lines that are made from the response to a request about the record.
+    Text {
+        name: &'static str,
+        read: fn(&Model, &Item) -> Option<Read>,
+        lines: fn(&Model, &Item, &Response) -> Vec<TextLine>,
+    },
 }
 
 impl Tab {
@@ -78,7 +84,7 @@ impl Tab {
             Self::Overview => "Overview",
             Self::Rights => "Rights",
             Self::Report(report) => report.name,
-            Self::Rows { name, .. } | Self::Asked(name, _) => name,
+            Self::Rows { name, .. } | Self::Text { name, .. } | Self::Asked(name, _) => name,
         }
     }
 }
@@ -99,9 +105,9 @@ pub const USER_FIELDS: &[Field] = &[
     field("name", 14, 26, 1),
     field("type", 8, 8, 3),
     own(text("status", 9, 9, 4), super::allocate::status),
-    own(text("permission sets", 16, 36, 2), permission_sets),
-    field("places", 10, 24, 5),
-    field("email", 20, 40, 6),
+    own(text("permission sets", 16, 48, 2), permission_sets),
+    own(text("places", 10, 48, 5), user_places),
+    field("email", 40, 40, 6),
 ];
 
 /// The view, the pane and the record that the cursor and the scroll position belong to.
@@ -295,10 +301,19 @@ pub fn cells(model: &Model, fields: &[Field], item: &Item) -> Vec<Cell> {
     fields.iter().map(cell).collect()
 }
 
+fn user_places(model: &Model, item: &Item) -> Cell {
+    let Item::User { user } = item else { return Cell::default() };
+    match user.more().places.as_slice() {
+        [] => Cell::new("·", model.theme.dim),
+        places => styled::places(places).into(),
+    }
+}
+
 fn permission_sets(model: &Model, item: &Item) -> Cell {
     let Item::User { user } = item else { return Cell::default() };
     let mut sets: Vec<&str> = user.more().sets.iter().map(|grant| grant.set.as_str()).collect();
     sets.dedup();
+    let sets: Vec<&str> = sets.into_iter().map(|set| super::users::set_name(model, set)).collect();
     match sets.as_slice() {
         _ if user.user_type == UserType::Owner => Cell::new("all rights", model.theme.dim),
         [] => Cell::new("·", model.theme.dim),
@@ -342,7 +357,7 @@ fn tab_read(model: &Model) -> Option<Read> {
         Tab::Overview | Tab::Rows { .. } => None,
         Tab::Rights => Some(rights::read(model, subject(record)?)),
         Tab::Report(report) => (report.read)(model, record).ok(),
-        Tab::Asked(_, read) => read(model, record),
+        Tab::Asked(_, read) | Tab::Text { read, .. } => read(model, record),
     }
 }
 
@@ -384,7 +399,7 @@ fn focus(model: &Model) -> Focus {
         Some(Tab::Rows { .. }) => Focus::List(QueryKey::Rows(model.view, pane(model))),
         // Keys that are typed ahead wait for the record that they are meant for.
         Some(_) if is_list_loading(model) => Focus::List(QueryKey::Rows(model.view, 0)),
-        Some(Tab::Overview | Tab::Asked(..)) => Focus::Text,
+        Some(Tab::Overview | Tab::Asked(..) | Tab::Text { .. }) => Focus::Text,
         Some(Tab::Rights) => rights::focus(model),
         Some(Tab::Report(_)) => Focus::Rows(tab_response(model).map_or(0, report_tabs::row_count)),
         None => Focus::List(QueryKey::Rows(model.view, 0)),

@@ -1,12 +1,17 @@
 //! Users, user groups and applications: which rights they have, where, and until when.
 
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::query::{Anchor, ListQuery};
+
 use super::prelude::*;
 use super::user_forms as forms;
-use crate::console::abilities;
 use crate::console::effect::Effects;
+use crate::console::{abilities, places};
 
 /// The tab of a group's members.
 const MEMBERS: u8 = 2;
+/// The permission sets, for their names. The lower numbers belong to the tabs.
+const SETS: QueryKey = QueryKey::Data(View::Users, u8::MAX);
 
 pub static USERS: Screen = Screen {
     title: "Users",
@@ -74,6 +79,7 @@ pub static USERS: Screen = Screen {
     edit: forms::edit_user,
     list: |text| only(List::Users, text),
     fields: USER_FIELDS,
+    queries: user_queries,
     tabs: SUBJECT_TABS,
     ..RECORDS
 };
@@ -210,6 +216,32 @@ pub static APPLICATIONS: Screen = Screen {
     tabs: SUBJECT_TABS,
     ..RECORDS
 };
+
+fn user_queries(model: &Model) -> Result<Vec<Query>, String> {
+    let mut queries = (RECORDS.queries)(model)?;
+    let sets = ListQuery {
+        org: model.org.clone(),
+        list: List::Sets,
+        text: String::new(),
+        anchor: Anchor::Start,
+        limit: PAGE_ROWS_MAX,
+    };
+    queries.push(Query::read(
+        SETS,
+        Read::ListAll(sets, model.at(), PAGE_ROWS_MAX),
+        Fresh::OnChange,
+    ));
+    Ok(queries)
+}
+
+/// The name of a permission set, or its ID if the set isn't loaded.
+pub(super) fn set_name<'a>(model: &'a Model, id: &'a str) -> &'a str {
+    let name = |item: &'a Item| match item {
+        Item::Set { set, .. } if set.id.as_str() == id => Some(set.name.as_str()),
+        _ => None,
+    };
+    places::loaded(model, SETS).into_iter().flatten().find_map(name).unwrap_or(id)
+}
 
 /// Whether the signed-in user may change the assignments of the selected user.
 fn is_managed(model: &Model) -> Result<(), &'static str> {

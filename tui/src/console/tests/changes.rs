@@ -2,7 +2,7 @@
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::query::Item;
 
@@ -15,7 +15,7 @@ use crate::api::CallError;
 use crate::console::effect::{Effect, Msg, Read};
 use crate::console::query::QueryKey;
 use crate::console::screen::View;
-use crate::console::stage::{Phase, Risk};
+use crate::console::stage::{Phase, Risk, Staged, pipeline};
 use crate::console::widgets::dialog::Overlay;
 
 fn org() -> OrgCode {
@@ -354,4 +354,14 @@ fn everything_is_offered_if_the_nodes_do_not_report_abilities() {
     }
     driver.press("3 a");
     assert!(matches!(driver.model.overlay, Some(Overlay::Picker(_))), "{}", driver.screen());
+}
+
+#[test]
+fn a_rejected_change_is_to_be_discarded() {
+    let mut driver = Driver::settled();
+    let target = ObjectId::Store(id(ORG), id("nowhere"));
+    let staged = Staged::new("suspend".to_owned(), Command::Suspend { target });
+    pipeline::stage(&mut driver.model, [staged]);
+    let screen = driver.press("p enter").screen();
+    assert!(screen.contains("the change was rejected; press d to discard it"), "{screen}");
 }

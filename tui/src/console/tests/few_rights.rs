@@ -107,3 +107,30 @@ fn another_org_than_ones_own_is_named() {
         driver.screen()
     );
 }
+
+#[test]
+fn an_admin_is_shown_only_the_health_of_the_nodes() {
+    let screen = admin_of("zone:dales").press("8").seconds(1).screen();
+    assert!(screen.contains("✓ running"), "{screen}");
+    assert!(!screen.contains("applied") && !screen.contains("peers"), "{screen}");
+}
+
+#[test]
+fn an_admin_without_roles_is_not_offered_to_assign_one() {
+    let mut driver = admin_of("zone:dales");
+    let screen = driver.press("4 I").screen();
+    assert!(screen.contains("you have no permission"), "{screen}");
+}
+
+#[test]
+fn a_screen_without_access_offers_none_of_its_actions() {
+    let mut driver = admin_of("zone:dales");
+    driver.model.enter(id("quay"));
+    for section in ["3", "4", "6", "7"] {
+        let screen = driver.seconds(1).press(section).screen();
+        let bar = screen.lines().last().expect("a key bar");
+        let offers = |label: &&str| bar.contains(*label);
+        assert!(!["Mark", "Export", "Save", "Explain", "Filter"].iter().any(offers), "{screen}");
+        assert!(screen.contains("You belong to") && bar.contains("Quit"), "{screen}");
+    }
+}

@@ -134,6 +134,10 @@ fn every_matrix_is_drawn_and_explained_at_every_size() {
     let world = staffed();
     for keys in MATRICES {
         let mut driver = opened(world.copy(), keys);
+        if keys == "6 tab" {
+            // Enter would unfold a module instead of explaining it.
+            driver.press("Z");
+        }
         for (columns, rows) in SIZES {
             driver.size(columns, rows);
             driver.press("end $");
@@ -295,6 +299,31 @@ fn a_matrix_is_limited_to_a_place() {
     assert_hides(&driver, "Mia Hart");
     driver.press("@");
     assert_shows(&driver, "Mia Hart");
+}
+
+#[test]
+fn a_matrix_is_limited_to_a_store_by_its_code() {
+    let mut driver = opened(staffed(), "6 @");
+    driver.type_text("nowhere").press("enter");
+    assert_shows(&driver, "no store, zone or concept has the code");
+    driver.press("esc @").type_text("north-4").press("enter");
+    assert_shows(&driver, "at Norwich Church Street");
+}
+
+#[test]
+fn a_set_that_a_user_lacks_is_not_assigned() {
+    let driver = opened(staffed(), "6 tab tab");
+    assert_shows(&driver, "Not assigned");
+    assert_hides(&driver, "No access");
+}
+
+#[test]
+fn the_modules_of_sets_are_folded_until_a_filter_asks_for_rows() {
+    let mut driver = opened(staffed(), "6 tab");
+    assert_shows(&driver, "▸ Member Care");
+    assert_hides(&driver, "▾");
+    driver.press(". /").type_text("Customer Profile").press("enter");
+    assert_shows(&driver, "▾ Member Care");
 }
 
 #[test]
@@ -558,7 +587,7 @@ fn every_matrix_has_an_equivalent_command() {
     let world = staffed();
     for keys in MATRICES {
         let mut driver = opened(world.copy(), keys);
-        driver.press("Z O c B enter @ enter");
+        driver.press("Z O c B enter @").type_text("north").press("enter");
         select(&mut driver, "-a,b", "-c");
         let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command");
         assert!(matches!(Invocation::parse(words.clone()), Ok(Parsed::Command(_))), "{words:?}");

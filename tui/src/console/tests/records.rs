@@ -302,3 +302,27 @@ fn the_same_on_the_command_line_lists_the_same() {
     }
     assert!(lists >= 17, "{lists} lists were compared");
 }
+
+#[test]
+fn a_proposal_says_who_would_gain_or_lose_what() {
+    let world = retailer();
+    let kind = CredentialKind::User { org: org(), user: id("ines") };
+    let secret = Secret::TokenHash([9; 32]);
+    world.given(Command::CreateCredential { id: id("ines-1"), label: id("ines"), kind, secret });
+    let (stores, group) = (vec![id("north-8")], Some("Pop-up".into()));
+    let command =
+        Command::Allocate { org: org(), stores, tills: Vec::new(), group, observe: false };
+    world.given(Command::Propose { org: org(), command: Box::new(command), lasts_ms: None });
+    // The proposer, and an owner who may approve.
+    for world in [world.copy(), world.copy().acting_as(id("ines-1"))] {
+        let mut driver = Driver::over(world);
+        let list = driver.press("0").screen();
+        assert!(list.contains("allocate Pop-up to Cardiff Church Street"), "{list}");
+        let preview = driver.press("enter").screen();
+        assert!(
+            preview.contains("wants to allocate") && preview.contains("3 tills lose"),
+            "{preview}"
+        );
+        assert!(!preview.contains("digest") && !preview.contains("proposal:"), "{preview}");
+    }
+}

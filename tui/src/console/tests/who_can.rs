@@ -182,7 +182,7 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
     let denied = driver.world.revision();
     driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.press("7");
-    assert_shows(&driver, &[&format!("ago r{denied} till:north-4/t1")], &[]);
+    assert_shows(&driver, &[&format!("s r{denied} till:north-4/t1")], &[]);
     driver.press("enter");
     assert_shows(&driver, &[&format!("✗ DENY at r{denied}"), "Suggested fixes"], &["Since then"]);
 
@@ -212,5 +212,9 @@ fn a_zone_admin_sees_their_own_denials_holders_and_audit_entries() {
     driver.press("e").type_text("approve goodwill points").press("enter");
     assert_shows(&driver, &["2 subjects in your scope", "user:kit"], &["user:sid", "user:ines"]);
     driver.press("9 down");
-    assert_shows(&driver, &["user:kit", "store:north-"], &["user:sid", "south"]);
+    assert_shows(
+        &driver,
+        &["created Kit Arden", "allocated Self-checkout"],
+        &["user:sid", "Sid", "south", "South"],
+    );
 }

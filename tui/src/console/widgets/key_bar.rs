@@ -9,6 +9,7 @@ use super::dialog::hints;
 use crate::console::keys::Binding;
 use crate::console::model::Model;
 use crate::console::mouse::Target;
+use crate::console::screens::records::keys_of;
 
 /// The actions on the right, which are shown however many the screen has.
 const PINNED: [&str; 5] = ["pending", "filter", "palette", "help", "quit"];
@@ -36,7 +37,7 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let keys = [("enter", "Apply"), ("esc", "Clear"), ("up/down", "Move")];
             (keys.into_iter().map(plain).collect(), Vec::new())
         }
-        None => available(model),
+        None => available(model, area.width),
     };
     let right = pinned.iter().map(Hint::width).sum::<u16>().min(area.width);
     let left = area.width.saturating_sub(right + 1);
@@ -45,14 +46,13 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 /// The screen's available actions, and the pinned ones.
-fn available(model: &Model) -> (Vec<Hint<'_>>, Vec<Hint<'_>>) {
+fn available(model: &Model, columns: u16) -> (Vec<Hint<'_>>, Vec<Hint<'_>>) {
     let (mut own, mut pinned) = (Vec::new(), Vec::new());
     for (_, binding, keys) in model.keymap.pressed_in(model.view) {
         let Some(key) = keys.split_whitespace().next() else { continue };
         let is_idle = match binding.name {
             "pending" => model.stage.edits.is_empty(),
-            "palette" => model.is_narrow(),
-            _ => false,
+            _ => acts_on_hidden_screen(model, binding),
         };
         if is_idle || binding.label.is_empty() || binding.availability(model).is_err() {
             continue;
@@ -64,7 +64,22 @@ fn available(model: &Model) -> (Vec<Hint<'_>>, Vec<Hint<'_>>) {
         }
     }
     pinned.sort_by_key(|(rank, _)| *rank);
-    (own, pinned.into_iter().map(|(_, hint)| hint).collect())
+    let mut pinned: Vec<Hint<'_>> = pinned.into_iter().map(|(_, hint)| hint).collect();
+    // On a narrow terminal, the screen's own actions take precedence over the palette.
+    let needed = own.iter().chain(&pinned).map(Hint::width).fold(1, u16::saturating_add);
+    if model.is_narrow() && needed > columns {
+        pinned.retain(|hint| hint.action.is_none_or(|action| action.name != "palette"));
+    }
+    (own, pinned)
+}
+
+/// Whether an action belongs to a screen that isn't drawn, because no organisation is visible.
+fn acts_on_hidden_screen(model: &Model, binding: &Binding) -> bool {
+    let screen = model.view.screen();
+    if !model.no_org || !screen.needs_org || binding.name == "new-org" {
+        return false;
+    }
+    binding.name == "filter" || keys_of(screen).any(|own| own.name == binding.name)
 }
 
 /// Draws the hints that fit.

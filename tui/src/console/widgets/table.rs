@@ -53,6 +53,11 @@ impl Cell {
         Self { text: text.into(), style, value: None }
     }
 
+    /// A text that sorts by a value, such as a date.
+    pub fn sorted_by(text: String, value: u64) -> Self {
+        Self { value: Some(value), ..Self::from(text) }
+    }
+
     /// How long ago something was: the newest sorts first.
     pub fn age(model: &Model, then_ms: u64) -> Self {
         Self {

@@ -9,7 +9,6 @@ use super::staleness;
 use crate::cli::cluster::lag;
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
-use crate::console::screens::pulse::is_operator;
 use crate::console::widgets::canvas::width;
 use crate::console::widgets::chart::{Frame, bar};
 
@@ -38,8 +37,7 @@ pub fn draw(
     let areas = Layout::horizontal(shares.iter().copied().map(Constraint::Fill))
         .spacing(frame.gap())
         .split(area);
-    let panels =
-        [("replication", replication(model, status, node)), ("process", process(model, node))];
+    let panels = [("replication", replication(model, status, node)), ("process", process(node))];
     for (area, (part, facts)) in areas.iter().zip(panels) {
         let inner = padded(frame.draw(canvas, *area, (&title(part), ""), false));
         for (y, (label, value)) in (inner.top()..inner.bottom()).zip(facts) {
@@ -78,13 +76,10 @@ fn replication(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<
     ]
 }
 
-fn process(model: &Model, node: &NodeStatus) -> Vec<Fact> {
+fn process(node: &NodeStatus) -> Vec<Fact> {
     let latency = format!("p50 {}, p99 {}", micros(node.write_p50_us), micros(node.write_p99_us));
-    let (checks, writes) = if is_operator(model).is_ok() {
-        (count(node.decisions.values().sum()), format!("{}, {latency}", count(node.writes)))
-    } else {
-        ("operators only".to_owned(), latency)
-    };
+    let checks = count(node.decisions.values().sum());
+    let writes = format!("{}, {latency}", count(node.writes));
     let own = node.members.iter().find(|member| member.id == node.id);
     vec![
         ("checks", checks),
@@ -106,8 +101,7 @@ fn draw_decisions(model: &Model, canvas: &mut Canvas<'_>, area: Rect, node: &Nod
     let mut decisions: Vec<(&String, &u64)> = node.decisions.iter().collect();
     decisions.sort_by_key(|(_, times)| Reverse(**times));
     let Some(max) = decisions.first().map(|(_, times)| **times) else {
-        let text = if is_operator(model).is_ok() { "No checks yet" } else { "For operators only" };
-        return canvas.centered(area, text, theme.dim, "");
+        return canvas.centered(area, "No checks yet", theme.dim, "");
     };
     let (label_columns, figure_columns) = ((area.width * 3 / 5).min(36), width(&count(max)) + 1);
     let bar_columns = area.width.saturating_sub(label_columns + figure_columns);

@@ -77,9 +77,21 @@ pub fn access(access: Access) -> String {
     }
 }
 
+/// Like [`access`], for a cell of a matrix. The lack of one assignment says nothing about access:
+/// an owner, for example, needs none.
+pub fn access_in(kind: MatrixKind, value: Access) -> String {
+    use MatrixKind::{ApplicationsRoles, UserGroupsControls, UsersSets};
+    match (kind, value) {
+        (UsersSets | UserGroupsControls | ApplicationsRoles, Access::None) => {
+            "Not assigned".to_owned()
+        }
+        _ => access(value),
+    }
+}
+
 /// The access of a cell, with its limit to some endpoints.
-pub fn what(value: &CellValue) -> String {
-    let access = access(value.access);
+pub fn what(kind: MatrixKind, value: &CellValue) -> String {
+    let access = access_in(kind, value.access);
     match value.endpoints {
         Some(Fraction { count, of }) => {
             format!("{access}, limited to {count} of {}", counted(of as u64, "endpoint"))
@@ -162,8 +174,8 @@ pub fn source_limits(model: &Model, source: &Source) -> Vec<String> {
 pub fn earlier(model: &Model, at: Located<'_>) -> Option<String> {
     let cell = at.cell;
     let value = cell.earlier.as_deref()?;
-    let mut text = what(value);
-    if text != what(&cell.value) {
+    let mut text = what(at.kind, value);
+    if text != what(at.kind, &cell.value) {
         return Some(text);
     }
     let limits: Vec<String> =

@@ -189,7 +189,7 @@ fn chips(model: &Model) -> Vec<Span<'static>> {
 /// Describes the cell under the cursor in one line.
 fn detail_line(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: Located<'_>) {
     let (theme, value) = (&model.theme, &at.cell.value);
-    let mut parts = vec![(describe::what(value), theme.text)];
+    let mut parts = vec![(describe::what(at.kind, value), theme.text)];
     parts
         .extend(explain::staged(model, at).map(|(text, style)| (format!("staged: {text}"), style)));
     parts.extend(

@@ -106,7 +106,7 @@ pub fn last_use(model: &Model, at: Located<'_>) -> Option<String> {
 /// The staged value of a cell, and its style.
 pub fn staged(model: &Model, at: Located<'_>) -> Option<TextLine> {
     let edit = model.matrices.draft.edit(at)?;
-    let access = describe::access(describe::staged_access(at.kind, edit.to));
+    let access = describe::access_in(at.kind, describe::staged_access(at.kind, edit.to));
     Some(match &edit.overwrites {
         Some((by, revision)) => {
             (format!("{access}, overwriting the change by {by} in r{revision}"), model.theme.warn)
@@ -162,7 +162,7 @@ fn facts(model: &Model, at: Located<'_>, columns: u16) -> Vec<Fact> {
         Access::Inactive => theme.warn,
         _ => theme.good,
     };
-    let mut facts = vec![("Access", describe::what(value), style)];
+    let mut facts = vec![("Access", describe::what(at.kind, value), style)];
     if let Some((text, style)) = staged(model, at) {
         let sentence = model.matrices.draft.sentence(at).filter(|_| style == theme.changed);
         facts.push(("Staged", sentence.unwrap_or(text), style));

@@ -10,6 +10,7 @@ use super::pane::{self, Earlier, Options};
 use super::{REVISION, current, current_mut, variants};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
+use crate::console::widgets::form::suggest;
 
 pub fn has_variants(model: &Model) -> Result<(), &'static str> {
     if variants(model.view).len() > 1 { Ok(()) } else { Err("this matrix has no variants") }
@@ -86,22 +87,33 @@ pub fn open(model: &mut Model, fx: &mut Effects) {
     pane.is_explaining = !pane.is_explaining;
 }
 
-/// Opens the picker of places, or removes the limit to a place.
+/// Asks for a place, or removes the limit to a place.
 pub fn limit_to_place(model: &mut Model, _: &mut Effects) {
     if current_mut(model).options.place.take().is_none() {
-        let lists = [View::Zones, View::Stores, View::Concepts];
-        Picker::open(model, "Limit the matrix to a place", &lists, set_place);
+        Form::new("Limit the matrix to a place", "", &[("Place", "")], set_place).reopen(model);
     }
 }
 
-fn set_place(model: &mut Model, item: &Item) {
+fn set_place(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let text = form.text(0);
+    if text.is_empty() || text.eq_ignore_ascii_case("org") {
+        return Ok(());
+    }
+    let place = text.parse::<Place>().map_err(|error| format!("Place: {error}"))?;
+    let named = suggest::loaded(model).filter_map(named_place).find(|named| named.place == place);
+    let named = named.unwrap_or_else(|| NamedPlace { name: place.code().to_string(), place });
+    current_mut(model).options.place = Some(named);
+    Ok(())
+}
+
+fn named_place(item: &Item) -> Option<NamedPlace> {
     let (place, name) = match item {
         Item::Zone { zone, .. } => (Place::Zone(zone.code.clone()), &zone.name),
         Item::Concept { concept, .. } => (Place::Concept(concept.code.clone()), &concept.name),
         Item::Store { store, .. } => (Place::Store(store.code.clone()), &store.name),
-        _ => return,
+        _ => return None,
     };
-    current_mut(model).options.place = Some(NamedPlace { place, name: name.to_string() });
+    Some(NamedPlace { place, name: name.to_string() })
 }
 
 /// Asks for the state to compare with, and suggests the one before the columns' last change.

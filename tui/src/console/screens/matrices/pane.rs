@@ -131,6 +131,16 @@ pub fn kind(model: &Model) -> MatrixKind {
     variant.map(|(_, kind)| *kind).unwrap_or_default()
 }
 
+/// The folding to request. Permission sets grant few of the many sub-modules, so their matrix starts
+/// with the summaries of the modules, unless a filter asks for certain rows.
+fn folding(model: &Model) -> Folding {
+    let mut folding = current(model).options.folding.clone();
+    if kind(model) == MatrixKind::SetsModules && model.filter_text(model.view).is_empty() {
+        folding.all.get_or_insert(true);
+    }
+    folding
+}
+
 pub fn window_request(model: &Model) -> MatrixRequest {
     let Pane { options, spans: [rows, columns], .. } = current(model);
     let query = MatrixQuery {
@@ -139,7 +149,7 @@ pub fn window_request(model: &Model) -> MatrixRequest {
         columns: *columns,
         row_filter: model.filter_text(model.view).to_owned(),
         column_filter: options.column_filter.clone(),
-        folding: options.folding.clone(),
+        folding: folding(model),
         granted_only: options.granted_only,
         differences_only: options.differences_only,
         place: options.place.as_ref().map(|named| named.place.clone()),
@@ -249,10 +259,15 @@ pub fn follow_cursor(model: &mut Model) {
 /// Moves the cursor to the start of each axis whose filter has changed.
 fn restart_filtered_axes(model: &mut Model) {
     let rows = model.filter_text(model.view).to_owned();
+    let is_sets = kind(model) == MatrixKind::SetsModules;
     let pane = current_mut(model);
     let columns = pane.options.column_filter.clone();
     let [old_rows, old_columns] = &pane.filters;
     let (rows_changed, columns_changed) = (rows != *old_rows, columns != *old_columns);
+    if is_sets && rows.is_empty() != old_rows.is_empty() {
+        // The default folding changes with the filter, which would invert the toggled rows.
+        pane.options.folding = Folding::default();
+    }
     pane.filters = [rows, columns];
     if columns_changed {
         (pane.column, pane.first.column) = (0, 0);

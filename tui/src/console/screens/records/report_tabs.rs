@@ -27,7 +27,12 @@ pub struct ReportTab {
 pub const USAGE: ReportTab = ReportTab {
     name: "Usage",
     read: read_usage,
-    columns: &[text("last used", 10, 12, 0), text("kind", 10, 18, 1), text("grant", 40, 140, 0)],
+    columns: &[
+        text("last used", 10, 12, 0),
+        text("kind", 10, 18, 2),
+        text("grant", 30, 100, 0),
+        text("place", 12, 30, 1),
+    ],
     empty: "No grants are in force",
 };
 
@@ -143,7 +148,17 @@ fn usage_row(model: &Model, row: &UsageRow) -> Vec<Cell> {
         None => Cell::new("never", model.theme.dim),
     };
     let kind = Cell::new(row.kind.replace('-', " "), model.theme.dim);
-    vec![last, kind, row.grant.replace('`', "").into()]
+    let (grant, place) = grant_and_place(&row.grant);
+    vec![last, kind, grant.into(), place.map_or(Cell::new("·", model.theme.dim), Cell::from)]
+}
+
+/// Splits the description of a grant into the grant itself and the place that it applies to, if any.
+fn grant_and_place(description: &str) -> (String, Option<String>) {
+    let parts = description.rsplit_once("` at ").or_else(|| description.rsplit_once("` of store "));
+    let Some((grant, place)) = parts else { return (description.replace('`', ""), None) };
+    let place = place.trim_matches('`');
+    let place = place.parse().map_or_else(|_| place.to_owned(), |place| styled::places(&[place]));
+    (grant.replace('`', ""), Some(place))
 }
 
 fn usage_coverage(model: &Model, reply: &UsageReply) -> TextLine {
@@ -199,4 +214,20 @@ fn describe_change(model: &Model, entry: &AuditEntry) -> String {
 fn manager_row(model: &Model, row: &AbleRow) -> Vec<Cell> {
     let reason = reasons::describe(&row.reason).unwrap_or(&row.reason);
     vec![row.subject.trim_start_matches("user:").into(), Cell::new(reason, model.theme.dim)]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_place_of_a_grant_is_split_off() {
+        for (description, grant, place) in [
+            ("set `desk` of user `kit` at store:north-7", "set desk of user kit", Some("north-7")),
+            ("group `pos` of store `north-7`", "group pos", Some("north-7")),
+            ("user `ines` as owner", "user ines as owner", None),
+        ] {
+            assert_eq!(grant_and_place(description), (grant.to_owned(), place.map(str::to_owned)));
+        }
+    }
 }

@@ -4,6 +4,7 @@ use super::report_tabs::{self, ReportTab};
 use super::styled::{self, padded};
 use super::{overview, tab_key, tab_response};
 use crate::console::mouse::Target;
+use crate::console::screens::answers::sheet::output_style;
 use crate::console::screens::prelude::*;
 use crate::console::screens::rights;
 use crate::console::widgets::canvas::width;
@@ -121,7 +122,8 @@ fn draw_record(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Item
         }
         Tab::Rows { .. } => draw_rows(model, canvas, body, pane(model), ""),
         Tab::Report(report) => draw_report(model, canvas, body, record, report),
-        Tab::Asked(..) => draw_output(model, canvas, body),
+        Tab::Asked(..) => draw_text(model, canvas, body, record, output_lines),
+        Tab::Text { lines, .. } => draw_text(model, canvas, body, record, *lines),
     }
     let names = model.view.screen().tabs.iter().zip(1..);
     let names: Vec<_> = names.map(|(tab, at)| (tab.name(), Target::Pane(at))).collect();
@@ -169,11 +171,20 @@ fn draw_report(model: &Model, canvas: &mut Canvas<'_>, area: Rect, item: &Item, 
     }
 }
 
-fn draw_output(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let Some(Response::Answer(Answer::Lines(lines, _))) = tab_response(model) else {
-        return draw_pending(model, canvas, area);
-    };
-    let lines = lines.iter().map(|line| (line.clone(), model.theme.text));
+fn output_lines(model: &Model, _: &Item, response: &Response) -> Vec<TextLine> {
+    let Response::Answer(Answer::Lines(lines, _)) = response else { return Vec::new() };
+    lines.iter().map(|line| (line.clone(), output_style(&model.theme, line))).collect()
+}
+
+fn draw_text(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    record: &Item,
+    lines: fn(&Model, &Item, &Response) -> Vec<TextLine>,
+) {
+    let Some(response) = tab_response(model) else { return draw_pending(model, canvas, area) };
+    let lines = lines(model, record, response).into_iter();
     let inner = padded(canvas.titled(area, "", "", true), 2);
     let lines = folded(lines.chain(refresh_failure(model)), usize::from(inner.width) + 2);
     canvas.paged(inner, &lines, model.cursor(model.view).scroll);

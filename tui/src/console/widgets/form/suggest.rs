@@ -111,6 +111,15 @@ pub fn rows<'a>(model: &'a Model, query: &Query) -> Option<&'a [Item]> {
     if let Response::List(list) = reply(model, query)? { Some(&list.window.items) } else { None }
 }
 
+/// Every record that was loaded for a suggestion or to look up an ID.
+pub fn loaded(model: &Model) -> impl Iterator<Item = &Item> {
+    let rows = |key| match model.requests.reply(QueryKey::Suggest(key)) {
+        Some((_, Response::List(list))) => list.window.items.as_slice(),
+        _ => &[],
+    };
+    (0..=u8::MAX).flat_map(rows)
+}
+
 /// The best suggestions for the focused field.
 pub fn suggestions(model: &Model, form: &Form) -> Vec<Suggestion> {
     let field = form.field(form.focus);
