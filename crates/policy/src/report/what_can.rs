@@ -8,15 +8,17 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::decide::decide;
+use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::evaluate::people::{Principal, named_place};
 use crate::decide::index::Index;
 use crate::decide::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject, Verdict,
 };
+use crate::limits::PATH_SEGMENTS_MAX;
 use crate::model::bundles::{grants_of_set, rights_of};
 use crate::model::ids::*;
 use crate::model::object::{RoleGrant, User, UserType};
-use crate::model::path::example;
+use crate::model::path::{TAIL, example};
 use crate::model::permission::{ADMINISTRATION, Actions};
 use crate::model::place::{Bounds, Place};
 use crate::model::reach::Reach;
@@ -262,7 +264,12 @@ fn endpoints(
         .into_iter()
         .filter_map(|(id, template)| {
             let (method, canonical) = id.as_str().split_once(' ')?;
-            let (decision, extensions_only) = ask(method, &example(canonical, &unknown));
+            let path = if canonical.ends_with(TAIL) {
+                tail_example(state, org, id, &unknown)?
+            } else {
+                example(canonical, &unknown)
+            };
+            let (decision, extensions_only) = ask(method, &path);
             let can = || EndpointCan {
                 endpoint: id.clone(),
                 template: template.clone(),
@@ -274,6 +281,20 @@ fn endpoints(
         .collect();
     open.sort_by(|left, right| left.endpoint.cmp(&right.endpoint));
     open
+}
+
+/// A path that is routed to an endpoint whose last parameter matches any number of segments. Other
+/// endpoints can take the paths of some lengths; `None` if they take all.
+fn tail_example(state: &State, org: &OrgState, id: &EndpointId, filling: &str) -> Option<String> {
+    let (method, canonical) = id.as_str().split_once(' ')?;
+    let is_routed_here = |path: &String| {
+        MatchedEndpoint::find(&state.platform, org, method, path)
+            .is_ok_and(|found| found.id() == id)
+    };
+    (1..=PATH_SEGMENTS_MAX)
+        .map(|segments| vec![filling; segments].join("/"))
+        .map(|tail| example(&canonical.replace(TAIL, &tail), filling))
+        .find(is_routed_here)
 }
 
 /// A segment that no template has as a literal. It is a plain ID, since applications are denied

@@ -4,7 +4,7 @@ use bailiwick_policy::access::Class;
 use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject, Verdict};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::path::example;
+
 use bailiwick_policy::permission::{ADMINISTRATION, Action};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reference::{self, MatchedEndpoint};
@@ -14,6 +14,7 @@ use bailiwick_policy::view::Viewer;
 use proptest::prelude::*;
 
 use crate::support::*;
+use crate::whatcan::call_to;
 
 /// The report of each subject that exists in an organisation, as a platform operator sees it.
 fn reports(state: &State, org: &str) -> Vec<Rights> {
@@ -98,8 +99,7 @@ proptest! {
                 continue;
             }
             for endpoint in org.endpoints.values().filter(|endpoint| endpoint.matchable) {
-                let (method, template) = endpoint.id.as_str().split_once(' ').unwrap();
-                let path = example(template, "fresh");
+                let Some((method, path)) = call_to(&state, org, &endpoint.id) else { continue };
                 let decision = reference::decide(&state, &Request::call(ORGS[0], subject, method, &path));
                 let name = format!("{method} {}", endpoint.template);
                 let listed = rights.endpoints.iter().any(|right| right.name == name);
@@ -136,8 +136,8 @@ proptest! {
             }
             let platform = state.platform.endpoints.iter();
             for endpoint in platform.filter(|endpoint| !org.endpoints.contains_key(&endpoint.id)) {
-                let (method, template) = endpoint.id.as_str().split_once(' ').unwrap();
-                let (name, path) = (format!("{method} {}", endpoint.template), example(template, "fresh"));
+                let Some((method, path)) = call_to(&state, org, &endpoint.id) else { continue };
+                let name = format!("{method} {}", endpoint.template);
                 let listed = rights.endpoints.iter().any(|right| right.name == name);
                 let permitted = permits(&state, ORGS[0], &rights, Ask::Endpoint { method, path: &path }, None);
                 prop_assert_eq!(listed, permitted, "{} {}", rights.subject, name);

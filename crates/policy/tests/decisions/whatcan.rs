@@ -3,19 +3,32 @@
 use bailiwick_policy::decision::{
     Ask, Context, EntityAction, Obligations, Request, Subject, Verdict,
 };
-use bailiwick_policy::ids::ModuleId;
+use bailiwick_policy::ids::{EndpointId, ModuleId};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::path::example;
 use bailiwick_policy::permission::{ADMINISTRATION, Action};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reference;
 use bailiwick_policy::reference::people::{Principal, named_place};
-use bailiwick_policy::state::State;
+use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::whatcan::what_can;
 use proptest::prelude::*;
 use proptest::sample::select;
 
 use crate::support::*;
+
+/// The method and path of a call to an endpoint. A wildcard gets as many segments as it takes to
+/// avoid more specific endpoints; `None` if they take every call.
+pub fn call_to<'a>(state: &State, org: &OrgState, id: &'a EndpointId) -> Option<(&'a str, String)> {
+    let (method, template) = id.as_str().split_once(' ').unwrap();
+    let reaches = |path: &String| {
+        let found = reference::MatchedEndpoint::find(&state.platform, org, method, path);
+        !template.contains("{+}") || found.is_ok_and(|found| found.id() == id)
+    };
+    let path =
+        |more| example(&template.replace("{+}", &format!("{{}}{}", "/{}".repeat(more))), "fresh");
+    Some((method, (0..10).map(path).find(reaches)?))
+}
 
 /// Ids of the endpoints for which a call is permitted. The path of the call matches no other endpoint.
 fn endpoints(state: &State, of: &str, subject: Subject<'_>, context: Context<'_>) -> Vec<String> {
@@ -31,8 +44,7 @@ fn endpoints(state: &State, of: &str, subject: Subject<'_>, context: Context<'_>
     let mut open: Vec<String> = own
         .chain(beneath)
         .filter(|id| {
-            let (method, template) = id.as_str().split_once(' ').unwrap();
-            let path = example(template, "fresh");
+            let Some((method, path)) = call_to(state, org, id) else { return false };
             let request =
                 Request { org: of, subject, ask: Ask::Endpoint { method, path: &path }, context };
             reference::decide(state, &request).verdict() == Verdict::Permit

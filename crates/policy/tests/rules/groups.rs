@@ -513,3 +513,33 @@ fn a_remedy_takes_nothing_away_if_a_group_grants_as_much_and_goes_on_observing()
     assert!(world.store("north-1").observe);
     assert_eq!(world.check("store:north-1 GET /v2/customers"), Reason::PermitGroup);
 }
+
+#[test]
+fn what_can_judges_a_wildcard_endpoint_by_its_own_resource() {
+    use bailiwick_policy::{index::Index, whatcan::what_can};
+
+    for (granted, expected) in [("Customer", "GET /files/{id}"), ("Points", "GET /files/{rest+}")] {
+        let mut world = World::acme();
+        world.ok(endpoints(&[
+            ("GET", "/files/{id}", "Customer", Class::Data),
+            ("GET", "/files/{rest+}", "Points", Class::Data),
+        ]));
+        world.ok(create_group("Kiosk", &[(granted, "R")]));
+        world.ok(Command::Allocate {
+            org: id("acme"),
+            stores: vec![id("north-1")],
+            tills: Vec::new(),
+            group: Some("Kiosk".into()),
+            observe: false,
+        });
+        let (index, store) = (Index::build(&world.state), Subject::Store("north-1"));
+        let can = what_can(&world.state, &index, "acme", store, Default::default());
+        let listed: Vec<String> = can
+            .endpoints
+            .iter()
+            .filter(|row| row.template.starts_with("/files"))
+            .map(|row| format!("GET {}", row.template))
+            .collect();
+        assert_eq!(listed, [expected]);
+    }
+}

@@ -250,7 +250,7 @@ pub fn unheard_of(canonical: &str) -> String {
 }
 
 const PARAMETER: &str = "{}";
-const TAIL: &str = "{+}";
+pub(crate) const TAIL: &str = "{+}";
 
 /// Normalises a template. Returns an error if the text can't be read as a template at all.
 pub fn template(raw: &str) -> Result<Template, &'static str> {
