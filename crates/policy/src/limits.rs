@@ -179,6 +179,12 @@ pub const KEY_MS_MAX: u64 = 366 * DAY_MS;
 /// Access that is needed for longer is not an emergency.
 pub const BREAK_GLASS_MS_MAX: u64 = 7 * DAY_MS;
 
+/// Maximum number of break-glass allocations and proposals that expire in one revision. Further
+/// ones expire in the following revisions.
+///
+/// Bounds the size of the log entry.
+pub const TICK_EXPIRIES_MAX: usize = 5_000;
+
 /// Default lifetime of a proposal.
 ///
 /// A proposal that nobody approves within a week is unlikely to be wanted.

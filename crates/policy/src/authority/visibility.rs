@@ -315,6 +315,7 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     let mut seen = State {
         revision: state.revision,
         tick: state.tick,
+        cluster_version: state.cluster_version,
         cluster: state.cluster.clone(),
         clock: state.clock,
         ..State::default()

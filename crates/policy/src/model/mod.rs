@@ -7,6 +7,7 @@
 pub mod access;
 pub mod bundles;
 pub mod command;
+pub mod effects;
 pub mod ids;
 pub mod issuer;
 pub mod moment;
@@ -25,3 +26,4 @@ pub mod reach;
 pub mod scopes;
 pub mod state;
 pub mod tree;
+pub mod version;

@@ -263,19 +263,46 @@ codes! {
     }
 }
 
-/// The refusal of a command. It follows from the rules alone, so that every replica refuses the same commands.
+/// The refusal of a command.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(from = "StoredRejection", into = "StoredRejection")]
 pub struct Rejection {
-    /// The identifier.
+    /// The code, if [`RejectionCode`] has it. [`Self::code_name`] returns any code.
     pub code: RejectionCode,
     /// A sentence that says what is wrong, where, and how to mend it.
     pub message: Arc<str>,
     /// At most 20 of the objects it is about.
-    #[serde(default)]
     pub examples: Vec<Arc<str>>,
     /// The number of these objects in all.
-    #[serde(default)]
     pub count: u64,
+    /// A code that [`RejectionCode`] lacks. `code` is then [`RejectionCode::WrongKind`].
+    pub(crate) other_code: Option<Arc<str>>,
+}
+
+/// A rejection with its code as a string, so that a node can store the codes of a newer leader.
+#[derive(Serialize, Deserialize)]
+struct StoredRejection {
+    code: Arc<str>,
+    message: Arc<str>,
+    #[serde(default)]
+    examples: Vec<Arc<str>>,
+    #[serde(default)]
+    count: u64,
+}
+
+impl From<StoredRejection> for Rejection {
+    fn from(stored: StoredRejection) -> Self {
+        let StoredRejection { code, message, examples, count } = stored;
+        Self { message, examples, count, ..Self::with_code(&code, "") }
+    }
+}
+
+impl From<Rejection> for StoredRejection {
+    fn from(rejection: Rejection) -> Self {
+        let code = rejection.code_name().into();
+        let Rejection { message, examples, count, .. } = rejection;
+        Self { code, message, examples, count }
+    }
 }
 
 /// A text, or its beginning if it has more than so many bytes.
@@ -311,7 +338,25 @@ impl Rejection {
             message: shortened(message.into(), OUTCOME_BYTES_MAX),
             examples: Vec::new(),
             count: 0,
+            other_code: None,
         }
+    }
+
+    /// Creates a rejection with any code. [`RejectionCode`] is a released enum, so newer codes are
+    /// strings.
+    pub fn with_code(code: &str, message: impl Into<Arc<str>>) -> Self {
+        match RejectionCode::ALL.iter().find(|known| known.as_str() == code) {
+            Some(known) => Self::new(*known, message),
+            None => Self {
+                other_code: Some(code.into()),
+                ..Self::new(RejectionCode::WrongKind, message)
+            },
+        }
+    }
+
+    /// The code as the API spells it.
+    pub fn code_name(&self) -> &str {
+        self.other_code.as_deref().unwrap_or(self.code.as_str())
     }
 
     /// Returns the rejection with the objects that it is about: the first 20, and their number.
@@ -334,7 +379,7 @@ impl Rejection {
 
 impl fmt::Display for Rejection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.code, self.message)?;
+        write!(f, "{}: {}", self.code_name(), self.message)?;
         if !self.examples.is_empty() {
             write!(f, " ({}", self.examples.join(", "))?;
             let rest = self.count.saturating_sub(self.examples.len() as u64);

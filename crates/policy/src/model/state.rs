@@ -9,10 +9,12 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use crate::model::effects::EntryId;
 use crate::model::ids::*;
 use crate::model::issuer::{Issuer, TokenSubject};
 use crate::model::object::*;
 use crate::model::outcome::Recorded;
+use crate::model::version::ClusterVersion;
 
 mod credentials;
 mod names;
@@ -29,6 +31,10 @@ pub struct State {
     pub revision: Revision,
     /// Replicated time.
     pub tick: Tick,
+    /// Limits what may be stored.
+    pub cluster_version: ClusterVersion,
+    /// The last log entry whose effects were applied. `None` at cluster version 1.
+    pub last_entry: Option<EntryId>,
     /// The cluster's record; none before its first entry.
     pub cluster: Option<Arc<Cluster>>,
     /// Orgs. A node of the map is copied with each change, so it only refers to them.

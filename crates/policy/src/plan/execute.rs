@@ -1,17 +1,19 @@
-//! Applies a log entry to the state: detects repeated requests, plans the command, applies its changes, and stores the
-//! outcome. Does the same on every replica.
+//! Executes a request: detects a retry, plans the command, applies its changes, and records the
+//! outcome. At cluster version 1 every node does this. From version 2 on only the leader does, and
+//! the other nodes apply the resulting [`Step`].
 
 use std::sync::Arc;
 
 use crate::limits::{REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS};
 use crate::model::command::{Actor, Command, Envelope};
+use crate::model::effects::{AuditHeader, Step, Write};
 use crate::model::ids::{RequestId, Revision, Tick};
 use crate::model::outcome::{
     AuditRow, Change, Outcome, Recorded, Rejection, RejectionCode, few_warnings,
 };
 use crate::model::state::State;
-use crate::plan::plan;
 use crate::plan::time::is_ahead;
+use crate::plan::{Plan, plan};
 
 /// The result of executing an envelope.
 #[derive(Clone, Debug)]
@@ -24,16 +26,58 @@ pub struct Executed {
     pub row: Option<AuditRow>,
     /// The request whose outcome was stored; `None` for a repeated request, and for an id that was refused.
     pub recorded: Option<RequestId>,
+    /// What was stored for it.
+    pub record: Option<Arc<Recorded>>,
     /// Requests whose outcomes were removed.
     pub evicted: Vec<RequestId>,
+    /// Every outcome up to this ID is among them.
+    pub evicted_upto: Option<RequestId>,
     /// Whether the outcome is that of an earlier try.
     pub repeated: bool,
+}
+
+impl Executed {
+    /// The step that repeats this execution on another node. `state` is the state right after it.
+    pub fn step(&self, state: &State) -> Step {
+        let is_above_bound = |id: &RequestId| self.evicted_upto.is_none_or(|upto| *id > upto);
+        Step {
+            tick: state.tick,
+            requests_floor: Some(state.requests_floor),
+            audit: self.row.as_ref().map(header_of),
+            writes: Write::from_changes(&self.changes),
+            recorded: self.recorded.zip(self.record.clone()),
+            forget: self.evicted.iter().copied().filter(is_above_bound).collect(),
+            forget_upto: self.evicted_upto,
+        }
+    }
+}
+
+fn header_of(row: &AuditRow) -> AuditHeader {
+    AuditHeader {
+        org: row.org.clone(),
+        actor: row.actor.clone(),
+        actor_label: row.actor_label.clone(),
+        request_id: row.request_id,
+        job: row.job,
+        reason: row.reason.clone(),
+        command: row.command.clone(),
+    }
 }
 
 /// Executes an envelope. Never fails: a command that can't be done is an outcome too.
 ///
 /// The audit chain (`history`, `audit_rows`) is advanced by storage, which knows the bytes it runs over.
 pub fn execute(state: &mut State, envelope: &Envelope) -> Executed {
+    execute_with(state, envelope, plan)
+}
+
+/// Like [`execute`], with a function that wraps [`plan`], for example to reject a plan that is too
+/// large. If that function panics, only `tick` and `requests_floor` of the state have moved.
+pub fn execute_with(
+    state: &mut State,
+    envelope: &Envelope,
+    plan: impl FnOnce(&State, &Envelope, Tick) -> Result<Plan, Rejection>,
+) -> Executed {
     // If a stamp is far behind the last one, the last one was wrong. Time then continues from the new stamp.
     let is_back = envelope.proposed_at.0.saturating_add(STAMP_BACK_MS) < state.tick.0;
     state.tick = if is_back { envelope.proposed_at } else { state.tick.max(envelope.proposed_at) };
@@ -50,7 +94,9 @@ pub fn execute(state: &mut State, envelope: &Envelope) -> Executed {
         changes: Vec::new(),
         row: None,
         recorded: None,
+        record: None,
         evicted: Vec::new(),
+        evicted_upto: None,
         repeated: false,
     };
     if let Some(earlier) = state.requests.get(&envelope.request_id) {
@@ -91,11 +137,11 @@ pub fn execute(state: &mut State, envelope: &Envelope) -> Executed {
         }
     };
     // The outcome is stored last.
-    let record =
-        Recorded { actor: envelope.actor.clone(), at: now, outcome: executed.outcome.clone() };
-    state.remember(envelope.request_id, Arc::new(record));
-    executed.recorded = Some(envelope.request_id);
-    executed.evicted = evict(state, &envelope.actor, now);
+    let (actor, outcome) = (envelope.actor.clone(), executed.outcome.clone());
+    let record = Arc::new(Recorded { actor, at: now, outcome });
+    state.remember(envelope.request_id, record.clone());
+    (executed.recorded, executed.record) = (Some(envelope.request_id), Some(record));
+    (executed.evicted, executed.evicted_upto) = evict(state, &envelope.actor, now);
     executed
 }
 
@@ -146,8 +192,10 @@ fn refused_id(code: RejectionCode) -> Outcome {
 }
 
 /// Removes outcomes that are too old or too many. The outcomes that the actor's org has beyond its limit go first, so that
-/// no org displaces the outcomes of others. A request whose outcome was removed can't be repeated.
-fn evict(state: &mut State, actor: &Actor, now: Tick) -> Vec<RequestId> {
+/// no org displaces the outcomes of others. A request whose outcome was removed can't be repeated. Returns the removed IDs, and
+/// the ID up to which all were removed.
+fn evict(state: &mut State, actor: &Actor, now: Tick) -> (Vec<RequestId>, Option<RequestId>) {
+    let mut upto = None;
     let mut evicted: Vec<RequestId> = state.excess_request(actor).into_iter().collect();
     evicted.iter().for_each(|id| state.forget(*id));
     while let Some((oldest, _)) = state.requests.get_min() {
@@ -166,8 +214,9 @@ fn evict(state: &mut State, actor: &Actor, now: Tick) -> Vec<RequestId> {
         state.forget(oldest);
         state.requests_floor = state.requests_floor.max(oldest);
         evicted.push(oldest);
+        upto = Some(oldest);
     }
-    evicted
+    (evicted, upto)
 }
 
 /// What is known about a request.

@@ -1,5 +1,5 @@
 //! Plans a command: computes what it would change, or why it is refused. All rules of administration are in this folder.
-//! Each is a function of the state and the envelope, so every replica plans the same.
+//! Each is a function of the state and the envelope, so a preview plans what the leader does.
 //!
 //! The steps are: authorize the actor, check that what the actor had read hasn't changed, plan the changes, and check them
 //! against the rules.
@@ -9,6 +9,7 @@ mod catalogue;
 mod controls;
 mod credentials;
 mod draft;
+mod events;
 pub mod execute;
 mod groups;
 mod issuers;
@@ -40,6 +41,7 @@ use crate::model::not_found;
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 
+pub use events::ClusterEvent;
 pub(crate) use groups::unallocated;
 pub use objects::{inverse, is_undoable, undoes};
 pub(crate) use proposals::outcome as outcome_of_proposal;
@@ -48,8 +50,9 @@ pub use rows::{RowFault, endpoint_id, faults};
 
 use draft::Draft;
 
-/// Version of the rules in this folder. Commands are planned when they are applied, so nodes with different rules would get
-/// different states. Increase it with every change after which `plan` gives another result for any entry.
+/// The rules version of cluster version 1, where every node plans each command. At that cluster
+/// version, `plan` must keep producing the same objects and rejection codes, so this number never
+/// changes. A new or changed rule must test [`State::cluster_version`]. Messages may change.
 pub const RULES: u32 = 15;
 
 /// The result of planning a command.

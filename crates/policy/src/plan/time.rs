@@ -8,12 +8,13 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::{groups, org as org_of};
-use crate::limits::{BREAK_GLASS_MS_MAX, REQUEST_AHEAD_MS};
+use crate::limits::{BREAK_GLASS_MS_MAX, REQUEST_AHEAD_MS, TICK_EXPIRIES_MAX};
 use crate::model::command::GroupRef;
 use crate::model::ids::*;
 use crate::model::moment::moment;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::version::ClusterVersion;
 
 /// Whether a request comes from the future: its sender's clock is further ahead than clocks may differ.
 pub(super) fn is_ahead(made_at: Tick, now: Tick) -> bool {
@@ -30,21 +31,26 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     if flipping.is_empty() {
         return;
     }
-    draft.put(Object::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));
-    for id in flipping {
-        // Other objects compare their time limits with the clock, so only break-glass allocations and proposals need a
-        // change.
-        if let Some(Object::Override(ended)) = draft.state.get(id)
-            && ended.until <= to
-        {
-            put_back(draft, &ended);
-            draft.remove(id);
+    // Other objects compare their time limits with the clock, so only break-glass allocations and
+    // proposals need a change.
+    let mut expired: Vec<Object> =
+        flipping.into_iter().filter_map(|id| draft.state.get(id)).collect();
+    expired.retain(|object| match object {
+        Object::Override(allocation) => allocation.until <= to,
+        Object::Proposal(proposal) => proposal.until <= to,
+        _other => false,
+    });
+    // A tick cannot be rejected as too large. It leaves the rest, and the clock, to the next tick.
+    if draft.state.cluster_version >= ClusterVersion::V2 && expired.len() > TICK_EXPIRIES_MAX {
+        expired.truncate(TICK_EXPIRIES_MAX);
+    } else {
+        draft.put(Object::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));
+    }
+    for object in expired {
+        if let Object::Override(allocation) = &object {
+            put_back(draft, allocation);
         }
-        if let Some(Object::Proposal(waited)) = draft.state.get(id)
-            && waited.until <= to
-        {
-            draft.remove(id);
-        }
+        draft.remove(&object.id());
     }
 }
 

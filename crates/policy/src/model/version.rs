@@ -1,0 +1,62 @@
+//! The cluster version: a replicated number that limits what a cluster may store, so that nodes of
+//! different builds can read each other's data.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// A cluster version. Only `bailiwick cluster upgrade` raises it, and nothing lowers it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct ClusterVersion(pub u32);
+
+impl ClusterVersion {
+    /// The Raft log holds commands, which every node plans under rules version 15.
+    pub const V1: Self = Self(1);
+    /// The leader plans, and the Raft log holds the resulting objects. Proposals are stored as
+    /// patches, and the audit log records membership changes.
+    pub const V2: Self = Self(2);
+}
+
+impl Default for ClusterVersion {
+    fn default() -> Self {
+        Self::V1
+    }
+}
+
+impl fmt::Display for ClusterVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// The cluster versions that a build supports.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct VersionRange {
+    /// The oldest one.
+    pub min: ClusterVersion,
+    /// The newest one.
+    pub max: ClusterVersion,
+}
+
+impl VersionRange {
+    /// The range of this build.
+    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V2 };
+    /// The range of a build that does not report one.
+    pub const UNVERSIONED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V1 };
+
+    /// Whether the range includes a version.
+    pub fn contains(self, version: ClusterVersion) -> bool {
+        (self.min..=self.max).contains(&version)
+    }
+}
+
+impl fmt::Display for VersionRange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.min == self.max {
+            self.min.fmt(f)
+        } else {
+            write!(f, "{} to {}", self.min, self.max)
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Audit entries for operations on the cluster that change no object: raising the cluster version,
+//! and changing the members. Such an entry has a revision of its own, and no changes.
+
+use std::sync::Arc;
+
+use crate::model::command::Actor;
+use crate::model::effects::{AuditHeader, Step};
+use crate::model::ids::{RequestId, Revision, Tick};
+use crate::model::outcome::{Outcome, Recorded};
+use crate::model::state::State;
+
+/// An operation on the cluster. The caller has authorized it.
+#[derive(Clone, Debug)]
+pub struct ClusterEvent {
+    /// Identifies the operation across retries.
+    pub request_id: RequestId,
+    pub actor: Actor,
+    /// The leader's clock.
+    pub at: Tick,
+    /// What was done, as the audit log shows it in place of a command name.
+    pub description: Arc<str>,
+    /// The reason that the operator gave.
+    pub reason: Option<Arc<str>>,
+}
+
+impl ClusterEvent {
+    /// The step that adds the audit entry. It is also valid on any later state, so it can follow
+    /// commands that are still in flight.
+    pub fn step(&self, state: &State) -> Step {
+        let header = AuditHeader {
+            org: None,
+            actor: self.actor.clone(),
+            actor_label: label_of(state, &self.actor),
+            request_id: self.request_id,
+            job: None,
+            reason: self.reason.clone(),
+            command: self.description.clone(),
+        };
+        Step {
+            tick: state.tick.max(self.at),
+            requests_floor: None,
+            audit: Some(header),
+            writes: Vec::new(),
+            recorded: None,
+            forget: Vec::new(),
+            forget_upto: None,
+        }
+    }
+
+    /// Like [`Self::step`], but also records the request ID. Returns `None` for a retry.
+    pub fn step_once(&self, state: &State) -> Option<Step> {
+        if state.requests.contains_key(&self.request_id) {
+            return None;
+        }
+        let step = self.step(state);
+        let revision = Revision(state.revision.0 + 1);
+        let outcome = Outcome::Committed { revision, changed: true, warnings: Vec::new() };
+        let recorded = Recorded { actor: self.actor.clone(), at: step.tick, outcome };
+        Some(Step { recorded: Some((self.request_id, Arc::new(recorded))), ..step })
+    }
+}
+
+fn label_of(state: &State, actor: &Actor) -> Arc<str> {
+    match actor {
+        Actor::System => "the cluster".into(),
+        Actor::Credential(id) => match state.credentials.get(id) {
+            Some(credential) => credential.label.as_str().into(),
+            None => id.as_str().into(),
+        },
+    }
+}
