@@ -173,7 +173,7 @@ impl Proposed {
                 .name
                 .to_string(),
                 credential: proposal.maker.to_string(),
-                command: proposal.command.name().to_owned(),
+                command: proposal.requested().name().to_owned(),
                 at: proposal.meta.created_at,
                 reason: proposal.reason.as_deref().map(str::to_owned),
             }),

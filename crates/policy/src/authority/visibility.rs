@@ -291,7 +291,7 @@ pub(crate) fn sees(powers: &AdminRights<'_>, id: &ObjectId) -> bool {
         // that it is about.
         ObjectId::Proposal(_, id) => powers.org.proposals.get(id).is_some_and(|proposal| {
             proposal.user.as_ref() == Some(&powers.user.id)
-                || crate::authority::authorize::may(powers, &proposal.command)
+                || crate::authority::authorize::may(powers, proposal.requested())
         }),
         ObjectId::Retired(..) => false,
     }

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::command::Command;
 use crate::model::ids::{CredentialId, OrgCode, RequestId, Revision, Tick, UserId};
-use crate::model::object::{CredentialKind, Meta, Secret};
+use crate::model::object::{CredentialKind, Meta, Object, Secret};
+use crate::model::outcome::Change;
 
 /// A proposed command. A proposal never changes. It is removed when it is approved, declined or withdrawn, or when its time
 /// ends. `Meta` says when it was made, and by whom.
@@ -25,7 +26,8 @@ pub struct Proposal {
     pub planned_at: Revision,
     /// Why, in its maker's words.
     pub reason: Option<Arc<str>>,
-    /// What is proposed, as it was given.
+    /// The proposed command. In the state and the audit log it may be wrapped in a patch, so
+    /// servers read it with [`Self::requested`]. Clients receive it unwrapped.
     pub command: Arc<Command>,
     pub meta: Meta,
 }
@@ -47,11 +49,38 @@ impl Proposal {
         }
     }
 
-    /// Returns the proposal for display, with the hashes of secrets blanked.
+    /// Returns the proposal for clients: without its patch, and with the hashes of secrets blanked.
     pub fn shown(&self) -> Self {
-        let mut shown = self.clone();
+        let mut shown = Self { command: self.requested().clone(), ..self.clone() };
         blank(Arc::make_mut(&mut shown.command));
         shown
+    }
+
+    /// The command as the proposer sent it.
+    pub fn requested(&self) -> &Arc<Command> {
+        self.unwrapped().map_or(&self.command, |(plain, _)| &plain.command)
+    }
+
+    /// The changes that the command would have made when it was proposed, if they are stored.
+    pub(crate) fn patch(&self) -> Option<&[Change]> {
+        self.unwrapped().map(|(_, patch)| patch)
+    }
+
+    /// Stores a patch with the command. Neither this struct nor `Command` may gain a field, so the
+    /// command becomes an `Apply` that lists the plain proposal and then the patch. No client can
+    /// propose that, because planning rejects an `Apply` that contains a proposal.
+    pub(crate) fn with_patch(self, mut changes: Vec<Change>) -> Self {
+        let plain = Object::Proposal(Arc::new(self.clone()));
+        changes.insert(0, Change { before: None, after: Some(plain) });
+        Self { command: Arc::new(Command::Apply { org: self.org.clone(), changes }), ..self }
+    }
+
+    fn unwrapped(&self) -> Option<(&Self, &[Change])> {
+        let Command::Apply { changes, .. } = &*self.command else { return None };
+        match changes.split_first()? {
+            (Change { after: Some(Object::Proposal(plain)), .. }, patch) => Some((plain, patch)),
+            _ => None,
+        }
     }
 }
 

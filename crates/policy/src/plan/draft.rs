@@ -95,6 +95,15 @@ impl<'a> Draft<'a> {
         &self.changes
     }
 
+    /// Removes and returns the changes so far.
+    pub(super) fn take_changes(&mut self) -> Vec<Change> {
+        std::mem::take(&mut self.changes)
+    }
+
+    pub(super) fn clear_warnings(&mut self) {
+        self.warnings.clear();
+    }
+
     /// Records that the plan depends on an object that it doesn't change.
     pub(super) fn read(&mut self, id: ObjectId) {
         let revision = self.state.get(&id).map_or(Revision(0), |o| o.meta().revision);

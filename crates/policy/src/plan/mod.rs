@@ -17,6 +17,7 @@ mod law;
 mod names;
 mod objects;
 mod orgs;
+mod patch;
 mod places;
 mod platform;
 mod proposals;
@@ -29,6 +30,7 @@ mod sets;
 mod time;
 mod user_groups;
 mod users;
+mod version_gate;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,6 +40,7 @@ use crate::authority::{authorize, out_of_reach};
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::{ObjectId, Revision, Tick};
 use crate::model::not_found;
+use crate::model::object::Proposal;
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 
@@ -47,6 +50,7 @@ pub use objects::{inverse, is_undoable, undoes};
 pub(crate) use proposals::outcome as outcome_of_proposal;
 pub(crate) use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
+pub use version_gate::version_needed;
 
 use draft::Draft;
 
@@ -73,18 +77,29 @@ pub struct Plan {
 
 /// Plans a command on a state at a moment of replicated time. A rejection changes nothing.
 pub fn plan(state: &State, envelope: &Envelope, now: Tick) -> Result<Plan, Rejection> {
-    planned(state, envelope, now, false)
+    planned(state, envelope, now, Origin::Direct)
 }
 
-/// Like `plan`. `proposed` says whether the command comes from a proposal, so that it needs no approval.
+/// Where a command comes from.
+#[derive(Clone, Copy)]
+enum Origin<'a> {
+    /// A client sent it to take effect at once.
+    Direct,
+    /// A client is proposing it.
+    NewProposal,
+    /// It is the command of a pending proposal.
+    Pending(&'a Proposal),
+}
+
+/// Plans a command of any origin.
 fn planned(
     state: &State,
     envelope: &Envelope,
     now: Tick,
-    proposed: bool,
+    origin: Origin<'_>,
 ) -> Result<Plan, Rejection> {
     let actor_label = authorize::authorize(state, envelope)?;
-    if !proposed {
+    if matches!(origin, Origin::Direct) {
         proposals::waits_for_none(state, envelope)?;
     }
     check_reads(state, envelope)?;
@@ -272,6 +287,9 @@ fn planned(
             proposals::withdraw(&mut draft, envelope, org, *proposal)?
         }
     }
+    if let Origin::Pending(proposal) = origin {
+        patch::rebase(&mut draft, proposal)?;
+    }
     credentials::end_invitations(&mut draft);
     credentials::end_invitations_by(&mut draft, &envelope.actor);
     credentials::warn_of_open_invitations(&mut draft);
@@ -284,6 +302,7 @@ fn planned(
         // The passing of time can't be refused.
         if envelope.actor != Actor::System {
             law::check(state, &after, &plan.changes)?;
+            version_gate::check(state.cluster_version, &plan.changes)?;
         }
         if let Command::Apply { org: code, .. } = &envelope.command {
             plan.warnings.extend(groups::strange_cells(

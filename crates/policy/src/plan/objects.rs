@@ -86,7 +86,7 @@ pub fn undoes(row: &AuditRow) -> Option<Revision> {
 /// Returns the entry that is undone if these changes come from the approval of a proposed undo.
 fn approved_undo(changes: &[Change]) -> Option<Revision> {
     changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (Some(Object::Proposal(settled)), None) => match &*settled.command {
+        (Some(Object::Proposal(settled)), None) => match &**settled.requested() {
             Command::Revert { of, .. } => Some(*of),
             _other => None,
         },

@@ -1,13 +1,13 @@
 //! Proposals: in an org that requires it, a change takes effect only when a second person approves it.
 //!
 //! A command is planned when it is proposed, so that its proposer learns at once if it would be refused. It is planned again
-//! when it is approved, on the state at that moment, with both the proposer's and the approver's rights. `waits` lists the
+//! when it is approved, on the state at that moment, with both the proposer's and the approver's rights (see `patch`). `waits` lists the
 //! commands that need no approval, with the reasons.
 
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::{Plan, org as org_of, planned};
+use super::{Origin, Plan, org as org_of, patch, planned};
 use crate::authority::authorize;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
@@ -209,7 +209,7 @@ pub(super) fn propose(
         return Ok(());
     }
     draft.rest_on(plan.reads, plan.warnings);
-    draft.put(Object::Proposal(Arc::new(Proposal {
+    let proposal = Proposal {
         org: org.clone(),
         id: envelope.request_id,
         user: maker.user().cloned(),
@@ -219,7 +219,9 @@ pub(super) fn propose(
         reason: envelope.reason.clone(),
         command: Arc::new(command.clone()),
         meta: draft.new_meta(),
-    })));
+    };
+    let proposal = patch::attach(draft.state, proposal, plan.changes);
+    draft.put(Object::Proposal(Arc::new(proposal)));
     Ok(())
 }
 
@@ -244,7 +246,7 @@ fn outcome_in(
     proposable(org, command)?;
     let proposed =
         Envelope { reads: Vec::new(), job: None, command: command.clone(), ..envelope.clone() };
-    planned(state, &proposed, now, true)
+    planned(state, &proposed, now, Origin::NewProposal)
 }
 
 /// Checks that a command can be proposed: it must change the org itself. Commands that need no approval may be proposed too.
@@ -294,9 +296,13 @@ pub(super) fn approve(
     }
     let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
     // The approver must be allowed to run the command too, and sees no more in its warnings than they may.
-    let Plan { warnings, .. } =
-        planned(draft.state, &as_of(envelope.actor.clone()), draft.now(), true)?;
-    let plan = planned(draft.state, &as_of(Actor::Credential(proposal.maker.clone())), draft.now(), true).map_err(|rejection| {
+    let Plan { warnings, .. } = planned(
+        draft.state,
+        &as_of(envelope.actor.clone()),
+        draft.now(),
+        Origin::Pending(&proposal),
+    )?;
+    let plan = planned(draft.state, &as_of(Actor::Credential(proposal.maker.clone())), draft.now(), Origin::Pending(&proposal)).map_err(|rejection| {
         let by = &proposal.meta.created_by;
         // A credential is revoked when somebody else may have it, so what it proposed isn't taken for its holder's word.
         let is_revoked = draft.state.credentials.get(&proposal.maker).is_some_and(|maker| maker.revoked);
@@ -329,14 +335,18 @@ pub(super) fn decline(
     let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
     authorize::authorize(draft.state, &as_of(envelope.actor.clone()))?;
     // Whoever couldn't make the change has no say in it, unless its maker couldn't make it any more either.
-    if let Err(no) = planned(draft.state, &as_of(envelope.actor.clone()), draft.now(), true)
-        && planned(
-            draft.state,
-            &as_of(Actor::Credential(proposal.maker.clone())),
-            draft.now(),
-            true,
-        )
-        .is_ok()
+    if let Err(no) = planned(
+        draft.state,
+        &as_of(envelope.actor.clone()),
+        draft.now(),
+        Origin::Pending(&proposal),
+    ) && planned(
+        draft.state,
+        &as_of(Actor::Credential(proposal.maker.clone())),
+        draft.now(),
+        Origin::Pending(&proposal),
+    )
+    .is_ok()
     {
         return Err(no);
     }
@@ -374,7 +384,7 @@ fn proposed_by(proposal: &Proposal, actor: Actor, proposed_at: Tick) -> Envelope
         reads: Vec::new(),
         reason: proposal.reason.clone(),
         job: None,
-        command: (*proposal.command).clone(),
+        command: Command::clone(proposal.requested()),
     }
 }
 

@@ -274,7 +274,7 @@ fn proposals(names: &Names<'_>) -> Listed<PendingProposal> {
         items.push(PendingProposal {
             id: proposal.id,
             proposer,
-            change: sentences::describe_command(&proposal.command, names),
+            change: sentences::describe_command(proposal.requested(), names),
             reason: proposal.reason.as_deref().map(str::to_owned),
             until: proposal.until,
         });

@@ -5,7 +5,7 @@
 //! moment at which something begins or ends. `CHANGES=1000000 SEED=7` makes a longer run. A failure names the seed that
 //! repeats it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
@@ -19,10 +19,12 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::powers::{AdminModule, AdminRights};
 use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
 
 use sha2::{Digest, Sha256};
 
 use crate::dice::Dice;
+use crate::maker::{approve, propose};
 use crate::people::*;
 use crate::world::*;
 
@@ -479,9 +481,10 @@ fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> Comma
 }
 
 /// Plays a history. Returns the number of accepted changes by people who aren't owners, and all accepted changes.
-fn play(seed: u64, steps: usize) -> (usize, Vec<AuditRow>) {
+fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRow>) {
     let mut dice = Dice::new(seed);
     let mut world = acme();
+    world.state.cluster_version = version;
     let (mut rows, mut judged) = (Vec::new(), 0);
     for step in 0..steps {
         let actor = some(&mut dice, &USERS);
@@ -530,7 +533,7 @@ fn what_plans_otherwise_has_another_number_of_its_rules() {
     const RECORDED: (u32, &str) = (15, "24e955bb45c6584a");
     let mut hash = Sha256::new();
     for seed in 1..=3 {
-        let (_judged, rows) = play(seed, 200);
+        let (_judged, rows) = play(seed, 200, ClusterVersion::V1);
         rows.iter().for_each(|row| {
             hash.update(rmp_serde::to_vec_named(&row.changes).expect("plain data"))
         });
@@ -545,6 +548,56 @@ fn what_plans_otherwise_has_another_number_of_its_rules() {
     );
 }
 
+/// Proposals wait while other changes are made, so that approvals have to merge. An approval must
+/// stay within the proposer's rights, and change only objects that the proposal would have changed.
+#[test]
+fn um_4_delayed_approvals_change_only_what_was_proposed() {
+    let (mut approved, mut merged) = (0, 0);
+    for seed in 1..=3 {
+        let (mut dice, mut world) = (Dice::new(seed), acme());
+        world.state.cluster_version = ClusterVersion::V2;
+        let mut pending = VecDeque::new();
+        for step in 0..400 {
+            let command = wish(&mut dice, &world, &[], step);
+            if matches!(command, Command::Remove { .. } | Command::Suspend { .. }) {
+                continue;
+            }
+            let actor = if dice.one_in(2) { "ann" } else { some(&mut dice, &USERS) };
+            let credential = by(&format!("acme-{actor}"));
+            let Some(direct) = world.clone().try_as(credential.clone(), command.clone()).row else {
+                continue;
+            };
+            if dice.one_in(2) {
+                world.try_as(credential, command);
+            } else if let Some(row) = world.try_as(credential, propose(command)).row {
+                pending.push_back((row.request_id, actor, direct));
+            }
+            if pending.len() < 8 {
+                continue;
+            }
+            let (proposal, actor, direct) = pending.pop_front().expect("a proposal");
+            let before = world.state.clone();
+            let executed = world.try_as(operator(), approve(proposal));
+            let (Some(row), Outcome::Committed { warnings, .. }) = (executed.row, executed.outcome)
+            else {
+                continue;
+            };
+            approved += 1;
+            merged += usize::from(warnings.iter().any(|text| text.contains("proposed difference")));
+            if AdminRights::of(&before, "acme", actor).is_some_and(|rights| !rights.is_owner()) {
+                let fault = fault(&before, &world.state, actor, &row.changes);
+                assert_eq!(fault, None, "seed {seed}, step {step}");
+            }
+            let proposed: Vec<_> = direct.changes.iter().map(Change::id).collect();
+            for change in row.changes.iter().filter(|change| change.after.is_some()) {
+                let is_edit = change.before.is_some();
+                assert!(!is_edit || proposed.contains(&change.id()), "seed {seed}, step {step}");
+            }
+        }
+    }
+    assert!(approved >= 50 && merged >= 3, "{approved} approvals, {merged} of them merged");
+}
+
 #[test]
 #[expect(clippy::disallowed_methods, reason = "how long a run is, is the caller's to say")]
 fn um_4_no_history_gives_or_takes_more_than_its_actor_may() {
@@ -554,7 +607,8 @@ fn um_4_no_history_gives_or_takes_more_than_its_actor_may() {
     let (wanted, first) = (number("CHANGES", 60) as usize, number("SEED", 1));
     let mut judged = 0;
     for seed in first.. {
-        judged += play(seed, 200).0;
+        let played = [ClusterVersion::V1, ClusterVersion::V2].map(|at| play(seed, 200, at).0);
+        judged += played.into_iter().min().unwrap_or_default();
         if judged >= wanted {
             break;
         }

@@ -36,6 +36,7 @@ mod lint;
 mod maker;
 mod million;
 mod names;
+mod patches;
 mod places;
 mod platform;
 mod previews;

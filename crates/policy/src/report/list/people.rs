@@ -112,7 +112,7 @@ fn name(item: &Item) -> String {
         Item::Role { role, .. } => role.name.to_string(),
         Item::User { user } => user.name.to_string(),
         Item::Proposal { proposal } => {
-            format!("{} {}", proposal.meta.created_by, proposal.command.name())
+            format!("{} {}", proposal.meta.created_by, proposal.requested().name())
         }
         _by_their_key => String::new(),
     }

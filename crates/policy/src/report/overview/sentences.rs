@@ -130,7 +130,7 @@ fn describe_proposal(row: &AuditRow, names: &Names<'_>) -> Option<String> {
     };
     row.changes.iter().find_map(|change| match object_of(change)? {
         Object::Proposal(proposal) => {
-            Some(format!("{verb} to {}", describe_command(&proposal.command, names)))
+            Some(format!("{verb} to {}", describe_command(proposal.requested(), names)))
         }
         _ => None,
     })
