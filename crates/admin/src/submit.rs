@@ -8,7 +8,7 @@ mod guard;
 mod tests;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_policy::name::check_text;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::{
@@ -41,6 +41,9 @@ pub struct Submission<'a> {
     /// The reason for the audit log.
     pub reason: Option<&'a str>,
     pub precondition: Precondition<'a>,
+    /// The objects from which the commands copy values, each with the revision that last changed
+    /// it. The first batch is rejected if one of them has changed since.
+    pub reads: &'a [(ObjectId, Revision)],
 }
 
 /// What must hold for a change to be applied, besides the policy's rules.
@@ -216,7 +219,7 @@ fn accepted(preview: &PreviewReply) -> Result<(), Stop> {
 }
 
 fn requests(submission: &Submission<'_>) -> Result<Vec<SubmitRequest>, SubmitError> {
-    let Submission { commands, base_id, fingerprint, reason, precondition } = *submission;
+    let Submission { commands, base_id, fingerprint, reason, precondition, reads } = *submission;
     let mut requests = Vec::with_capacity(commands.len());
     for (index, command) in commands.iter().enumerate() {
         let id = match fingerprint {
@@ -234,6 +237,9 @@ fn requests(submission: &Submission<'_>) -> Result<Vec<SubmitRequest>, SubmitErr
             }
             Precondition::Digest(digest) => only.expect = Some(digest.to_owned()),
         }
+    }
+    if let Some(first) = requests.first_mut() {
+        first.reads.extend_from_slice(reads);
     }
     Ok(requests)
 }

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_rpc::api::MemberChange;
 use futures::future::LocalBoxFuture;
 
@@ -48,6 +49,8 @@ pub(crate) struct Plan {
     pub commands: Vec<Command>,
     /// Warnings that the cluster cannot derive from the commands.
     pub warnings: Vec<String>,
+    /// The objects from which the commands copy values, with their revisions.
+    pub reads: Vec<(ObjectId, Revision)>,
 }
 
 /// Something that is written to a file.
@@ -97,6 +100,6 @@ impl<'a> Action<'a> {
 
 impl From<Vec<Command>> for Plan {
     fn from(commands: Vec<Command>) -> Self {
-        Self { commands, warnings: Vec::new() }
+        Self { commands, ..Self::default() }
     }
 }

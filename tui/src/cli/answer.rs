@@ -173,7 +173,7 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
         return Err(CliError::Usage(message.to_owned()));
     }
     let context = context(api, request, common)?;
-    let (Plan { commands, warnings }, secret) = dispatch::plan_of(&context, subcommand).await?;
+    let (Plan { commands, warnings, .. }, secret) = dispatch::plan_of(&context, subcommand).await?;
     let secret = secret.map(|secret| (secret.description(), secret.token));
     let names = look_up_names(api, &commands, &request.at).await;
     Ok(Change { commands, names, warnings, reason: common.reason.clone(), secret })

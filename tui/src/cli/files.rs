@@ -124,7 +124,8 @@ pub(crate) async fn apply<A: Api>(
         })));
     }
     context.writable()?;
-    let options = WriteOptions { fingerprint, show_impact: true, expect: args.expect.as_deref() };
+    let options =
+        WriteOptions { fingerprint, show_impact: true, expect: args.expect.as_deref(), reads: &[] };
     write::execute(context, &commands, options, out).await.map(ApplyResult::Changed)
 }
 

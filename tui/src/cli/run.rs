@@ -145,7 +145,7 @@ async fn submit<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     let show_impact = matches!(change, Change::Apply(_));
-    let options = WriteOptions { fingerprint: retry_key, show_impact, expect: None };
+    let options = WriteOptions { fingerprint: retry_key, show_impact, expect: None, reads: &[] };
     // On a retry, the same arguments may produce other commands, or fail to produce any.
     if let Some(earlier) = write::find_earlier(context, options).await? {
         return out.report(&earlier);
@@ -155,6 +155,7 @@ async fn submit<A: Api>(
             let plan = task.await?;
             context.writable()?;
             warn(&plan, out)?;
+            let options = WriteOptions { reads: &plan.reads, ..options };
             let result = write::execute(context, &plan.commands, options, out).await?;
             out.report(&result)
         }

@@ -97,7 +97,7 @@ async fn create<A: Api>(
         description: build::description(&description)?,
         grants: reply.grants,
     };
-    Ok(Plan { commands: vec![command], warnings })
+    Ok(Plan { commands: vec![command], warnings, reads: Vec::new() })
 }
 
 async fn ask_cluster<A: Api>(

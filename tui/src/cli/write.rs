@@ -11,7 +11,7 @@ use bailiwick_admin::submit::{
     self, Precondition, Submission, SubmitError, Submitted, TOO_LARGE, can_be_previewed,
 };
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{RequestId, Revision};
+use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_rpc::api::{At, OutcomeReply, PreviewReply, SubmitRequest};
 
 pub use self::outcome::{
@@ -35,6 +35,8 @@ pub(crate) struct WriteOptions<'a> {
     pub show_impact: bool,
     /// The digest that the change's preview must have.
     pub expect: Option<&'a str>,
+    /// The objects that must not have changed; see [`Submission::reads`].
+    pub reads: &'a [(ObjectId, Revision)],
 }
 
 /// Submits or proposes the commands, after a confirmation if one is needed. Only the impact and
@@ -45,7 +47,7 @@ pub(crate) async fn execute<A: Api>(
     options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<ChangeResult, CliError> {
-    let WriteOptions { fingerprint, show_impact, expect } = options;
+    let WriteOptions { fingerprint, show_impact, expect, reads } = options;
     let preview = confirm::before(context, commands, show_impact, expect, out).await?;
     let is_batched = commands.len() > 1;
     // A single invalid command is sent all the same, so that its rejection is recorded.
@@ -74,6 +76,7 @@ pub(crate) async fn execute<A: Api>(
         fingerprint: fingerprint.map(str::as_bytes),
         reason: context.common.reason.as_deref(),
         precondition,
+        reads,
     };
     let submitted = submit::submit(context, submission).await?;
     if let Some(index) = submitted.invalid_batch {

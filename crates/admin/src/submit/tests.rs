@@ -5,7 +5,14 @@ use super::*;
 use crate::testing::{Event, TestBackend, acme, base_id, create_org, create_store};
 
 fn submission<'a>(commands: &'a [Command], precondition: Precondition<'a>) -> Submission<'a> {
-    Submission { commands, base_id: base_id(1), fingerprint: None, reason: None, precondition }
+    Submission {
+        commands,
+        base_id: base_id(1),
+        fingerprint: None,
+        reason: None,
+        precondition,
+        reads: &[],
+    }
 }
 
 fn run(backend: &TestBackend, submission: Submission<'_>) -> Submitted {

@@ -3,12 +3,12 @@
 use bailiwick_admin::results::item::DefaultGroup;
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::command::{Command, GroupRef};
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::query::{Item, List};
 
 use super::bundle;
 use crate::api::Api;
-use crate::cli::action::{Action, Download};
+use crate::cli::action::{Action, Download, Plan};
 use crate::cli::args::{DefaultVerb, Destination, Export, GroupVerb};
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
@@ -22,16 +22,18 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a GroupVer
             build::create_group(org, name, description, narrow::cells(grants, narrowings, None)?)
         }),
         GroupVerb::Edit { group, name, description, grants, narrowings, widen } => {
-            Action::command(async {
+            Action::plan(async {
                 let org = context.org().await?;
                 // A cell that is only narrowed keeps its current levels.
-                let mut current = Vec::new();
+                let (mut current, mut reads) = (Vec::new(), Vec::new());
                 if !narrowings.only.is_empty() || !narrowings.except.is_empty() {
-                    current = current_grants(context, &org, group).await?;
+                    (current, reads) = current_grants(context, &org, group).await?;
                 }
                 let cells = narrow::cells(grants, narrowings, Some(&current))?;
                 let widen = narrow::widened(narrowings, widen)?;
-                build::edit_group(org, group, name.as_deref(), description.as_deref(), cells, widen)
+                let (name, description) = (name.as_deref(), description.as_deref());
+                let command = build::edit_group(org, group, name, description, cells, widen)?;
+                Ok(Plan { reads, ..Plan::from(vec![command]) })
             })
         }
         GroupVerb::Deactivate { group } => Action::command(async {
@@ -70,15 +72,19 @@ pub(crate) fn default_action<'a, A: Api>(
     )
 }
 
+/// Reads a group's cells, and the revision that a command with copies of them depends on.
 async fn current_grants<A: Api>(
     context: &Context<'_, A>,
     org: &OrgCode,
     group: &str,
-) -> Result<Vec<Grant>, CliError> {
+) -> Result<(Vec<Grant>, Vec<(ObjectId, Revision)>), CliError> {
     let id = bundle::group_id(context, org, group, context.at_for_change()).await?;
-    match context.get_at(ObjectId::Group(org.clone(), id), context.at_for_change()).await? {
-        (Item::Group { group, .. }, _) => Ok(group.grants.to_vec()),
-        _ => Ok(Vec::new()),
+    let id = ObjectId::Group(org.clone(), id);
+    match context.get_at(id.clone(), context.at_for_change()).await? {
+        (Item::Group { group, .. }, _) => {
+            Ok((group.grants.to_vec(), vec![(id, group.meta.revision)]))
+        }
+        _ => Ok((Vec::new(), Vec::new())),
     }
 }
 

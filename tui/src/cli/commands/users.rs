@@ -12,7 +12,7 @@ use bailiwick_rpc::token::Token;
 
 use super::{assignments, ms, nothing_to_change, require_names};
 use crate::api::Api;
-use crate::cli::action::Action;
+use crate::cli::action::{Action, Plan};
 use crate::cli::args::{Bundles, Placed, RolesVerb, SetsVerb, UserFields, UserVerb};
 use crate::cli::build::{self, text_field};
 use crate::cli::context::Context;
@@ -30,7 +30,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb
             let org = context.org().await?;
             Ok(Command::PutUsers { org, mode: PutMode::Create, rows: vec![row] })
         }),
-        UserVerb::Edit { id, name, user_type, fields } => Action::command(async {
+        UserVerb::Edit { id, name, user_type, fields } => Action::plan(async {
             let mut row = row(id, fields)?;
             (row.name, row.user_type) = (build::optional("--name", name.as_deref())?, *user_type);
             if row == UserRow::new(user_id(id)?) {
@@ -40,11 +40,18 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb
                 ));
             }
             // A profile is replaced as a whole, so the parts that aren't given are read first.
+            let mut reads = Vec::new();
             if row.profile.is_some() {
-                row.profile = Some(edited_profile(current_profile(context, id).await?, fields));
+                let target = object_id(context, id).await?;
+                let (item, _) = context.get_at(target.clone(), context.at_for_change()).await?;
+                if let Item::User { user } = item {
+                    row.profile = Some(edited_profile(user.more().profile.clone(), fields));
+                    reads.push((target, user.meta.revision));
+                }
             }
             let org = context.org().await?;
-            Ok(Command::PutUsers { org, mode: PutMode::Edit, rows: vec![row] })
+            let command = Command::PutUsers { org, mode: PutMode::Edit, rows: vec![row] };
+            Ok(Plan { reads, ..Plan::from(vec![command]) })
         }),
         UserVerb::Remove { id, force } => Action::command(async {
             Ok(Command::Remove { target: object_id(context, id).await?, force: *force })
@@ -114,13 +121,6 @@ fn edited_profile(mut profile: Profile, fields: &UserFields) -> Profile {
         text_field(flag.as_deref()).apply(part);
     }
     profile
-}
-
-async fn current_profile<A: Api>(context: &Context<'_, A>, id: &str) -> Result<Profile, CliError> {
-    match context.get_at(object_id(context, id).await?, context.at_for_change()).await? {
-        (Item::User { user }, _) => Ok(user.more().profile.clone()),
-        _ => Ok(Profile::default()),
-    }
 }
 
 /// A single permission cannot be assigned. It is passed on so that the cluster explains why (UM-7).

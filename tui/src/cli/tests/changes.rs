@@ -17,6 +17,23 @@ use crate::cli::start::reminder;
 use crate::testing::Fake;
 
 #[test]
+fn an_edit_that_copies_values_depends_on_the_revision_that_it_read() {
+    let fake = Fake::acme();
+    done(&fake, "--org acme access-group create Kiosk --grant Customer=Write");
+    let org = fake.org("acme");
+    let narrow = "access-group edit Kiosk --only Customer=POST_/v2/customers";
+    for (line, read) in [
+        (narrow, org.group("Kiosk").map(|group| group.meta.revision)),
+        ("user edit ada --mobile 123", org.users.get("ada").map(|user| user.meta.revision)),
+    ] {
+        done(&fake, &format!("--org acme {line}"));
+        let sent = fake.arrived.borrow().last().expect("a request").reads.clone();
+        let revisions: Vec<_> = sent.into_iter().map(|(_, revision)| revision).collect();
+        assert_eq!(revisions, [read.expect("the object")], "{line}");
+    }
+}
+
+#[test]
 fn a_write_prints_revision_and_receipt() {
     let fake = Fake::acme();
     let next = fake.state.borrow().revision.0 + 1;
