@@ -190,7 +190,7 @@ async fn one_proposes_and_another_approves_through_any_node() {
     for node in 1..=3 {
         let refused = as_(node, &bob).refused(&approve(late)).await;
         assert_eq!(refused.code, "forbidden");
-        assert!(refused.message.contains("`user:sam`, who proposed it"), "{refused}");
+        assert!(refused.message.contains("the proposer `user:sam`"), "{refused}");
     }
 
     story.phase("what nobody approves in time goes by itself, everywhere at one revision");

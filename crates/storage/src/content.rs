@@ -62,6 +62,12 @@ pub fn content_hash(state: &State) -> [u8; 32] {
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::command::{Actor, Command, Envelope};
+    use bailiwick_policy::execute::execute_with;
+    use bailiwick_policy::ids::{RequestId, Tick};
+    use bailiwick_policy::outcome::{Rejection, RejectionCode};
+    use bailiwick_policy::plan::{Plan, plan};
+
     use super::*;
     use crate::sample;
 
@@ -94,6 +100,40 @@ mod tests {
             }
         }
         assert_ne!(content_hash(&state(&objects)), before);
+    }
+
+    /// Builds that word a message differently must still agree on both hashes that nodes compare.
+    #[test]
+    fn messages_enter_neither_the_content_hash_nor_the_history_hash() {
+        let execute_worded = |text: &str, is_rejected: bool| {
+            let mut state = State::default();
+            let envelope = Envelope {
+                request_id: RequestId(1).remade_at(Tick(1_000)),
+                actor: Actor::System,
+                proposed_at: Tick(1_000),
+                reads: Vec::new(),
+                reason: None,
+                job: None,
+                command: Command::InitCluster {
+                    cluster: "test".into(),
+                    operator: Secret::TokenHash([1; 32]),
+                },
+            };
+            let executed = execute_with(&mut state, &envelope, |state, envelope, now| {
+                if is_rejected {
+                    return Err(Rejection::new(RejectionCode::Forbidden, text));
+                }
+                Ok(Plan { warnings: vec![text.into()], ..plan(state, envelope, now)? })
+            });
+            assert_eq!(executed.row.is_none(), is_rejected);
+            let history = executed.row.map(|row| crate::keys::audit::chain(&[0; 32], row).head);
+            (state.requests.clone(), content_hash(&state), history)
+        };
+        for is_rejected in [false, true] {
+            let [old, new] = ["old", "new"].map(|text| execute_worded(text, is_rejected));
+            assert_ne!(old.0, new.0, "the recorded outcomes keep the message");
+            assert_eq!((old.1, old.2), (new.1, new.2));
+        }
     }
 
     #[test]

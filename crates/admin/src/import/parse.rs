@@ -250,7 +250,7 @@ mod tests {
         let parsed = stores(
             text,
             &[
-                "4: code: `Pop 3` is no store code: it must start with a lower-case letter or a digit",
+                "4: code: invalid store code `Pop 3`: must start with a lower-case letter or a digit",
                 "8: code: duplicate `pop-2`: line 3 has a different name, external_ids, \
                  latitude, longitude",
                 "9: concept: the row has only 4 of 10 columns",
@@ -293,9 +293,9 @@ mod tests {
         stores(
             "code,name,latitude,longitude,zone\nNorth,,95,x,a b\n",
             &[
-                "2: code: `North` is no store code: it must start with a lower-case letter or a digit",
+                "2: code: invalid store code `North`: must start with a lower-case letter or a digit",
                 "2: name: a value is required",
-                "2: zone: `a b` is no zone code: only letters, digits, `.`, `_` and `-` may stand in it",
+                "2: zone: invalid zone code `a b`: must contain only letters, digits, `.`, `_` and `-`",
                 "2: latitude: invalid latitude `95`: expected decimal degrees between -90 and 90",
                 "2: longitude: invalid longitude `x`: expected decimal degrees between -180 and \
                  180",

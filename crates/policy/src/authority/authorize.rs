@@ -35,13 +35,13 @@ pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, 
     if state.cluster.is_none() {
         return Err(Rejection::new(
             RejectionCode::ClusterUninitialised,
-            "the cluster has no first entry yet",
+            "the cluster is not initialised yet",
         ));
     }
     let viewer = Viewer::of_credential(state, id).ok_or_else(|| {
         Rejection::new(
             RejectionCode::CredentialRefused,
-            format!("credential `{id}` is unknown, revoked, or its holder suspended"),
+            format!("credential `{id}` is unknown or revoked, or its holder is suspended"),
         )
     })?;
     match (&viewer.kind, command) {
@@ -157,7 +157,10 @@ impl Authorizer<'_> {
         if self.powers.is_admin() {
             Rejection::new(
                 RejectionCode::OwnerOnly,
-                format!("only an owner may run `{}` on this: ask one", self.command.name()),
+                format!(
+                    "`{}` on this object requires an owner: ask an owner to make the change",
+                    self.command.name()
+                ),
             )
         } else {
             forbidden(self.command)
@@ -245,7 +248,7 @@ impl Authorizer<'_> {
             }
             if !outside.is_empty() {
                 let message = format!(
-                    "`user:{}` would act where you don't: name places within your own",
+                    "`user:{}` would have places outside your own: specify places within yours",
                     row.id
                 );
                 return Err(Rejection::new(RejectionCode::DelegationExceedsOwn, message)
@@ -317,14 +320,16 @@ pub(crate) fn check_self_lockout(
     };
     let Some(has) = viewer.powers(after).filter(|powers| powers.administers()) else {
         let message = format!(
-            "`{}` is you, and would administer nothing any more: another must do it",
+            "this change would remove all of your own administrative rights (`{}`): ask someone \
+             else to make it",
             viewer.label
         );
         return Err(Rejection::new(RejectionCode::SelfLockout, message));
     };
     if had.is_owner() && !has.is_owner() && after.owners_who_sign_in(has.org).next().is_none() {
         let message = format!(
-            "no owner of org `{}` could sign in any more: invite another owner, and let them sign in first",
+            "no owner of organisation `{}` would be able to sign in: invite another owner, and \
+             have them sign in first",
             has.org.org.org
         );
         return Err(Rejection::new(RejectionCode::LastOwner, message));
@@ -335,7 +340,7 @@ pub(crate) fn check_self_lockout(
 fn lacks(command: &Command, need: &Requirement, place: Option<&Place>) -> Rejection {
     let at = place.map(|place| format!(" at `{place}`")).unwrap_or_default();
     let message = format!(
-        "`{}` needs `{}:{}`{at}: `bailiwick whoami` says whom to ask",
+        "`{}` requires the permission `{}:{}`{at}",
         command.name(),
         need.sub.module(),
         need.action
@@ -346,9 +351,6 @@ fn lacks(command: &Command, need: &Requirement, place: Option<&Place>) -> Reject
 fn forbidden(command: &Command) -> Rejection {
     Rejection::new(
         RejectionCode::Forbidden,
-        format!(
-            "this credential may not run `{}`: `bailiwick whoami` says what it may, and whom to ask",
-            command.name()
-        ),
+        format!("this credential is not authorized for `{}`", command.name()),
     )
 }

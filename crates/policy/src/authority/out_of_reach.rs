@@ -43,7 +43,12 @@ pub(crate) fn warnings(state: &State, changes: &[Change], actor: &Actor) -> Vec<
                     all.iter().take(PLACES_NAMED).map(ToString::to_string).collect();
                 let more = if all.len() > named.len() { " and more" } else { "" };
                 let at = named.join(", ") + more;
-                format!("access control `{control}` at {at} has no effect for `user:{}`: it lies outside their own places", user.id).into()
+                format!(
+                    "access control `{control}` at {at} has no effect for `user:{}`, because \
+                     that is outside their own places",
+                    user.id
+                )
+                .into()
             };
             all.extend(
                 users

@@ -29,7 +29,9 @@ fn in_order(platform: &Platform, faults: &mut Vec<String>) {
             if let [a, b] = pair
                 && a >= b
             {
-                faults.push(format!("{what}: `{b}` comes after `{a}`: ids are sorted, each once"));
+                faults.push(format!(
+                    "{what}: `{b}` follows `{a}`, but IDs must be sorted and unique"
+                ));
             }
         }
     };
@@ -66,7 +68,9 @@ fn in_order(platform: &Platform, faults: &mut Vec<String>) {
         if let [(a, _), (b, _)] = pair
             && a >= b
         {
-            faults.push(format!("default scopes: those of {b}s come after those of {a}s: audiences are sorted, each once"));
+            faults.push(format!(
+                "default scopes: {b}s follow {a}s, but audiences must be sorted and unique"
+            ));
         }
     }
     for group in &platform.groups {
@@ -76,7 +80,11 @@ fn in_order(platform: &Platform, faults: &mut Vec<String>) {
             || cells.windows(2).any(|pair| pair.first() == pair.last())
             || group.grants.iter().any(|grant| grant.levels.is_empty())
         {
-            faults.push(format!("group `{}`: its cells are sorted by resource and class, each once and with a level", group.id));
+            faults.push(format!(
+                "group `{}`: cells must be sorted by resource and class, be unique, and have a \
+                 level",
+                group.id
+            ));
         }
         let is_canonical = |id: &EndpointId| {
             id.as_str()
@@ -89,7 +97,11 @@ fn in_order(platform: &Platform, faults: &mut Vec<String>) {
                 && narrow.endpoints().iter().all(is_canonical)
         };
         if !group.grants.iter().filter_map(|grant| grant.narrow.as_ref()).all(is_right) {
-            faults.push(format!("group `{}`: a cell is narrowed by endpoints that are sorted, each once, with `{{}}` for their parameters", group.id));
+            faults.push(format!(
+                "group `{}`: the endpoints of a narrowing must be sorted and unique, with `{{}}` \
+                 for their parameters",
+                group.id
+            ));
         }
     }
 }
@@ -102,7 +114,7 @@ fn entities_differ(platform: &Platform, faults: &mut Vec<String>) {
         let first = *domains.entry(scope.entity.as_str()).or_insert(domain);
         if first != domain {
             faults.push(format!(
-                "scope `{}`: `{}` is an entity of domain `{first}`: call this one something else",
+                "scope `{}`: entity `{}` already belongs to domain `{first}`: choose another name",
                 scope.id, scope.entity
             ));
         }
@@ -115,7 +127,7 @@ fn names_differ(platform: &Platform, faults: &mut Vec<String>) {
         let mut seen = BTreeSet::new();
         for name in names {
             if !seen.insert(name.clone()) {
-                faults.push(format!("{what}: two have the name `{name}`"));
+                faults.push(format!("{what}: duplicate name `{name}`"));
             }
         }
     };
@@ -135,7 +147,7 @@ fn names_differ(platform: &Platform, faults: &mut Vec<String>) {
         .chain(platform.privileges.iter().map(|x| &x.description))
         .chain(platform.endpoints.iter().map(|x| &x.template));
     faults.extend(texts.filter_map(|text| {
-        check_text(text).err().map(|why| format!("a text of the catalogue: {why}"))
+        check_text(text).err().map(|why| format!("invalid text in the catalogue: {why}"))
     }));
 }
 
@@ -144,9 +156,12 @@ fn bundles_resolve(platform: &Platform, faults: &mut Vec<String>) {
     for set in &platform.sets {
         for grant in &set.grants {
             if platform.module(grant.module.as_str()).is_none() {
-                faults.push(format!("set `{}`: there is no module `{}`", set.id, grant.module));
+                faults.push(format!("set `{}`: module `{}` not found", set.id, grant.module));
             } else if grant.actions.is_empty() {
-                faults.push(format!("set `{}`: it grants no action on `{}`", set.id, grant.module));
+                faults.push(format!(
+                    "set `{}`: the grant for `{}` has no actions",
+                    set.id, grant.module
+                ));
             }
         }
     }
@@ -156,30 +171,29 @@ fn bundles_resolve(platform: &Platform, faults: &mut Vec<String>) {
     let has_scope = |scope: &crate::model::ids::ScopeId| platform.scope(scope.as_str()).is_some();
     for scope in &platform.scopes {
         if !has_domain(&scope.domain) {
-            faults.push(format!("scope `{}`: there is no domain `{}`", scope.id, scope.domain));
+            faults.push(format!("scope `{}`: domain `{}` not found", scope.id, scope.domain));
         }
         faults.extend(
             scope
                 .implies
                 .iter()
                 .filter(|id| !has_scope(id))
-                .map(|id| format!("scope `{}`: there is no scope `{id}` to include", scope.id)),
+                .map(|id| format!("scope `{}`: implied scope `{id}` not found", scope.id)),
         );
     }
     for control in &platform.controls {
         if !has_domain(&control.domain) {
-            faults
-                .push(format!("control `{}`: there is no domain `{}`", control.id, control.domain));
+            faults.push(format!("control `{}`: domain `{}` not found", control.id, control.domain));
         }
         if control.scopes.is_empty() {
-            faults.push(format!("control `{}`: it names no scope", control.id));
+            faults.push(format!("control `{}`: at least one scope is required", control.id));
         }
         faults.extend(
             control
                 .scopes
                 .iter()
                 .filter(|id| !has_scope(id))
-                .map(|id| format!("control `{}`: there is no scope `{id}`", control.id)),
+                .map(|id| format!("control `{}`: scope `{id}` not found", control.id)),
         );
     }
     for (audience, scopes) in &platform.default_scopes {
@@ -187,7 +201,7 @@ fn bundles_resolve(platform: &Platform, faults: &mut Vec<String>) {
             scopes
                 .iter()
                 .filter(|id| !has_scope(id))
-                .map(|id| format!("default scopes of {audience}s: there is no scope `{id}`")),
+                .map(|id| format!("default scopes of {audience}s: scope `{id}` not found")),
         );
     }
 }
@@ -197,12 +211,12 @@ fn roles_resolve(platform: &Platform, faults: &mut Vec<String>) {
     for role in &platform.roles {
         for right in &role.rights {
             match platform.privilege(right.as_str()) {
-                None => faults.push(format!("role `{}`: there is no privilege `{right}`", role.id)),
+                None => faults.push(format!("role `{}`: privilege `{right}` not found", role.id)),
                 Some(privilege) if (privilege.kind == PrivilegeKind::Internal) != role.internal => {
                     faults.push(format!(
                         "role `{}`: privilege `{right}` is for {}",
                         role.id,
-                        if role.internal { "applications" } else { "people" }
+                        if role.internal { "applications" } else { "users" }
                     ));
                 }
                 Some(_) => {}
@@ -211,7 +225,7 @@ fn roles_resolve(platform: &Platform, faults: &mut Vec<String>) {
     }
     match &platform.default_role {
         Some(id) if platform.role(id.as_str()).is_none_or(|role| role.internal) => {
-            faults.push(format!("default role: `{id}` is no role of applications"));
+            faults.push(format!("default role: `{id}` is not an application role"));
         }
         Some(_) | None => {}
     }
@@ -219,7 +233,7 @@ fn roles_resolve(platform: &Platform, faults: &mut Vec<String>) {
         .inert_roles
         .iter()
         .filter(|id| platform.role(id.as_str()).is_none_or(|role| !role.internal));
-    faults.extend(inert.map(|id| format!("inert roles: `{id}` is no role of people")));
+    faults.extend(inert.map(|id| format!("inert roles: `{id}` is not an internal role")));
 }
 
 /// Checks that endpoints can be matched and have existing privileges, and that an endpoint privilege belongs to one
@@ -236,12 +250,12 @@ fn endpoints_resolve(platform: &Platform, faults: &mut Vec<String>) {
         });
         if !is_its_own {
             faults.push(format!(
-                "endpoint `{}`: it is not the endpoint of its template `{}`",
+                "endpoint `{}`: the ID does not match its template `{}`",
                 endpoint.id, endpoint.template
             ));
         }
         if endpoint.endpoint_privilege.is_none() && endpoint.privileges.is_empty() {
-            faults.push(format!("endpoint `{}`: no privilege reaches it", endpoint.id));
+            faults.push(format!("endpoint `{}`: no privilege grants it", endpoint.id));
         }
         let is_endpoints = |right: &crate::model::ids::PrivilegeId| {
             platform.privilege(right.as_str()).map(|known| known.kind == PrivilegeKind::Endpoint)
@@ -249,20 +263,20 @@ fn endpoints_resolve(platform: &Platform, faults: &mut Vec<String>) {
         if let Some(right) = &endpoint.endpoint_privilege {
             if is_endpoints(right) != Some(true) {
                 faults.push(format!(
-                    "endpoint `{}`: `{right}` is no endpoint privilege",
+                    "endpoint `{}`: `{right}` is not an endpoint privilege",
                     endpoint.id
                 ));
             }
             if !taken.insert(right) {
                 faults.push(format!(
-                    "endpoint `{}`: `{right}` is the privilege of another endpoint",
+                    "endpoint `{}`: privilege `{right}` belongs to another endpoint",
                     endpoint.id
                 ));
             }
         }
         let strange = endpoint.privileges.iter().filter(|right| is_endpoints(right) != Some(false));
         faults.extend(strange.map(|right| {
-            format!("endpoint `{}`: `{right}` is no functional privilege", endpoint.id)
+            format!("endpoint `{}`: `{right}` is not a functional privilege", endpoint.id)
         }));
     }
 }
@@ -283,22 +297,22 @@ mod tests {
     fn um_10_a_catalogue_that_contradicts_itself_is_told_how() {
         assert_eq!(faults(&authored()), Vec::<String>::new());
         assert_eq!(faults(Platform::blank()), Vec::<String>::new());
-        assert!(found(|p| p.sets.reverse()).contains("ids are sorted"));
+        assert!(found(|p| p.sets.reverse()).contains("IDs must be sorted"));
         assert!(
             found(|p| p.modules.retain(|m| m.id.as_str() != "Loyalty+/Basic"))
-                .contains("set `loyalty-explore`: there is no module `Loyalty+/Basic`")
+                .contains("set `loyalty-explore`: module `Loyalty+/Basic` not found")
         );
         assert!(
             found(|p| p.scopes.retain(|s| s.id.as_str() != "brand.brand_read"))
-                .contains("control `BRANDS_VIEWER`: there is no scope")
+                .contains("control `BRANDS_VIEWER`: scope `brand.brand_read` not found")
         );
         assert!(
             found(|p| p.domains.retain(|d| d.id.as_str() != "brand"))
-                .contains("there is no domain `brand`")
+                .contains("domain `brand` not found")
         );
         assert!(
             found(|p| p.roles.iter_mut().for_each(|r| r.internal = false))
-                .contains("role `administrator`: privilege `administrator` is for people")
+                .contains("role `administrator`: privilege `administrator` is for users")
         );
         assert!(
             found(|p| p.default_role = Some("csAgent".parse().expect("an id")))
@@ -306,11 +320,11 @@ mod tests {
         );
         assert!(
             found(|p| p.endpoints[0].template = "/elsewhere".into())
-                .contains("is not the endpoint of its template")
+                .contains("the ID does not match its template")
         );
         assert!(
             found(|p| p.controls[0].name = p.controls[1].name.clone())
-                .contains("controls: two have the name")
+                .contains("controls: duplicate name")
         );
         let moved = |p: &mut Platform| {
             p.scopes
@@ -319,11 +333,13 @@ mod tests {
                 .for_each(|s| s.entity = "brand".parse().expect("an id"))
         };
         assert!(
-            found(moved).contains("scope `cart.cart_read`: `brand` is an entity of domain `brand`")
+            found(moved).contains(
+                "scope `cart.cart_read`: entity `brand` already belongs to domain `brand`"
+            )
         );
         assert!(
             found(|p| p.groups[1].grants.reverse())
-                .contains("group `Instore`: its cells are sorted")
+                .contains("group `Instore`: cells must be sorted")
         );
     }
 }

@@ -24,7 +24,7 @@ pub struct BadId {
 
 impl fmt::Display for BadId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "`{}` is no {}: {}", self.text, self.what, self.cause)
+        write!(f, "invalid {} `{}`: {}", self.what, self.text, self.cause)
     }
 }
 
@@ -36,9 +36,9 @@ fn bad(what: &'static str, text: &str, cause: &'static str) -> BadId {
 
 /// Letters, digits, `.`, `_`, `-`, starting with a letter or a digit.
 fn check_code(what: &'static str, text: &str, upper: bool) -> Result<(), BadId> {
-    let first = text.bytes().next().ok_or_else(|| bad(what, text, "it is empty"))?;
+    let first = text.bytes().next().ok_or_else(|| bad(what, text, "must not be empty"))?;
     if text.len() > CODE_CHARS_MAX {
-        return Err(bad(what, text, "it is longer than 50 characters"));
+        return Err(bad(what, text, "must be at most 50 characters long"));
     }
     let letter = |b: u8| b.is_ascii_lowercase() || (upper && b.is_ascii_uppercase());
     if !(letter(first) || first.is_ascii_digit()) {
@@ -46,9 +46,9 @@ fn check_code(what: &'static str, text: &str, upper: bool) -> Result<(), BadId> 
             what,
             text,
             if upper {
-                "it must start with a letter or a digit"
+                "must start with a letter or a digit"
             } else {
-                "it must start with a lower-case letter or a digit"
+                "must start with a lower-case letter or a digit"
             },
         ));
     }
@@ -57,9 +57,9 @@ fn check_code(what: &'static str, text: &str, upper: bool) -> Result<(), BadId> 
             what,
             text,
             if upper {
-                "only letters, digits, `.`, `_` and `-` may stand in it"
+                "must contain only letters, digits, `.`, `_` and `-`"
             } else {
-                "only lower-case letters, digits, `.`, `_` and `-` may stand in it"
+                "must contain only lower-case letters, digits, `.`, `_` and `-`"
             },
         ));
     }
@@ -69,13 +69,13 @@ fn check_code(what: &'static str, text: &str, upper: bool) -> Result<(), BadId> 
 /// Checks a free-text identifier: at most 100 characters, without control characters and without blanks at its ends.
 fn check_text_id(what: &'static str, text: &str) -> Result<(), BadId> {
     if text.trim() != text || text.is_empty() {
-        return Err(bad(what, text, "it is empty, or has blanks at its ends"));
+        return Err(bad(what, text, "must not be empty, or start or end with whitespace"));
     }
     if text.chars().count() > NAME_CHARS_MAX {
-        return Err(bad(what, text, "it is longer than 100 characters"));
+        return Err(bad(what, text, "must be at most 100 characters long"));
     }
     if text.chars().any(char::is_control) {
-        return Err(bad(what, text, "it has control characters"));
+        return Err(bad(what, text, "must not contain control characters"));
     }
     Ok(())
 }
@@ -144,7 +144,7 @@ macro_rules! text_id {
 
 text_id!(
     /// An organisation: lower-case letters, digits, `.`, `_`, `-`.
-    OrgCode, "org code", |what, text| check_code(what, text, false)
+    OrgCode, "organisation code", |what, text| check_code(what, text, false)
 );
 text_id!(
     /// A store, unique in its org (AG-38).
@@ -164,51 +164,51 @@ text_id!(
 );
 text_id!(
     /// An access group: made from its first name, kept when the name changes.
-    GroupId, "access group id", |what, text| check_code(what, text, true)
+    GroupId, "access group ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A user of an org.
-    UserId, "user id", |what, text| check_code(what, text, true)
+    UserId, "user ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A credential, unique in the cluster.
-    CredentialId, "credential id", |what, text| check_code(what, text, true)
+    CredentialId, "credential ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An application of an org: its internal id.
-    ApplicationId, "application id", |what, text| check_code(what, text, true)
+    ApplicationId, "application ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An issuer of tokens, unique in its org.
-    IssuerId, "issuer id", |what, text| check_code(what, text, true)
+    IssuerId, "issuer ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A user group: made from its first name.
-    UserGroupId, "user group id", |what, text| check_code(what, text, true)
+    UserGroupId, "user group ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An access control: made from its first name.
-    ControlId, "access control id", |what, text| check_code(what, text, true)
+    ControlId, "access control ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A permission set: made from its first name.
-    SetId, "permission set id", |what, text| check_code(what, text, true)
+    SetId, "permission set ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A role, predefined or of an org.
-    RoleId, "role id", |what, text| check_code(what, text, true)
+    RoleId, "role ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A privilege, functional or of one endpoint.
-    PrivilegeId, "privilege id", |what, text| check_code(what, text, true)
+    PrivilegeId, "privilege ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An entity, custom or the platform's: the middle of its scopes' names.
-    EntityId, "entity id", |what, text| check_code(what, text, true)
+    EntityId, "entity ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A domain of the platform: a node of the navigation tree, and the beginning of its scopes' names.
-    DomainId, "domain id", |what, text| check_code(what, text, true)
+    DomainId, "domain ID", |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A scope, spelled exactly as its source spells it. Real scopes contain blanks; the lint reports those.
@@ -227,7 +227,7 @@ text_id!(
     /// An endpoint: its method, a blank, and its template with `{}` for every parameter.
     EndpointId, "endpoint", |what, text| match text.split_once(' ') {
         Some((method, path)) if !method.is_empty() && !path.is_empty() => Ok(()),
-        Some(_) | None => Err(bad(what, text, "it must be a method, a blank and a path template")),
+        Some(_) | None => Err(bad(what, text, "expected a method, a space and a path template")),
     }
 );
 
@@ -294,18 +294,19 @@ impl fmt::Debug for RequestId {
 impl FromStr for RequestId {
     type Err = BadId;
     fn from_str(text: &str) -> Result<Self, BadId> {
-        const WHAT: &str = "request id";
+        const WHAT: &str = "request ID";
         if text.len() != 26 {
-            return Err(bad(WHAT, text, "a ULID has 26 characters"));
+            return Err(bad(WHAT, text, "expected a ULID of 26 characters"));
         }
         let mut value: u128 = 0;
         for byte in text.bytes() {
             let upper = byte.to_ascii_uppercase();
-            let digit = CROCKFORD.iter().position(|c| *c == upper).ok_or_else(|| {
-                bad(WHAT, text, "only the characters of Crockford's base 32 may stand in it")
-            })?;
+            let digit = CROCKFORD
+                .iter()
+                .position(|c| *c == upper)
+                .ok_or_else(|| bad(WHAT, text, "must contain only Crockford base 32 characters"))?;
             if value >> 123 != 0 {
-                return Err(bad(WHAT, text, "it is larger than 128 bits"));
+                return Err(bad(WHAT, text, "must fit in 128 bits"));
             }
             value = (value << 5) | digit as u128;
         }

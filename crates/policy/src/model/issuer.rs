@@ -222,17 +222,19 @@ impl std::fmt::Display for TokenSubject {
 /// Returns the host of a key set's address, with its port if it has one. The address must be so plain that every program
 /// reads the same host from it.
 pub fn host_of(url: &str) -> Result<&str, &'static str> {
-    let rest = url.strip_prefix("https://").ok_or("it doesn't begin with `https://`")?;
+    let rest = url.strip_prefix("https://").ok_or("the URL must start with `https://`")?;
     let host = rest.split('/').next().unwrap_or_default();
     if host.is_empty()
         || !host.bytes().all(|b| {
             b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'.' | b'-' | b':')
         })
     {
-        return Err("its host has to be a name in lower case, maybe with a port");
+        return Err("the host must be a lower-case name, with an optional port");
     }
     if !url.bytes().all(|b| b.is_ascii_graphic() && !matches!(b, b'\\' | b'#' | b'@')) {
-        return Err("only visible ASCII characters may stand in it, and no `\\`, `#` or `@`");
+        return Err(
+            "the URL must contain only visible ASCII characters other than `\\`, `#` and `@`",
+        );
     }
     Ok(host)
 }
@@ -336,11 +338,12 @@ impl PublicKey {
         };
         if !whole {
             return Some(
-                "its numbers are too short, too long or not in base64url: an RSA key has 2048 to 8192 bits",
+                "the key's parameters have the wrong length or are not base64url; an RSA key \
+                 must have 2048 to 8192 bits",
             );
         }
         if self.algorithm.is_some_and(|algorithm| !algorithm.fits(&self.numbers)) {
-            return Some("its algorithm is for keys of another kind");
+            return Some("the key's algorithm does not match its type");
         }
         None
     }

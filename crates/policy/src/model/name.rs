@@ -164,10 +164,10 @@ pub fn is_bidirectional_control(c: char) -> bool {
 /// Checks free text: a description or a reason.
 pub fn check_text(text: &str) -> Result<(), BadName> {
     if text.chars().count() > TEXT_CHARS_MAX {
-        return Err(BadName("it is longer than 1,000 characters"));
+        return Err(BadName("must be at most 1,000 characters long"));
     }
     if text.chars().any(|c| (c.is_control() && c != '\n') || is_bidirectional_control(c)) {
-        return Err(BadName("it has control characters"));
+        return Err(BadName("must not contain control characters"));
     }
     Ok(())
 }
@@ -177,13 +177,13 @@ impl TryFrom<Arc<str>> for Name {
     fn try_from(text: Arc<str>) -> Result<Self, BadName> {
         let trimmed = text.trim();
         if trimmed.is_empty() {
-            return Err(BadName("a name can't be blank"));
+            return Err(BadName("a name must not be blank"));
         }
         if trimmed.chars().count() > NAME_CHARS_MAX {
-            return Err(BadName("a name has at most 100 characters"));
+            return Err(BadName("a name must be at most 100 characters long"));
         }
         if trimmed.chars().any(|c| c.is_control() || is_bidirectional_control(c)) {
-            return Err(BadName("a name has no control characters"));
+            return Err(BadName("a name must not contain control characters"));
         }
         Ok(if trimmed.len() == text.len() { Self(text) } else { Self(trimmed.into()) })
     }

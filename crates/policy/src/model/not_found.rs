@@ -7,24 +7,24 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 
 pub(crate) fn org(org: &OrgCode) -> Rejection {
-    Rejection::new(RejectionCode::OrgUnknown, format!("there is no org `{org}`"))
+    Rejection::new(RejectionCode::OrgUnknown, format!("organisation `{org}` not found"))
 }
 
 pub(crate) fn place(place: &Place) -> Rejection {
     match place {
-        Place::Org => Rejection::new(RejectionCode::OrgUnknown, "there is no such org"),
+        Place::Org => Rejection::new(RejectionCode::OrgUnknown, "organisation not found"),
         Place::Zone(code) => {
-            Rejection::new(RejectionCode::ZoneUnknown, format!("there is no zone `{code}`"))
+            Rejection::new(RejectionCode::ZoneUnknown, format!("zone `{code}` not found"))
         }
         Place::Concept(code) => {
-            Rejection::new(RejectionCode::ConceptUnknown, format!("there is no concept `{code}`"))
+            Rejection::new(RejectionCode::ConceptUnknown, format!("concept `{code}` not found"))
         }
         Place::Store(code) => store(code),
     }
 }
 
 pub(crate) fn store(code: &StoreCode) -> Rejection {
-    Rejection::new(RejectionCode::StoreUnknown, format!("there is no store `{code}`"))
+    Rejection::new(RejectionCode::StoreUnknown, format!("store `{code}` not found"))
 }
 
 pub(crate) fn stores(codes: &[&StoreCode]) -> Rejection {
@@ -32,74 +32,62 @@ pub(crate) fn stores(codes: &[&StoreCode]) -> Rejection {
         [one] => store(one),
         several => Rejection::new(
             RejectionCode::StoreUnknown,
-            format!("{} stores are unknown", several.len()),
+            format!("{} stores not found", several.len()),
         )
         .with_examples(several),
     }
 }
 
 pub(crate) fn till(store: &StoreCode, code: &TillCode) -> Rejection {
-    Rejection::new(RejectionCode::TillUnknown, format!("there is no till `{store}/{code}`"))
+    Rejection::new(RejectionCode::TillUnknown, format!("till `{store}/{code}` not found"))
 }
 
 pub(crate) fn user(user: &UserId) -> Rejection {
-    Rejection::new(RejectionCode::UserUnknown, format!("there is no user `{user}`"))
+    Rejection::new(RejectionCode::UserUnknown, format!("user `{user}` not found"))
 }
 
 pub(crate) fn users(ids: &[&UserId]) -> Rejection {
     match ids {
         [one] => user(one),
-        several => Rejection::new(
-            RejectionCode::UserUnknown,
-            format!("{} users are unknown", several.len()),
-        )
-        .with_examples(several),
+        several => {
+            Rejection::new(RejectionCode::UserUnknown, format!("{} users not found", several.len()))
+                .with_examples(several)
+        }
     }
 }
 
 pub(crate) fn user_group(group: &str) -> Rejection {
-    Rejection::new(
-        RejectionCode::UserGroupUnknown,
-        format!("there is no user group `{group}`: see `user-group list`"),
-    )
+    Rejection::new(RejectionCode::UserGroupUnknown, format!("user group `{group}` not found"))
 }
 
 pub(crate) fn control(control: &str) -> Rejection {
-    Rejection::new(
-        RejectionCode::ControlUnknown,
-        format!("there is no access control `{control}`: see `access-control list`"),
-    )
+    Rejection::new(RejectionCode::ControlUnknown, format!("access control `{control}` not found"))
 }
 
 pub(crate) fn set(id: &SetId) -> Rejection {
-    Rejection::new(RejectionCode::SetUnknown, format!("there is no permission set `{id}`"))
+    Rejection::new(RejectionCode::SetUnknown, format!("permission set `{id}` not found"))
 }
 
 pub(crate) fn role(text: &str) -> Rejection {
-    Rejection::new(
-        RejectionCode::RoleUnknown,
-        format!("there is no role `{}`: `role list` shows those there are", shown(text)),
-    )
+    Rejection::new(RejectionCode::RoleUnknown, format!("role `{}` not found", shown(text)))
 }
 
 pub(crate) fn application(id: &ApplicationId) -> Rejection {
-    Rejection::new(RejectionCode::ApplicationUnknown, format!("there is no application `{id}`"))
+    Rejection::new(RejectionCode::ApplicationUnknown, format!("application `{id}` not found"))
 }
 
 pub(crate) fn credential(id: &CredentialId) -> Rejection {
-    Rejection::new(RejectionCode::CredentialUnknown, format!("there is no credential `{id}`"))
+    Rejection::new(RejectionCode::CredentialUnknown, format!("credential `{id}` not found"))
 }
 
 pub(crate) fn issuer(id: &IssuerId) -> Rejection {
-    Rejection::new(
-        RejectionCode::IssuerUnknown,
-        format!("there is no issuer `{id}`: `issuer list` shows those there are"),
-    )
+    Rejection::new(RejectionCode::IssuerUnknown, format!("issuer `{id}` not found"))
 }
 
 pub(crate) fn proposal(id: RequestId) -> Rejection {
     let message = format!(
-        "no proposal `{id}` waits: it was approved, declined or withdrawn, its time ended, or it never was"
+        "proposal `{id}` not found: it may have been approved, declined or withdrawn, or have \
+         expired"
     );
     Rejection::new(RejectionCode::ProposalUnknown, message)
 }

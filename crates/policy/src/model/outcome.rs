@@ -320,7 +320,10 @@ pub fn few_warnings(warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
     let mut few: Vec<Arc<str>> = Vec::new();
     for warning in warnings {
         if left == 0 {
-            few.push(format!("{} more warnings: a preview shows them", count - few.len()).into());
+            few.push(
+                format!("{} more warnings: preview the change to see them", count - few.len())
+                    .into(),
+            );
             break;
         }
         let warning = shortened(warning, left);

@@ -40,7 +40,7 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
     if state.applications.contains_key(id) {
         return Err(Rejection::new(
             RejectionCode::ApplicationExists,
-            format!("there is an application `{id}`: choose another id"),
+            format!("application `{id}` already exists: choose another ID"),
         ));
     }
     let platform = &draft.state.platform;
@@ -60,7 +60,8 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
                 .map(|role| RoleGrant { role: role.clone(), bounds: Bounds::ALWAYS });
             if let Some(role) = &platform.default_role {
                 let message = format!(
-                    "no role was named, so application `{id}` has `{role}`, which reaches most of the API: name others by `--role`, or none by `--no-roles`"
+                    "no roles were specified, so application `{id}` has the default role \
+                     `{role}`, which grants most of the API: specify narrower roles, or no roles"
                 );
                 draft.warn(message);
             }
@@ -147,7 +148,7 @@ pub(super) fn assign(
         .collect();
     if verb == Verb::Set && !gone.is_empty() {
         let names: Vec<&str> = gone.iter().map(|role| role.as_str()).collect();
-        draft.warn(format!("setting the roles takes away: {}", names.join(", ")));
+        draft.warn(format!("replacing the roles removes: {}", names.join(", ")));
     }
     let changed =
         Application { roles: Arc::new(granted), inert_roles: Arc::default(), ..(**record).clone() };
@@ -165,10 +166,16 @@ fn warn(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
         if let Some(role) =
             application.roles.iter().map(|grant| &grant.role).find(|role| Some(*role) == default)
         {
-            draft.warn(format!("access group `{group}` doesn't narrow what role `{role}` reaches: remove the role for that"));
+            draft.warn(format!(
+                "access group `{group}` does not restrict what role `{role}` grants: remove the \
+                 role to restrict the application"
+            ));
         }
     } else if application.roles.is_empty() && application.scopes.is_empty() {
-        draft.warn(format!("application `{}` has neither roles, scopes nor an access group: it is denied everything", application.id));
+        draft.warn(format!(
+            "application `{}` has no roles, scopes or access group, so all its calls are denied",
+            application.id
+        ));
     }
 }
 
@@ -189,7 +196,9 @@ fn put_key(
         None => None,
         Some(ms) if (KEY_MS_MIN..=KEY_MS_MAX).contains(&ms) => Some(draft.later(ms)),
         Some(ms) => {
-            let message = format!("{ms} ms: a key lasts from a day to a year, or for ever");
+            let message = format!(
+                "invalid key lifetime of {ms} ms: expected one day to one year, or no expiry"
+            );
             return Err(Rejection::new(RejectionCode::KeyLifetime, message));
         }
     };
@@ -223,7 +232,7 @@ pub(super) fn rotate_key(
     if overlap > KEY_MS_MAX {
         return Err(Rejection::new(
             RejectionCode::KeyLifetime,
-            format!("{overlap} ms: older keys end within a year"),
+            format!("invalid overlap of {overlap} ms: the maximum is one year"),
         ));
     }
     // Only the newest key still has the term that it was made with: an overlap shortens it.
@@ -232,14 +241,18 @@ pub(super) fn rotate_key(
         newest.and_then(|old| Some(old.bounds.not_after?.0.saturating_sub(old.meta.created_at.0)));
     if let (None, Some(ms)) = (key.lasts_ms, term) {
         let days = ms.div_ceil(24 * 60 * 60 * 1_000);
-        draft.warn(format!("key `{}` never ends, and the one before was made for {days} days: rotate with `--key-lasts {days}d` to keep that", key.id));
+        draft.warn(format!(
+            "key `{}` never expires, but the previous key had a lifetime of {days} days: rotate \
+             it again with a lifetime to keep that limit",
+            key.id
+        ));
     }
     let until = draft.later(overlap);
     for old in draft.state.keys_of(record).filter(|key| !key.revoked) {
         if overlap > 0 && old.bounds.hold(draft.state.clock) {
             let end = old.bounds.not_after.map_or(until, |end| end.min(until));
             draft.warn(format!(
-                "key `{}` goes on letting in for {} min",
+                "key `{}` remains valid for {} min",
                 old.id,
                 end.0.saturating_sub(draft.now().0).div_ceil(60_000)
             ));
@@ -278,7 +291,7 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
     if old.is_some_and(|old| old.kind != application.kind) {
         return no(
             RejectionCode::WrongKind,
-            format!("the type of application `{}` never changes", application.id),
+            format!("the type of application `{}` cannot be changed", application.id),
         );
     }
     few("roles", application.roles.len())?;
@@ -287,7 +300,8 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
     {
         if platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
             let message = format!(
-                "role `{}` is of people and grants an application nothing: give a role of applications",
+                "role `{}` is for users and grants an application nothing: assign an application \
+                 role",
                 grant.role
             );
             return no(RejectionCode::InternalOnlyRole, message);
@@ -311,7 +325,10 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
     {
         return no(
             RejectionCode::NotUndoable,
-            format!("what application `{}` holds is not in order", application.id),
+            format!(
+                "the roles and scopes of application `{}` must be sorted and unique",
+                application.id
+            ),
         );
     }
     groups::is_allocatable(org.new, application.group.as_ref())
@@ -322,6 +339,7 @@ pub(super) fn unkeyed(new: &State, org: &OrgState, id: &ApplicationId) -> Result
     let keys = new
         .credentials_of(ObjectId::Application(org.org.org.clone(), id.clone()))
         .filter(|key| !key.revoked);
-    let message = format!("application `{id}` has keys: remove it, which revokes them");
+    let message =
+        format!("application `{id}` has keys: remove the application instead, which revokes them");
     Rejection::new(RejectionCode::NotUndoable, message).if_any(keys.map(|key| &key.id))
 }

@@ -18,8 +18,8 @@ use crate::model::state::OrgState;
 pub(super) fn resource_unknown<'a>(ids: impl Iterator<Item = &'a ResourceId>) -> Rejection {
     let ids: Vec<&ResourceId> = ids.collect();
     let message = match ids.as_slice() {
-        [one] => format!("there is no resource `{one}`"),
-        _several => "some resources are unknown".to_owned(),
+        [one] => format!("resource `{one}` not found"),
+        _several => "several resources not found".to_owned(),
     };
     let examples = if ids.len() > 1 { ids } else { Vec::new() };
     Rejection::new(RejectionCode::ResourceUnknown, message).with_examples(examples)
@@ -34,11 +34,11 @@ pub(super) fn create_resource(
     if org_of(draft.state, org)?.resources.contains_key(id) {
         return Err(Rejection::new(
             RejectionCode::ResourceExists,
-            format!("there is a resource `{id}`"),
+            format!("resource `{id}` already exists"),
         ));
     }
     check_text(description).map_err(|why| {
-        Rejection::new(RejectionCode::TextInvalid, format!("the description: {why}"))
+        Rejection::new(RejectionCode::TextInvalid, format!("invalid description: {why}"))
     })?;
     let resource = Resource {
         org: org.clone(),
@@ -71,7 +71,11 @@ pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
     }
     for (resource, groups) in named.into_iter().take(EXAMPLES_MAX) {
         let groups: Vec<&str> = groups.into_iter().collect();
-        draft.warn(format!("access groups have cells on resource `{resource}` already, and open what is put into it: {}", few(&groups)));
+        draft.warn(format!(
+            "these access groups already have cells for resource `{resource}`, and will grant \
+             access to its endpoints: {}",
+            few(&groups)
+        ));
     }
 }
 

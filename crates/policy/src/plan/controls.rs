@@ -47,7 +47,7 @@ fn own<'a>(
         (Some(control), _) => Ok(control),
         (None, Some(predefined)) => {
             let message = format!(
-                "access control `{}` is predefined and stays as it is: create a custom one",
+                "access control `{}` is predefined and cannot be changed: create a custom one",
                 predefined.name
             );
             Err(Rejection::new(RejectionCode::BuiltinImmutable, message))
@@ -116,9 +116,7 @@ pub(super) fn edit(
             .partition(|id| find_scope(&draft.state.platform, state, id).is_some());
         if !gone.is_empty() {
             let gone = gone.iter().map(ScopeId::as_str).collect::<Vec<_>>().join("`, `");
-            draft.warn(format!(
-                "no catalogue knows `{gone}` any more: they did nothing, and are dropped"
-            ));
+            draft.warn(format!("removed scopes that no longer exist and had no effect: `{gone}`"));
         }
         control.scopes = Arc::new(sorted(kept));
     }
@@ -164,7 +162,8 @@ pub(super) fn remove(
 pub(super) fn unassigned(org: &OrgState, id: &ControlId) -> Result<(), Rejection> {
     let groups = org.control_groups.get(id).into_iter().flatten();
     let message = format!(
-        "access control `{id}` is assigned: take it from these user groups first, or force its removal"
+        "access control `{id}` is assigned: remove it from these user groups first, or force the \
+         removal"
     );
     Rejection::new(RejectionCode::ControlAssigned, message).if_any(groups)
 }
@@ -177,13 +176,17 @@ pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rej
     if old.is_some_and(|old| old.audience != control.audience) {
         return no(
             RejectionCode::AudienceImmutable,
-            format!("whom access control `{}` is for never changes: create another", control.name),
+            format!(
+                "the audience of access control `{}` cannot be changed: create a new access \
+                 control",
+                control.name
+            ),
         );
     }
     if org.after.platform.control(control.id.as_str()).is_some() {
         return no(
             RejectionCode::BuiltinImmutable,
-            format!("access control `{}` is predefined and stays as it is", control.id),
+            format!("access control `{}` is predefined and cannot be changed", control.id),
         );
     }
     match control.scopes.len() {
@@ -191,7 +194,8 @@ pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rej
             return no(
                 RejectionCode::ControlEmpty,
                 format!(
-                    "access control `{}` needs a scope: name one, or remove the control",
+                    "access control `{}` must have at least one scope: add one, or remove the \
+                     access control",
                     control.name
                 ),
             );
@@ -200,7 +204,8 @@ pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rej
             return no(
                 RejectionCode::TooMany,
                 format!(
-                    "{n} scopes: an access control has at most {CONTROL_SCOPES_MAX}, make several"
+                    "too many scopes ({n}): an access control can have at most \
+                     {CONTROL_SCOPES_MAX}; split it into several"
                 ),
             );
         }
@@ -222,7 +227,7 @@ pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rej
     } else {
         no(
             RejectionCode::ControlEmpty,
-            format!("the scopes of access control `{}` are not in order", control.name),
+            format!("the scopes of access control `{}` must be sorted and unique", control.name),
         )
     }
 }

@@ -37,14 +37,14 @@ pub(super) fn create(
             if !org_of(draft.state, org)?.applications.contains_key(application) {
                 return Err(Rejection::new(
                     RejectionCode::ApplicationUnknown,
-                    format!("there is no application `{application}`"),
+                    format!("application `{application}` not found"),
                 ));
             }
         }
         CredentialKind::Invitation { .. } => {
             return Err(Rejection::new(
                 RejectionCode::WrongKind,
-                "an invitation is made by `user invite`",
+                "an invitation cannot be created as a credential: invite the user instead",
             ));
         }
         CredentialKind::User { org, user } => {
@@ -90,7 +90,8 @@ pub(super) fn check_new(
         return Err(Rejection::new(
             RejectionCode::CredentialExists,
             format!(
-                "credential `{id}`, or one with this secret, exists: all organisations of the cluster share these ids, and none is used again, so choose another"
+                "credential `{id}`, or one with the same secret, already exists: choose another \
+                 ID; credential IDs are unique across all organisations and are never reused"
             ),
         ));
     }
@@ -111,9 +112,7 @@ pub(super) fn revoke(
         .credentials_of(credential.kind.holder())
         .any(|c| !c.revoked && c.id != *id && c.kind == credential.kind);
     if is_own && !another {
-        let message = format!(
-            "`{id}` is the last credential of its holder, and yours: another must revoke it"
-        );
+        let message = format!("`{id}` is your last credential: ask someone else to revoke it");
         return Err(Rejection::new(RejectionCode::SelfLockout, message));
     }
     if let CredentialKind::Application { org, application } = &credential.kind
@@ -121,7 +120,10 @@ pub(super) fn revoke(
         && let Some(record) = org.applications.get(application).filter(|record| record.active)
         && draft.state.valid_keys_of(record).map(|key| &key.id).eq([id])
     {
-        draft.warn(format!("tokens of an identity provider still let `application:{application}` in: suspend it to keep it out"));
+        draft.warn(format!(
+            "`application:{application}` can still authenticate with tokens from an identity \
+             provider: suspend the application to block it"
+        ));
     }
     draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**credential).clone() })));
     Ok(())
@@ -164,7 +166,7 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
         .flat_map(|user| state.credentials_of(user))
         .filter(|one| is_open_invitation(one));
     if !revoke_invitations(draft, open).is_empty() {
-        draft.warn("invitations that weren't used yet end with this: invite those people again");
+        draft.warn("this change revokes unused invitations: invite those users again");
     }
     warn_of_credentials(draft, trusted);
 }
@@ -242,7 +244,11 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     let ended = revoke_invitations(draft, open);
     if !ended.is_empty() {
         let users: Vec<&str> = ended.iter().map(String::as_str).collect();
-        draft.warn(format!("invitations by whoever this stops end too, since they may have kept the codes: invite {} again", few(&users)));
+        draft.warn(format!(
+            "this change also revokes invitations whose creators lose access, because they may \
+             have kept the codes: invite {} again",
+            few(&users)
+        ));
     }
     let lets_in =
         |one: &Credential| !one.revoked && one.bounds.hold(state.clock) && !is_open_invitation(one);
@@ -259,7 +265,11 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     });
     let kept: Vec<&str> = kept.map(|one| one.id.as_str()).collect();
     if !kept.is_empty() {
-        draft.warn(format!("whoever this stops made credentials that still let in, and may have kept their secrets: rotate or revoke {}", few(&kept)));
+        draft.warn(format!(
+            "users who lose access created credentials that are still valid, and may have kept \
+             the secrets: rotate or revoke {}",
+            few(&kept)
+        ));
     }
 }
 
@@ -299,14 +309,14 @@ pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectI
         let theirs: Vec<&str> =
             state.valid_credentials_of(user.clone()).map(|one| one.id.as_str()).collect();
         draft.warn(format!(
-            "`{user}` can sign in already, with {}: revoke what isn't theirs",
+            "`{user}` can already sign in with {}: revoke any credential that the user does not \
+             recognise",
             few(&theirs)
         ));
     }
     if more > 0 {
-        draft.warn(format!(
-            "others who can sign in already: {more}; `credential list` names what they have"
-        ));
+        draft
+            .warn(format!("other users who can already sign in: {more}; review their credentials"));
     }
 }
 
@@ -346,7 +356,10 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
             .map(|user| format!("`{user}`"))
             .collect::<Vec<_>>()
             .join(", ");
-        draft.warn(format!("somebody else has invited {names}, who haven't signed in yet: whoever has the code gets this too, unless you invite them again"));
+        draft.warn(format!(
+            "someone else has a pending invitation for {names}: anyone holding that code gains \
+             this access too, unless you invite them again"
+        ));
     }
 }
 
@@ -358,6 +371,8 @@ pub(super) fn is_open_invitation(credential: &Credential) -> bool {
 /// Tells whoever approves a way in that its maker has it too.
 pub(super) fn warn_of_its_maker(draft: &mut Draft<'_>, org: &OrgState, user: &UserId) {
     if org.approval_required() {
-        draft.warn(format!("whoever asked for this has the code or token, and could sign in as `user:{user}` with it"));
+        draft.warn(format!(
+            "the requester knows the code or token, and could sign in as `user:{user}` with it"
+        ));
     }
 }

@@ -133,7 +133,8 @@ impl<'a> Draft<'a> {
             return Ok(());
         }
         let message = format!(
-            "this changes {changes} objects, and no undo takes back more than {REVERT_CHANGES_MAX}: take it from some of those who have it first"
+            "the removal changes {changes} objects, but an undo can restore at most \
+             {REVERT_CHANGES_MAX}: remove some of its assignments first"
         );
         Err(Rejection::new(RejectionCode::TooMany, message))
     }

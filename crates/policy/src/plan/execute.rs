@@ -180,12 +180,16 @@ fn of_org(envelope: &Envelope, changes: &[Change]) -> Option<crate::model::ids::
 
 fn refused_id(code: RejectionCode) -> Outcome {
     let message = match code {
-        RejectionCode::RequestIdTaken => "another actor used this request id: choose a new one",
+        RejectionCode::RequestIdTaken => {
+            "another caller has already used this request ID: choose a new one"
+        }
         RejectionCode::RequestAhead => {
-            "the request id lies more than a minute in the future: set the clock of its maker"
+            "the request ID is more than one minute in the future: correct the client's clock"
         }
         _expired => {
-            "the request id is older than the outcomes that are kept (24 hours, or fewer where an organisation makes very many changes): choose a new one, or set the clock of its maker"
+            "the request ID has expired, because outcomes are kept for at most 24 hours (less if \
+             an organisation makes very many changes): choose a new ID, or correct the client's \
+             clock"
         }
     };
     Outcome::Rejected(Rejection::new(code, message))

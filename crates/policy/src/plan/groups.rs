@@ -20,10 +20,7 @@ use crate::model::state::{GROUP, OrgState};
 
 fn known<'a>(org: &'a OrgState, reference: &GroupRef) -> Result<&'a Arc<Group>, Rejection> {
     org.group(&reference.0).ok_or_else(|| {
-        Rejection::new(
-            RejectionCode::GroupUnknown,
-            format!("there is no access group `{reference}`"),
-        )
+        Rejection::new(RejectionCode::GroupUnknown, format!("access group `{reference}` not found"))
     })
 }
 
@@ -81,7 +78,7 @@ pub(super) fn edit(
     match group.kind {
         GroupKind::BuiltIn => {
             let message = format!(
-                "access group `{}` is built-in and can't be edited: create a custom one",
+                "access group `{}` is built-in and cannot be edited: create a custom one",
                 group.name
             );
             return Err(Rejection::new(RejectionCode::BuiltinImmutable, message));
@@ -122,7 +119,8 @@ pub(super) fn deactivate(
     let state = org_of(draft.state, org)?;
     let group = known(state, reference)?;
     if group.kind == GroupKind::BuiltIn {
-        let message = format!("access group `{}` is built-in and can't be deactivated", group.name);
+        let message =
+            format!("access group `{}` is built-in and cannot be deactivated", group.name);
         return Err(Rejection::new(RejectionCode::BuiltinImmutable, message));
     }
     draft.put(Object::Group(Arc::new(Group { active: false, ..(**group).clone() })));
@@ -145,7 +143,7 @@ pub(super) fn removable(org: &OrgState, group: &Group) -> Result<(), Rejection> 
     if group.kind == GroupKind::BuiltIn {
         return Err(Rejection::new(
             RejectionCode::BuiltinImmutable,
-            format!("access group `{}` is built-in and stays", group.name),
+            format!("access group `{}` is built-in and cannot be removed", group.name),
         ));
     }
     unallocated(org, group)
@@ -171,7 +169,8 @@ pub(crate) fn unallocated(org: &OrgState, group: &Group) -> Result<(), Rejection
         .flatten()
         .map(|id| format!("application:{id}"));
     let message = format!(
-        "access group `{}` is allocated: allocate another to its stores and applications first",
+        "access group `{}` is allocated: allocate another group to its stores and applications \
+         first",
         group.name
     );
     Rejection::new(RejectionCode::GroupAllocated, message)
@@ -187,7 +186,7 @@ pub(super) fn is_allocatable(org: &OrgState, group: Option<&GroupId>) -> Result<
         }
         Some(id) => Err(Rejection::new(
             RejectionCode::GroupUnknown,
-            format!("there is no access group with the id `{id}`"),
+            format!("access group with ID `{id}` not found"),
         )),
     }
 }
@@ -202,7 +201,7 @@ pub(super) fn validate(org: Transition<'_>, group: &Group) -> Result<(), Rejecti
     {
         return Err(Rejection::new(
             RejectionCode::BuiltinImmutable,
-            format!("access group `{}` is built-in and stays as it is", group.name),
+            format!("access group `{}` is built-in and cannot be changed", group.name),
         ));
     }
     let is_filled = |cell: &Grant| {
@@ -217,7 +216,10 @@ pub(super) fn validate(org: Transition<'_>, group: &Group) -> Result<(), Rejecti
     {
         return Err(Rejection::new(
             RejectionCode::NarrowInvalid,
-            format!("the cells of access group `{}` are not in order", group.name),
+            format!(
+                "the cells of access group `{}` must be sorted, unique and not empty",
+                group.name
+            ),
         ));
     }
     if group.active { Ok(()) } else { unallocated(org.new, group) }
@@ -234,7 +236,8 @@ pub(super) fn allocate(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !tills.is_empty() {
-        let message = "a till has the group of its store and can't have one of its own: allocate to the store";
+        let message = "a till uses its store's access group and cannot have its own: allocate the \
+                       group to the store";
         return Err(Rejection::new(RejectionCode::TillOverrideForbidden, message)
             .with_examples(tills.iter().map(|(s, t)| format!("{s}/{t}"))));
     }
@@ -247,7 +250,8 @@ pub(super) fn allocate(
         draft.read(ObjectId::Group(org.clone(), id.clone()));
     } else if state.org.default_group.is_none() {
         draft.warn(
-            "the org has no default group: a store without one of its own is denied everything",
+            "the organisation has no default group, so stores without an allocated group are \
+             denied all access",
         );
     }
     let mut done = BTreeSet::new();
@@ -301,10 +305,11 @@ pub(super) fn put_allocations(
 /// Checks the stores that a command names: there must be some, not too many, and all must exist.
 pub(super) fn named(org: &OrgState, stores: &[StoreCode]) -> Result<(), Rejection> {
     match stores.len() {
-        0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no stores are named")),
+        0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no stores specified")),
         n if n > ALLOCATE_STORES_MAX => {
             let message = format!(
-                "{n} stores: one change has at most {ALLOCATE_STORES_MAX}, send them in batches"
+                "too many stores ({n}): one change can have at most {ALLOCATE_STORES_MAX}; send \
+                 them in batches"
             );
             return Err(Rejection::new(RejectionCode::TooMany, message));
         }
@@ -380,13 +385,15 @@ fn own_endpoints(
             return Err(Rejection::new(
                 RejectionCode::NarrowInvalid,
                 format!(
-                    "cell {resource} ({class}) is narrowed to or around nothing: name endpoints of it"
+                    "the narrowing of cell {resource} ({class}) is empty: specify at least one \
+                     of its endpoints"
                 ),
             ));
         }
         n if n > NARROW_ENDPOINTS_MAX => {
             let message = format!(
-                "cell {resource} ({class}) is narrowed by {n} endpoints: at most {NARROW_ENDPOINTS_MAX}"
+                "the narrowing of cell {resource} ({class}) has too many endpoints ({n}): the \
+                 maximum is {NARROW_ENDPOINTS_MAX}"
             );
             return Err(Rejection::new(RejectionCode::TooMany, message));
         }
@@ -402,7 +409,7 @@ fn own_endpoints(
         return Ok(narrow);
     }
     let message = format!(
-        "cell {resource} ({class}) can be narrowed by its own endpoints only: see `endpoint list --resource`"
+        "cell {resource} ({class}) can be narrowed only by endpoints of that resource and class"
     );
     Err(Rejection::new(RejectionCode::NarrowInvalid, message).with_examples(strange))
 }

@@ -47,17 +47,17 @@ pub(super) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), R
     if issuers.len() > ISSUERS_MAX {
         return Err(Rejection::new(
             RejectionCode::TooMany,
-            format!("{} issuers: an org has at most {ISSUERS_MAX}", issuers.len()),
+            format!(
+                "too many issuers ({}): an organisation can have at most {ISSUERS_MAX}",
+                issuers.len()
+            ),
         ));
     }
     for (before, issuer) in std::iter::once(None).chain(issuers.iter().map(Some)).zip(issuers) {
         if before.is_some_and(|before| before.id >= issuer.id)
             || issuer.clone().in_order() != *issuer
         {
-            return no(
-                &issuer.id,
-                "issuers, their audiences and their algorithms are sorted, each once",
-            );
+            return no(&issuer.id, "issuers, audiences and algorithms must be sorted and unique");
         }
     }
     for issuer in issuers.iter().filter(|issuer| org.old.issuer(&issuer.id) != Some(issuer)) {
@@ -69,7 +69,8 @@ pub(super) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), R
                 host_of(url).map_err(|why| invalid(&issuer.id, &format!("`{url}`: {why}")))?;
             if !org.after.platform.allows_host(host) {
                 let message = format!(
-                    "issuer `{}`: nodes fetch keys only from hosts that an operator of the platform has allowed, and `{host}` isn't one: have it allowed, or give the keys as a file",
+                    "issuer `{}`: nodes are not allowed to fetch keys from `{host}`: have the \
+                     host allowed, or provide the keys directly",
                     issuer.id
                 );
                 return Err(Rejection::new(RejectionCode::HostNotAllowed, message));
@@ -84,7 +85,8 @@ pub(super) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), R
             return no(
                 &issuer.id,
                 &format!(
-                    "issuer `{}` has the same name and an audience in common, so a token could name two callers: give each an audience of its own",
+                    "issuer `{}` has the same `iss` value and shares an audience, so a token \
+                     could identify two callers: give each issuer its own audience",
                     other.id
                 ),
             );
@@ -104,32 +106,42 @@ fn fault(issuer: &Issuer) -> Option<String> {
         || !issuer.subject.claims().into_iter().all(is_text)
     {
         return Some(format!(
-            "its name, its audiences and its claims have 1 to {TEXT_CHARS_MAX} characters each, and no blanks"
+            "the `iss` value, audiences and claims must each have 1 to {TEXT_CHARS_MAX} \
+             characters and no whitespace"
         ));
     }
     if let Some(claim) = issuer.subject.self_described_claim() {
         return Some(format!(
-            "people choose their `{claim}` themselves, so anybody could call as anybody: name a claim that the issuer vouches for, such as `sub` or `email`"
+            "users choose their own `{claim}` claim, so anyone could impersonate anyone: use a \
+             claim that the issuer verifies, such as `sub` or `email`"
         ));
     }
     if issuer.audiences.is_empty() || issuer.algorithms.is_empty() {
-        return Some("it needs an audience and an algorithm: without them tokens that were made for others would count".to_owned());
+        return Some(
+            "an audience and an algorithm are required, so that tokens for other services are \
+             rejected"
+                .to_owned(),
+        );
     }
     if issuer.audiences.len() > ISSUER_LIST_MAX {
         return Some(format!(
-            "{} audiences: there are at most {ISSUER_LIST_MAX}",
+            "too many audiences ({}): the maximum is {ISSUER_LIST_MAX}",
             issuer.audiences.len()
         ));
     }
     if issuer.leeway_s > LEEWAY_S_MAX {
         return Some(format!(
-            "{} s: clocks that differ by more than {LEEWAY_S_MAX} s have to be set",
+            "a leeway of {} s exceeds the maximum of {LEEWAY_S_MAX} s: synchronize the clocks \
+             instead",
             issuer.leeway_s
         ));
     }
     let KeySource::Fixed(keys) = &issuer.keys else { return None };
     if keys.is_empty() || keys.len() > ISSUER_LIST_MAX {
-        return Some(format!("{} keys: it has 1 to {ISSUER_LIST_MAX}", keys.len()));
+        return Some(format!(
+            "invalid number of keys ({}): expected 1 to {ISSUER_LIST_MAX}",
+            keys.len()
+        ));
     }
     if let Some((at, why)) =
         keys.iter().enumerate().find_map(|(at, key)| Some((at + 1, key.fault()?)))
@@ -142,7 +154,7 @@ fn fault(issuer: &Issuer) -> Option<String> {
         })
     };
     let idle = issuer.algorithms.iter().find(|algorithm| !is_used(algorithm))?;
-    Some(format!("no key is for {idle}: leave that algorithm out, or give its key"))
+    Some(format!("no key supports {idle}: remove the algorithm, or add a key for it"))
 }
 
 /// Returns warnings for a preview. A changed issuer doesn't change the decisions about a caller, but it changes who counts
@@ -156,18 +168,18 @@ pub(super) fn warnings(changes: &[Change]) -> impl Iterator<Item = Arc<str>> + '
         let (before, after) = (issuers(&change.before), issuers(&change.after));
         let gone = before.iter().filter(|old| !after.iter().any(|new| new.id == old.id));
         let gone = gone.map(|old| {
-            format!("tokens of issuer `{}` (`{}`) let nobody in any more", old.id, old.issuer)
+            format!("tokens from issuer `{}` (`{}`) are no longer accepted", old.id, old.issuer)
                 .into()
         });
         let come = after.iter().filter(|new| !before.contains(new));
         let come = come.map(|new| {
             let risk = if new.subject.is_chosen() {
-                "; if people can change that name at the issuer, anybody can call as anybody"
+                "; if users can change that name at the issuer, anyone can impersonate anyone"
             } else {
                 ""
             };
             format!(
-                "whoever has a token of issuer `{}` (`{}`) calls as {}{risk}",
+                "anyone holding a token from issuer `{}` (`{}`) authenticates as {}{risk}",
                 new.id, new.issuer, new.subject
             )
             .into()

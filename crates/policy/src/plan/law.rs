@@ -45,7 +45,8 @@ pub(super) fn check(before: &State, after: &State, changes: &[Change]) -> Result
     let places: usize = objects.map(named).sum();
     if places > PLACES_REWRITTEN_MAX {
         let message = format!(
-            "the users and user groups that this changes name {places} places and user groups in all, and {PLACES_REWRITTEN_MAX} are the most: change fewer at once"
+            "the affected users and user groups refer to {places} places and user groups in \
+             total, but the maximum is {PLACES_REWRITTEN_MAX}: change fewer at once"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
@@ -84,12 +85,15 @@ impl Transition<'_> {
                 (_, Some(Object::Retired(retired))) if !gone.contains(&*retired.what) => {
                     return Err(Rejection::new(
                         RejectionCode::NotUndoable,
-                        format!("`{}` is retired only as it is removed", retired.what),
+                        format!(
+                            "ID `{}` can be retired only when its object is removed",
+                            retired.what
+                        ),
                     ));
                 }
                 (Some(Object::Retired(retired)), None) if !come.contains(&*retired.what) => {
                     let message = format!(
-                        "`{}` stays retired: what had that id doesn't come back",
+                        "ID `{}` is permanently retired: its object cannot be restored",
                         retired.what
                     );
                     return Err(Rejection::new(RejectionCode::IdRetired, message));
@@ -160,7 +164,7 @@ impl Transition<'_> {
     fn object(self, object: &Object) -> Result<(), Rejection> {
         let text = |what: &str, text: &str| {
             check_text(text).map_err(|why| {
-                Rejection::new(RejectionCode::TextInvalid, format!("the {what}: {why}"))
+                Rejection::new(RejectionCode::TextInvalid, format!("invalid {what}: {why}"))
             })
         };
         match object {

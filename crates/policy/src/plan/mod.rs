@@ -105,7 +105,7 @@ fn planned(
     check_reads(state, envelope)?;
     if let Some(reason) = &envelope.reason {
         crate::model::name::check_text(reason).map_err(|why| {
-            Rejection::new(RejectionCode::TextInvalid, format!("the reason given: {why}"))
+            Rejection::new(RejectionCode::TextInvalid, format!("invalid reason: {why}"))
         })?;
     }
     let mut draft = Draft::new(state, now, actor_label.clone());
@@ -342,7 +342,8 @@ fn check_reads(state: &State, envelope: &Envelope) -> Result<(), Rejection> {
     }
     Err(Rejection::new(
         RejectionCode::Conflict,
-        "what this change was made from has changed since: read it again",
+        "objects that this change depends on have changed since they were read: read them again \
+         and retry",
     )
     .with_examples(moved))
 }

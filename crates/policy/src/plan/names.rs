@@ -167,7 +167,8 @@ impl<'a> Bundles<'a> {
                 // A number has five digits at most, for which the base leaves room.
                 if free > NUMBER_MAX / 2 {
                     let message = format!(
-                        "`{name}`: too many {}s have this name with a number, or had it: choose another",
+                        "cannot derive an ID from `{name}`, because too many {}s have used this \
+                         name: choose another name",
                         self.kind
                     );
                     return Err(Rejection::new(RejectionCode::NameTaken, message));
@@ -214,7 +215,8 @@ pub(super) fn check_new(
     }
     let noun = kind.replace('-', " ");
     let message = format!(
-        "some still have a {noun} `{id}` that the platform has dropped, and would get this one: take it from them first, or choose another id"
+        "the platform has dropped {noun} `{id}`, but it is still assigned, and its holders would \
+         receive the new one: remove those assignments first, or choose another ID"
     );
     Err(Rejection::new(RejectionCode::NameTaken, message))
 }
@@ -228,7 +230,7 @@ pub(super) fn check(after: &State, changes: &[Change]) -> Result<(), Rejection> 
             .filter(|name| before.and_then(shown_name) != Some(name) && !is_visible(name.as_str()))
         {
             let message = format!(
-                "the name of `{}` can't be blank: `{}` shows nothing",
+                "the name of `{}` cannot be blank: `{}` has no visible characters",
                 object.id(),
                 name.as_str().escape_unicode()
             );
@@ -262,7 +264,8 @@ pub(super) fn taken(kind: &str, other: &str, what: &str, name: &str) -> Rejectio
         return Rejection::new(
             RejectionCode::EmailTaken,
             format!(
-                "another user has the address `{name}`, or one that looks the same: choose another"
+                "another user already has the email address `{name}`, or one that looks the \
+                 same: choose another"
             ),
         );
     }
@@ -270,7 +273,8 @@ pub(super) fn taken(kind: &str, other: &str, what: &str, name: &str) -> Rejectio
     Rejection::new(
         RejectionCode::NameTaken,
         format!(
-            "{noun} `{other}` has the {what} `{name}`, or one that looks the same: choose another"
+            "{noun} `{other}` already has the {what} `{name}`, or one that looks the same: \
+             choose another"
         ),
     )
 }

@@ -137,7 +137,8 @@ pub(super) fn revert(
         draft.state,
         changes,
         &format!(
-            "entry {of} can't be undone: what it changed has been changed since; undo that first"
+            "entry {of} cannot be undone, because its objects have changed since: undo the later \
+             changes first"
         ),
     )?;
     // A removed user still appears in the audit log as an actor, so nobody else may get that id. Ids of other objects can be
@@ -166,7 +167,8 @@ fn tell_lost(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Chan
     let lost: Vec<&str> = lost.map(|retired| &*retired.what).collect();
     if !lost.is_empty() {
         draft.warn(format!(
-            "who was removed doesn't come back, nor what let them in: create others for {}",
+            "removed users and applications are not restored, nor are their credentials: create \
+             replacements for {}",
             few(&lost)
         ));
     }
@@ -182,13 +184,13 @@ pub(super) fn apply(
     if one_org(changes)? != *org {
         return Err(Rejection::new(
             RejectionCode::WrongKind,
-            format!("a change is about another org than `{org}`"),
+            format!("a change belongs to an organisation other than `{org}`"),
         ));
     }
     as_seen(
         draft.state,
         changes,
-        "what the difference was taken from has changed since: take it again",
+        "the policy has changed since the differences were computed: compute them again",
     )?;
     // Ids of removed objects are retired, except for kinds that nothing refers to after the removal.
     let unnamed = |gone: &Object| {
@@ -249,11 +251,11 @@ fn put(draft: &mut Draft<'_>, changes: &[Change], retires: impl Fn(&Object) -> b
 /// objects.
 fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
     match changes.len() {
-        0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no changes are given")),
+        0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no changes specified")),
         n if n > REVERT_CHANGES_MAX => {
             return Err(Rejection::new(
                 RejectionCode::TooMany,
-                format!("{n} changes: one entry has at most {REVERT_CHANGES_MAX}"),
+                format!("too many changes ({n}): one entry can have at most {REVERT_CHANGES_MAX}"),
             ));
         }
         _fits => {}
@@ -268,7 +270,7 @@ fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
         Some(org) => Ok(org.clone()),
         None => Err(Rejection::new(
             RejectionCode::NotUndoable,
-            "only entries about one org can be undone",
+            "only entries that belong to one organisation can be undone",
         )),
     }
 }
@@ -292,30 +294,32 @@ fn undoable(of: Revision, change: &Change) -> Result<(), Rejection> {
     let no = |why: &str| {
         Err(Rejection::new(
             RejectionCode::NotUndoable,
-            format!("entry {of} can't be undone: {why}"),
+            format!("entry {of} cannot be undone: {why}"),
         ))
     };
     match change.after.as_ref().or(change.before.as_ref()) {
-        Some(Object::Cluster(_)) => no("it is about the cluster itself"),
-        Some(Object::Credential(_)) => no(
-            "it makes or revokes a key or credential, which is for good: change the rest back by hand",
-        ),
-        Some(Object::Platform(_)) => {
-            no("the platform's catalogue goes forward only: apply the older one as a new version")
+        Some(Object::Cluster(_)) => no("it changes the cluster itself"),
+        Some(Object::Credential(_)) => {
+            no("it creates or revokes a key or credential, which is permanent; revert its other \
+                 changes manually")
         }
-        Some(Object::Clock(_)) => no("time doesn't go back"),
+        Some(Object::Platform(_)) => {
+            no("the platform catalogue cannot be rolled back; apply the older catalogue as a \
+                 new version")
+        }
+        Some(Object::Clock(_)) => no("it advances the cluster's clock"),
         Some(Object::Proposal(_)) => {
-            no("a proposal is approved, declined or withdrawn: propose it again")
+            no("it changes a proposal; withdraw the proposal or propose the change again")
         }
         // The inverted change has no reason, and could allocate the group for ever.
         Some(Object::Override(_)) if change.after.is_some() => {
-            no("break-glass needs a reason of its own: break it again")
+            no("break-glass access requires a new reason; start it again instead")
         }
         Some(Object::Org(_)) if change.after.is_none() || change.before.is_none() => {
-            no("an org stays: suspend it instead")
+            no("an organisation cannot be removed; suspend it instead")
         }
         Some(Object::User(_)) if change.before.is_none() => {
-            no("a user who was taken away doesn't come back: create another")
+            no("a removed user cannot be restored; create a new user")
         }
         Some(
             Object::Org(_)
@@ -359,7 +363,8 @@ fn shut_out(state: &State, changes: &[Change]) -> Vec<Arc<Credential>> {
 fn tell(draft: &mut Draft<'_>, changes: &[Change], shut_out: &[Arc<Credential>]) {
     if !shut_out.is_empty() {
         let names: Vec<&str> = shut_out.iter().map(|credential| credential.id.as_str()).collect();
-        let message = "who goes is let in no longer, and no undo brings back what let them in";
+        let message = "this change revokes the credentials of the users and applications that it \
+                       removes, and an undo does not restore them";
         draft.warn(format!("{message}; revoked: {}", few(&names)));
     }
     let come = |change: &'_ Change| match (&change.before, &change.after) {
@@ -369,10 +374,7 @@ fn tell(draft: &mut Draft<'_>, changes: &[Change], shut_out: &[Arc<Credential>])
     let come: Vec<String> = changes.iter().filter_map(come).collect();
     if !come.is_empty() {
         let names: Vec<&str> = come.iter().map(String::as_str).collect();
-        draft.warn(format!(
-            "keys are in no file: make them with `application rotate-key` for {}",
-            few(&names)
-        ));
+        draft.warn(format!("policy files contain no keys: issue a new key for {}", few(&names)));
     }
 }
 
@@ -390,17 +392,17 @@ fn tell_passed(draft: &mut Draft<'_>, changes: &[Change]) {
             changes.iter().filter(is_new).filter_map(Change::id).map(|id| id.to_string()).collect();
         if !ids.is_empty() {
             let names: Vec<&str> = ids.iter().map(String::as_str).collect();
-            draft.warn(format!("{message} of {}", few(&names)));
+            draft.warn(format!("{message} {}", few(&names)));
         }
     };
     tell(
-        "assignments that have ended already, and so give nothing: see `until`",
+        "assignments that have already expired grant nothing; check `until` in",
         &|bounds: &Bounds| bounds.not_after.is_some_and(|until| until <= clock),
     );
     let is_early =
         |bounds: &Bounds| bounds.hold(clock) && bounds.not_before.is_some_and(|from| now < from);
     tell(
-        "assignments that begin at once, since the clock that judges time limits is ahead: see `from`",
+        "assignments start immediately, because the cluster's clock is ahead; check `from` in",
         &is_early,
     );
 }
@@ -474,8 +476,11 @@ fn documented(change: &Change) -> Result<(), Rejection> {
             | Object::Proposal(_)),
         ) => Err(Rejection::new(
             RejectionCode::WrongKind,
-            format!("`{}` can't be put by a document", other.id()),
+            format!("`{}` cannot be set by a policy file", other.id()),
         )),
-        None => Err(Rejection::new(RejectionCode::NothingNamed, "a change has no side")),
+        None => Err(Rejection::new(
+            RejectionCode::NothingNamed,
+            "a change must have a `before` or an `after` object",
+        )),
     }
 }

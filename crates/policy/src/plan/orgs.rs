@@ -25,7 +25,7 @@ pub(super) fn init_cluster(
     if draft.state.cluster.is_some() {
         return Err(Rejection::new(
             RejectionCode::ClusterInitialised,
-            "the cluster has its first entry",
+            "the cluster is already initialised",
         ));
     }
     let meta = draft.new_meta();
@@ -70,7 +70,7 @@ pub(super) fn restore_cluster(
     let Some(cluster) = &draft.state.cluster else {
         return Err(Rejection::new(
             RejectionCode::ClusterUninitialised,
-            "the cluster has no first entry yet",
+            "the cluster is not initialised yet",
         ));
     };
     // The incarnation is made from a clock, which may be behind.
@@ -109,7 +109,10 @@ pub(super) fn create(
     owner_name: &Name,
 ) -> Result<(), Rejection> {
     if draft.state.orgs.contains_key(org) {
-        return Err(Rejection::new(RejectionCode::OrgExists, format!("there is an org `{org}`")));
+        return Err(Rejection::new(
+            RejectionCode::OrgExists,
+            format!("organisation `{org}` already exists"),
+        ));
     }
     let meta = draft.new_meta();
     draft.put(Object::Org(Arc::new(Org {
@@ -164,7 +167,8 @@ pub(super) fn set_default(
         }
         None => {
             draft.warn(
-                "without a default group, stores that have none of their own are denied everything",
+                "without a default group, stores that have no allocated group are denied all \
+                 access",
             );
             None
         }
@@ -220,7 +224,8 @@ pub(super) fn set_active(
             return Err(Rejection::new(
                 RejectionCode::WrongKind,
                 format!(
-                    "`{other}` can't be suspended or resumed: orgs, zones, concepts, stores, tills, users and applications can"
+                    "`{other}` cannot be suspended or resumed: expected an organisation, zone, \
+                     concept, store, till, user or application"
                 ),
             ));
         }
@@ -234,7 +239,7 @@ pub(super) fn retire_node(draft: &mut Draft<'_>, node: u64) -> Result<(), Reject
     let Some(cluster) = &draft.state.cluster else {
         return Err(Rejection::new(
             RejectionCode::ClusterUninitialised,
-            "the cluster has no first entry yet",
+            "the cluster is not initialised yet",
         ));
     };
     let mut record = (**cluster).clone();

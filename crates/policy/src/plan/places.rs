@@ -22,7 +22,7 @@ fn name_or_code(name: Option<&Name>, code: &str) -> Result<Name, Rejection> {
     match name {
         Some(name) => Ok(name.clone()),
         None => code.parse().map_err(|why| {
-            Rejection::new(RejectionCode::NameRequired, format!("`{code}` needs a name: {why}"))
+            Rejection::new(RejectionCode::NameRequired, format!("`{code}` requires a name: {why}"))
         }),
     }
 }
@@ -132,11 +132,14 @@ pub(super) fn put_stores(
         // Several new stores need a default group first; a single one only causes a warning (AG-26).
         match new {
             0 => {}
-            1 => draft.warn("the org has no default group: the new store is denied everything until it is allocated one"),
+            1 => draft.warn(
+                "the organisation has no default group, so the new store is denied all access \
+                 until a group is allocated to it",
+            ),
             _several => {
                 return Err(Rejection::new(
                     RejectionCode::DefaultGroupRequired,
-                    format!("{new} new stores need a default group first: set one, then import again"),
+                    format!("{new} new stores require a default group: set one, then import again"),
                 ));
             }
         }

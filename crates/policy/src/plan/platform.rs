@@ -21,7 +21,7 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
     let next = state.platform.version.saturating_add(1);
     if platform.version != next {
         let message = format!(
-            "version {} is not the next one: the catalogue in force has version {}, so give {next}",
+            "invalid catalogue version {}: the current version is {}, so the next must be {next}",
             platform.version, state.platform.version
         );
         return Err(Rejection::new(RejectionCode::CatalogueInvalid, message));
@@ -30,9 +30,9 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
     let kept = |id: &GroupId| platform.groups.iter().any(|group| group.id == *id);
     let dropped = state.platform.groups.iter().filter(|group| !kept(&group.id));
     // Groups are never deleted (AG-29), and every org has the built-in ones (AG-10), so stores may have them.
-    faults.extend(
-        dropped.map(|group| format!("groups: `{}` is gone, and stores may have it", group.id)),
-    );
+    faults.extend(dropped.map(|group| {
+        format!("groups: `{}` cannot be removed, because stores may use it", group.id)
+    }));
     let new: Vec<&EndpointId> = platform
         .endpoints
         .iter()
@@ -47,7 +47,8 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
             .collect();
         if !replaced.is_empty() {
             let message = format!(
-                "org `{}` has endpoints that replace new ones of the platform, whose privileges do nothing there: {}",
+                "organisation `{}` has endpoints that override new platform endpoints, whose \
+                 privileges therefore have no effect there: {}",
                 org.org.org,
                 few(&replaced)
             );
@@ -55,7 +56,7 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
         }
         faults.extend(
             taken(state, org, platform)
-                .map(|what| format!("org `{}` has {what} of its own", org.org.org)),
+                .map(|what| format!("organisation `{}` already has {what}", org.org.org)),
         );
         let takes = |id: &&EndpointId| {
             never_for_applications(platform, id) && !never_for_applications(&state.platform, id)
@@ -66,7 +67,13 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
             .filter(|endpoint| endpoint.matchable)
             .map(|endpoint| &endpoint.id)
             .filter(takes);
-        faults.extend(endpoints.map(|id| format!("org `{}` has an endpoint `{id}`, which would take calls that no application may make", org.org.org)));
+        faults.extend(endpoints.map(|id| {
+            format!(
+                "organisation `{}` has an endpoint `{id}` that would match calls that no \
+                 application may make",
+                org.org.org
+            )
+        }));
         for issuer in org.settings.iter().flat_map(|settings| &settings.issuers) {
             if let KeySource::Url(url) = &issuer.keys
                 && let Ok(host) = host_of(url)
@@ -74,7 +81,8 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
                 && !platform.allows_host(host)
             {
                 let message = format!(
-                    "org `{}`: callers with tokens of issuer `{}` are refused from now on, since its keys are at `{host}`",
+                    "organisation `{}`: tokens from issuer `{}` are no longer accepted, because \
+                     its keys are hosted at `{host}`",
                     org.org.org, issuer.id
                 );
                 draft.warn(message);
@@ -82,7 +90,7 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
         }
     }
     if let [first, ..] = faults.as_slice() {
-        let message = format!("the catalogue contradicts itself or what there is: {first}");
+        let message = format!("invalid catalogue: {first}");
         let rejection = Rejection::new(RejectionCode::CatalogueInvalid, message);
         return Err(if faults.len() > 1 { rejection.with_examples(faults) } else { rejection });
     }

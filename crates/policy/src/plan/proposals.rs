@@ -19,7 +19,8 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 
 /// What to do if an org has owners, and none of them can get at what lets them in.
-const KEYS_LOST: &str = "if the org's owners have lost what lets them in, revoke those credentials: then an operator can invite an owner without approval";
+const KEYS_LOST: &str = "if the organisation's owners have lost their credentials, revoke those \
+                         so that an operator can invite an owner without approval";
 
 /// Refuses a command that needs approval and doesn't come from a proposal.
 pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), Rejection> {
@@ -33,7 +34,7 @@ pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), R
             .is_some_and(|actor| actor.kind == CredentialKind::Operator)
     };
     let mut message = format!(
-        "in org `{}` a second person approves each change: propose `{}`, and let another approve it",
+        "organisation `{}` requires approval for `{}`: submit the change as a proposal",
         org.org.org,
         command.name()
     );
@@ -44,7 +45,8 @@ pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), R
                 Some(reason) if !reason.trim().is_empty() => Ok(()),
                 Some(_) | None => Err(Rejection::new(
                     RejectionCode::ReasonRequired,
-                    "no owner can sign in, so this needs no approval; it needs a reason: say why with `--reason`",
+                    "no owner can sign in, so this change needs no approval, but it requires a \
+                     reason",
                 )),
             };
         }
@@ -150,7 +152,13 @@ pub(super) fn too_few_left(state: &State, after: &State, command: &Command) -> O
     });
     let warns = after.orgs.get(code)?.approval_required() && before > left;
     let who = if left == 0 { "no owner" } else { "only one owner" };
-    warns.then(|| format!("{who} of org `{code}` can sign in now, and changes there take a second person's approval").into())
+    warns.then(|| {
+        format!(
+            "{who} of organisation `{code}` can sign in now, but changes there require a second \
+             person's approval"
+        )
+        .into()
+    })
 }
 
 /// Checks that at least two owners can sign in, so that they can approve each other's changes. Applies when an org begins to
@@ -162,7 +170,8 @@ pub(super) fn two_approve(state: &State, org: &OrgState) -> Result<(), Rejection
         return Ok(());
     }
     let message = format!(
-        "org `{code}` has {} active owner with a credential, and approval takes two: make another owner first, and invite them",
+        "organisation `{code}` has {} active owner with a credential, but approval requires two: \
+         add and invite another owner first",
         if owners == 0 { "no" } else { "one" }
     );
     Err(Rejection::new(RejectionCode::ApproversRequired, message))
@@ -182,13 +191,14 @@ pub(super) fn propose(
         let days = PROPOSAL_MS_MAX / (24 * 60 * 60 * 1_000);
         return Err(Rejection::new(
             RejectionCode::LifetimeInvalid,
-            format!("a proposal waits for some time, and at most {days} days"),
+            format!("invalid proposal lifetime: it must be positive and at most {days} days"),
         ));
     }
     let plan = outcome_in(draft.state, envelope, org, command, draft.now())?;
     if state.proposals.len() >= PROPOSALS_MAX {
         let message = format!(
-            "{PROPOSALS_MAX} proposals wait in org `{org}`: approve, decline or withdraw some first"
+            "organisation `{org}` already has {PROPOSALS_MAX} pending proposals: approve, \
+             decline or withdraw some first"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
@@ -200,12 +210,13 @@ pub(super) fn propose(
             >= PROPOSALS_OF_ONE_MAX
     {
         let message = format!(
-            "{PROPOSALS_OF_ONE_MAX} proposals of yours wait: withdraw some, or have them approved"
+            "you already have {PROPOSALS_OF_ONE_MAX} pending proposals: withdraw some, or have \
+             them approved"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     if plan.changes.is_empty() {
-        draft.warn("it would change nothing: nothing is proposed");
+        draft.warn("the change would have no effect, so no proposal was created");
         return Ok(());
     }
     draft.rest_on(plan.reads, plan.warnings);
@@ -265,7 +276,7 @@ fn proposable(org: &OrgCode, command: &Command) -> Result<(), Rejection> {
         | Command::RedeemInvitation { .. }
         | Command::RevokeCredential { .. } => Err(Rejection::new(
             RejectionCode::WrongKind,
-            format!("`{}` can't be proposed: it is done at once, or not at all", command.name()),
+            format!("`{}` cannot be proposed: submit it directly", command.name()),
         )),
         other => match other.org() {
             Some(of) if of == org => Ok(()),
@@ -278,7 +289,7 @@ fn proposable(org: &OrgCode, command: &Command) -> Result<(), Rejection> {
 fn not_of_one_org(command: &Command) -> Rejection {
     Rejection::new(
         RejectionCode::WrongKind,
-        format!("`{}` can't be proposed: it is about no org", command.name()),
+        format!("`{}` cannot be proposed: it does not belong to an organisation", command.name()),
     )
 }
 
@@ -292,7 +303,7 @@ pub(super) fn approve(
 ) -> Result<(), Rejection> {
     let (proposal, checker) = found(draft.state, &envelope.actor, org, id)?;
     if proposal.is_by(&checker.kind) {
-        return Err(own(&proposal, "another person approves it, or you withdraw it"));
+        return Err(own(&proposal, "ask someone else to approve it, or withdraw it"));
     }
     let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
     // The approver must be allowed to run the command too, and sees no more in its warnings than they may.
@@ -302,19 +313,30 @@ pub(super) fn approve(
         draft.now(),
         Origin::Pending(&proposal),
     )?;
-    let plan = planned(draft.state, &as_of(Actor::Credential(proposal.maker.clone())), draft.now(), Origin::Pending(&proposal)).map_err(|rejection| {
+    let plan = planned(
+        draft.state,
+        &as_of(Actor::Credential(proposal.maker.clone())),
+        draft.now(),
+        Origin::Pending(&proposal),
+    )
+    .map_err(|rejection| {
         let by = &proposal.meta.created_by;
         // A credential is revoked when somebody else may have it, so what it proposed isn't taken for its holder's word.
-        let is_revoked = draft.state.credentials.get(&proposal.maker).is_some_and(|maker| maker.revoked);
+        let is_revoked =
+            draft.state.credentials.get(&proposal.maker).is_some_and(|maker| maker.revoked);
         let message = if is_revoked {
-            format!("`{by}` proposed it with credential `{}`, which has been revoked since: propose it again", proposal.maker)
+            format!(
+                "`{by}` proposed this change with credential `{}`, which has since been revoked: \
+                 propose it again",
+                proposal.maker
+            )
         } else {
-            format!("`{by}`, who proposed it, could not do it now: {}", rejection.message)
+            format!("the proposer `{by}` can no longer make this change: {}", rejection.message)
         };
         Rejection { message: message.into(), ..rejection }
     })?;
     if plan.changes.is_empty() {
-        draft.warn("what was proposed is so already");
+        draft.warn("the proposed change has no effect on the current policy");
     }
     draft.take(Plan { warnings, ..plan });
     draft.remove(&ObjectId::Proposal(org.clone(), id));
@@ -353,7 +375,7 @@ pub(super) fn decline(
     if envelope.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
         return Err(Rejection::new(
             RejectionCode::ReasonRequired,
-            "its maker is to know why: say so with `--reason`",
+            "declining a proposal requires a reason",
         ));
     }
     draft.remove(&ObjectId::Proposal(org.clone(), id));
@@ -369,7 +391,10 @@ pub(super) fn withdraw(
 ) -> Result<(), Rejection> {
     let (proposal, person) = found(draft.state, &envelope.actor, org, id)?;
     if !proposal.is_by(&person.kind) {
-        let message = format!("`{}` proposed it: decline it instead", proposal.meta.created_by);
+        let message = format!(
+            "only the proposer `{}` can withdraw this proposal: decline it instead",
+            proposal.meta.created_by
+        );
         return Err(Rejection::new(RejectionCode::Forbidden, message));
     }
     draft.remove(&ObjectId::Proposal(org.clone(), id));
@@ -404,7 +429,8 @@ fn found(
 fn own(proposal: &Proposal, remedy: &str) -> Rejection {
     if proposal.user.is_none() {
         let message = format!(
-            "a platform operator proposed `{}`, and operators count as one person: an owner of the org decides, or an operator withdraws it; {KEYS_LOST}",
+            "a platform operator proposed `{}`, and all operators count as one person: an owner \
+             of the organisation must decide on it, or an operator can withdraw it; {KEYS_LOST}",
             proposal.id
         );
         return Rejection::new(RejectionCode::SelfApproval, message);

@@ -25,7 +25,7 @@ pub(super) fn remove(
             if !org.zones.contains_key(code) {
                 return Err(Rejection::new(
                     RejectionCode::ZoneUnknown,
-                    format!("there is no zone `{code}`"),
+                    format!("zone `{code}` not found"),
                 ));
             }
             forget(draft, org, &Place::Zone(code.clone()), force);
@@ -36,7 +36,7 @@ pub(super) fn remove(
             if !org.concepts.contains_key(code) {
                 return Err(Rejection::new(
                     RejectionCode::ConceptUnknown,
-                    format!("there is no concept `{code}`"),
+                    format!("concept `{code}` not found"),
                 ));
             }
             forget(draft, org, &Place::Concept(code.clone()), force);
@@ -58,7 +58,7 @@ pub(super) fn remove(
             if !org_of(draft.state, org)?.endpoints.contains_key(id) {
                 return Err(Rejection::new(
                     RejectionCode::EndpointUnknown,
-                    format!("there is no endpoint `{id}`"),
+                    format!("endpoint `{id}` not found"),
                 ));
             }
         }
@@ -107,7 +107,8 @@ pub(super) fn remove(
             return Err(Rejection::new(
                 RejectionCode::WrongKind,
                 format!(
-                    "`{target}` can't be removed: it can be suspended, deactivated or revoked, if anything"
+                    "`{target}` cannot be removed: suspend, deactivate or revoke it instead, \
+                     where that applies"
                 ),
             ));
         }
@@ -201,12 +202,13 @@ pub(super) fn unnamed(org: &OrgState, places: &BTreeSet<Place>) -> Result<(), Re
     let where_to = if places.len() == 1 {
         format!("`{place}`")
     } else {
-        "places that this removes".to_owned()
+        "the places being removed".to_owned()
     };
     unused(
         code,
         format!(
-            "assignments lie at {where_to}: take them away first, or force its removal, which drops it from them"
+            "assignments refer to {where_to}: remove them first, or force the removal, which \
+             also removes the place from them"
         ),
         by,
     )
@@ -221,7 +223,7 @@ pub(super) fn zone_unused(org: &OrgState, code: &ZoneCode) -> Result<(), Rejecti
     let stores = org.zone_stores.get(code).into_iter().flatten().map(|s| format!("store:{s}"));
     unused(
         RejectionCode::ZoneInUse,
-        format!("zone `{code}` has stores or zones below it: move them first"),
+        format!("zone `{code}` contains stores or zones: move them first"),
         children.chain(stores),
     )
 }
@@ -235,7 +237,7 @@ pub(super) fn concept_unused(org: &OrgState, code: &ConceptCode) -> Result<(), R
     let stores = org.concept_stores.get(code).into_iter().flatten().map(|s| format!("store:{s}"));
     unused(
         RejectionCode::ConceptInUse,
-        format!("concept `{code}` has stores or concepts below it: move them first"),
+        format!("concept `{code}` contains stores or concepts: move them first"),
         children.chain(stores),
     )
 }
@@ -244,7 +246,9 @@ pub(super) fn store_unused(org: &OrgState, code: &StoreCode) -> Result<(), Rejec
     let tills = org.tills_of(code).map(|t| format!("till:{code}/{}", t.code));
     unused(
         RejectionCode::StoreInUse,
-        format!("store `{code}` has tills: move them first, or force their removal with it"),
+        format!(
+            "store `{code}` has tills: move them first, or force the removal to remove them too"
+        ),
         tills,
     )
 }
@@ -253,7 +257,7 @@ pub(super) fn resource_unused(org: &OrgState, id: &ResourceId) -> Result<(), Rej
     let endpoints = org.resource_endpoints.get(id).into_iter().flatten();
     unused(
         RejectionCode::ResourceInUse,
-        format!("endpoints belong to resource `{id}`: move or remove them first"),
+        format!("resource `{id}` has endpoints: move or remove them first"),
         endpoints,
     )
 }
@@ -289,7 +293,7 @@ pub(super) fn retired_text(id: &ObjectId) -> String {
         ObjectId::Zone(..) | ObjectId::Concept(..) | ObjectId::Store(..) | ObjectId::Till(..)
     );
     format!(
-        "`{id}` was removed, and its id is never given again: choose another{}",
+        "`{id}` was removed, and IDs are never reused: choose another{}",
         if or_undo { ", or undo its removal" } else { "" }
     )
 }
@@ -316,7 +320,8 @@ pub(super) fn move_till(
     if state.tills.contains_key(&(to.clone(), till.clone())) {
         // Removing that one doesn't help: its id would never be given again.
         let message = format!(
-            "store `{to}` has a till `{till}`: move that one to another store first, or create a till with another code in `{to}`"
+            "store `{to}` already has a till `{till}`: move that till to another store first, or \
+             create a till with another code in `{to}`"
         );
         return Err(Rejection::new(RejectionCode::TillExists, message));
     }

@@ -81,7 +81,7 @@ pub(super) fn assigned(
     if roles.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(
             RejectionCode::NothingNamed,
-            format!("no roles are named to {verb}"),
+            format!("no roles specified to {verb}"),
         ));
     }
     few("roles", roles.len())?;
@@ -92,7 +92,10 @@ pub(super) fn assigned(
     };
     for assign in roles {
         if !assign.places.is_empty() {
-            let message = format!("role `{}` holds everywhere: a role has no place", assign.bundle);
+            let message = format!(
+                "role `{}` cannot be assigned at a place: roles apply everywhere",
+                assign.bundle
+            );
             return Err(Rejection::new(RejectionCode::PlaceForbidden, message));
         }
         let role = match verb {
@@ -118,7 +121,7 @@ pub(super) fn few(what: &str, count: usize) -> Result<(), Rejection> {
     } else {
         Err(Rejection::new(
             RejectionCode::TooMany,
-            format!("{count} {what}: there are at most {HELD_MAX}"),
+            format!("too many {what} ({count}): the maximum is {HELD_MAX}"),
         ))
     }
 }
@@ -134,7 +137,7 @@ pub(super) fn assign_to_user(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let record = state.users.get(user).ok_or_else(|| {
-        Rejection::new(RejectionCode::UserUnknown, format!("there is no user `{user}`"))
+        Rejection::new(RejectionCode::UserUnknown, format!("user `{user}` not found"))
     })?;
     let more = record.more();
     let grants = assigned(draft, state, &more.roles, verb, roles)?;
@@ -157,7 +160,7 @@ pub(super) fn create(
     if state.roles.contains_key(id) || platform.role(id.as_str()).is_some() {
         return Err(Rejection::new(
             RejectionCode::RoleExists,
-            format!("there is a role `{id}`: choose another id"),
+            format!("role `{id}` already exists: choose another ID"),
         ));
     }
     let role = Role {
@@ -213,8 +216,10 @@ pub(super) fn own<'a>(
     match find(platform, org, reference)? {
         Known::Own(role) => Ok(role),
         Known::Predefined(role) => {
-            let message =
-                format!("role `{}` is predefined and stays as it is: create a custom one", role.id);
+            let message = format!(
+                "role `{}` is predefined and cannot be changed: create a custom one",
+                role.id
+            );
             Err(Rejection::new(RejectionCode::BuiltinImmutable, message))
         }
     }
@@ -236,7 +241,7 @@ pub(super) fn no_endpoint_privilege(
         .iter()
         .filter(|privilege| privilege.kind == PrivilegeKind::Endpoint);
     let message =
-        format!("`{id}` can't be made: endpoint privileges are predefined, give an existing one");
+        format!("cannot create `{id}`: endpoint privileges are predefined; use an existing one");
     Rejection::new(RejectionCode::EndpointPrivilegeReadonly, message)
         .with_examples(known.map(|privilege| &privilege.id))
 }
@@ -259,13 +264,13 @@ fn rights_known<'a>(
         [one] => {
             return Err(Rejection::new(
                 RejectionCode::RightUnknown,
-                format!("there is no privilege `{one}`: `role list` shows those that roles hold"),
+                format!("privilege `{one}` not found"),
             ));
         }
         several => {
             return Err(Rejection::new(
                 RejectionCode::RightUnknown,
-                format!("{} privileges are unknown", several.len()),
+                format!("{} privileges not found", several.len()),
             )
             .with_examples(several));
         }
@@ -279,7 +284,8 @@ fn rights_known<'a>(
         None => Ok(()),
         Some(right) => {
             let message = format!(
-                "privilege `{right}` is for people: a custom role is for applications, and holds privileges of theirs"
+                "privilege `{right}` is for users: a custom role can contain only application \
+                 privileges"
             );
             Err(Rejection::new(RejectionCode::InternalOnlyRole, message))
         }
@@ -296,13 +302,13 @@ pub(super) fn validate(org: Transition<'_>, role: &Role) -> Result<(), Rejection
     if *role.rights != in_order(&role.rights) {
         return Err(Rejection::new(
             RejectionCode::RightUnknown,
-            format!("the rights of role `{}` are not in order", role.id),
+            format!("the privileges of role `{}` must be sorted and unique", role.id),
         ));
     }
     if org.after.platform.role(role.id.as_str()).is_some() {
         return Err(Rejection::new(
             RejectionCode::BuiltinImmutable,
-            format!("role `{}` is predefined and stays as it is", role.id),
+            format!("role `{}` is predefined and cannot be changed", role.id),
         ));
     }
     few("rights", role.rights.len())
@@ -314,7 +320,7 @@ pub(super) fn unassigned(org: &OrgState, id: &RoleId) -> Result<(), Rejection> {
         org.role_applications.get(id).into_iter().flatten().map(|id| format!("application:{id}"));
     let users = org.role_users.get(id).into_iter().flatten().map(|id| format!("user:{id}"));
     let message =
-        format!("role `{id}` is assigned: take it away first, or force its removal everywhere");
+        format!("role `{id}` is assigned: remove its assignments first, or force the removal");
     Rejection::new(RejectionCode::RoleAssigned, message).if_any(applications.chain(users))
 }
 

@@ -76,7 +76,7 @@ pub(super) fn faults(
             PutMode::Create | PutMode::Edit => found.push((
                 "scopes",
                 RejectionCode::ScopeUnknown,
-                format!("there is no scope `{id}`: define it first"),
+                format!("scope `{id}` not found: create it first"),
             )),
             PutMode::Import => {
                 if let Err(no) = super::removals::not_retired(org, &key) {
@@ -92,10 +92,8 @@ pub(super) fn faults(
         row.permissions.value().into_iter().flatten().filter(|permission| !had(permission))
     {
         if state.platform.module(permission.module.as_str()).is_none() {
-            let cause = format!(
-                "the platform has no module `{}`: see `permission-set modules`",
-                permission.module
-            );
+            let cause =
+                format!("module `{}` not found in the platform catalogue", permission.module);
             found.push(("permissions", RejectionCode::PermissionUnavailable, cause));
         }
     }
@@ -107,7 +105,9 @@ pub(super) fn faults(
         found.push((
             column,
             RejectionCode::TooMany,
-            format!("{count} {column}: an endpoint has at most {ENDPOINT_ROUTES_MAX}"),
+            format!(
+                "too many {column} ({count}): an endpoint can have at most {ENDPOINT_ROUTES_MAX}"
+            ),
         ));
     }
     found
@@ -135,7 +135,7 @@ pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), R
                     == (&endpoint.template, &endpoint.method, endpoint.matchable)
             }) => {}
         Ok(_) | Err(_) => {
-            return no(format!("`{}` is not the endpoint of its template", endpoint.id));
+            return no(format!("endpoint ID `{}` does not match its template", endpoint.id));
         }
     }
     if old.is_none_or(|old| !old.matchable)
@@ -143,7 +143,8 @@ pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), R
         && never_for_applications(&org.after.platform, &endpoint.id)
     {
         let message = format!(
-            "`{}` would take calls from an endpoint of the platform that no application may reach: it stays the platform's",
+            "`{}` would match calls to a platform endpoint that no application may call: choose \
+             another path",
             endpoint.id
         );
         return Err(Rejection::new(RejectionCode::EndpointInvalid, message));
@@ -159,7 +160,10 @@ pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), R
         ..EndpointRow::new(endpoint.method.clone(), endpoint.template.clone())
     };
     if after(org.new, &blank, &row).as_ref() != Some(routes) {
-        return no(format!("the scopes and permissions of `{}` are not in order", endpoint.id));
+        return no(format!(
+            "the scopes and permissions of `{}` must be sorted and unique",
+            endpoint.id
+        ));
     }
     match faults(org.after, org.new, PutMode::Edit, &row, old).into_iter().next() {
         Some((_column, code, cause)) => Err(Rejection::new(code, cause)),

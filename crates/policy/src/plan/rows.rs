@@ -106,13 +106,18 @@ pub(super) fn refused(state: &State, command: &Command) -> Vec<RowFault> {
     }
 }
 
+/// Describes an unknown parent. Released clients recognise this error by the words "there is no".
+fn missing_parent(noun: &str, parent: impl std::fmt::Display) -> String {
+    format!("there is no {noun} `{parent}`")
+}
+
 /// Creates the rejection for faults. Its message gives the first fault and the number of faults.
 pub(super) fn reject(faults: &[RowFault]) -> Result<(), Rejection> {
     let Some(first) = faults.first() else { return Ok(()) };
     let message = if faults.len() == 1 {
         first.cause.clone()
     } else {
-        format!("{} rows can't be taken; the first: {}", faults.len(), first.cause)
+        format!("{} rows are invalid; the first error: {}", faults.len(), first.cause)
     };
     let examples = if faults.len() == 1 {
         Vec::new()
@@ -124,10 +129,13 @@ pub(super) fn reject(faults: &[RowFault]) -> Result<(), Rejection> {
 
 pub(super) fn bounded(rows: usize) -> Result<(), Rejection> {
     match rows {
-        0 => Err(Rejection::new(RejectionCode::NothingNamed, "no rows are given")),
+        0 => Err(Rejection::new(RejectionCode::NothingNamed, "no rows specified")),
         n if n > IMPORT_ROWS_MAX => Err(Rejection::new(
             RejectionCode::TooMany,
-            format!("{n} rows: one change has at most {IMPORT_ROWS_MAX}, send them in batches"),
+            format!(
+                "too many rows ({n}): one change can have at most {IMPORT_ROWS_MAX}; send them \
+                 in batches"
+            ),
         )),
         _fits => Ok(()),
     }
@@ -167,14 +175,14 @@ impl Faults {
                 row,
                 "name",
                 RejectionCode::NameRequired,
-                format!("{what} is new and needs a name"),
+                format!("{what} is new and requires a name"),
             ),
             Some(name) if present != given && !is_visible(name.as_str()) => {
                 self.add(
                     row,
                     "name",
                     RejectionCode::NameRequired,
-                    format!("the name of {what} can't be blank: it shows nothing"),
+                    format!("the name of {what} cannot be blank: it has no visible characters"),
                 );
             }
             Some(_) | None => {}
@@ -198,7 +206,7 @@ impl Faults {
                     words.column,
                     RejectionCode::KeyRepeated,
                     format!(
-                        "{} `{}` stands in row {} with other values",
+                        "{} `{}` also appears in row {} with different values",
                         words.noun,
                         key.to_string(),
                         first + 1
@@ -212,13 +220,13 @@ impl Faults {
                 at,
                 words.column,
                 words.exists,
-                format!("there is a {} `{}`", words.noun, key.to_string()),
+                format!("{} `{}` already exists", words.noun, key.to_string()),
             ),
             (PutMode::Edit, false) => self.add(
                 at,
                 words.column,
                 words.unknown,
-                format!("there is no {} `{}`", words.noun, key.to_string()),
+                format!("{} `{}` not found", words.noun, key.to_string()),
             ),
             (PutMode::Create, false) | (PutMode::Edit, true) | (PutMode::Import, _) => {}
         }
@@ -270,12 +278,7 @@ fn zone_faults(org: &OrgState, mode: PutMode, rows: &[ZoneRow]) -> Vec<RowFault>
             && !tree.parents.contains_key(parent)
             && present != Some(parent)
         {
-            faults.add(
-                at,
-                "parent",
-                RejectionCode::ZoneUnknown,
-                format!("there is no zone `{parent}`"),
-            );
+            faults.add(at, "parent", RejectionCode::ZoneUnknown, missing_parent("zone", parent));
         }
     }
     tree.check(rows.iter().map(|r| &r.code), "zone", &mut faults);
@@ -323,7 +326,7 @@ fn concept_faults(org: &OrgState, mode: PutMode, rows: &[ConceptRow]) -> Vec<Row
                 at,
                 "parent",
                 RejectionCode::ConceptUnknown,
-                format!("there is no concept `{parent}`"),
+                missing_parent("concept", parent),
             );
         }
     }
@@ -356,7 +359,7 @@ impl<K: Ord + Clone + std::fmt::Display> Tree<K> {
                             row,
                             "parent",
                             RejectionCode::TreeCycle,
-                            format!("{noun} `{code}` would lie below itself"),
+                            format!("{noun} `{code}` would be its own ancestor"),
                         );
                     }
                     break;
@@ -364,7 +367,15 @@ impl<K: Ord + Clone + std::fmt::Display> Tree<K> {
                 levels += 1;
                 if levels > TREE_LEVELS_MAX {
                     if let Some(row) = row() {
-                        faults.add(row, "parent", RejectionCode::TreeTooDeep, format!("{noun} `{code}` would lie on level {levels}: there are at most {TREE_LEVELS_MAX}"));
+                        faults.add(
+                            row,
+                            "parent",
+                            RejectionCode::TreeTooDeep,
+                            format!(
+                                "{noun} `{code}` would be at level {levels}, but the maximum \
+                                 depth is {TREE_LEVELS_MAX}"
+                            ),
+                        );
                     }
                     break;
                 }
@@ -407,12 +418,7 @@ fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFaul
             && !org.zones.contains_key(zone)
             && present.and_then(|store| store.zone.as_ref()) != Some(zone)
         {
-            faults.add(
-                at,
-                "zone",
-                RejectionCode::ZoneUnknown,
-                format!("there is no zone `{zone}`"),
-            );
+            faults.add(at, "zone", RejectionCode::ZoneUnknown, format!("zone `{zone}` not found"));
         }
         if let Some(concept) = row.concept.value()
             && !org.concepts.contains_key(concept)
@@ -422,7 +428,7 @@ fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFaul
                 at,
                 "concept",
                 RejectionCode::ConceptUnknown,
-                format!("there is no concept `{concept}`"),
+                format!("concept `{concept}` not found"),
             );
         }
         for (column, degrees, limit) in [
@@ -436,7 +442,7 @@ fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFaul
                     at,
                     column,
                     RejectionCode::TextInvalid,
-                    format!("{column} lies beyond ±{} degrees", limit / 10_000_000),
+                    format!("{column} must be within ±{} degrees", limit / 10_000_000),
                 );
             }
         }
@@ -500,7 +506,7 @@ pub(super) fn trees_hold(org: &OrgState) -> Result<(), Rejection> {
     {
         return Err(Rejection::new(
             RejectionCode::ZoneUnknown,
-            format!("zone `{}`: its parent isn't there", zone.code),
+            format!("the parent of zone `{}` does not exist", zone.code),
         ));
     }
     if let Some(concept) = org.concepts.values().find(|concept| {
@@ -508,7 +514,7 @@ pub(super) fn trees_hold(org: &OrgState) -> Result<(), Rejection> {
     }) {
         return Err(Rejection::new(
             RejectionCode::ConceptUnknown,
-            format!("concept `{}`: its parent isn't there", concept.code),
+            format!("the parent of concept `{}` does not exist", concept.code),
         ));
     }
     reject(&zone_faults(org, PutMode::Import, &zones.collect::<Vec<_>>()))?;
@@ -533,7 +539,7 @@ pub(super) fn details_fit(store: &crate::model::object::Store) -> Result<(), Rej
 fn short_text(text: &str) -> Result<(), String> {
     check_text(text).map_err(|why| why.to_string())?;
     if text.chars().count() > crate::limits::NAME_CHARS_MAX {
-        return Err("it is longer than 100 characters".to_owned());
+        return Err("must be at most 100 characters long".to_owned());
     }
     Ok(())
 }
@@ -570,7 +576,7 @@ fn till_faults(org: &OrgState, mode: PutMode, rows: &[TillRow]) -> Vec<RowFault>
                 at,
                 "store",
                 RejectionCode::StoreUnknown,
-                format!("there is no store `{}`", row.store),
+                format!("store `{}` not found", row.store),
             );
         }
     }
@@ -632,7 +638,7 @@ fn endpoint_faults(
                 at,
                 "resource",
                 RejectionCode::ResourceUnknown,
-                format!("there is no resource `{resource}`"),
+                format!("resource `{resource}` not found"),
             );
         }
         for (column, code, cause) in super::routes::faults(state, org, mode, row, present) {
@@ -664,7 +670,7 @@ pub(super) fn endpoint_id_in(
     if upper.is_empty() || upper.len() > 20 || !upper.bytes().all(token) {
         return Err((
             "method",
-            format!("`{}` is no method: it is a word such as GET or POST", shown(method)),
+            format!("invalid method `{}`: expected a word such as GET or POST", shown(method)),
         ));
     }
     let template = path::template(path).map_err(|why| ("path", why.to_owned()))?;
@@ -676,7 +682,7 @@ pub(super) fn endpoint_id_in(
     {
         return Err((
             "method",
-            format!("`{upper}` is no method: write one row per method, such as GET and POST"),
+            format!("invalid method `{upper}`: use one row for each method, such as GET and POST"),
         ));
     }
     Ok((id, template))

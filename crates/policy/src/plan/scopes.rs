@@ -44,7 +44,7 @@ fn is_new(platform: &Platform, org: &OrgState, id: &ScopeId) -> Result<(), Rejec
         None => Ok(()),
         Some(_) => Err(Rejection::new(
             RejectionCode::ScopeExists,
-            format!("there is a scope `{id}`: use it, or choose another name"),
+            format!("scope `{id}` already exists: use it, or choose another name"),
         )),
     }
 }
@@ -61,7 +61,7 @@ pub(super) fn create_entity(
     if state.entities.contains_key(id) {
         return Err(Rejection::new(
             RejectionCode::ScopeExists,
-            format!("there is an entity `{id}`, with its scopes"),
+            format!("entity `{id}` already exists"),
         ));
     }
     draft.put(Object::Entity(Arc::new(Entity {
@@ -83,21 +83,20 @@ fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Resu
         .any(|other| other.id.as_str() == id.as_str() || other.id.as_str() == domain)
     {
         let message = format!(
-            "`{domain}` is a domain of the platform's, and no entity takes its name: choose another"
+            "`{domain}` is a platform domain and cannot be used for an entity: choose another ID"
         );
         return Err(Rejection::new(RejectionCode::ScopeExists, message));
     }
     if let Some(scope) = platform.scopes.iter().find(|scope| scope.entity == *id) {
         let message = format!(
-            "`{id}` is an entity of the platform's, which scope `{}` opens: choose another id",
+            "`{id}` is a platform entity, covered by scope `{}`: choose another ID",
             scope.id
         );
         return Err(Rejection::new(RejectionCode::ScopeExists, message));
     }
     if ScopeLevel::ALL.iter().any(|level| generated(id, *level).is_none()) {
-        let message = format!(
-            "the scopes of entity `{id}` would have names that are too long: choose a shorter id"
-        );
+        let message =
+            format!("the scope names of entity `{id}` would be too long: choose a shorter ID");
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
     let spellings = ScopeLevel::ALL.iter().map(|level| level.suffix()).chain(ALIASES);
@@ -105,7 +104,8 @@ fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Resu
     let taken: Vec<ScopeId> = taken
         .filter(|scope| org.scopes.contains_key(scope) || platform.scope(scope.as_str()).is_some())
         .collect();
-    let message = format!("entity `{id}` would bring scopes that exist: choose another id");
+    let message =
+        format!("entity `{id}` would create scopes that already exist: choose another ID");
     Rejection::new(RejectionCode::ScopeExists, message).if_any(taken)
 }
 
@@ -136,10 +136,11 @@ pub(super) fn validate_use(org: Transition<'_>, changes: &[Change]) -> Result<()
     named_by(
         org.new,
         &gone,
-        "this removes scopes that are in use: take them out of these first".to_owned(),
+        "this change removes scopes that are in use: remove them from these objects first"
+            .to_owned(),
     )?;
     let message =
-        "these have a scope of the same name, which was dropped: take it out of them first"
+        "these objects still refer to a dropped scope of the same name: remove it from them first"
             .to_owned();
     Rejection::new(RejectionCode::ScopeInUse, message).if_any(holders(org.old, &come))
 }
@@ -181,13 +182,10 @@ pub(super) fn known(
         [] => Ok(all.into_iter().collect()),
         [one] => Err(Rejection::new(
             RejectionCode::ScopeUnknown,
-            format!("there is no scope `{one}`: define it first, or see `scope list`"),
+            format!("scope `{one}` not found: create it first"),
         )),
         several => {
-            let message = format!(
-                "{} scopes are unknown: define them first, or see `scope list`",
-                several.len()
-            );
+            let message = format!("{} scopes not found: create them first", several.len());
             Err(Rejection::new(RejectionCode::ScopeUnknown, message).with_examples(several))
         }
     }
@@ -204,12 +202,11 @@ pub(super) fn remove(draft: &Draft<'_>, org: &OrgCode, id: &ScopeId) -> Result<(
             Some(_) => Rejection::new(
                 RejectionCode::BuiltinImmutable,
                 format!(
-                    "scope `{id}` is the platform's, or an entity's, and stays as long as that"
+                    "scope `{id}` belongs to the platform or to an entity, and cannot be removed \
+                     separately"
                 ),
             ),
-            None => {
-                Rejection::new(RejectionCode::ScopeUnknown, format!("there is no scope `{id}`"))
-            }
+            None => Rejection::new(RejectionCode::ScopeUnknown, format!("scope `{id}` not found")),
         });
     }
     unused(state, id)
@@ -226,7 +223,7 @@ pub(super) fn remove_entity(
     if !state.entities.contains_key(id) {
         return Err(Rejection::new(
             RejectionCode::EntityUnknown,
-            format!("there is no entity `{id}`"),
+            format!("entity `{id}` not found"),
         ));
     }
     entity_unused(state, id)
@@ -237,7 +234,7 @@ fn unused(org: &OrgState, id: &ScopeId) -> Result<(), Rejection> {
     named_by(
         org,
         &BTreeSet::from([id.clone()]),
-        format!("scope `{id}` is in use: take it out of these first"),
+        format!("scope `{id}` is in use: remove it from these objects first"),
     )
 }
 
@@ -246,7 +243,7 @@ fn entity_unused(org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
     named_by(
         org,
         &of_entity(id).into_iter().collect(),
-        format!("scopes of entity `{id}` are in use: take them out of these first"),
+        format!("scopes of entity `{id}` are in use: remove them from these objects first"),
     )
 }
 
@@ -268,7 +265,7 @@ pub(super) fn validate(org: Transition<'_>, scope: &Scope) -> Result<(), Rejecti
         Some(old) if old.own == scope.own => Ok(()),
         Some(_) => Err(Rejection::new(
             RejectionCode::ScopeExists,
-            format!("scope `{}` stays what it was defined as", scope.id),
+            format!("the definition of scope `{}` cannot be changed", scope.id),
         )),
         None => is_new(&org.after.platform, org.old, &scope.id),
     }

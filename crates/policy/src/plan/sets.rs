@@ -29,10 +29,7 @@ pub(super) fn find(
     reference: &Reference,
 ) -> Result<SetId, Rejection> {
     let unknown = || {
-        Rejection::new(
-            RejectionCode::SetUnknown,
-            format!("there is no permission set `{reference}`"),
-        )
+        Rejection::new(RejectionCode::SetUnknown, format!("permission set `{reference}` not found"))
     };
     Bundles::of(state, org, SET)
         .find(&reference.0)
@@ -44,7 +41,7 @@ fn immutable(state: &State, org: &OrgState, id: &SetId) -> Result<(), Rejection>
     match (org.sets.get(id), state.platform.set(id.as_str())) {
         (None, Some(standard)) => {
             let message = format!(
-                "permission set `{}` is a standard one and stays as it is: clone it",
+                "permission set `{}` is a standard set and cannot be changed: clone it instead",
                 standard.name
             );
             Err(Rejection::new(RejectionCode::BuiltinImmutable, message))
@@ -76,7 +73,7 @@ pub(super) fn create(
             let dropped = grant.actions - offered;
             if !dropped.is_empty() {
                 draft.warn(format!(
-                    "`{}` {dropped} is left out: the catalogue doesn't offer it to custom sets",
+                    "`{}` {dropped} was not copied: the catalogue does not offer it to custom sets",
                     grant.module
                 ));
             }
@@ -140,7 +137,7 @@ pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), R
     if org.after.platform.set(set.id.as_str()).is_some() {
         return Err(Rejection::new(
             RejectionCode::BuiltinImmutable,
-            format!("permission set `{}` is a standard one and stays as it is", set.id),
+            format!("permission set `{}` is a standard set and cannot be changed", set.id),
         ));
     }
     let new = set.grants.iter().filter(|grant| !old.is_some_and(|old| old.grants.contains(grant)));
@@ -153,7 +150,7 @@ pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), R
                 .map_or(Actions::empty(), |module| module.offered);
         (!missing.is_empty()).then(|| format!("{} {missing}", grant.module))
     };
-    let message = "the catalogue doesn't offer this to custom sets: see `permission-set modules`";
+    let message = "the catalogue does not offer these permissions to custom sets";
     Rejection::new(RejectionCode::PermissionUnavailable, message)
         .if_any(new.filter_map(missing))?;
     if !set.grants.iter().all(|grant| !grant.actions.is_empty())
@@ -161,7 +158,10 @@ pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), R
     {
         return Err(Rejection::new(
             RejectionCode::PermissionUnavailable,
-            format!("what permission set `{}` holds is not in order", set.name),
+            format!(
+                "the grants of permission set `{}` must be sorted, unique and not empty",
+                set.name
+            ),
         ));
     }
     let mut users = org
@@ -178,7 +178,7 @@ pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), R
 pub(super) fn unassigned(org: &OrgState, set: &PermissionSet) -> Result<(), Rejection> {
     let users = org.set_users.get(&set.id).into_iter().flatten();
     let message = format!(
-        "permission set `{}` is assigned: take it from its users first, or force its removal",
+        "permission set `{}` is assigned: remove it from its users first, or force the removal",
         set.name
     );
     Rejection::new(RejectionCode::SetAssigned, message).if_any(users)
@@ -223,19 +223,22 @@ pub(super) fn assign(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !permissions.is_empty() {
-        let message =
-            "no permission goes to a user directly: put it into a permission set, and assign that";
+        let message = "a permission cannot be assigned directly to a user: add it to a permission \
+                       set, and assign the set";
         return Err(Rejection::new(RejectionCode::DirectPermissionForbidden, message)
             .with_examples(permissions));
     }
     let record = state.users.get(user).ok_or_else(|| not_found::user(user))?;
     if sets.is_empty() && verb != Verb::Set {
-        return Err(Rejection::new(RejectionCode::NothingNamed, "no permission set is named"));
+        return Err(Rejection::new(RejectionCode::NothingNamed, "no permission sets specified"));
     }
     if sets.iter().map(|assign| assign.places.len()).sum::<usize>() > ALLOCATE_STORES_MAX {
         return Err(Rejection::new(
             RejectionCode::TooMany,
-            format!("one change has at most {ALLOCATE_STORES_MAX} places: name zones or concepts"),
+            format!(
+                "one change can have at most {ALLOCATE_STORES_MAX} places: use zones or concepts \
+                 instead of stores"
+            ),
         ));
     }
     let mut more = record.more().clone();
@@ -316,7 +319,10 @@ fn warn_of_wider(
     };
     let (there, here) = (meeting(left, taken), meeting(taken, left));
     if !here.is_empty() {
-        draft.warn(format!("`user:{user}` still has permission set `{id}` at {there}, and so perhaps at {here}: take it away there as well"));
+        draft.warn(format!(
+            "`user:{user}` still has permission set `{id}` at {there}, which may include {here}: \
+             remove it there as well"
+        ));
     }
 }
 
@@ -330,7 +336,8 @@ fn assignable(
 ) -> Result<(), Rejection> {
     if assign.places.is_empty() {
         let message = format!(
-            "permission set `{id}` needs a place to be assigned at: `org`, a zone, a concept or a store"
+            "permission set `{id}` must be assigned at a place: `org`, a zone, a concept or a \
+             store"
         );
         return Err(Rejection::new(RejectionCode::PlaceRequired, message));
     }
@@ -340,13 +347,13 @@ fn assignable(
     let named: Vec<&str> = outside.iter().map(String::as_str).collect();
     if user.user_type != UserType::Owner && !outside.is_empty() {
         draft.warn(format!(
-            "`user:{}` reaches nothing of {}: it lies outside their own places",
+            "the assignment gives `user:{}` no access at {}, which is outside their own places",
             user.id,
             few(&named)
         ));
     }
     if user.user_type == UserType::Owner {
-        draft.warn(format!("`user:{}` is an owner and holds everything without it", user.id));
+        draft.warn(format!("`user:{}` is an owner and already has every permission", user.id));
     }
     Ok(())
 }
@@ -361,7 +368,7 @@ pub(super) fn may_hold(
     match (user_type, rights::reserved(grants_of_set(state, org, id))) {
         (UserType::Standard, Some(reserved)) => {
             let message = format!(
-                "permission set `{id}` holds `{reserved}`, which is for admins and owners only"
+                "permission set `{id}` contains `{reserved}`, which is for admins and owners only"
             );
             Err(Rejection::new(RejectionCode::PermissionUnavailable, message))
         }

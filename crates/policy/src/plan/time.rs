@@ -81,13 +81,16 @@ pub(super) fn break_glass(
     if lasts_ms == 0 || lasts_ms > BREAK_GLASS_MS_MAX {
         return Err(Rejection::new(
             RejectionCode::LifetimeInvalid,
-            format!("{lasts_ms} ms: break-glass lasts for some time, and at most a week"),
+            format!(
+                "invalid break-glass duration of {lasts_ms} ms: it must be positive and at most \
+                 one week"
+            ),
         ));
     }
     if reason.is_none_or(|reason| reason.trim().is_empty()) {
         return Err(Rejection::new(
             RejectionCode::ReasonRequired,
-            "break-glass needs a reason: say why with `--reason`",
+            "break-glass access requires a reason",
         ));
     }
     draft.read(ObjectId::Group(org.clone(), group.clone()));
@@ -109,7 +112,8 @@ pub(super) fn break_glass(
         });
         if let Some(latest) = latest.filter(|latest| *latest < until) {
             let message = format!(
-                "break-glass runs at store `{}` already, and lasts at most a week in all: until {} at the latest",
+                "break-glass access is already active at store `{}` and can last at most one \
+                 week in total: it must expire by {}",
                 store.code,
                 moment(latest)
             );
@@ -131,7 +135,7 @@ pub(super) fn break_glass(
         draft.put(Object::Override(Arc::new(record)));
     }
     draft.warn(format!(
-        "access group `{group}` goes back by itself after {} minutes",
+        "access group `{group}` expires automatically after {} minutes",
         (until.0 - draft.now().0).div_ceil(60_000)
     ));
     Ok(())

@@ -78,19 +78,23 @@ pub(super) fn assign_controls(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !direct.is_empty() {
-        let message = "an access control goes to user groups, never to a user: make the user a member of a group that has it";
+        let message = "an access control cannot be assigned directly to a user: add the user to a \
+                       user group that has it";
         return Err(
             Rejection::new(RejectionCode::DirectControlForbidden, message).with_examples(direct)
         );
     }
     let group = known(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
-        return Err(Rejection::new(RejectionCode::NothingNamed, "no access control is named"));
+        return Err(Rejection::new(RejectionCode::NothingNamed, "no access controls specified"));
     }
     if named.iter().map(|assign| assign.places.len()).sum::<usize>() > ALLOCATE_STORES_MAX {
         return Err(Rejection::new(
             RejectionCode::TooMany,
-            format!("one change has at most {ALLOCATE_STORES_MAX} places: name zones or concepts"),
+            format!(
+                "one change can have at most {ALLOCATE_STORES_MAX} places: use zones or concepts \
+                 instead of stores"
+            ),
         ));
     }
     let present = group.controls.iter().map(|grant| (grant.control.clone(), grant.clone()));
@@ -106,7 +110,8 @@ pub(super) fn assign_controls(
         };
         if given.get(&grant.control).is_some_and(|other| *other != grant) {
             let message = format!(
-                "access control `{}` is named twice, at other places or times: a group has it once",
+                "access control `{}` is specified twice with different places or time limits: a \
+                 user group can have it only once",
                 grant.control
             );
             return Err(Rejection::new(RejectionCode::KeyRepeated, message));
@@ -157,9 +162,10 @@ fn added_to(
             had.places.iter().map(Place::to_string).collect()
         };
         let places = few(&places.iter().map(String::as_str).collect::<Vec<_>>());
-        let way_out = if grant.places.is_empty() { "" } else { "name these places too, or " };
+        let way_out = if grant.places.is_empty() { "" } else { "include these places too, or " };
         let message = format!(
-            "the group has access control `{}` at {places} for another time, and a group has it once: {way_out}take it away first",
+            "the user group already has access control `{}` at {places} with different time \
+             limits, and can have it only once: {way_out}remove it first",
             grant.control
         );
         return Err(Rejection::new(RejectionCode::KeyRepeated, message));
@@ -198,7 +204,8 @@ fn taken(
 ) -> Result<ControlGrant, Rejection> {
     if !assign.places.is_empty() || !assign.bounds.is_always() {
         let message = format!(
-            "access control `{}` is taken away altogether: name no places and no time, or assign it anew with others",
+            "access control `{}` can only be removed entirely: omit the places and time limits, \
+             or assign it again with different ones",
             assign.bundle
         );
         return Err(Rejection::new(RejectionCode::PlaceForbidden, message));
@@ -230,7 +237,8 @@ fn for_audience(
     match controls::audience_of(state, org, control) {
         Some(audience) if audience != group.audience => {
             let message = format!(
-                "access control `{control}` is for the {audience} audience, and user group `{}` for the {}",
+                "access control `{control}` is for the {audience} audience, but user group `{}` \
+                 is for the {} audience",
                 group.name, group.audience
             );
             Err(Rejection::new(RejectionCode::AudienceMismatch, message))
@@ -247,13 +255,14 @@ pub(super) fn to_come(draft: &Draft<'_>, bounds: Bounds) -> Result<(), Rejection
     if bounds.not_after.is_some_and(|until| until <= now) {
         return Err(Rejection::new(
             RejectionCode::BoundsInvalid,
-            "it would have ended already: give an end that is to come",
+            "the expiry time is in the past: specify a future time",
         ));
     }
     if bounds.moments().any(|moment| now < moment && moment <= clock) {
         let minutes = (clock.0 - now.0).div_ceil(60_000);
         let message = format!(
-            "time limits are judged by a clock that is {minutes} minutes ahead, since the nodes' clocks were wrong: name a time after that"
+            "the cluster's clock is {minutes} minutes ahead, because the nodes' clocks were \
+             wrong: specify a later time"
         );
         return Err(Rejection::new(RejectionCode::BoundsInvalid, message));
     }
@@ -268,7 +277,8 @@ pub(super) fn for_good(what: &str, bounds: Bounds) -> Result<(), Rejection> {
     Err(Rejection::new(
         RejectionCode::BoundsInvalid,
         format!(
-            "{what} are taken away at once and for good: name no time, or add them again with an end"
+            "{what} are removed immediately and permanently: omit the time limits, or add them \
+             again with an expiry time"
         ),
     ))
 }
@@ -286,15 +296,15 @@ pub(super) fn assign_members(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !applications.is_empty() {
-        let message =
-            "an application is never a member of a user group: give its credential the scopes";
+        let message = "an application cannot be a member of a user group: grant the scopes to the \
+             application instead";
         return Err(
             Rejection::new(RejectionCode::MemberForbidden, message).with_examples(applications)
         );
     }
     let group = known(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
-        return Err(Rejection::new(RejectionCode::NothingNamed, "no user is named"));
+        return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
     }
     let named: BTreeSet<&UserId> = named.iter().collect();
     let unknown: Vec<&UserId> =
@@ -310,7 +320,7 @@ pub(super) fn assign_members(
     };
     if named.len() + leave.len() > MEMBERS_MAX {
         let message = format!(
-            "{} users: one change has at most {MEMBERS_MAX}, send them in batches",
+            "too many users ({}): one change can have at most {MEMBERS_MAX}; send them in batches",
             named.len() + leave.len()
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
@@ -362,7 +372,8 @@ pub(super) fn remove(
     let members: Vec<&Arc<User>> = members.filter_map(|user| state.users.get(user)).collect();
     if members.len() > MEMBERS_MAX {
         let message = format!(
-            "user group `{id}` has {} members: one change has at most {MEMBERS_MAX}, take members away in batches first",
+            "user group `{id}` has {} members, but one change can remove at most {MEMBERS_MAX}: \
+             remove members in batches first",
             members.len()
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
@@ -374,8 +385,7 @@ pub(super) fn remove(
 /// A group has no members.
 pub(super) fn unused(org: &OrgState, id: &UserGroupId) -> Result<(), Rejection> {
     let members = org.group_users.get(id).into_iter().flatten();
-    let message =
-        format!("user group `{id}` has members: take them away first, or force its removal");
+    let message = format!("user group `{id}` has members: remove them first, or force the removal");
     Rejection::new(RejectionCode::UserGroupInUse, message).if_any(members)
 }
 
@@ -398,7 +408,8 @@ pub(super) fn members_fit(org: Transition<'_>) -> Result<(), Rejection> {
     let controls = assigned(org.new);
     if controls > CONTROLS_ASSIGNED_MAX && controls > assigned(org.old) {
         let message = format!(
-            "all user groups would have {controls} access controls together: at most {CONTROLS_ASSIGNED_MAX}, put scopes that go together into one"
+            "the user groups would have {controls} access controls in total, but the maximum is \
+             {CONTROLS_ASSIGNED_MAX}: combine related scopes into one access control"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
@@ -411,8 +422,8 @@ pub(super) fn members_fit(org: Transition<'_>) -> Result<(), Rejection> {
     let scopes = all(org.new);
     if scopes > MEMBER_SCOPES_MAX && scopes > all(org.old) {
         let message = format!(
-            "the members of all user groups would have {scopes} scopes by these, counted for each member: at most {MEMBER_SCOPES_MAX}, give groups the scopes \
-             that their members need"
+            "the members of all user groups would have {scopes} scopes in total, but the maximum \
+             is {MEMBER_SCOPES_MAX}: give each group only the scopes that its members need"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
@@ -427,7 +438,8 @@ pub(super) fn scopes_fit(org: Transition<'_>, group: &UserGroup) -> Result<(), R
         && scopes > org.old.user_groups.get(&group.id).map_or(0, |old| all(org.old, old))
     {
         let message = format!(
-            "the access controls of user group `{}` have {scopes} scopes together: at most {GROUP_SCOPES_MAX}, make several groups",
+            "the access controls of user group `{}` have {scopes} scopes in total, but the \
+             maximum is {GROUP_SCOPES_MAX}: split the group",
             group.id
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
@@ -441,12 +453,12 @@ pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rej
     if old.is_some_and(|old| old.audience != group.audience) {
         return Err(Rejection::new(
             RejectionCode::AudienceImmutable,
-            format!("whom user group `{}` is for never changes", group.name),
+            format!("the audience of user group `{}` cannot be changed", group.name),
         ));
     }
     if group.controls.len() > GROUP_CONTROLS_MAX {
         let message = format!(
-            "{} access controls: a user group has at most {GROUP_CONTROLS_MAX}",
+            "too many access controls ({}): a user group can have at most {GROUP_CONTROLS_MAX}",
             group.controls.len()
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
@@ -458,7 +470,7 @@ pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rej
     if !in_order {
         return Err(Rejection::new(
             RejectionCode::KeyRepeated,
-            format!("the access controls of user group `{}` are not in order", group.name),
+            format!("the access controls of user group `{}` must be sorted and unique", group.name),
         ));
     }
     users::places_fit(

@@ -60,7 +60,7 @@ pub(super) fn has_owner(org: &OrgState) -> Result<(), Rejection> {
         return Ok(());
     }
     let message = format!(
-        "org `{}` would have no active owner: make another user an owner first",
+        "organisation `{}` would have no active owner: make another user an owner first",
         org.org.org
     );
     Err(Rejection::new(RejectionCode::LastOwner, message))
@@ -98,7 +98,7 @@ pub(super) fn shut_out(
     let whose = if users.len() == 1 {
         format!("`user:{id}` has")
     } else {
-        "users that this removes have".to_owned()
+        "the users being removed have".to_owned()
     };
     let message =
         format!("{whose} credentials: revoke them first, or remove the user, which revokes them");
@@ -126,7 +126,8 @@ pub(super) fn places_fit(whose: &str, had: usize, named: usize) -> Result<(), Re
         return Ok(());
     }
     let message = format!(
-        "`{whose}` would name {named} places, and {PLACES_MAX} are the most: name zones or concepts"
+        "`{whose}` would have {named} places, but the maximum is {PLACES_MAX}: use zones or \
+         concepts instead of stores"
     );
     Err(Rejection::new(RejectionCode::TooMany, message))
 }
@@ -147,7 +148,8 @@ pub(super) fn levels_fit<'a>(
     let Some(designation) = designation else { return Ok(()) };
     let others = places.filter(|place| place.level() != designation.level);
     let message = format!(
-        "`user:{user}` is `{}`, whose assignments lie at a {}: name places of that kind, or change the designation",
+        "`user:{user}` has the designation `{}`, which requires assignments at {} level: specify \
+         places of that kind, or change the designation",
         designation.name, designation.level
     );
     Rejection::new(RejectionCode::LevelMismatch, message).if_any(others)
@@ -158,7 +160,7 @@ pub(super) fn bounds_fit(bounds: Bounds) -> Result<(), Rejection> {
     match (bounds.not_before, bounds.not_after) {
         (Some(from), Some(until)) if until <= from => Err(Rejection::new(
             RejectionCode::BoundsInvalid,
-            "it would end before it begins: give an end after the beginning",
+            "the expiry time must be later than the start time",
         )),
         (Some(_) | None, Some(_) | None) => Ok(()),
     }
@@ -176,7 +178,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
     if old.is_some_and(|old| old.audience() != more.audience) {
         return no(
             RejectionCode::AudienceImmutable,
-            format!("the audience of `user:{}` never changes: make another user", user.id),
+            format!("the audience of `user:{}` cannot be changed: create a new user", user.id),
         );
     }
     new_places_known(new, &had.places, &more.places)?;
@@ -185,7 +187,8 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         && (user.user_type != UserType::Standard || !more.sets.is_empty() || !more.roles.is_empty())
     {
         let message = format!(
-            "`user:{}` is a customer: permission sets, roles and administration are for the org's own people",
+            "`user:{}` is a customer: only employees can have permission sets, roles or \
+             administrative rights",
             user.id
         );
         return no(RejectionCode::AudienceMismatch, message);
@@ -213,7 +216,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         if grant.places.is_empty() {
             return no(
                 RejectionCode::PlaceRequired,
-                format!("permission set `{}` needs a place to be assigned at", grant.set),
+                format!("permission set `{}` must be assigned at a place", grant.set),
             );
         }
         new_places_known(
@@ -233,7 +236,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
     if !more.groups.is_sorted_by(|a, b| a.group < b.group) {
         return no(
             RejectionCode::KeyRepeated,
-            format!("the user groups of `user:{}` are not in order", user.id),
+            format!("the user groups of `user:{}` must be sorted and unique", user.id),
         );
     }
     for membership in
@@ -245,7 +248,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
             .ok_or_else(|| not_found::user_group(membership.group.as_str()))?;
         if group.audience != more.audience {
             let message = format!(
-                "user group `{}` is for the {} audience, and `user:{}` is of the other",
+                "user group `{}` is for the {} audience, but `user:{}` has a different audience",
                 group.name, group.audience, user.id
             );
             return no(RejectionCode::AudienceMismatch, message);
@@ -255,7 +258,8 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
     for grant in more.roles.iter().filter(|grant| !had.roles.contains(grant)) {
         if !state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
             let message = format!(
-                "role `{}` is for applications: a user holds predefined internal roles only, such as `csAgent`",
+                "role `{}` is for applications: a user can have only predefined internal roles, \
+                 such as `csAgent`",
                 grant.role
             );
             return no(RejectionCode::ApplicationOnlyPrivilege, message);
@@ -305,16 +309,19 @@ pub(super) fn invite(
         let days = INVITATION_MS_MAX / (24 * 60 * 60 * 1_000);
         return Err(Rejection::new(
             RejectionCode::LifetimeInvalid,
-            format!("an invitation lasts for some time, at most {days} days"),
+            format!("invalid invitation lifetime: it must be positive and at most {days} days"),
         ));
     }
     if !record.active {
         draft.warn(format!(
-            "`user:{user}` is suspended: the invitation lets in once they are resumed"
+            "`user:{user}` is suspended: the invitation works only after the user is resumed"
         ));
     }
     if state.settings.as_ref().is_none_or(|settings| settings.contact.is_none()) {
-        draft.warn("the org has no contact: whoever is invited has nobody to turn to; set one with `org settings`");
+        draft.warn(
+            "the organisation has no contact, so invited users cannot see whom to ask for \
+             access: set one in the organisation's settings",
+        );
     }
     credentials::warn_of_its_maker(draft, state, user);
     let bounds = Bounds { not_before: None, not_after: Some(draft.later(lasts_ms)) };
@@ -334,7 +341,7 @@ pub(super) fn signs_in(user: &User) -> Result<(), Rejection> {
     match user.audience() {
         Audience::Employee => Ok(()),
         Audience::Customer => {
-            let message = format!("`user:{}` is a customer: customers don't sign in here", user.id);
+            let message = format!("`user:{}` is a customer, and customers cannot sign in", user.id);
             Err(Rejection::new(RejectionCode::AudienceMismatch, message))
         }
     }
@@ -356,7 +363,7 @@ pub(super) fn redeem(
     let not_one = || {
         Rejection::new(
             RejectionCode::Forbidden,
-            "only an invitation can be turned into a credential",
+            "only an invitation can be exchanged for a credential",
         )
     };
     let invitation = invitation.ok_or_else(not_one)?;

@@ -235,7 +235,7 @@ fn app_13_an_org_may_want_no_roles_at_registration() {
     let done = world.ok(register("crm", None));
     assert!(held(&world, "crm").is_empty() && application(&world, "crm").inert_roles.is_empty());
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/orders"), Reason::PrivilegeMissing);
-    assert!(done.warnings[0].contains("denied everything"), "{:?}", done.warnings);
+    assert!(done.warnings[0].contains("all its calls are denied"), "{:?}", done.warnings);
 }
 
 #[test]
@@ -567,7 +567,7 @@ fn app_14_app_15_app_16_verbs_are_explicit_and_each_drops_what_grants_nothing() 
     // APP-14: setting replaces all roles, and a warning lists the removed ones.
     let done = world.ok(roles("crm", Verb::Set, &["B"]));
     assert_eq!(held(&world, "crm"), ["B"]);
-    assert_eq!(done.warnings[0].as_ref(), "setting the roles takes away: A");
+    assert_eq!(done.warnings[0].as_ref(), "replacing the roles removes: A");
     // APP-16: if one role is unknown, the known ones aren't assigned either.
     assert_eq!(world.no(roles("crm", Verb::Set, &["A", "nope"])), RejectionCode::RoleUnknown);
     assert_eq!(held(&world, "crm"), ["B"]);
@@ -662,7 +662,7 @@ fn app_19_rotating_a_key_revokes_the_older_or_lets_them_overlap() {
     assert!(key(&world, "key-60").revoked && !key(&world, "key-61").revoked);
     let warned = world.clone().ok(rotate("crm", 62, None, Some(HOUR))).warnings;
     assert!(
-        warned.iter().any(|text| text.contains("`--key-lasts 366d`")),
+        warned.iter().any(|text| text.contains("a lifetime of 366 days")),
         "the limit isn't dropped silently: {warned:?}"
     );
     let at = world.ok_row(rotate("crm", 62, None, Some(HOUR))).at;
@@ -778,7 +778,7 @@ fn ag_36_an_application_has_a_group_of_its_own_that_is_not_the_stores() {
     assert_eq!(at("kiosk", "POST /v2/customers", "till:north-1/t9"), Reason::TillUnknown);
     // A group never narrows what roles permit. Registering warns of this while the default role is held.
     let done = world.ok(with_group("wide", &[DEFAULT_ROLE], Some("POS")));
-    assert!(done.warnings[0].contains("doesn't narrow"), "{:?}", done.warnings);
+    assert!(done.warnings[0].contains("does not restrict"), "{:?}", done.warnings);
     assert_eq!(may(&world, "application:wide", "GET /ccadmin/v1/orders"), Reason::PermitPrivilege);
     // And the group doesn't apply to the till.
     assert_eq!(may(&world, "till:north-1/t1", "GET /v2/webhooks"), Reason::ResourceNone);

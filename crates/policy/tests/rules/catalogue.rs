@@ -124,10 +124,10 @@ fn ag_40_every_fault_of_a_file_is_named_and_nothing_is_applied() {
 fn ag_40_a_word_for_several_methods_and_a_path_with_its_server_are_faults() {
     let mut world = World::acme();
     for (method, path, told) in [
-        ("ANY", "/v2/orders", "`ANY` is no method: write one row per method"),
-        ("parameters", "/v2/orders", "`PARAMETERS` is no method"),
-        ("GET", "{{baseUrl}}/v2/orders/{{id}}", "write the path without the server"),
-        ("GET", "https://shop.example/v2/orders", "write the path without the server"),
+        ("ANY", "/v2/orders", "invalid method `ANY`: use one row for each method"),
+        ("parameters", "/v2/orders", "invalid method `PARAMETERS`"),
+        ("GET", "{{baseUrl}}/v2/orders/{{id}}", "must not include a scheme or host"),
+        ("GET", "https://shop.example/v2/orders", "must not include a scheme or host"),
     ] {
         for mode in [PutMode::Import, PutMode::Create] {
             let rejection =
@@ -190,7 +190,7 @@ fn ag_10_whoever_creates_a_resource_learns_which_access_groups_open_it_already()
     for command in [create(), import] {
         let warned = world.clone().ok(command).warnings;
         assert!(
-            matches!(&warned[..], [one] if one.contains("`Refund` already") && one.ends_with("`Kiosk`, `Night`")),
+            matches!(&warned[..], [one] if one.contains("already have cells for resource `Refund`") && one.ends_with("`Kiosk`, `Night`")),
             "{warned:?}"
         );
     }

@@ -155,7 +155,7 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
     let told = world.clone().ok(command.clone()).warnings;
     assert_eq!(told.len(), 1, "{told:?}");
     assert!(
-        told[0].contains("no undo brings back") && told[0].ends_with("revoked: `key-61`"),
+        told[0].contains("an undo does not restore") && told[0].ends_with("revoked: `key-61`"),
         "{told:?}"
     );
     let row = world.ok_row(command);
@@ -167,7 +167,7 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
     let command = difference(&fresh.state, &document, true);
     let told = fresh.ok(command).warnings;
     assert!(
-        told.iter().any(|line| line.contains("rotate-key") && line.ends_with("`crm`")),
+        told.iter().any(|line| line.contains("issue a new key") && line.ends_with("`crm`")),
         "{told:?}"
     );
 }
@@ -209,7 +209,7 @@ fn ag_37_a_store_that_a_file_prunes_together_with_a_user_comes_back_by_an_undo_w
     assert_eq!(world.no(stores(&["north-9"])), RejectionCode::IdRetired);
     let told = world.ok(undo(&row)).warnings;
     assert!(
-        told.iter().any(|line| line.contains("doesn't come back")
+        told.iter().any(|line| line.contains("are not restored")
             && line.ends_with("`application:erp`, `user:sid`")),
         "{told:?}"
     );
@@ -246,7 +246,7 @@ fn um_1_the_creation_of_a_user_is_undone_once_nothing_lets_them_in_and_their_id_
     );
     let rejection = world.rejection(undo(&undone));
     assert_eq!(rejection.code, RejectionCode::NotUndoable);
-    assert!(rejection.message.contains("doesn't come back"), "{rejection}");
+    assert!(rejection.message.contains("cannot be restored"), "{rejection}");
 
     // A credential prevents it, and so does an invitation until it has ended.
     let row = new(&mut world, "next");

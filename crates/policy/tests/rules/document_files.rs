@@ -274,7 +274,7 @@ fn ends_are_dates_times_or_milliseconds_and_one_that_has_passed_is_told() {
     let told = world.ok(Command::Apply { org: id("acme"), changes }).warnings;
     assert!(
         told.iter()
-            .any(|line| line.contains("have ended already")
+            .any(|line| line.contains("have already expired")
                 && line.ends_with("`user-group:pickers`")),
         "{told:?}"
     );
@@ -297,7 +297,7 @@ fn a_beginning_that_comes_too_early_after_clocks_were_wrong_is_told() {
     };
     let told = warned(&mut world, right + DAY);
     assert!(
-        matches!(&told[..], [one] if one.contains("begin at once") && one.ends_with("`user-group:pickers`")),
+        matches!(&told[..], [one] if one.contains("start immediately") && one.ends_with("`user-group:pickers`")),
         "{told:?}"
     );
     assert!(warned(&mut world, right + 3 * DAY).is_empty());
@@ -443,7 +443,7 @@ fn ag_6_a_cell_that_no_command_would_make_is_told() {
         mistyped.contains("`Kiosk`: ") && mistyped.contains("DELETE /v2/customer"),
         "{mistyped}"
     );
-    assert!(told(cell("Custommer", json!("Read"))).contains("there is no resource `Custommer`"));
+    assert!(told(cell("Custommer", json!("Read"))).contains("resource `Custommer` not found"));
     assert_eq!(
         told(cell("Customer", json!({"levels": "Read", "only": ["GET /v2/customers"]}))),
         ""

@@ -101,7 +101,7 @@ fn a_preview_says_who_is_let_in_or_no_longer() {
         let by_name = Issuer { subject: TokenSubject::User(claim.into()), ..issuer("login") };
         let warnings = world.ok(put(by_name)).warnings;
         assert!(
-            warnings.iter().any(|warning| warning.contains("anybody can call as anybody")),
+            warnings.iter().any(|warning| warning.contains("anyone can impersonate anyone")),
             "{warnings:?}"
         );
     }
@@ -117,8 +117,8 @@ fn only_what_proves_who_calls_is_believed() {
     let cases = [
         ("an audience", Issuer { audiences: Vec::new(), ..good() }),
         ("an algorithm", Issuer { algorithms: Vec::new(), ..good() }),
-        ("no key is for RS256", Issuer { algorithms: vec![Algorithm::RS256], ..good() }),
-        ("0 keys", Issuer { keys: KeySource::Fixed(Vec::new()), ..good() }),
+        ("no key supports RS256", Issuer { algorithms: vec![Algorithm::RS256], ..good() }),
+        ("number of keys (0)", Issuer { keys: KeySource::Fixed(Vec::new()), ..good() }),
         (
             "2048",
             Issuer {
@@ -128,20 +128,20 @@ fn only_what_proves_who_calls_is_believed() {
             },
         ),
         ("clocks", Issuer { leeway_s: 301, ..good() }),
-        ("blanks", Issuer { issuer: "".into(), ..good() }),
+        ("whitespace", Issuer { issuer: "".into(), ..good() }),
         (
-            "blanks",
+            "whitespace",
             Issuer {
                 subject: TokenSubject::Till { store: "store".into(), till: " ".into() },
                 ..good()
             },
         ),
         (
-            "their `nickname` themselves",
+            "their own `nickname` claim",
             Issuer { subject: TokenSubject::User("nickname".into()), ..good() },
         ),
         (
-            "their `name` themselves",
+            "their own `name` claim",
             Issuer {
                 subject: TokenSubject::Till { store: "store".into(), till: "name".into() },
                 ..good()
@@ -202,7 +202,7 @@ fn reports_know_that_tokens_let_in_an_application_without_a_key() {
         previewed(world, &revoke("key-60"))
             .warnings
             .iter()
-            .any(|warning| warning.contains("still let `application:erp` in"))
+            .any(|warning| warning.contains("`application:erp` can still authenticate"))
     };
     let sentence = |world: &World| {
         explain(

@@ -58,10 +58,10 @@ fn ag_40_the_lint_names_repeats_odd_paths_and_names_alike() {
 #[test]
 fn ag_40_what_isnt_understood_of_a_template_is_named_wherever_it_comes_in() {
     for (path, code, word) in [
-        ("/v2/a/[id]", "path_not_understood", "isn't understood"),
-        ("/v2/a/{rest+}/b", "path_tail_inside", "at the end"),
-        ("/v2/a/b%2Fc", "path_escape", "escape"),
-        ("/v2/a/{id?}", "path_optional", "left out"),
+        ("/v2/a/[id]", "path_not_understood", "unrecognised segment"),
+        ("/v2/a/{rest+}/b", "path_tail_inside", "whole last segment"),
+        ("/v2/a/b%2Fc", "path_escape", "percent-encoding"),
+        ("/v2/a/{id?}", "path_optional", "optional parameter"),
     ] {
         assert_eq!(codes(&[row(2, "GET", path, "Points")]), [format!("line 2: {code}")]);
         let mut world = World::acme();

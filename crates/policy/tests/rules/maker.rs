@@ -156,7 +156,7 @@ fn operators_are_one_person_and_wait_in_an_org_like_all() {
     let rejection = world.rejection_as(by("operator-2"), approve(proposal));
     assert!(
         rejection.code == RejectionCode::SelfApproval
-            && rejection.message.contains("revoke those credentials"),
+            && rejection.message.contains("lost their credentials, revoke those"),
         "{rejection}"
     );
     world.ok_as(by("acme-bob"), approve(proposal));
@@ -233,7 +233,7 @@ fn what_would_be_refused_is_refused_when_it_is_proposed() {
     let done = world.ok_as(by("acme-ann"), propose(stores(&["north-1"])));
     assert!(
         !done.changed
-            && done.warnings.iter().any(|warning| warning.contains("nothing is proposed")),
+            && done.warnings.iter().any(|warning| warning.contains("no proposal was created")),
         "{:?}",
         done.warnings
     );
@@ -320,7 +320,7 @@ fn the_maker_must_be_able_to_do_it_still_and_the_checker_too() {
     assert_eq!(rejection.code, RejectionCode::CredentialRefused);
     assert!(
         rejection.message.ends_with(
-            "with credential `acme-sam`, which has been revoked since: propose it again"
+            "with credential `acme-sam`, which has since been revoked: propose it again"
         ),
         "{rejection}"
     );
@@ -414,7 +414,7 @@ fn whoever_begins_to_require_approval_learns_which_credentials_let_in_who_admini
         ("nor", "`acme-nor`"),
         ("sam", "`acme-sam`"),
     ] {
-        let told = format!("`user:{user}` can sign in already, with {credentials}:");
+        let told = format!("`user:{user}` can already sign in with {credentials}:");
         assert!(warned.iter().any(|text| text.starts_with(&told)), "{told} {warned:?}");
     }
     assert!(
@@ -426,7 +426,7 @@ fn whoever_begins_to_require_approval_learns_which_credentials_let_in_who_admini
     assert_eq!(
         warned
             .iter()
-            .filter(|text| text.contains("`user:adm` can sign in already, with `acme-adm`"))
+            .filter(|text| text.contains("`user:adm` can already sign in with `acme-adm`"))
             .count(),
         1,
         "{warned:?}"
@@ -445,7 +445,7 @@ fn where_no_owner_can_sign_in_an_operator_lets_one_in_again() {
     world.ok(revoke("acme-ann"));
     let rejection = world.rejection(again[0].clone());
     assert_eq!(rejection.code, RejectionCode::ApprovalRequired, "she has another credential");
-    assert!(rejection.message.contains("revoke those credentials"), "{rejection}");
+    assert!(rejection.message.contains("lost their credentials, revoke those"), "{rejection}");
     world.ok(revoke("acme-ann-2"));
     for command in &again {
         assert_eq!(world.no(command.clone()), RejectionCode::ReasonRequired);

@@ -123,7 +123,7 @@ fn ag_9_a_name_that_is_the_id_of_another_is_refused_as_that() {
     world.ok(rename_group("night", "Old night"));
     let refused = world.rejection(create_group("Night", &[]));
     assert_eq!(refused.code, RejectionCode::NameTaken);
-    assert!(refused.message.contains("`night` has the id `Night`"), "{refused}");
+    assert!(refused.message.contains("`night` already has the id `Night`"), "{refused}");
 }
 
 #[test]

@@ -307,8 +307,7 @@ fn a_version_1_proposal_conflicts_after_the_upgrade_if_its_object_has_changed() 
 #[test]
 fn readers_see_the_command_as_it_was_sent() {
     let mut world = world_at(ClusterVersion::V2);
-    let row = UserRow { name: Some(id("Sidney")), ..UserRow::new(id("sid")) };
-    let command = put_users(PutMode::Edit, vec![row]);
+    let command = give("sid", "Care", "zone:South");
     let proposal = world.proposed("acme-ann", command.clone());
     let stored = world.acme_state().proposals[&proposal].clone();
     assert_eq!(version_needed(&Object::Proposal(stored.clone())), ClusterVersion::V2);

@@ -286,14 +286,17 @@ fn ag_40_a_code_that_lost_its_zeros_is_a_doubt_of_imports_and_no_rule() {
     let told = |world: &World, command: Command| -> Vec<String> {
         faults(&world.state, &command).into_iter().map(|fault| fault.cause).collect()
     };
-    assert!(told(&world, stores(&["12"]))[0].starts_with("there is no store `12`, but `0012`"));
+    assert!(
+        told(&world, stores(&["12"]))[0]
+            .starts_with("new store `12` resembles the existing `0012`")
+    );
     assert!(
         told(&world, put_tills(PutMode::Import, &[("0012", "1")]))[0]
-            .starts_with("there is no till `1`, but `01`")
+            .starts_with("new till `1` resembles the existing `01`")
     );
     assert!(
         told(&world, put_tills(PutMode::Import, &[("12", "01")]))[0]
-            .starts_with("there is no store `12`, but `0012`")
+            .starts_with("store `12` not found; did you mean `0012`?")
     );
     assert!(told(&world, put_stores(PutMode::Create, vec![store_row("12")])).is_empty());
     world.ok(put_stores(PutMode::Create, vec![store_row("12")]));
@@ -320,28 +323,44 @@ fn ag_40_what_differs_only_in_capitals_or_unseen_is_a_doubt_of_imports_and_no_ru
         (
             zones(&[("NORTH", "")]),
             "code",
-            "there is no zone `NORTH`, but `north`: they differ only in capitals",
+            "new zone `NORTH` resembles the existing `north`: they differ only in letter case",
         ),
-        (zones(&[("north-eASt", "")]), "code", "there is no zone `north-eASt`, but `North-East`"),
+        (
+            zones(&[("north-eASt", "")]),
+            "code",
+            "new zone `north-eASt` resembles the existing `North-East`",
+        ),
         (
             zones(&[("1", "")]),
             "code",
-            "there is no zone `1`, but `01`: spreadsheets drop leading zeros",
+            "new zone `1` resembles the existing `01`: spreadsheets drop leading zeros",
         ),
-        (concepts(&[("quayside", "")]), "code", "there is no concept `quayside`, but `Quayside`"),
-        (tills(&[("north-1", "T1")]), "code", "there is no till `T1`, but `t1`"),
+        (
+            concepts(&[("quayside", "")]),
+            "code",
+            "new concept `quayside` resembles the existing `Quayside`",
+        ),
+        (tills(&[("north-1", "T1")]), "code", "new till `T1` resembles the existing `t1`"),
         (
             put_users(PutMode::Import, vec![user_row("ann.lee", &["org"])]),
             "id",
-            "there is no user `ann.lee`, but `Ann.Lee`",
+            "new user `ann.lee` resembles the existing `Ann.Lee`",
         ),
-        (endpoint("customer"), "resource", "there is no resource `customer`, but `Customer`"),
+        (
+            endpoint("customer"),
+            "resource",
+            "new resource `customer` resembles the existing `Customer`",
+        ),
         (
             endpoint("Customer\u{200b}"),
             "resource",
-            "there is no resource `Customer\\u{200b}`, but `Customer`",
+            "new resource `Customer\\u{200b}` resembles the existing `Customer`",
         ),
-        (endpoint("Cafe\u{301}"), "resource", "there is no resource `Cafe\u{301}`, but `Café`"),
+        (
+            endpoint("Cafe\u{301}"),
+            "resource",
+            "new resource `Cafe\u{301}` resembles the existing `Café`",
+        ),
     ] {
         let found = told(command);
         assert!(

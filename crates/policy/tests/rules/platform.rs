@@ -143,14 +143,17 @@ fn um_10_a_catalogue_that_contradicts_itself_or_an_org_is_refused_with_what_is_w
         cell.narrow = Some(Narrow::Except(vec![id("GET /v2/customers/{id}")]));
     });
     let cases: [(&str, Command); 5] = [
-        ("narrowed by endpoints", narrowed),
+        ("the endpoints of a narrowing", narrowed),
         (
-            "there is no module `Loyalty+/Basic`",
+            "module `Loyalty+/Basic` not found",
             set_platform(&world, |p| p.modules.retain(|m| m.id.as_str() != "Loyalty+/Basic")),
         ),
-        ("`POS` is gone", set_platform(&world, |p| p.groups.retain(|g| g.id.as_str() != "POS"))),
         (
-            "org `acme` has a role `mine` of its own",
+            "`POS` cannot be removed",
+            set_platform(&world, |p| p.groups.retain(|g| g.id.as_str() != "POS")),
+        ),
+        (
+            "organisation `acme` already has a role `mine`",
             set_platform(&world, |p| {
                 let mut role = p.roles.last().expect("a role").clone();
                 role.id = id("mine");
@@ -160,7 +163,7 @@ fn um_10_a_catalogue_that_contradicts_itself_or_an_org_is_refused_with_what_is_w
             }),
         ),
         (
-            "org `acme` has an access group `Stand` of its own",
+            "organisation `acme` already has an access group `Stand`",
             set_platform(&world, |p| {
                 let mut group = p.groups[2].clone();
                 group.id = id("Stand");
@@ -236,7 +239,7 @@ fn ag_9_a_new_catalogue_calls_nothing_as_an_org_calls_its_own() {
         let rejection = world.rejection(command);
         assert_eq!(rejection.code, RejectionCode::CatalogueInvalid);
         assert!(
-            rejection.message.contains(&format!("org `acme` has {what} of its own")),
+            rejection.message.contains(&format!("organisation `acme` already has {what}")),
             "{rejection}"
         );
     }
@@ -259,7 +262,7 @@ fn app_6_an_endpoint_of_an_org_that_replaces_one_of_the_platform_is_told() {
     assert_eq!(replaced(&world), None);
     let warnings = world.ok(set_platform(&world, |platform| platform.endpoints = all)).warnings;
     assert!(
-        warnings.iter().any(|warning| warning.starts_with("org `acme` has endpoints")
+        warnings.iter().any(|warning| warning.starts_with("organisation `acme` has endpoints")
             && warning.ends_with(": `GET /ccadmin/v1/sites`")),
         "{warnings:?}"
     );

@@ -70,7 +70,7 @@ fn an_outcome_is_kept_for_a_day_of_replicated_time() {
     let expired = world.execute(&first).outcome;
     assert_eq!(code(&expired), Some(RejectionCode::RequestExpired));
     assert!(
-        matches!(&expired, Outcome::Rejected(no) if no.message.contains("set the clock")),
+        matches!(&expired, Outcome::Rejected(no) if no.message.contains("correct the client's clock")),
         "its maker's may be a day behind: {expired:?}"
     );
     assert_eq!(outcome_of(&world.state, &operator(), id), Known::Expired);

@@ -314,7 +314,7 @@ fn break_glass_is_prolonged_to_a_week_in_all_and_ends_early_by_another() {
     // The next command comes a second later.
     match reasoned(&mut world, break_glass(&["north-1"], "POS", 6 * DAY)).outcome {
         Outcome::Rejected(no) => {
-            let told = format!("until {} at the latest", bailiwick_policy::moment::moment(latest));
+            let told = format!("it must expire by {}", bailiwick_policy::moment::moment(latest));
             assert!(
                 no.code == RejectionCode::LifetimeInvalid && no.message.ends_with(&told),
                 "{no}"
@@ -462,7 +462,7 @@ fn a_moment_that_the_clock_has_passed_limits_nothing_new_after_clocks_were_wrong
     world.ok(crate::ac::give_at("Sellers", "ORDERS_VIEWER", &["store:north-2"]));
     let warned = world.ok(rotate("crm", 61, None, Some(HOUR))).warnings;
     assert!(
-        warned.iter().any(|one| one.contains("`key-60` goes on letting in for 2940 min")),
+        warned.iter().any(|one| one.contains("`key-60` remains valid for 2940 min")),
         "{warned:?}"
     );
 }
@@ -487,7 +487,7 @@ fn an_undo_tells_of_a_beginning_that_comes_too_early() {
     let taken = world.ok_row(agent(Verb::Remove, None));
     let told = world.ok(undo(&taken)).warnings;
     assert!(
-        told.iter().any(|line| line.contains("begin at once") && line.ends_with("`user:bob`")),
+        told.iter().any(|line| line.contains("start immediately") && line.ends_with("`user:bob`")),
         "{told:?}"
     );
 }

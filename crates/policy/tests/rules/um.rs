@@ -278,7 +278,7 @@ fn um_9_a_set_that_is_taken_away_at_a_place_goes_from_all_below() {
     assert!(!done.changed && done.warnings.len() == 1, "{:?}", done.warnings);
     assert!(
         done.warnings[0].contains(
-            "still has permission set `care` at `zone:North`, and so perhaps at `store:north-1`"
+            "still has permission set `care` at `zone:North`, which may include `store:north-1`"
         ),
         "{:?}",
         done.warnings
@@ -290,7 +290,7 @@ fn um_9_a_set_that_is_taken_away_at_a_place_goes_from_all_below() {
     let done = world.ok(take(&["zone:North"]));
     assert!(
         done.changed
-            && done.warnings[0].contains("at `concept:Outlet`, and so perhaps at `zone:North`"),
+            && done.warnings[0].contains("at `concept:Outlet`, which may include `zone:North`"),
         "{:?}",
         done.warnings
     );
@@ -433,7 +433,7 @@ fn um_14_a_set_is_made_from_another_without_what_is_not_on_offer() {
     let mut world = people();
     let done = world.ok(clone_set("My creators", "MemberCare Create"));
     let all: String = done.warnings.join("; ");
-    assert!(all.contains("`Member Care/Customer Cards` V is left out"), "{all}");
+    assert!(all.contains("`Member Care/Customer Cards` V was not copied"), "{all}");
     let set = &world.acme_state().sets["my-creators"];
     let cards = set
         .grants
@@ -640,7 +640,7 @@ fn um_23_an_invitation_warns_without_a_contact_and_is_good_for_once() {
     // Whoever intercepted an earlier code is still let in.
     let warned = world.ok(invite("sam", "code-2", 71, 60_000)).warnings;
     assert!(
-        matches!(&warned[..], [one] if one.contains("can sign in already, with `acme-sam`")),
+        matches!(&warned[..], [one] if one.contains("can already sign in with `acme-sam`")),
         "{warned:?}"
     );
     // The code of an invitation can only be redeemed, and permits nothing else.
@@ -825,7 +825,7 @@ fn um_23_whoever_raises_a_user_learns_which_credentials_that_user_has() {
     world.ok_as(by("code-2"), redeem("pats-own", 73));
     let warned = world.ok(retyped("pat", UserType::Owner)).warnings;
     assert!(
-        matches!(&warned[..], [one] if one.contains("`user:pat` can sign in already, with `kept`, `pats-own`")),
+        matches!(&warned[..], [one] if one.contains("`user:pat` can already sign in with `kept`, `pats-own`")),
         "{warned:?}"
     );
     assert!(
@@ -848,7 +848,7 @@ fn um_23_whoever_raises_a_user_learns_which_credentials_that_user_has() {
     let raised = names.iter().map(|name| typed(UserType::Admin, UserRow::new(id(name)))).collect();
     let warned = world.ok(put_users(PutMode::Edit, raised)).warnings;
     assert_eq!(warned.len(), 6, "{warned:?}");
-    assert!(warned[5].contains("others who can sign in already: 3"), "{warned:?}");
+    assert!(warned[5].contains("other users who can already sign in: 3"), "{warned:?}");
 }
 
 #[test]

@@ -471,7 +471,7 @@ fn nobody_takes_their_own_last_right_to_administer() {
     let rejection = world.rejection_as(by("acme-ann"), demote(UserType::Admin));
     assert!(
         rejection.code == RejectionCode::LastOwner
-            && rejection.message.contains("let them sign in first"),
+            && rejection.message.contains("have them sign in first"),
         "{rejection}"
     );
     world.clone().ok(demote(UserType::Admin));

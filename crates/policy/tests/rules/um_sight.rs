@@ -243,7 +243,7 @@ fn um_2_a_grant_outside_the_users_own_places_warns() {
         applications: Vec::new(),
     };
     assert!(world.ok(control("zone:South")).warnings.is_empty(), "nobody has it yet");
-    let told = "access control `clerks` at zone:South has no effect for `user:sam`: it lies outside their own places";
+    let told = "access control `clerks` at zone:South has no effect for `user:sam`, because that is outside their own places";
     let mut warns =
         |command| world.ok(command).warnings.iter().map(ToString::to_string).collect::<Vec<_>>();
     assert_eq!(warns(join(Verb::Add, "sam")), [told]);

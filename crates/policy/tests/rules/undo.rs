@@ -109,7 +109,7 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     let taken = world.ok_row(rename("second", "OTHER"));
     let rejection = world.rejection(undo(&given_up));
     assert_eq!(rejection.code, RejectionCode::NameTaken);
-    assert!(rejection.message.contains("`second` has the name"), "{rejection}");
+    assert!(rejection.message.contains("`second` already has the name"), "{rejection}");
     // The same by a file that leaves the other group as it is. It is accepted if the other group is renamed in the same
     // file.
     let mut document = Document::of(world.acme_state());

@@ -123,7 +123,14 @@ impl World {
     }
 
     pub fn execute(&mut self, envelope: &Envelope) -> Executed {
-        execute(&mut self.state, envelope)
+        let executed = execute(&mut self.state, envelope);
+        match &executed.outcome {
+            Outcome::Rejected(rejection) => assert_client_neutral(&rejection.message),
+            Outcome::Committed { warnings, .. } => {
+                warnings.iter().for_each(|warning| assert_client_neutral(warning));
+            }
+        }
+        executed
     }
 
     #[track_caller]
@@ -197,6 +204,17 @@ impl World {
     pub fn viewer(&self, credential: &str) -> Viewer {
         Viewer::of_credential(&self.state, &id(credential)).expect("a credential that lets in")
     }
+}
+
+/// Messages reach every kind of client, so they must not name flags or commands of the CLI. This
+/// checks every message that any test provokes.
+fn assert_client_neutral(message: &str) {
+    let has_flag = message.match_indices("--").any(|(at, _)| {
+        message[..at].ends_with([' ', '`'])
+            && message[at + 2..].starts_with(|next: char| next.is_ascii_lowercase())
+    });
+    let has_command = message.contains("`bailiwick ") || message.contains(" list`");
+    assert!(!has_flag && !has_command, "the message refers to the CLI: {message}");
 }
 
 /// The result of an accepted command.

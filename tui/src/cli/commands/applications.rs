@@ -132,7 +132,7 @@ pub(crate) async fn default_role_note<A: Api>(
     let endpoints = counted(rights.can.endpoints.len() as u64, "endpoint");
     Some(format!(
         "the application can call {endpoints}: run `bailiwick what-can --subject {subject}` to \
-         list them"
+         list them; `--role` and `--no-roles` avoid the default role"
     ))
 }
 

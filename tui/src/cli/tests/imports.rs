@@ -46,8 +46,8 @@ fn ag_40_five_faults_each_by_line_column_and_cause_and_nothing_is_applied() {
     let seen = bailiwick(&fake, &format!("import stores {name} --errors {}", errors.display()));
     assert_eq!(seen.exit, Exit::Failed);
     let expected = [
-        "4: code: `Pop 3` is no store code: it must start with a lower-case letter or a digit",
-        "6: zone: there is no zone `nrth`",
+        "4: code: invalid store code `Pop 3`: must start with a lower-case letter or a digit",
+        "6: zone: zone `nrth` not found",
         "8: code: duplicate `pop-2`: line 3 has a different name, external_ids, latitude, \
          longitude",
         "9: concept: the row has only 4 of 10 columns",
@@ -226,7 +226,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
     let path = file(&fake, "s.csv", &stores(4_500));
     let conflict = RejectionBody {
         code: "zone_unknown".to_owned(),
-        message: "there is no zone `north`".to_owned(),
+        message: "zone `north` not found".to_owned(),
         ..RejectionBody::default()
     };
     fake.writes.borrow_mut().extend([None, Some(SubmitOutcome::Rejected(conflict))]);
@@ -404,7 +404,7 @@ fn what_a_file_shows_by_itself_is_told_even_without_a_cluster() {
             Exit::Failed,
             format!(
                 "could not validate the remaining rows against the cluster: no node answered in \
-                 time\n{path}:2: code: `A` is no store code: it must start with a lower-case \
+                 time\n{path}:2: code: invalid store code `A`: must start with a lower-case \
                  letter or a digit\n1 validation error: nothing was applied\n"
             )
         )

@@ -653,7 +653,7 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_closes_what_is_below() {
     done(&fake, "suspend concept quayside");
     let none = bailiwick(&fake, "suspend zone west");
     assert!(
-        none.exit == Exit::Failed && none.stderr.contains("there is no zone"),
+        none.exit == Exit::Failed && none.stderr.contains("zone `west` not found"),
         "{}",
         none.stderr
     );

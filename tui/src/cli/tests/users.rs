@@ -44,7 +44,7 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
          concept or store",
         "4: groupName: user group `Nobodies` not found: create it with `bailiwick user-group \
          create`",
-        "5: accessibleEntities: there is no zone `nowhere`",
+        "5: accessibleEntities: zone `nowhere` not found",
         "6: accessibleEntities: invalid place `till:a/b`: expected `org`, `zone:CODE`, \
          `concept:CODE` or `store:CODE`",
         "6: userType: invalid user type `king`: expected standard, admin or owner",

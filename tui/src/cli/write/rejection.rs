@@ -1,6 +1,5 @@
 //! Presents rejections, with a hint that names a command of this program.
 
-use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::RejectionBody;
 use serde::Serialize;
 
@@ -20,11 +19,9 @@ impl<'a> From<&'a RejectionBody> for RejectionJson<'a> {
 
 /// Formats a rejection as text.
 pub fn rejection(body: &RejectionBody) -> String {
-    // The message for this code already names the command.
-    let has_hint = body.code == RejectionCode::IssuerUnknown.as_str();
     match remedy(&body.code) {
-        Some(remedy) if !has_hint => format!("rejected: {body}; {remedy}"),
-        _ => format!("rejected: {body}"),
+        Some(remedy) => format!("rejected: {body}; {remedy}"),
+        None => format!("rejected: {body}"),
     }
 }
 
@@ -45,6 +42,15 @@ fn remedy(code: &str) -> Option<&'static str> {
         "application_unknown" => Some("see `bailiwick application list`"),
         "credential_unknown" => Some("see `bailiwick credential list`"),
         "set_unknown" => Some("see `bailiwick permission-set list`"),
+        "user_group_unknown" => Some("see `bailiwick user-group list`"),
+        "control_unknown" => Some("see `bailiwick access-control list`"),
+        "scope_unknown" => Some("see `bailiwick scope list`"),
+        "role_unknown" | "right_unknown" => Some("see `bailiwick role list`"),
+        "permission_unavailable" => Some("see `bailiwick permission-set modules`"),
+        "narrow_invalid" => Some("see `bailiwick endpoint list --resource RESOURCE`"),
+        "forbidden" => Some("run `bailiwick whoami` to see your rights and whom to ask"),
+        "reason_required" => Some("give one with `--reason`"),
+        "version_required" => Some("see `bailiwick cluster upgrade --dry-run`"),
         "place_required" => Some("specify a place with `--place`, such as `--place zone:north`"),
         "issuer_unknown" => Some("see `bailiwick issuer list`"),
         "host_not_allowed" => {
@@ -76,7 +82,7 @@ mod tests {
             rejection(&RejectionBody { code, message, ..RejectionBody::default() })
                 .contains("`bailiwick ")
         };
-        assert!(has_hint("group_unknown", "there is no group `Price list`"));
-        assert!(!has_hint("issuer_unknown", "reworded"));
+        assert!(has_hint("group_unknown", "access group `Price list` not found"));
+        assert!(!has_hint("name_taken", "access group `Price list` not found"));
     }
 }

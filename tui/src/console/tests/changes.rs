@@ -124,7 +124,10 @@ fn the_confirmation_repeats_a_warning_with_its_fix_even_on_a_small_screen() {
     driver.size(80, 24);
     driver.press("p enter");
     let Some(Overlay::Confirm(_)) = driver.model.overlay else { panic!("{}", driver.screen()) };
-    assert_shows(&driver, &["│ ▲ `user:tess` reaches nothing of", "│   ↳ Fix: add the place"]);
+    assert_shows(
+        &driver,
+        &["│ ▲ The assignment gives `user:tess` no access at", "│   ↳ Fix: add the place"],
+    );
     driver.size(60, 15);
     driver.press("pgdn");
     assert_shows(&driver, &["│   ↳ Fix: add the place", "Apply (y)"]);

@@ -76,7 +76,7 @@ fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
     driver.press("p");
     let screen = driver.screen();
     assert!(
-        screen.contains("there is no store `east-1`")
+        screen.contains("store `east-1` not found")
             && screen.contains("Press m to continue without the deleted stores"),
         "{screen}"
     );

@@ -61,8 +61,8 @@ pub(crate) fn check(
     if excess.is_empty() {
         return Ok(());
     }
-    let message = "this gives what you don't hold yourself, or where or for as long as you don't \
-                   hold it: ask somebody who does";
+    let message = "this change grants access that you do not hold yourself at these places or for \
+                   this period: ask someone who does";
     Err(Rejection::new(RejectionCode::DelegationExceedsOwn, message).with_examples(excess))
 }
 

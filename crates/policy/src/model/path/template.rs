@@ -57,21 +57,26 @@ impl TemplateNote {
             Self::LeadingSlashMissing => "leading slash added",
             Self::EmptySegment => "empty segment dropped",
             Self::Query => "query dropped",
-            Self::BracesUnbalanced => "braces don't balance: kept, matches nothing",
+            Self::BracesUnbalanced => "unbalanced braces: the template matches no path",
             Self::BracesDoubled => "doubled braces read as one parameter",
-            Self::MixedSegment => "a parameter runs into what follows it: is a slash missing?",
-            Self::DotSegment => "a segment `.` or `..`: kept, matches nothing",
+            Self::MixedSegment => {
+                "a parameter is followed by text in the same segment: a slash may be missing"
+            }
+            Self::DotSegment => "`.` or `..` segment: the template matches no path",
             Self::Optional => {
-                "a parameter that may be left out is read as one that is there: add the path without it as an endpoint of its own"
+                "an optional parameter is treated as required: add the path without it as a \
+                 separate endpoint"
             }
             Self::TailInside => {
-                "only a whole segment at the end can take all that follows: kept, matches nothing"
+                "a catch-all must be the whole last segment: the template matches no path"
             }
             Self::Escape => {
-                "an escape is broken, or hides a sign that no segment can have: kept, matches nothing"
+                "invalid percent-encoding, or an encoded character that segments cannot contain: \
+                 the template matches no path"
             }
             Self::NotUnderstood => {
-                "a segment isn't understood: kept, matches nothing; write `{name}` for one segment, `{name+}` for all that follow"
+                "unrecognised segment: the template matches no path; use `{name}` for one \
+                 segment, or `{name+}` for all remaining segments"
             }
         }
     }
@@ -262,10 +267,12 @@ pub fn template(raw: &str) -> Result<Template, &'static str> {
         return Err("the path is longer than 4,096 bytes");
     }
     if raw.chars().any(char::is_control) {
-        return Err("the path has control characters");
+        return Err("the path contains control characters");
     }
     if names_server(raw) {
-        return Err("write the path without the server, as in `/orders/{id}`");
+        return Err(
+            "the path must not include a scheme or host: expected a path such as `/orders/{id}`",
+        );
     }
     let mut notes = Vec::new();
     let mut note = |n: TemplateNote| {
@@ -526,10 +533,7 @@ mod tests {
         for whole in
             ["{{baseUrl}}/orders/{{id}}", "https://host/orders", "{scheme}://{host}/orders"]
         {
-            assert!(
-                template(whole).is_err_and(|why| why.contains("without the server")),
-                "{whole}"
-            );
+            assert!(template(whole).is_err_and(|why| why.contains("scheme or host")), "{whole}");
         }
         // What was stored of them before they were refused is read as then.
         for (stored, canonical) in

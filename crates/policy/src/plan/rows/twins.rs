@@ -20,28 +20,27 @@ use crate::model::state::OrgState;
 const ZEROS_MAX: usize = 12;
 /// Number of spellings that are followed from letter to letter. An org could have thousands, and each would cost every row its steps.
 const SPELLINGS_MAX: usize = 16;
-const ZEROS_DROPPED: &str = "spreadsheets drop leading zeros unless the column has the format Text";
+const ZEROS_DROPPED: &str =
+    "spreadsheets drop leading zeros unless the column is formatted as Text";
 
 /// Adds a fault for each row of an import that would create such a twin, and a hint to faults about unknown stores.
 pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault>) {
-    let mut doubt = |row: usize,
-                     column: &'static str,
-                     what: &str,
-                     new: &str,
-                     present: Option<&str>| {
-        let Some(present) = present else { return };
-        let is_number = new.bytes().all(|byte| byte.is_ascii_digit());
-        let why = if is_number {
-            ZEROS_DROPPED
-        } else {
-            "they differ only in capitals, or in what can't be seen"
+    let mut doubt =
+        |row: usize, column: &'static str, what: &str, new: &str, present: Option<&str>| {
+            let Some(present) = present else { return };
+            let is_number = new.bytes().all(|byte| byte.is_ascii_digit());
+            let why = if is_number {
+                ZEROS_DROPPED
+            } else {
+                "they differ only in letter case or invisible characters"
+            };
+            let (new, present) = (shown(new), shown(present));
+            let cause = format!(
+                "new {what} `{new}` resembles the existing `{present}`: {why}; if both are \
+                 intended, create the new {what} individually"
+            );
+            faults.push(RowFault { row, column, code: RejectionCode::KeyRepeated, cause });
         };
-        let (new, present) = (shown(new), shown(present));
-        let cause = format!(
-            "there is no {what} `{new}`, but `{present}`: {why}; if both are meant, `bailiwick {what} create` makes the new one"
-        );
-        faults.push(RowFault { row, column, code: RejectionCode::KeyRepeated, cause });
-    };
     let store = |code: &StoreCode| twin(code.as_str(), &|from| first(&org.stores, from));
     let mut named: Vec<&StoreCode> = Vec::new();
     match command {
@@ -101,7 +100,7 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
     }
     for fault in faults.iter_mut().filter(|fault| fault.code == RejectionCode::StoreUnknown) {
         if let Some(present) = named.get(fault.row).and_then(|code| store(code)) {
-            fault.cause.push_str(&format!(", but `{present}`: {ZEROS_DROPPED}"));
+            fault.cause.push_str(&format!("; did you mean `{present}`? ({ZEROS_DROPPED})"));
         }
     }
 }

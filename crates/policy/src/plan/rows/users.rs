@@ -79,7 +79,7 @@ fn check_user(
         && user.audience() != audience
     {
         let cause = format!(
-            "`user:{}` is of the {} audience, which never changes: make another user",
+            "`user:{}` has the {} audience, which cannot be changed: create a new user",
             row.id,
             user.audience()
         );
@@ -89,14 +89,16 @@ fn check_user(
     let (user_type, more) = row.applied_to(present, mode);
     if more.audience == Audience::Customer && user_type != UserType::Standard {
         let cause = format!(
-            "`user:{}` is a customer and can't be {user_type}: admins and owners are the org's own people",
+            "`user:{}` is a customer and cannot have the type {user_type}: only employees can be \
+             admins or owners",
             row.id
         );
         faults.add(at, "user_type", RejectionCode::AudienceMismatch, cause);
     }
     if more.places.is_empty() && user_type != UserType::Owner {
         let cause = format!(
-            "`user:{}` is {user_type} and needs a place to act at: `org`, a zone, a concept or a store",
+            "`user:{}` has the type {user_type} and requires a place: `org`, a zone, a concept \
+             or a store",
             row.id
         );
         faults.add(at, "places", RejectionCode::PlaceRequired, cause);
@@ -107,7 +109,12 @@ fn check_user(
     }
     for grant in &more.sets {
         if let Err(no) = crate::plan::sets::may_hold(state, org, user_type, &grant.set) {
-            faults.add(at, "user_type", no.code, format!("{}: take it away first", no.message));
+            faults.add(
+                at,
+                "user_type",
+                no.code,
+                format!("{}: remove the assignment first", no.message),
+            );
         }
     }
 }
@@ -160,9 +167,11 @@ fn address(
 /// Checks that an e-mail address has text before and after a single `@`, and no blanks. Whether mail arrives there isn't
 /// checked.
 fn email_fits(email: &str) -> Result<(), String> {
-    let no = |why: &str| Err(format!("`{}` is no address: {why}", shown(email)));
+    let no = |why: &str| Err(format!("invalid email address `{}`: {why}", shown(email)));
     match email.split_once('@') {
-        _long if email.chars().count() > EMAIL_CHARS_MAX => no("it is longer than 254 characters"),
+        _long if email.chars().count() > EMAIL_CHARS_MAX => {
+            no("must be at most 254 characters long")
+        }
         Some((local, domain))
             if !local.is_empty() && !domain.is_empty() && !domain.contains('@') =>
         {
@@ -171,9 +180,13 @@ fn email_fits(email: &str) -> Result<(), String> {
                     || c.is_control()
                     || crate::model::name::is_bidirectional_control(c)
             };
-            if email.chars().any(odd) { no("it has blanks or control characters") } else { Ok(()) }
+            if email.chars().any(odd) {
+                no("must not contain whitespace or control characters")
+            } else {
+                Ok(())
+            }
         }
-        Some(_) | None => no("it is NAME@DOMAIN"),
+        Some(_) | None => no("expected NAME@DOMAIN"),
     }
 }
 
