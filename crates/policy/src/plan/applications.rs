@@ -307,7 +307,7 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
             return no(RejectionCode::InternalOnlyRole, message);
         }
         roles::find(platform, org.new, &grant.role.as_str().into())?;
-        super::users::bounds_fit(grant.bounds)?;
+        super::users::validate_bounds(grant.bounds)?;
     }
     few("scopes", application.scopes.len())?;
     let had: &[ScopeId] = old.map_or(&[], |old| &old.scopes);

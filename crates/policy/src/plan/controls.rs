@@ -219,7 +219,7 @@ pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rej
         .flatten()
         .filter_map(|group| org.new.user_groups.get(group))
     {
-        super::user_groups::scopes_fit(org, group)?;
+        super::user_groups::check_scope_count(org, group)?;
     }
     let had: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
     if scopes::known(org.after, org.new, &control.scopes, had)? == *control.scopes {

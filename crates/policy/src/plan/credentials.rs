@@ -50,8 +50,8 @@ pub(super) fn create(
         CredentialKind::User { org, user } => {
             let record =
                 org_of(draft.state, org)?.users.get(user).ok_or_else(|| not_found::user(user))?;
-            super::users::signs_in(record)?;
-            warn_of_its_maker(draft, org_of(draft.state, org)?, user);
+            super::users::check_can_sign_in(record)?;
+            warn_of_requester_access(draft, org_of(draft.state, org)?, user);
         }
     }
     put(draft, id, label, kind, secret, Bounds::ALWAYS)
@@ -369,7 +369,7 @@ pub(super) fn is_open_invitation(credential: &Credential) -> bool {
 }
 
 /// Tells whoever approves a way in that its maker has it too.
-pub(super) fn warn_of_its_maker(draft: &mut Draft<'_>, org: &OrgState, user: &UserId) {
+pub(super) fn warn_of_requester_access(draft: &mut Draft<'_>, org: &OrgState, user: &UserId) {
     if org.approval_required() {
         draft.warn(format!(
             "the requester knows the code or token, and could sign in as `user:{user}` with it"

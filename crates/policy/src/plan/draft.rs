@@ -113,11 +113,11 @@ impl<'a> Draft<'a> {
     /// Adds the changes, reads and warnings of another plan on the same state.
     pub(super) fn take(&mut self, plan: Plan) {
         self.changes.extend(plan.changes);
-        self.rest_on(plan.reads, plan.warnings);
+        self.depend_on(plan.reads, plan.warnings);
     }
 
     /// Adds the reads and warnings of another plan, without its changes.
-    pub(super) fn rest_on(&mut self, reads: Vec<(ObjectId, Revision)>, warnings: Vec<Arc<str>>) {
+    pub(super) fn depend_on(&mut self, reads: Vec<(ObjectId, Revision)>, warnings: Vec<Arc<str>>) {
         self.reads.extend(reads);
         self.warnings.extend(warnings);
     }

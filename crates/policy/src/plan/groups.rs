@@ -346,7 +346,11 @@ fn merged(org: &OrgState, present: &[Grant], cells: &[Grant]) -> Result<Vec<Gran
 
 /// Warnings about cells of changed groups that no command would make: their resource is unknown (AG-9), or they are narrowed by
 /// endpoints of others. In a policy file that is a typing error, or what an org has had since these were removed.
-pub(super) fn strange_cells(old: &OrgState, new: &OrgState, changes: &[Change]) -> Vec<Arc<str>> {
+pub(super) fn invalid_cell_warnings(
+    old: &OrgState,
+    new: &OrgState,
+    changes: &[Change],
+) -> Vec<Arc<str>> {
     let changed = changes.iter().filter_map(|change| {
         if let Some(Object::Group(group)) = &change.after { Some(group) } else { None }
     });

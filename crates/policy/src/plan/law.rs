@@ -135,10 +135,10 @@ impl Transition<'_> {
             }
         }
         if trees {
-            rows::trees_hold(self.new)?;
+            rows::validate_trees(self.new)?;
         }
         if members {
-            user_groups::members_fit(self)?;
+            user_groups::check_member_count(self)?;
         }
         scopes::validate_use(self, changes)?;
         let gone = changes
@@ -182,7 +182,7 @@ impl Transition<'_> {
                     return Err(not_found::place(&Place::Concept(concept.clone())));
                 }
                 groups::is_allocatable(self.new, store.group.as_ref())?;
-                rows::details_fit(store)
+                rows::validate_details(store)
             }
             Object::Till(till) if !self.new.stores.contains_key(&till.store) => {
                 Err(not_found::store(&till.store))
@@ -224,7 +224,7 @@ impl Transition<'_> {
                 text("contact", settings.contact.as_deref().unwrap_or_default())?;
                 issuers::validate(self, settings)?;
                 if settings.approval_required && !self.old.approval_required() {
-                    proposals::two_approve(self.after, self.new)
+                    proposals::check_two_approvers(self.after, self.new)
                 } else {
                     Ok(())
                 }

@@ -100,7 +100,7 @@ fn planned(
 ) -> Result<Plan, Rejection> {
     let actor_label = authorize::authorize(state, envelope)?;
     if matches!(origin, Origin::Direct) {
-        proposals::waits_for_none(state, envelope)?;
+        proposals::check_approval_not_required(state, envelope)?;
     }
     check_reads(state, envelope)?;
     if let Some(reason) = &envelope.reason {
@@ -305,14 +305,18 @@ fn planned(
             version_gate::check(state.cluster_version, &plan.changes)?;
         }
         if let Command::Apply { org: code, .. } = &envelope.command {
-            plan.warnings.extend(groups::strange_cells(
+            plan.warnings.extend(groups::invalid_cell_warnings(
                 org(state, code)?,
                 org(&after, code)?,
                 &plan.changes,
             ));
         }
         authorize::check_self_lockout(state, &after, &envelope.actor)?;
-        plan.warnings.extend(proposals::too_few_left(state, &after, &envelope.command));
+        plan.warnings.extend(proposals::warn_of_too_few_approvers(
+            state,
+            &after,
+            &envelope.command,
+        ));
         plan.after = Some(after);
     }
     plan.warnings.extend(out_of_reach::warnings(state, &plan.changes, &envelope.actor));

@@ -133,7 +133,7 @@ pub(super) fn revert(
     // This is checked first, so that an entry that can never be undone is reported as such, whatever has changed since.
     changes.iter().try_for_each(|change| undoable(of, change))?;
     let org = one_org(changes)?;
-    as_seen(
+    check_unchanged(
         draft.state,
         changes,
         &format!(
@@ -147,13 +147,13 @@ pub(super) fn revert(
     stores_ending_break_glass(changes)
         .into_iter()
         .for_each(|store| time::settle(draft, &org, store));
-    tell_lost(draft, &org, of, changes);
-    tell_passed(draft, changes);
+    warn_of_unrestored(draft, &org, of, changes);
+    warn_of_elapsed_bounds(draft, changes);
     Ok(())
 }
 
 /// Warns of those whom the entry removed and who stay away. The ids that it retired come back with all others.
-fn tell_lost(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Change]) {
+fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Change]) {
     let state = draft.state;
     let back: BTreeSet<ObjectId> = changes.iter().filter_map(Change::id).collect();
     let retired = state
@@ -187,7 +187,7 @@ pub(super) fn apply(
             format!("a change belongs to an organisation other than `{org}`"),
         ));
     }
-    as_seen(
+    check_unchanged(
         draft.state,
         changes,
         "the policy has changed since the differences were computed: compute them again",
@@ -220,7 +220,7 @@ pub(super) fn apply(
         .for_each(|store| time::settle(draft, org, store));
     let shut_out = shut_out(draft.state, changes);
     tell(draft, changes, &shut_out);
-    tell_passed(draft, changes);
+    warn_of_elapsed_bounds(draft, changes);
     shut_out.into_iter().for_each(|credential| draft.put(Object::Credential(credential)));
     Ok(())
 }
@@ -276,7 +276,7 @@ fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
 }
 
 /// Checks that every object is as the changes expect it, no matter who changed it when.
-fn as_seen(state: &State, changes: &[Change], otherwise: &str) -> Result<(), Rejection> {
+fn check_unchanged(state: &State, changes: &[Change], otherwise: &str) -> Result<(), Rejection> {
     let blank = |object: Option<Object>| {
         object.map(|mut object| {
             *object.meta_mut() = Meta::default();
@@ -380,7 +380,7 @@ fn tell(draft: &mut Draft<'_>, changes: &[Change], shut_out: &[Arc<Credential>])
 
 /// Warns of new assignments that have ended already, and of those that begin too early, because the clock that judges them is ahead. They
 /// are made all the same: an export can have them, and makes an equal org.
-fn tell_passed(draft: &mut Draft<'_>, changes: &[Change]) {
+fn warn_of_elapsed_bounds(draft: &mut Draft<'_>, changes: &[Change]) {
     let limits = |object: &Option<Object>| object.as_ref().map(bounds_of).unwrap_or_default();
     let (now, clock) = (draft.now(), draft.later(0));
     let mut tell = |message: &str, is_meant: &dyn Fn(&Bounds) -> bool| {

@@ -1,7 +1,7 @@
 //! Proposals: in an org that requires it, a change takes effect only when a second person approves it.
 //!
 //! A command is planned when it is proposed, so that its proposer learns at once if it would be refused. It is planned again
-//! when it is approved, on the state at that moment, with both the proposer's and the approver's rights (see `patch`). `waits` lists the
+//! when it is approved, on the state at that moment, with both the proposer's and the approver's rights (see `patch`). `needs_approval` lists the
 //! commands that need no approval, with the reasons.
 
 use std::sync::Arc;
@@ -18,15 +18,18 @@ use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 
-/// What to do if an org has owners, and none of them can get at what lets them in.
-const KEYS_LOST: &str = "if the organisation's owners have lost their credentials, revoke those \
+/// How to recover if no owner of an organisation can use their credentials.
+const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost their credentials, revoke those \
                          so that an operator can invite an owner without approval";
 
 /// Refuses a command that needs approval and doesn't come from a proposal.
-pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), Rejection> {
+pub(super) fn check_approval_not_required(
+    state: &State,
+    envelope: &Envelope,
+) -> Result<(), Rejection> {
     let command = &envelope.command;
     let Some(org) = command.org().and_then(|org| state.orgs.get(org)) else { return Ok(()) };
-    if !org.approval_required() || !waits(command) {
+    if !org.approval_required() || !needs_approval(command) {
         return Ok(());
     }
     let is_operator = || {
@@ -38,7 +41,7 @@ pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), R
         org.org.org,
         command.name()
     );
-    if lets_an_owner_in(org, command) && is_operator() {
+    if restores_owner_access(org, command) && is_operator() {
         // Nobody is left who could approve it.
         if state.owners_who_sign_in(org).next().is_none() {
             return match envelope.reason.as_deref() {
@@ -50,13 +53,13 @@ pub(super) fn waits_for_none(state: &State, envelope: &Envelope) -> Result<(), R
                 )),
             };
         }
-        message = format!("{message}; {KEYS_LOST}");
+        message = format!("{message}; {LOST_CREDENTIALS_HINT}");
     }
     Err(Rejection::new(RejectionCode::ApprovalRequired, message))
 }
 
-/// Whether a command can let an owner in again: it resumes the org or an owner, or invites an owner.
-fn lets_an_owner_in(org: &OrgState, command: &Command) -> bool {
+/// Whether a command resumes the organisation or an owner, or invites an owner.
+fn restores_owner_access(org: &OrgState, command: &Command) -> bool {
     match command {
         Command::Resume { target: ObjectId::Org(_) } => true,
         Command::Resume { target: ObjectId::User(_, user) } | Command::Invite { user, .. } => {
@@ -67,7 +70,7 @@ fn lets_an_owner_in(org: &OrgState, command: &Command) -> bool {
 }
 
 /// Whether a command waits for approval where that is required.
-fn waits(command: &Command) -> bool {
+fn needs_approval(command: &Command) -> bool {
     match command {
         // People can't send these commands.
         Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. } => {
@@ -77,7 +80,7 @@ fn waits(command: &Command) -> bool {
         Command::CreateOrg { .. } | Command::RetireNode { .. } | Command::SetPlatform { .. } => {
             false
         }
-        // Stopping harm must not wait. Going on again can.
+        // Blocking access is urgent, but restoring it is not.
         Command::Suspend { .. }
         | Command::SetStoresActive { active: false, .. }
         | Command::RevokeCredential { .. }
@@ -138,8 +141,12 @@ fn waits(command: &Command) -> bool {
     }
 }
 
-/// Warns of stopping somebody without whom changes can't be approved any more.
-pub(super) fn too_few_left(state: &State, after: &State, command: &Command) -> Option<Arc<str>> {
+/// Warns if a suspension or revocation leaves too few owners to approve changes.
+pub(super) fn warn_of_too_few_approvers(
+    state: &State,
+    after: &State,
+    command: &Command,
+) -> Option<Arc<str>> {
     let code = match command {
         Command::Suspend { target } => target.org(),
         Command::RevokeCredential { id } => {
@@ -163,7 +170,7 @@ pub(super) fn too_few_left(state: &State, after: &State, command: &Command) -> O
 
 /// Checks that at least two owners can sign in, so that they can approve each other's changes. Applies when an org begins to
 /// require approval.
-pub(super) fn two_approve(state: &State, org: &OrgState) -> Result<(), Rejection> {
+pub(super) fn check_two_approvers(state: &State, org: &OrgState) -> Result<(), Rejection> {
     let code = &org.org.org;
     let owners = state.owners_who_sign_in(org).take(2).count();
     if owners >= 2 {
@@ -219,7 +226,7 @@ pub(super) fn propose(
         draft.warn("the change would have no effect, so no proposal was created");
         return Ok(());
     }
-    draft.rest_on(plan.reads, plan.warnings);
+    draft.depend_on(plan.reads, plan.warnings);
     let proposal = Proposal {
         org: org.clone(),
         id: envelope.request_id,
@@ -301,9 +308,9 @@ pub(super) fn approve(
     org: &OrgCode,
     id: RequestId,
 ) -> Result<(), Rejection> {
-    let (proposal, checker) = found(draft.state, &envelope.actor, org, id)?;
-    if proposal.is_by(&checker.kind) {
-        return Err(own(&proposal, "ask someone else to approve it, or withdraw it"));
+    let (proposal, reviewer) = find_visible(draft.state, &envelope.actor, org, id)?;
+    if proposal.is_by(&reviewer.kind) {
+        return Err(self_approval(&proposal, "ask someone else to approve it, or withdraw it"));
     }
     let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
     // The approver must be allowed to run the command too, and sees no more in its warnings than they may.
@@ -321,7 +328,7 @@ pub(super) fn approve(
     )
     .map_err(|rejection| {
         let by = &proposal.meta.created_by;
-        // A credential is revoked when somebody else may have it, so what it proposed isn't taken for its holder's word.
+        // A revoked credential may have been stolen, so its proposals are not trusted.
         let is_revoked =
             draft.state.credentials.get(&proposal.maker).is_some_and(|maker| maker.revoked);
         let message = if is_revoked {
@@ -350,13 +357,13 @@ pub(super) fn decline(
     org: &OrgCode,
     id: RequestId,
 ) -> Result<(), Rejection> {
-    let (proposal, checker) = found(draft.state, &envelope.actor, org, id)?;
-    if proposal.is_by(&checker.kind) {
-        return Err(own(&proposal, "withdraw it instead"));
+    let (proposal, reviewer) = find_visible(draft.state, &envelope.actor, org, id)?;
+    if proposal.is_by(&reviewer.kind) {
+        return Err(self_approval(&proposal, "withdraw it instead"));
     }
     let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
     authorize::authorize(draft.state, &as_of(envelope.actor.clone()))?;
-    // Whoever couldn't make the change has no say in it, unless its maker couldn't make it any more either.
+    // Declining requires the right to make the change, unless the proposer has lost it too.
     if let Err(no) = planned(
         draft.state,
         &as_of(envelope.actor.clone()),
@@ -389,7 +396,7 @@ pub(super) fn withdraw(
     org: &OrgCode,
     id: RequestId,
 ) -> Result<(), Rejection> {
-    let (proposal, person) = found(draft.state, &envelope.actor, org, id)?;
+    let (proposal, person) = find_visible(draft.state, &envelope.actor, org, id)?;
     if !proposal.is_by(&person.kind) {
         let message = format!(
             "only the proposer `{}` can withdraw this proposal: decline it instead",
@@ -414,7 +421,7 @@ fn proposed_by(proposal: &Proposal, actor: Actor, proposed_at: Tick) -> Envelope
 }
 
 /// Returns a proposal, if it exists and the actor sees it.
-fn found(
+fn find_visible(
     state: &State,
     actor: &Actor,
     org: &OrgCode,
@@ -426,11 +433,11 @@ fn found(
     proposal.zip(viewer).ok_or_else(|| not_found::proposal(id))
 }
 
-fn own(proposal: &Proposal, remedy: &str) -> Rejection {
+fn self_approval(proposal: &Proposal, remedy: &str) -> Rejection {
     if proposal.user.is_none() {
         let message = format!(
             "a platform operator proposed `{}`, and all operators count as one person: an owner \
-             of the organisation must decide on it, or an operator can withdraw it; {KEYS_LOST}",
+             of the organisation must decide on it, or an operator can withdraw it; {LOST_CREDENTIALS_HINT}",
             proposal.id
         );
         return Rejection::new(RejectionCode::SelfApproval, message);

@@ -104,9 +104,9 @@ pub(super) fn assigned(
         };
         grants.retain(|grant| grant.role != role);
         match verb {
-            Verb::Remove => super::user_groups::for_good("roles", assign.bounds)?,
+            Verb::Remove => super::user_groups::reject_bounds_on_removal("roles", assign.bounds)?,
             Verb::Set | Verb::Add => {
-                super::user_groups::to_come(draft, assign.bounds)?;
+                super::user_groups::check_future_bounds(draft, assign.bounds)?;
                 grants.push(RoleGrant { role, bounds: assign.bounds });
             }
         }

@@ -487,7 +487,7 @@ fn allocation_faults(org: &OrgState, rows: &[AllocationRow]) -> Vec<RowFault> {
 }
 
 /// Checks that the trees of an org have no cycles and aren't too deep (AG-37).
-pub(super) fn trees_hold(org: &OrgState) -> Result<(), Rejection> {
+pub(super) fn validate_trees(org: &OrgState) -> Result<(), Rejection> {
     let zones = org.zones.values().map(|z| ZoneRow {
         code: z.code.clone(),
         name: Some(z.name.clone()),
@@ -522,7 +522,7 @@ pub(super) fn trees_hold(org: &OrgState) -> Result<(), Rejection> {
 }
 
 /// Checks the texts in a store's details.
-pub(super) fn details_fit(store: &crate::model::object::Store) -> Result<(), Rejection> {
+pub(super) fn validate_details(store: &crate::model::object::Store) -> Result<(), Rejection> {
     let Some(details) = &store.details else { return Ok(()) };
     let texts = [&details.time_zone, &details.language, &details.currency]
         .into_iter()

@@ -271,11 +271,11 @@ pub(super) fn assign(
         }
         match verb {
             Verb::Remove => {
-                user_groups::for_good("permission sets", assign.bounds)?;
+                user_groups::reject_bounds_on_removal("permission sets", assign.bounds)?;
                 taken.push((id, &assign.places));
             }
             Verb::Set | Verb::Add => {
-                user_groups::to_come(draft, assign.bounds)?;
+                user_groups::check_future_bounds(draft, assign.bounds)?;
                 assignable(draft, state, record, &id, assign)?;
                 all.entry((id, assign.bounds)).or_default().extend(assign.places.iter().cloned());
             }

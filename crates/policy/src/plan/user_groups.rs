@@ -188,7 +188,7 @@ fn granted(
     assign: &Assign,
 ) -> Result<ControlGrant, Rejection> {
     let control = controls::find(draft.state, org, &assign.bundle)?;
-    to_come(draft, assign.bounds)?;
+    check_future_bounds(draft, assign.bounds)?;
     if org.controls.contains_key(&control) {
         draft.read(ObjectId::Control(group.org.clone(), control.clone()));
     }
@@ -249,8 +249,8 @@ fn for_audience(
 
 /// Bounds that end after they begin, and not before now. Refuses those that the clock by which they are judged has passed, while it is
 /// ahead of now: what they limit would never be in force, or at once.
-pub(super) fn to_come(draft: &Draft<'_>, bounds: Bounds) -> Result<(), Rejection> {
-    users::bounds_fit(bounds)?;
+pub(super) fn check_future_bounds(draft: &Draft<'_>, bounds: Bounds) -> Result<(), Rejection> {
+    users::validate_bounds(bounds)?;
     let (now, clock) = (draft.now(), draft.later(0));
     if bounds.not_after.is_some_and(|until| until <= now) {
         return Err(Rejection::new(
@@ -270,7 +270,7 @@ pub(super) fn to_come(draft: &Draft<'_>, bounds: Bounds) -> Result<(), Rejection
 }
 
 /// Refuses time limits on what is taken away: it would stay away after them, and be gone before them.
-pub(super) fn for_good(what: &str, bounds: Bounds) -> Result<(), Rejection> {
+pub(super) fn reject_bounds_on_removal(what: &str, bounds: Bounds) -> Result<(), Rejection> {
     if bounds.is_always() {
         return Ok(());
     }
@@ -327,19 +327,19 @@ pub(super) fn assign_members(
     }
     match verb {
         Verb::Set | Verb::Add => {
-            to_come(draft, bounds)?;
+            check_future_bounds(draft, bounds)?;
             draft.read(ObjectId::UserGroup(org.clone(), group.id.clone()));
             named
                 .iter()
                 .filter_map(|id| state.users.get(*id))
                 .for_each(|user| join(draft, user, &group.id, bounds));
         }
-        Verb::Remove => for_good("members", bounds)?,
+        Verb::Remove => reject_bounds_on_removal("members", bounds)?,
     }
     leave
         .into_iter()
         .filter_map(|id| state.users.get(id))
-        .for_each(|user| drop_out(draft, user, &group.id));
+        .for_each(|user| remove_member(draft, user, &group.id));
     Ok(())
 }
 
@@ -351,7 +351,7 @@ fn join(draft: &mut Draft<'_>, user: &User, group: &UserGroupId, bounds: Bounds)
     draft.put(Object::User(Arc::new(user.with_more(more))));
 }
 
-fn drop_out(draft: &mut Draft<'_>, user: &User, group: &UserGroupId) {
+fn remove_member(draft: &mut Draft<'_>, user: &User, group: &UserGroupId) {
     let mut more = user.more().clone();
     more.groups.retain(|membership| membership.group != *group);
     draft.put(Object::User(Arc::new(user.with_more(more))));
@@ -378,7 +378,7 @@ pub(super) fn remove(
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    members.into_iter().for_each(|user| drop_out(draft, user, id));
+    members.into_iter().for_each(|user| remove_member(draft, user, id));
     Ok(())
 }
 
@@ -401,7 +401,7 @@ fn scopes_of(platform: &Platform, org: &OrgState, group: &UserGroup) -> usize {
 
 /// Checks that the members of all groups don't have too many scopes by these together, nor the groups too many access controls, unless they
 /// had as many already.
-pub(super) fn members_fit(org: Transition<'_>) -> Result<(), Rejection> {
+pub(super) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
     let assigned = |of: &OrgState| -> usize {
         of.user_groups.values().map(|group| group.controls.len()).sum()
     };
@@ -431,7 +431,7 @@ pub(super) fn members_fit(org: Transition<'_>) -> Result<(), Rejection> {
 }
 
 /// Checks that the access controls of a group don't have too many scopes together, unless they had already.
-pub(super) fn scopes_fit(org: Transition<'_>, group: &UserGroup) -> Result<(), Rejection> {
+pub(super) fn check_scope_count(org: Transition<'_>, group: &UserGroup) -> Result<(), Rejection> {
     let all = |of: &OrgState, group: &UserGroup| scopes_of(&org.after.platform, of, group);
     let scopes = all(org.new, group);
     if scopes > GROUP_SCOPES_MAX
@@ -463,7 +463,7 @@ pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rej
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    scopes_fit(org, group)?;
+    check_scope_count(org, group)?;
     let ids: BTreeSet<&ControlId> = group.controls.iter().map(|grant| &grant.control).collect();
     let in_order = group.controls.iter().map(|grant| &grant.control).eq(ids)
         && group.controls.iter().all(|grant| whole_or_sorted(&grant.places) == grant.places);
@@ -473,7 +473,7 @@ pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rej
             format!("the access controls of user group `{}` must be sorted and unique", group.name),
         ));
     }
-    users::places_fit(
+    users::check_place_count(
         &format!("user-group:{}", group.id),
         old.map_or(0, |old| old.places_named()),
         group.places_named(),
@@ -498,7 +498,7 @@ pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rej
             had.into_iter().flat_map(|had| &had.places),
             &grant.places,
         )?;
-        users::bounds_fit(grant.bounds)?;
+        users::validate_bounds(grant.bounds)?;
     }
     Ok(())
 }

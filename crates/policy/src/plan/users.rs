@@ -121,7 +121,7 @@ pub(super) fn new_places_known<'a>(
 }
 
 /// Checks the number of places that a user or a user group names. One that has more already may keep them.
-pub(super) fn places_fit(whose: &str, had: usize, named: usize) -> Result<(), Rejection> {
+pub(super) fn check_place_count(whose: &str, had: usize, named: usize) -> Result<(), Rejection> {
     if named <= PLACES_MAX.max(had) {
         return Ok(());
     }
@@ -140,7 +140,7 @@ pub(super) fn places_known<'a>(
 }
 
 /// Checks that the places of a user's assignments are of the kind that the designation requires (UM-17).
-pub(super) fn levels_fit<'a>(
+pub(super) fn validate_place_levels<'a>(
     designation: Option<&Designation>,
     user: &UserId,
     places: impl Iterator<Item = &'a Place>,
@@ -156,7 +156,7 @@ pub(super) fn levels_fit<'a>(
 }
 
 /// Checks that time limits end after they begin.
-pub(super) fn bounds_fit(bounds: Bounds) -> Result<(), Rejection> {
+pub(super) fn validate_bounds(bounds: Bounds) -> Result<(), Rejection> {
     match (bounds.not_before, bounds.not_after) {
         (Some(from), Some(until)) if until <= from => Err(Rejection::new(
             RejectionCode::BoundsInvalid,
@@ -173,7 +173,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
     let old = org.old.users.get(&user.id);
     let blank = UserMore::default();
     let (had, more) = (old.map_or(&blank, |old| old.more()), user.more());
-    rows::users::texts_fit(user)
+    rows::users::validate_texts(user)
         .map_err(|(code, why)| Rejection::new(code, format!("`user:{}`: {why}", user.id)))?;
     if old.is_some_and(|old| old.audience() != more.audience) {
         return no(
@@ -182,7 +182,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         );
     }
     new_places_known(new, &had.places, &more.places)?;
-    places_fit(&format!("user:{}", user.id), had.places_named(), more.places_named())?;
+    check_place_count(&format!("user:{}", user.id), had.places_named(), more.places_named())?;
     if more.audience == Audience::Customer
         && (user.user_type != UserType::Standard || !more.sets.is_empty() || !more.roles.is_empty())
     {
@@ -193,7 +193,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         );
         return no(RejectionCode::AudienceMismatch, message);
     }
-    levels_fit(
+    validate_place_levels(
         more.designation.as_ref(),
         &user.id,
         more.sets.iter().flat_map(|grant| &grant.places),
@@ -224,7 +224,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
             had.sets.iter().filter(|had| had.set == grant.set).flat_map(|had| &had.places),
             &grant.places,
         )?;
-        bounds_fit(grant.bounds)?;
+        validate_bounds(grant.bounds)?;
     }
     // Whoever has more already may go on with fewer.
     if more.roles.len() > had.roles.len() {
@@ -253,7 +253,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
             );
             return no(RejectionCode::AudienceMismatch, message);
         }
-        bounds_fit(membership.bounds)?;
+        validate_bounds(membership.bounds)?;
     }
     for grant in more.roles.iter().filter(|grant| !had.roles.contains(grant)) {
         if !state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
@@ -264,7 +264,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
             );
             return no(RejectionCode::ApplicationOnlyPrivilege, message);
         }
-        bounds_fit(grant.bounds)?;
+        validate_bounds(grant.bounds)?;
     }
     Ok(())
 }
@@ -304,7 +304,7 @@ pub(super) fn invite(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let record = state.users.get(user).ok_or_else(|| not_found::user(user))?;
-    signs_in(record)?;
+    check_can_sign_in(record)?;
     if lasts_ms == 0 || lasts_ms > INVITATION_MS_MAX {
         let days = INVITATION_MS_MAX / (24 * 60 * 60 * 1_000);
         return Err(Rejection::new(
@@ -323,7 +323,7 @@ pub(super) fn invite(
              access: set one in the organisation's settings",
         );
     }
-    credentials::warn_of_its_maker(draft, state, user);
+    credentials::warn_of_requester_access(draft, state, user);
     let bounds = Bounds { not_before: None, not_after: Some(draft.later(lasts_ms)) };
     let kind = CredentialKind::Invitation { org: org.clone(), user: user.clone() };
     credentials::warn_of_credentials(draft, BTreeSet::from([kind.holder()]));
@@ -337,7 +337,7 @@ pub(super) fn invite(
 }
 
 /// Checks that a user can sign in to the console. Customers can't (UM-24).
-pub(super) fn signs_in(user: &User) -> Result<(), Rejection> {
+pub(super) fn check_can_sign_in(user: &User) -> Result<(), Rejection> {
     match user.audience() {
         Audience::Employee => Ok(()),
         Audience::Customer => {

@@ -527,9 +527,9 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
     (judged, rows)
 }
 
-/// Nodes whose programs plan differently refuse each other only if these programs say that they have other rules.
+/// At cluster version 1 every node plans each command, so all builds must plan the same objects.
 #[test]
-fn what_plans_otherwise_has_another_number_of_its_rules() {
+fn version_1_plans_the_recorded_changes() {
     const RECORDED: (u32, &str) = (15, "24e955bb45c6584a");
     let mut hash = Sha256::new();
     for seed in 1..=3 {
@@ -543,8 +543,8 @@ fn what_plans_otherwise_has_another_number_of_its_rules() {
     assert_eq!(
         (RULES, planned.as_str()),
         RECORDED,
-        "the same commands lead to other changes. If a released version has these `RULES`, raise them; then record both here. If only the \
-         commands of this test are others, record what they lead to"
+        "the same commands now produce different changes at cluster version 1: make the new rule \
+         depend on the cluster version. Record a new hash only if this test's commands changed"
     );
 }
 

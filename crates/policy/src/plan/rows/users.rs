@@ -48,7 +48,7 @@ pub(super) fn faults(
         );
         address(org, rows, &addresses, (at, row), &mut faults);
         if let Some(profile) = &row.profile
-            && let Err(why) = profile_fits(profile)
+            && let Err(why) = validate_profile(profile)
         {
             faults.add(at, "profile", RejectionCode::TextInvalid, why);
         }
@@ -104,7 +104,7 @@ fn check_user(
         faults.add(at, "places", RejectionCode::PlaceRequired, cause);
     }
     let assigned = more.sets.iter().flat_map(|grant| &grant.places);
-    if let Err(no) = users::levels_fit(more.designation.as_ref(), &row.id, assigned) {
+    if let Err(no) = users::validate_place_levels(more.designation.as_ref(), &row.id, assigned) {
         faults.add(at, "designation", no.code, no.message.to_string());
     }
     for grant in &more.sets {
@@ -143,7 +143,7 @@ fn address(
     faults: &mut Faults,
 ) {
     let Some(email) = row.email.value() else { return };
-    if let Err(why) = email_fits(email) {
+    if let Err(why) = validate_email(email) {
         faults.add(at, "email", RejectionCode::EmailInvalid, why);
         return;
     }
@@ -166,7 +166,7 @@ fn address(
 
 /// Checks that an e-mail address has text before and after a single `@`, and no blanks. Whether mail arrives there isn't
 /// checked.
-fn email_fits(email: &str) -> Result<(), String> {
+fn validate_email(email: &str) -> Result<(), String> {
     let no = |why: &str| Err(format!("invalid email address `{}`: {why}", shown(email)));
     match email.split_once('@') {
         _long if email.chars().count() > EMAIL_CHARS_MAX => {
@@ -190,7 +190,7 @@ fn email_fits(email: &str) -> Result<(), String> {
     }
 }
 
-fn profile_fits(profile: &Profile) -> Result<(), String> {
+fn validate_profile(profile: &Profile) -> Result<(), String> {
     [&profile.title, &profile.first, &profile.middle, &profile.last, &profile.mobile]
         .into_iter()
         .flatten()
@@ -198,13 +198,13 @@ fn profile_fits(profile: &Profile) -> Result<(), String> {
 }
 
 /// Checks the texts of a user.
-pub(in crate::plan) fn texts_fit(user: &User) -> Result<(), (RejectionCode, String)> {
+pub(in crate::plan) fn validate_texts(user: &User) -> Result<(), (RejectionCode, String)> {
     let more = user.more();
     if let Some(email) = &more.email {
-        email_fits(email).map_err(|why| (RejectionCode::EmailInvalid, why))?;
+        validate_email(email).map_err(|why| (RejectionCode::EmailInvalid, why))?;
     }
     if let Some(designation) = &more.designation {
         short_text(&designation.name).map_err(|why| (RejectionCode::TextInvalid, why))?;
     }
-    profile_fits(&more.profile).map_err(|why| (RejectionCode::TextInvalid, why))
+    validate_profile(&more.profile).map_err(|why| (RejectionCode::TextInvalid, why))
 }
