@@ -126,8 +126,8 @@ fn ag_40_a_word_for_several_methods_and_a_path_with_its_server_are_faults() {
     for (method, path, told) in [
         ("ANY", "/v2/orders", "invalid method `ANY`: use one row for each method"),
         ("parameters", "/v2/orders", "invalid method `PARAMETERS`"),
-        ("GET", "{{baseUrl}}/v2/orders/{{id}}", "must not include a scheme or host"),
-        ("GET", "https://shop.example/v2/orders", "must not include a scheme or host"),
+        ("GET", "{{baseUrl}}/v2/orders/{{id}}", "the path must not include a scheme or host"),
+        ("GET", "https://shop.example/v2/orders", "the path must not include a scheme or host"),
     ] {
         for mode in [PutMode::Import, PutMode::Create] {
             let rejection =
