@@ -403,7 +403,7 @@ impl Fake {
 
 fn body(rejection: &Rejection) -> RejectionBody {
     RejectionBody {
-        code: rejection.code.as_str().to_owned(),
+        code: rejection.code_name().to_owned(),
         message: rejection.message.to_string(),
         examples: rejection.examples.iter().map(ToString::to_string).collect(),
         count: rejection.count,

@@ -222,6 +222,6 @@ fn reply(outcome: &Outcome) -> SubmitReply {
 }
 
 fn body(rejection: &Rejection) -> RejectionBody {
-    let (code, message) = (rejection.code.as_str().to_owned(), rejection.message.to_string());
+    let (code, message) = (rejection.code_name().to_owned(), rejection.message.to_string());
     RejectionBody { code, message, ..RejectionBody::default() }
 }

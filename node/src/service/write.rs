@@ -180,7 +180,7 @@ pub(super) fn receipt(service: &Inner, revision: Revision) -> Receipt {
 /// Converts a rejection to its form on the wire.
 pub(super) fn rejection_body(rejection: &Rejection) -> RejectionBody {
     RejectionBody {
-        code: rejection.code.as_str().to_owned(),
+        code: rejection.code_name().to_owned(),
         message: rejection.message.to_string(),
         examples: rejection.examples.iter().map(ToString::to_string).collect(),
         count: rejection.count,
