@@ -16,7 +16,9 @@ const PAGE: &str = "error-codes.md";
 fn policy_codes_are_listed() {
     let _story = Story::begin("reference::error_codes::policy_codes_are_listed");
     let page = Page::read(PAGE);
-    page.assert_lists("Rejection codes", RejectionCode::ALL);
+    // Codes that are newer than the released enum are strings.
+    let released = RejectionCode::ALL.iter().map(|code| code.as_str());
+    page.assert_lists("Rejection codes", released.chain(["version_required"]));
     page.assert_lists("Lint codes", LintCode::ALL);
     page.assert_lists("Obligations", Obligations::all().names());
     for (heading, verdict) in [
