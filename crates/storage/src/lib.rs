@@ -9,6 +9,7 @@ pub mod engine;
 pub mod fault;
 mod folders;
 pub mod identity;
+pub mod offline;
 pub mod snapshot;
 pub mod types;
 

@@ -3,6 +3,12 @@
 //!
 //! `BAILIWICK_PLANT=skip-log-sync` (or several, separated by commas) chooses them.
 
+use std::sync::Arc;
+
+use bailiwick_policy::effects::{Step, Write};
+use bailiwick_policy::object::Object;
+use bailiwick_policy::state::State;
+
 /// A bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Planted {
@@ -12,10 +18,15 @@ pub enum Planted {
     DropRequestIds,
     /// A snapshot says that it holds one entry more than it does.
     SnapshotAhead,
+    /// The planner rejects every command whose reason is `planted`, as a build with a stricter
+    /// rule would.
+    StricterRule,
+    /// The store `planted` is created with the wrong `active` flag.
+    WrongObject,
 }
 
 impl Planted {
-    /// Every one of them.
+    /// The bugs that lose or repeat a change, which the chaos test must detect.
     pub const ALL: [Self; 3] = [Self::SkipLogSync, Self::DropRequestIds, Self::SnapshotAhead];
 
     /// Its name in the environment.
@@ -24,6 +35,29 @@ impl Planted {
             Self::SkipLogSync => "skip-log-sync",
             Self::DropRequestIds => "drop-request-ids",
             Self::SnapshotAhead => "snapshot-ahead",
+            Self::StricterRule => "stricter-rule",
+            Self::WrongObject => "wrong-object",
+        }
+    }
+
+    /// Whether this process has the bug.
+    pub fn is_active(self) -> bool {
+        has(self)
+    }
+}
+
+/// Implements [`Planted::WrongObject`].
+pub(crate) fn falsify(step: &mut Step, state: &State) {
+    if !has(Planted::WrongObject) {
+        return;
+    }
+    for write in &mut step.writes {
+        if let Write::Put(object) = write
+            && state.get(&object.id()).is_none()
+            && let Object::Store(store) = object
+            && store.code.as_str() == "planted"
+        {
+            Arc::make_mut(store).active ^= true;
         }
     }
 }

@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
 use bailiwick_policy::command::{Actor, Command, Envelope};
+use bailiwick_policy::effects::{AuditHeader, Effects, EntryId, Position, Step, Write};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{AuditRow, Change, Outcome, Recorded, Rejection, RejectionCode};
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::version::ClusterVersion;
 
-use crate::codec::encode_envelope;
+use crate::codec::{EncodedStep, encode_effects, encode_envelope};
 pub(crate) mod issuers;
 mod people;
 pub(crate) mod proposals;
@@ -310,6 +312,40 @@ pub(crate) fn later() -> Vec<(&'static str, Object)> {
 /// The same without their names.
 pub(crate) fn later_objects() -> Vec<Object> {
     later().into_iter().map(|(_, object)| object).collect()
+}
+
+/// An entry with every part of a step.
+pub(crate) fn effects() -> Effects {
+    let row = audit_row(1);
+    let header = AuditHeader {
+        org: row.org,
+        actor: row.actor,
+        actor_label: row.actor_label,
+        request_id: row.request_id,
+        job: row.job,
+        reason: row.reason,
+        command: row.command,
+    };
+    let step = Step {
+        tick: row.at,
+        requests_floor: Some(RequestId(5)),
+        audit: Some(header),
+        writes: vec![
+            Write::Put(store("north-7", "North", true)),
+            Write::Remove(store("north-8", "North", true).id()),
+        ],
+        recorded: Some((row.request_id, Arc::new(recorded(1).remove(0)))),
+        forget: vec![RequestId(9)],
+        forget_upto: Some(RequestId(5)),
+    };
+    let position =
+        Position { id: EntryId(2), follows: Some(EntryId(1)), version: ClusterVersion::V2 };
+    Effects { position, steps: vec![step] }
+}
+
+pub(crate) fn effects_payload(effects: &Effects) -> Payload {
+    let steps = effects.steps.iter().map(|step| EncodedStep::new(step.clone()).unwrap());
+    encode_effects(effects.position, steps.collect())
 }
 
 pub(crate) fn audit_row(revision: u64) -> AuditRow {

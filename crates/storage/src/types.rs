@@ -83,8 +83,8 @@ impl fmt::Display for PeerNode {
     }
 }
 
-/// An envelope, encoded once: `[version u16][named MessagePack]`. The same bytes go to the log, to the peers and to
-/// the state machine; a clone shares them.
+/// An encoded command or encoded effects: see [`crate::codec::Logged`]. The same bytes go to the log,
+/// to the peers and to the state machine, and clones share them.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Payload(pub(crate) Bytes);
@@ -113,12 +113,12 @@ impl Payload {
 
 impl fmt::Display for Payload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "envelope of {} bytes", self.0.len())
+        write!(f, "payload of {} bytes", self.0.len())
     }
 }
 
 impl fmt::Debug for Payload {
-    /// Size only: an envelope may carry the hash of a secret, and not even that belongs in a log.
+    /// Size only: a payload may carry the hash of a secret, and not even that belongs in a log.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -140,6 +140,19 @@ pub enum Reply {
         /// again. None if nothing was changed.
         cost_bytes: usize,
     },
+    /// Effects were applied.
+    Effects {
+        /// The revision of the state after the last step.
+        revision: Revision,
+        /// The `cost_bytes` of each step, as in [`Reply::Applied`].
+        costs: Vec<usize>,
+    },
+    /// The entry changed nothing on any node: its effects were planned on another state, or it is
+    /// a command that came after the upgrade to cluster version 2.
+    Void {
+        /// The revision of the state.
+        revision: Revision,
+    },
     /// A leader's first entry, which carries nothing.
     Blank {
         /// The revision of the state after it.
@@ -157,6 +170,8 @@ impl Reply {
     pub fn revision(&self) -> Revision {
         match self {
             Self::Applied { revision, .. }
+            | Self::Effects { revision, .. }
+            | Self::Void { revision }
             | Self::Blank { revision }
             | Self::Membership { revision } => *revision,
         }
@@ -166,7 +181,10 @@ impl Reply {
     pub fn outcome(&self) -> Option<&Outcome> {
         match self {
             Self::Applied { outcome, .. } => Some(outcome),
-            Self::Blank { .. } | Self::Membership { .. } => None,
+            Self::Effects { .. }
+            | Self::Void { .. }
+            | Self::Blank { .. }
+            | Self::Membership { .. } => None,
         }
     }
 }

@@ -118,9 +118,8 @@ pub struct Write<'a> {
 pub enum WriteResult {
     /// The command with this name was committed or rejected.
     Done { command: &'static str, outcome: Outcome },
-    /// The change no longer has the impact that was previewed. Nothing was appended.
-    PreviewOutdated,
-    /// This node is not the leader. Nothing was appended.
+
+    /// This node is not the leader. Nothing was changed.
     NotLeader,
     /// The entry may have been appended, and may still be applied.
     Unknown(String),

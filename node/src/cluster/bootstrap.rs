@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::object::Secret;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_rpc::api::At;
 use bailiwick_storage::PeerNode;
 use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver;
@@ -13,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
 use super::Cluster;
-use super::consensus::Proposed;
+use super::propose::Proposed;
 
 /// How long another initial member has to report whether the cluster already exists.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
@@ -113,18 +115,30 @@ async fn find_existing_member(cluster: &Cluster) -> Option<u64> {
 }
 
 async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
-    let Some(at) = cluster.clock.timestamp().await else { return };
-    let command = Command::InitCluster {
-        cluster: cluster.config.cluster.as_str().into(),
-        operator: operator.clone(),
-    };
-    match cluster
-        .consensus
-        .propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT)
-        .await
+    // A new leader may not have applied the first entry of its predecessor yet, and must not raise
+    // the version of a cluster that exists.
+    if cluster.reader.read(&At::Linearizable).await.is_err()
+        || cluster.views.load().state.cluster.is_some()
     {
+        return;
+    }
+    let Some(at) = cluster.clock.timestamp().await else { return };
+    let consensus = &cluster.consensus;
+    let version =
+        cluster.config.initial_version.map_or(VersionRange::SUPPORTED.max, ClusterVersion);
+    let mut proposed = consensus.raise_version(version, None, FIRST_ENTRY_WAIT).await;
+    if let Proposed::Applied { .. } = proposed {
+        let command = Command::InitCluster {
+            cluster: cluster.config.cluster.as_str().into(),
+            operator: operator.clone(),
+        };
+        proposed =
+            consensus.propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT).await;
+    }
+    match proposed {
         Proposed::Applied { outcome, .. } => info!(?outcome, "cluster initialised"),
-        Proposed::NotLeader => {}
+        Proposed::NotLeader | Proposed::PreviewOutdated => {}
+        Proposed::Failed(error) => error!(%error, "cannot initialise the cluster"),
         Proposed::Unknown(reason) => warn!(reason, "outcome of cluster initialisation unknown"),
     }
 }

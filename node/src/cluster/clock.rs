@@ -15,7 +15,8 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_storage::Views;
 use tracing::{debug, info, warn};
 
-use super::consensus::{Consensus, Proposed};
+use super::consensus::Consensus;
+use super::propose::Proposed;
 use super::wire;
 
 /// The topic of the request between nodes. The reply is the node's wall clock time.
@@ -228,7 +229,8 @@ impl Clock {
         {
             Proposed::Applied { outcome, .. } => info!(to = to.0, ?outcome, "tick"),
             // The new leader proposes its own tick.
-            Proposed::NotLeader => {}
+            Proposed::NotLeader | Proposed::PreviewOutdated => {}
+            Proposed::Failed(error) => warn!(%error, "tick"),
             Proposed::Unknown(reason) => warn!(reason, "tick"),
         }
     }

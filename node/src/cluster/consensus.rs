@@ -1,32 +1,29 @@
-//! A handle on Raft: who leads, proposals, read indexes, and requests to the other members.
+//! A handle on Raft: who leads, read indexes, and requests to the other members.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use bailiwick_pdp::admission::Permit;
-use bailiwick_policy::command::{Actor, Command, Envelope};
-use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::outcome::Outcome;
+use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_rpc::api::NodeStatus;
 use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
 use bailiwick_storage::engine::RocksEngine;
-use bailiwick_storage::{
-    LogStore, Payload, PeerNode, Reply, StateMachine, TypeConfig, encode_envelope,
-};
+use bailiwick_storage::{LogStore, PeerNode, StateMachine, TypeConfig, Views};
 use bytes::Bytes;
+use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
-use futures::{FutureExt, StreamExt, TryFutureExt};
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
-use openraft::errors::{ClientWriteError, Fatal};
+
 use openraft::metrics::RaftMetrics;
-use openraft::raft::WriteResult;
+
 use tokio::time::timeout;
 
+use super::command_log::{self, CommandQueue};
 use super::network::Network;
 use super::peers::{PeerError, Peers, Purpose};
-use super::proposals::Proposals;
+use super::planner::Planner;
+use super::propose::RaftLog;
 use super::wire;
 use crate::config::Config;
 use crate::error::BoxError;
@@ -46,18 +43,10 @@ pub struct Consensus {
     pub id: u64,
     pub raft: Raft,
     pub peers: Peers,
-    proposals: Proposals<Payload, Proposed>,
+    pub(super) views: Views,
+    pub(super) planner: Planner,
+    pub(super) commands: CommandQueue,
     leader_changes: Arc<AtomicU64>,
-}
-
-/// What became of a proposal.
-pub enum Proposed {
-    /// The entry was applied. `cost_bytes` is what it added to each node's log and audit log.
-    Applied { outcome: Outcome, cost_bytes: usize },
-    /// This node is not the leader. Nothing was appended.
-    NotLeader,
-    /// The entry may have been appended, and may still be applied.
-    Unknown(String),
 }
 
 impl Consensus {
@@ -67,20 +56,21 @@ impl Consensus {
         peers: Peers,
         log: LogStore<RocksEngine>,
         machine: StateMachine<RocksEngine>,
+        pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
-        let network = Network::new(peers.clone());
+        let (network, views) = (Network::new(peers.clone()), machine.views());
         let raft = Raft::new(config.node, raft_config(config)?, network, log, machine).await?;
-        let writer = raft.clone();
-        let (proposals, batching) = Proposals::new(move |payloads: Vec<Payload>| {
-            let raft = writer.clone();
-            async move { raft.client_write_many(payloads).await }
-                .try_flatten_stream()
-                .map(to_proposed)
-                .boxed()
-        });
-        let consensus =
-            Self { id: config.node, raft, peers, proposals, leader_changes: Arc::default() };
-        Ok((consensus, batching.boxed()))
+        let (planner, planning) =
+            Planner::start(RaftLog { raft: raft.clone(), views: views.clone() }, pool)?;
+        let (commands, batching) = command_log::start(raft.clone());
+        let proposing = async {
+            tokio::select! {
+                () = planning => {}
+                () = batching => {}
+            }
+        };
+        let (id, leader_changes) = (config.node, Arc::default());
+        Ok((Self { id, raft, peers, views, planner, commands, leader_changes }, proposing.boxed()))
     }
 
     /// A copy of Raft's current metrics.
@@ -174,41 +164,6 @@ impl Consensus {
         }
     }
 
-    /// Proposes an entry, and waits up to `wait` until it is applied here. `permit` is held until
-    /// Raft has finished with the entry, which can be later.
-    pub async fn propose(&self, payload: Payload, wait: Duration, permit: Permit) -> Proposed {
-        match timeout(wait, self.proposals.propose(payload, permit)).await {
-            Ok(proposed) => {
-                proposed.unwrap_or_else(|| Proposed::Unknown("Raft has stopped".to_owned()))
-            }
-            Err(_) => Proposed::Unknown(format!(
-                "no quorum within {} s: query the outcome by the request ID",
-                wait.as_secs()
-            )),
-        }
-    }
-
-    /// Proposes a command that the cluster itself issues, under a new request ID.
-    pub async fn propose_internal(
-        &self,
-        command: Command,
-        actor: Actor,
-        reason: Option<&str>,
-        at: Tick,
-        wait: Duration,
-    ) -> Proposed {
-        let envelope = Envelope {
-            request_id: RequestId((u128::from(at.0) << 80) | u128::from(rand::random::<u64>())),
-            actor,
-            proposed_at: at,
-            reads: Vec::new(),
-            reason: reason.map(Arc::from),
-            job: None,
-            command,
-        };
-        self.propose(encode_envelope(&envelope), wait, Permit::default()).await
-    }
-
     /// Sends an empty request to every other voter, and returns the replies that arrive in time.
     pub async fn ask_voters(&self, topic: &str, wait: Duration) -> Vec<(u64, Bytes)> {
         let metrics = self.metrics();
@@ -297,20 +252,6 @@ fn raft_config(config: &Config) -> Result<Arc<openraft::Config>, openraft::Confi
         ..openraft::Config::default()
     };
     config.validate().map(Arc::new)
-}
-
-fn to_proposed(written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> Proposed {
-    match written {
-        Ok(Ok(written)) => match written.response {
-            Reply::Applied { outcome, cost_bytes, .. } => Proposed::Applied { outcome, cost_bytes },
-            Reply::Blank { .. } | Reply::Membership { .. } => {
-                Proposed::Unknown("the log entry was not applied as a command".to_owned())
-            }
-        },
-        Ok(Err(ClientWriteError::ForwardToLeader(_))) => Proposed::NotLeader,
-        Ok(Err(error)) => Proposed::Unknown(error.to_string()),
-        Err(fatal) => Proposed::Unknown(fatal.to_string()),
-    }
 }
 
 fn no_leader(reason: &str) -> PeerError {

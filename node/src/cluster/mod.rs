@@ -1,13 +1,15 @@
 //! Replication: Raft, the peers, and the duties of a cluster member.
 //!
 //! The layers above use this module through `ClusterApi` and `StateSource`, so they can be tested
-//! without Raft. Start at `consensus`, then read `writer` for changes and `replica` for reads.
+//! without Raft. Start at `consensus`, then read `writer` and `planner` for changes, and
+//! `replica` for reads.
 
 mod api;
 mod backup;
 mod bootstrap;
 mod certificates;
 mod clock;
+mod command_log;
 mod commits;
 mod consensus;
 mod disk_space;
@@ -18,7 +20,8 @@ mod network;
 mod past_views;
 mod peer_api;
 mod peers;
-mod proposals;
+mod planner;
+mod propose;
 mod replica;
 mod snapshots;
 mod status;
@@ -47,8 +50,9 @@ use tracing::{error, warn};
 pub(crate) use api::Counters;
 pub(crate) use api::{ClusterApi, Leader, PeerRequests, Write, WriteResult};
 pub(crate) use peer_api::PeerApi;
+pub(crate) use planner::preview_digest;
+pub(crate) use propose::new_request_id;
 pub(crate) use watchdog::Watchdog;
-pub(crate) use writer::preview_digest;
 
 use crate::config::Config;
 use crate::error::BoxError;
@@ -108,7 +112,8 @@ impl Cluster {
         let addresses =
             config.initial_members.iter().map(|member| (member.id, member.peer.clone()));
         let peers = Peers::new(net, tls, folders, addresses.collect(), views.clone());
-        let (consensus, proposals) = Consensus::start(&config, peers, log, machine).await?;
+        let (consensus, proposals) =
+            Consensus::start(&config, peers, log, machine, pool.clone()).await?;
 
         let clock = Arc::new(Clock::new(consensus.clone(), views.clone()));
         let membership = Arc::new(Membership::new(
@@ -226,8 +231,8 @@ impl Cluster {
         }
     }
 
-    /// Hands over leadership, and waits until the entries in flight have been applied. Otherwise
-    /// they would stay in the log when all nodes stop, and another version could not replay them.
+    /// Hands over leadership, and waits until the entries in flight have been applied. Their
+    /// senders then get an answer instead of an unknown outcome.
     pub async fn drain(&self) {
         // The next leader commits the writes in flight, which this node can then still answer.
         self.membership.hand_over().await;
@@ -252,19 +257,12 @@ impl Cluster {
         }
     }
 
-    /// Writes all committed entries to the state, so that another version can open the directory.
+    /// Writes all committed entries to the state, so that the next start need not replay them.
     pub async fn apply_committed(&self) {
         match timeout(APPLY_WAIT, self.storage.applied_all()).await {
-            Ok(Ok(())) if self.has_unapplied_entries() => warn!(
-                "the Raft log has uncommitted entries: if another version refuses to start, run \
-                 this version again first"
-            ),
             Ok(Ok(())) => {}
             Ok(Err(fault)) => error!(error = %fault, "some committed entries were not applied"),
-            Err(_) => error!(
-                "some committed entries were not applied: run this version again before changing \
-                 versions"
-            ),
+            Err(_) => warn!("some committed entries will be applied at the next start"),
         }
     }
 

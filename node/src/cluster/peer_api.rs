@@ -23,7 +23,8 @@ use tokio::time::Instant;
 use tracing::error;
 
 use super::incoming_snapshots::IncomingSnapshots;
-use super::membership::{self, ChangeResult, ForwardedChange};
+use super::membership::{self, ChangeResult, ForwardedChange, Operation};
+use super::new_request_id;
 use super::peers::incarnation;
 use super::{Cluster, PeerRequests, clock, disk_space, divergence, wire};
 
@@ -189,11 +190,13 @@ impl PeerConnection {
         let change: ForwardedChange = wire::decode(request).map_err(malformed)?;
         let credential: CredentialId = change.credential.parse().map_err(malformed)?;
         let deadline = Instant::now() + Duration::from_millis(change.within_ms).min(DEADLINE_MAX);
+        let id = change.id.unwrap_or_else(|| new_request_id(self.cluster.clock.now()));
+        let operation = Operation { id, credential, request: change.request };
         // A separate task lets the change continue if the forwarding node disconnects.
         let cluster = self.cluster.clone();
         let task = tokio::spawn(async move {
             if cluster.consensus.is_leader() {
-                cluster.membership.lead_change(&credential, &change.request, deadline).await
+                cluster.membership.lead_change(&operation, deadline).await
             } else {
                 ChangeResult::Again {
                     begun: false,

@@ -7,31 +7,30 @@ use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::Reader;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::command::{Actor, Command, Envelope};
-use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::CredentialId;
-use bailiwick_policy::outcome::{Outcome, Rejection};
-use bailiwick_policy::preview::{Preview, effective_command, preview};
-use bailiwick_policy::state::State;
-use bailiwick_rpc::api::{ApiError, At, SubmitReply, SubmitRequest, decode_command};
+use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::version::ClusterVersion;
+use bailiwick_rpc::api::{ApiError, SubmitReply, SubmitRequest, decode_command};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 use bailiwick_rpc::peer::ForwardRequest;
-use bailiwick_storage::{Payload, Room, decode_envelope, encode_envelope};
-use sha2::{Digest, Sha256};
+use bailiwick_storage::Room;
 
 use super::clock::Clock;
-use super::consensus::{Consensus, Proposed};
+use super::consensus::Consensus;
 use super::disk_space::DiskSpaceMonitor;
 use super::peers::Purpose;
+use super::planner::{Request, preview_outdated};
+use super::propose::Proposed;
 use super::watchdog::DiskWatch;
 use super::{Write, WriteResult, wire};
 
-/// The largest entry: a frame between nodes, less the fields that travel with the entry.
-const ENTRY_BYTES_MAX: usize = FRAME_BYTES_MAX - 64 * 1024;
-/// The largest entry from an organisation: twice an import batch. All later entries wait while the
-/// nodes read a large one. An undo is exempt, because it cannot be split.
-const ORG_ENTRY_BYTES_MAX: usize = 2 * 1024 * 1024;
-/// A larger command counts as growth on a full disk, and is validated before it enters the log.
-const SMALL_COMMAND_BYTES: usize = 64 * 1024;
+/// The largest command: a frame between nodes, less the fields that travel with it.
+const COMMAND_BYTES_MAX: usize = FRAME_BYTES_MAX - 64 * 1024;
+/// The largest command from an organisation: twice an import batch. All later changes wait while a
+/// large one is planned. An undo is exempt, because it cannot be split.
+const ORG_COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
+/// A larger command counts as growth on a full disk.
+pub(super) const SMALL_COMMAND_BYTES: usize = 64 * 1024;
 /// A command up to this size is decoded and encoded in place, in less than a millisecond.
 const INLINE_COMMAND_BYTES: usize = 4 * 1024;
 
@@ -55,27 +54,10 @@ impl Writer {
                 time.as_secs()
             )));
         }
-        let Some(command) = self.prepare(&write).await? else {
-            return Ok((WriteResult::PreviewOutdated, 0));
-        };
-        let name = command.name();
-        let payload = self.encode(&write, command).await?;
-        let logged = payload.len();
-        if write.is_from_org
-            && logged > SMALL_COMMAND_BYTES
-            && let Some(rejection) = self.dry_run(payload.clone()).await?
-        {
-            return Ok((
-                WriteResult::Done { command: name, outcome: Outcome::Rejected(rejection) },
-                logged,
-            ));
-        }
-        let wait = write.deadline.saturating_duration_since(Instant::now());
-        if wait.is_zero() {
-            return Err(retry_later("this node is overloaded"));
-        }
+        let envelope = Arc::new(self.prepare(&write).await?);
+        let (command, size) = (envelope.command.name(), write.size);
         let proposed = tokio::select! {
-            proposed = self.consensus.propose(payload, wait, write.permit) => proposed,
+            proposed = self.replicate(write, envelope) => proposed?,
             // The other nodes may still apply the entry.
             () = self.disk_watch.wait_for_stall() => Proposed::Unknown(
                 "the leader's disk is not responding: query the outcome by the request ID"
@@ -84,13 +66,17 @@ impl Writer {
         };
         Ok(match proposed {
             Proposed::Applied { outcome, cost_bytes } => {
-                (WriteResult::Done { command: name, outcome }, cost_bytes.max(logged))
+                (WriteResult::Done { command, outcome }, cost_bytes.max(size))
             }
+            Proposed::PreviewOutdated => {
+                (WriteResult::Done { command, outcome: Outcome::Rejected(preview_outdated()) }, 0)
+            }
+            Proposed::Failed(error) => return Err(error),
             Proposed::NotLeader => {
                 self.consensus.wait_for_step_down().await;
                 (WriteResult::NotLeader, 0)
             }
-            Proposed::Unknown(reason) => (WriteResult::Unknown(reason), logged),
+            Proposed::Unknown(reason) => (WriteResult::Unknown(reason), size),
         })
     }
 
@@ -130,66 +116,48 @@ impl Writer {
         }
     }
 
-    /// Decodes the command and checks its preconditions. Returns `None` if its preview is outdated.
-    async fn prepare(&self, write: &Write<'_>) -> Result<Option<Command>, ApiError> {
-        let bytes = write.request.command.clone();
+    /// Decodes the command, checks that the disks have room for it, and gives it a timestamp.
+    async fn prepare(&self, write: &Write<'_>) -> Result<Envelope, ApiError> {
+        let SubmitRequest { request_id, command, reads, reason, job, expect: _ } = write.request;
+        let bytes = command.clone();
         let command = self.run_sized(write.size, move || decode_command(&bytes)).await??;
-        let view = self.reader.latest();
         // A retry of an applied change gets the recorded outcome, whatever has happened since.
-        if view.state.requests.contains_key(&write.request.request_id) {
-            return Ok(Some(command));
+        if !self.reader.latest().state.requests.contains_key(request_id) {
+            self.ensure_disk_space(&command, write.size)?;
         }
-        self.ensure_disk_space(&command, write.size)?;
-        let Some(expected) = write.request.expect.clone() else { return Ok(Some(command)) };
-        let (actor, now) = (Actor::Credential(write.credential.clone()), self.clock.now());
-        let compare = move || {
-            let commands = std::slice::from_ref(&command);
-            let current = preview(&view.state, &actor, commands, now, true);
-            // A rejected command is logged anyway, so that its sender gets the real reason.
-            let matches = current.rejected.is_some()
-                || preview_digest(&view.state, commands, &current) == expected;
-            matches.then_some(command)
-        };
-        Ok(self.pool.run_blocking(compare).await?)
-    }
-
-    async fn encode(&self, write: &Write<'_>, command: Command) -> Result<Payload, ApiError> {
         let proposed_at = self
             .clock
             .timestamp()
             .await
             .ok_or_else(|| retry_later("cannot read the clocks of a quorum"))?;
-        let bytes_max = if write.is_from_org && !is_undo(&command) {
-            ORG_ENTRY_BYTES_MAX
-        } else {
-            ENTRY_BYTES_MAX
-        };
-        let envelope = Envelope {
-            request_id: write.request.request_id,
+        Ok(Envelope {
+            request_id: *request_id,
             actor: Actor::Credential(write.credential.clone()),
             proposed_at,
-            reads: write.request.reads.clone(),
-            reason: write.request.reason.as_deref().map(Arc::from),
-            job: write.request.job,
+            reads: reads.clone(),
+            reason: reason.as_deref().map(Arc::from),
+            job: *job,
             command,
-        };
-        self.run_sized(write.size, move || validate_entry(encode_envelope(&envelope), bytes_max))
-            .await?
+        })
     }
 
-    /// Executes a large entry on a copy of the state, so that not every node has to read it only to
-    /// reject it. Returns the rejection, unless the request has been answered before.
-    async fn dry_run(&self, payload: Payload) -> Result<Option<Rejection>, Error> {
-        let view = self.reader.read(&At::Linearizable).await?.view;
-        self.pool
-            .run_for_write(move || {
-                let executed = execute(&mut view.state.clone(), &decode_envelope(&payload).ok()?);
-                match executed.outcome {
-                    Outcome::Rejected(rejection) if !executed.repeated => Some(rejection),
-                    Outcome::Rejected(_) | Outcome::Committed { .. } => None,
-                }
-            })
-            .await
+    async fn replicate(
+        &self,
+        write: Write<'_>,
+        envelope: Arc<Envelope>,
+    ) -> Result<Proposed, ApiError> {
+        let bytes_max = if write.is_from_org && !is_undo(&envelope.command) {
+            ORG_COMMAND_BYTES_MAX
+        } else {
+            COMMAND_BYTES_MAX
+        };
+        if self.consensus.cluster_version() == ClusterVersion::V1 {
+            return self.log_command(write, envelope, bytes_max).await;
+        }
+        ensure_size(write.size, bytes_max)?;
+        let expect = write.request.expect.as_deref().map(Arc::from);
+        let request = Request::Command { envelope, expect };
+        Ok(self.consensus.plan(request, write.time_left()?, write.permit).await)
     }
 
     /// As a voter's disk fills up, only small changes are accepted, then only urgent ones, then
@@ -215,7 +183,7 @@ impl Writer {
     }
 
     /// Runs work that is proportional to `bytes`: in place if that is small, else on the pool.
-    async fn run_sized<T: Send + 'static>(
+    pub(super) async fn run_sized<T: Send + 'static>(
         &self,
         bytes: usize,
         work: impl FnOnce() -> T + Send + 'static,
@@ -224,33 +192,23 @@ impl Writer {
     }
 }
 
-/// The digest of some commands and their whole impact, including what the examples omit. A change
-/// has the same digest whether it is applied, proposed or approved.
-pub fn preview_digest(state: &State, commands: &[Command], preview: &Preview) -> String {
-    let commands: Vec<_> =
-        commands.iter().map(|command| effective_command(state, command)).collect();
-    // Encoding plain data cannot fail. If it did, the empty digest would conflict rather than
-    // match.
-    let Ok(bytes) = rmp_serde::to_vec_named(&(commands, &preview.impact)) else {
-        return String::new();
-    };
-    hex::encode(Sha256::new().chain_update(bytes).chain_update(preview.impact.omitted).finalize())
+impl Write<'_> {
+    /// The time until the deadline. Fails if there is none, before anything is proposed.
+    pub(super) fn time_left(&self) -> Result<Duration, ApiError> {
+        let left = self.deadline.saturating_duration_since(Instant::now());
+        if left.is_zero() { Err(retry_later("this node is overloaded")) } else { Ok(left) }
+    }
 }
 
-/// Rejects an entry that would block replication because no frame holds it, or that would stop
-/// every node because it cannot be decoded.
-fn validate_entry(payload: Payload, bytes_max: usize) -> Result<Payload, ApiError> {
-    let bytes = payload.bytes().len();
-    let message = if bytes > bytes_max {
-        format!(
-            "the change is too large ({bytes} bytes in the Raft log, the limit is {bytes_max}): \
-             split it into smaller changes"
-        )
-    } else if let Err(fault) = decode_envelope(&payload) {
-        format!("the change cannot be stored: {fault}")
-    } else {
-        return Ok(payload);
-    };
+/// Rejects a command that exceeds its size limit.
+pub(super) fn ensure_size(bytes: usize, bytes_max: usize) -> Result<(), ApiError> {
+    if bytes <= bytes_max {
+        return Ok(());
+    }
+    let message = format!(
+        "the change is too large ({bytes} bytes, the limit is {bytes_max}): split it into smaller \
+         changes"
+    );
     Err(ApiError::new(ApiError::BAD_REQUEST, message))
 }
 
@@ -263,31 +221,4 @@ fn is_undo(command: &Command) -> bool {
 
 fn retry_later(reason: &str) -> ApiError {
     ApiError::new(ApiError::UNAVAILABLE, format!("{reason}: retry with the same request ID"))
-}
-
-#[cfg(test)]
-mod tests {
-    use bailiwick_policy::impact::Impact;
-
-    use super::*;
-
-    #[test]
-    fn the_digest_covers_what_the_examples_omit() {
-        let digest = |omitted| {
-            let impact = Impact { omitted, ..Impact::default() };
-            preview_digest(&State::default(), &[], &Preview { impact, ..Preview::default() })
-        };
-        assert_ne!(digest([0; 32]), digest([1; 32]));
-    }
-
-    #[test]
-    fn the_digest_covers_the_command_but_not_whether_it_is_proposed() {
-        let org = || "acme".parse().unwrap();
-        let rename = |name: &str| Command::EditOrg { org: org(), name: name.parse().unwrap() };
-        let digest = |command| preview_digest(&State::default(), &[command], &Preview::default());
-        assert_ne!(digest(rename("Acme")), digest(rename("Acme Ltd")));
-        let proposed =
-            Command::Propose { org: org(), command: Box::new(rename("Acme")), lasts_ms: None };
-        assert_eq!(digest(proposed), digest(rename("Acme")));
-    }
 }

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bailiwick_pdp::admission::Quotas;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +52,11 @@ pub struct Config {
     /// every node. Once the cluster has formed, the Raft log determines membership, but a member
     /// that has moved is contacted at the address in this list.
     pub initial_members: Vec<InitialMember>,
+    /// Cluster version at which a new cluster starts. Use the same value on every node. If unset,
+    /// a new cluster starts at the newest version. This setting has no effect once the cluster has
+    /// formed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initial_version: Option<u32>,
     /// Maximum staleness, in milliseconds. A node that has not confirmed within this time that it
     /// is up to date answers checks with `indeterminate`. Must be at least twice
     /// `freshness_interval_ms`.
@@ -336,6 +342,14 @@ impl Config {
         }
         if self.node == 0 {
             return Err("invalid `node` 0: node IDs start at 1".to_owned());
+        }
+        let supported = VersionRange::SUPPORTED;
+        if let Some(version) = self.initial_version
+            && !supported.contains(ClusterVersion(version))
+        {
+            return Err(format!(
+                "invalid `initial_version` {version}: this build supports {supported}"
+            ));
         }
         if self.initial_members.is_empty() {
             return Err(

@@ -5,18 +5,20 @@
 use std::collections::BTreeMap;
 
 use bailiwick_policy::command::{Actor, Command, Envelope};
-use bailiwick_policy::ids::{RequestId, Tick};
+
 use bailiwick_policy::object::Secret;
+use bailiwick_policy::state::State;
 use bailiwick_storage::engine::Engine;
 use bailiwick_storage::{
     Entry, EntryPayload, LeaderId, LogId, LogStore, Membership, Opened, PeerNode, TypeConfig, Vote,
-    encode_envelope,
+    offline,
 };
 use openraft::StorageHelper;
 use openraft::storage::{
     RaftLogReader, RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine,
 };
 
+use crate::cluster::new_request_id;
 use crate::error::BoxError;
 use bailiwick_pdp::freshness::wall_clock;
 
@@ -70,10 +72,11 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
     let membership = Membership::new(vec![voters.keys().copied().collect()], voters)?;
     // The timestamp is never earlier than the state's, so neither the entry nor its request ID can
     // be rejected as too old.
-    let at = Tick(wall_clock().0.max(opened.views.load().state.tick.0));
+    let state = state_after_log(opened).await?;
+    let at = wall_clock().max(state.tick);
     let incarnation = at.0 / 1_000;
     let envelope = Envelope {
-        request_id: RequestId((u128::from(at.0) << 80) | u128::from(rand::random::<u64>())),
+        request_id: new_request_id(at),
         actor: Actor::System,
         proposed_at: at,
         reads: Vec::new(),
@@ -83,7 +86,10 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
     };
     let entries = [
         Entry { log_id: id(0), payload: EntryPayload::Membership(membership) },
-        Entry { log_id: id(1), payload: EntryPayload::Normal(encode_envelope(&envelope)) },
+        Entry {
+            log_id: id(1),
+            payload: EntryPayload::Normal(offline::payload_for(&state, &envelope)?),
+        },
     ];
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut opened.log, entries).await?;
     log(opened).save_committed(Some(id(1))).await?;
@@ -103,6 +109,21 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
         );
     }
     replace_log(opened).await
+}
+
+/// The state after the last entry of the log. The entries are applied to a copy, because they become
+/// committed only together with the new incarnation.
+async fn state_after_log<E: Engine>(opened: &mut Opened<E>) -> Result<State, BoxError> {
+    let view = opened.views.load();
+    let unapplied = view.applied_index().map_or(0, |index| index + 1)..;
+    let mut reader = log(opened).get_log_reader().await;
+    let mut state = view.state.clone();
+    for entry in RaftLogReader::<TypeConfig>::try_get_log_entries(&mut reader, unapplied).await? {
+        if let EntryPayload::Normal(payload) = &entry.payload {
+            offline::replay(&mut state, payload)?;
+        }
+    }
+    Ok(state)
 }
 
 /// Replaces the applied log entries with a snapshot, so that no other node replays them under the

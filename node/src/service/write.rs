@@ -153,9 +153,9 @@ pub(super) async fn replicate(
                 }
                 return Ok(to_reply(service, &outcome));
             }
-            WriteResult::PreviewOutdated => return Ok(preview_outdated()),
+
             WriteResult::Unknown(message) => return Ok(SubmitReply::Unknown { message }),
-            // Nothing was appended to the log, so the next leader can take the change.
+            // Nothing was changed, so the next leader can take the change.
             WriteResult::NotLeader if origin == Origin::Client && time_left() > LEADER_WAIT => {}
             WriteResult::NotLeader => return Err(retry_later("leadership moved")),
         }
@@ -213,14 +213,6 @@ fn to_reply(service: &Inner, outcome: &Outcome) -> SubmitReply {
         },
         Outcome::Rejected(rejection) => SubmitReply::Rejected(rejection_body(rejection)),
     }
-}
-
-fn preview_outdated() -> SubmitReply {
-    SubmitReply::Rejected(RejectionBody {
-        code: RejectionCode::Conflict.as_str().to_owned(),
-        message: "the change or its impact differs from the preview: preview it again".to_owned(),
-        ..RejectionBody::default()
-    })
 }
 
 fn retry_later(reason: &str) -> Error {

@@ -446,6 +446,7 @@ impl Cluster {
             tls: Tls { ca: self.ca(), certificate, key },
             first_operator: self.operator.certificate.clone(),
             initial_members: self.first.clone(),
+            initial_version: None,
             staleness_bound_ms: self.settings.staleness_bound_ms,
             freshness_interval_ms: 50,
             raft: self.settings.raft.clone(),

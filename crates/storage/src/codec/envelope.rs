@@ -1,5 +1,5 @@
-//! A command on its way through the log: `[version u16][named MessagePack]`, encoded once by the leader's door and
-//! decoded strictly by every replica's apply. A node that meets what it doesn't know halts; it doesn't skip.
+//! The payload of a log entry at cluster version 1: `[version u16][named MessagePack]` of a command
+//! with its envelope.
 
 use bailiwick_policy::command::Envelope;
 use bytes::{BufMut, Bytes};
@@ -8,7 +8,7 @@ use super::strict;
 use crate::fault::{Fault, FaultKind};
 use crate::types::Payload;
 
-/// The version of envelopes written here, and the newest that is read.
+/// The payload version of commands.
 pub const ENVELOPE_VERSION: u16 = 1;
 
 const PLACE: &str = "log entry envelope";
@@ -33,7 +33,7 @@ pub fn decode_envelope(payload: &Payload) -> Result<Envelope, Fault> {
         other => Err(Fault::new(
             FaultKind::Newer,
             PLACE,
-            format_args!("unsupported version {other} (supported: {ENVELOPE_VERSION})"),
+            format_args!("unsupported payload version {other}"),
         )),
     }
 }
@@ -70,7 +70,7 @@ mod tests {
     #[test]
     fn an_unknown_version_halts_the_node() {
         let mut bytes = encode_envelope(&sample::envelope(1)).bytes().to_vec();
-        bytes[1] = 2;
+        bytes[1] = 3;
         assert_eq!(
             decode_envelope(&Payload::from_bytes(bytes.into())).unwrap_err().kind,
             FaultKind::Newer

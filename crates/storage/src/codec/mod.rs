@@ -1,12 +1,19 @@
 //! Encodings that later versions must still read: frames with a checksum, strict decoding, and our own shapes of what Raft keeps
 //! (openraft's serde shapes are not a stable format).
 
+mod effects;
 mod entry;
 mod envelope;
 pub(crate) mod frame;
+mod payload;
 pub(crate) mod record;
 pub(crate) mod strict;
 
+pub use effects::{
+    EncodedStep, STEP_BYTES_MAX, STEP_INFLATED_BYTES_MAX, StepError, encode_effects,
+};
 pub(crate) use entry::judge_entry;
 pub use entry::{decode_entry, encode_entry};
 pub use envelope::{ENVELOPE_VERSION, decode_envelope, encode_envelope};
+pub(crate) use payload::is_command;
+pub use payload::{Logged, decode_payload};

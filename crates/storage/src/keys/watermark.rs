@@ -1,13 +1,15 @@
 //! Space `watermark`: how far the state on disk has come, in one row, written with every batch and when the
 //! database is made, so that its absence is damage. Key `state`; named fields.
 
+use bailiwick_policy::effects::EntryId;
 use bailiwick_policy::ids::{RequestId, Revision, Tick};
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 
 use super::audit::Head;
 use crate::codec::record::{LogIdRecord, StoredMembershipRecord};
 use crate::codec::{frame, strict};
-use crate::fault::Fault;
+use crate::fault::{Fault, FaultKind};
 use crate::types::{LogId, StoredMembership};
 
 /// Its key.
@@ -37,6 +39,10 @@ pub(crate) struct Watermark {
     pub installed: Option<LogId>,
     /// Rows before this revision are not kept here, and the head of the chain before it.
     pub audit_floor: (Revision, Head),
+    /// The cluster version.
+    pub cluster_version: ClusterVersion,
+    /// The last entry whose effects were applied.
+    pub last_entry: Option<EntryId>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -53,6 +59,11 @@ struct Record {
     audit_floor: Revision,
     #[serde(with = "serde_bytes")]
     audit_floor_head: Head,
+    // Both are absent at cluster version 1, so that a node can return to a build without them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cluster_version: Option<ClusterVersion>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last_entry: Option<EntryId>,
 }
 
 /// Its value.
@@ -68,6 +79,8 @@ pub(crate) fn value(mark: &Watermark) -> Vec<u8> {
         installed: mark.installed.map(LogIdRecord::from),
         audit_floor: mark.audit_floor.0,
         audit_floor_head: mark.audit_floor.1,
+        cluster_version: Some(mark.cluster_version).filter(|version| *version > ClusterVersion::V1),
+        last_entry: mark.last_entry,
     };
     frame::wrap(VERSION, &strict::to_named(&record))
 }
@@ -76,6 +89,13 @@ pub(crate) fn value(mark: &Watermark) -> Vec<u8> {
 pub(crate) fn decode(value: &[u8]) -> Result<Watermark, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let record: Record = strict::from_slice(PLACE, payload)?;
+    let (cluster_version, supported) =
+        (record.cluster_version.unwrap_or_default(), VersionRange::SUPPORTED);
+    if !supported.contains(cluster_version) {
+        let cause =
+            format_args!("unsupported cluster version {cluster_version} (supported: {supported})");
+        return Err(Fault::new(FaultKind::Newer, PLACE, cause));
+    }
     Ok(Watermark {
         applied: record.applied.map(LogId::from),
         membership: record.membership.into_stored(PLACE)?,
@@ -86,6 +106,8 @@ pub(crate) fn decode(value: &[u8]) -> Result<Watermark, Fault> {
         requests_floor: record.requests_floor,
         installed: record.installed.map(LogId::from),
         audit_floor: (record.audit_floor, record.audit_floor_head),
+        cluster_version,
+        last_entry: record.last_entry,
     })
 }
 
@@ -95,9 +117,16 @@ mod tests {
     use crate::sample;
     use proptest::prelude::*;
 
+    #[test]
+    fn a_newer_cluster_version_is_refused() {
+        let cluster_version = ClusterVersion(VersionRange::SUPPORTED.max.0 + 1);
+        let fault = decode(&value(&Watermark { cluster_version, ..Watermark::default() }));
+        assert_eq!(fault.unwrap_err().kind, FaultKind::Newer);
+    }
+
     proptest! {
         #[test]
-        fn a_watermark_comes_back(index: u64, revision: u64, tick: u64, history: [u8; 32], audit_rows: u64, floor: u128) {
+        fn a_watermark_comes_back(index: u64, revision: u64, tick: u64, history: [u8; 32], audit_rows: u64, floor: u128, last_entry: Option<u128>) {
             let mark = Watermark {
                 applied: Some(sample::log_id(3, 1, index)),
                 membership: sample::stored_membership(index),
@@ -108,6 +137,8 @@ mod tests {
                 requests_floor: RequestId(floor),
                 installed: None,
                 audit_floor: (Revision(1), [0; 32]),
+                cluster_version: last_entry.map_or(ClusterVersion::V1, |_| ClusterVersion::V2),
+                last_entry: last_entry.map(EntryId),
             };
             prop_assert_eq!(decode(&value(&mark)), Ok(mark));
         }

@@ -86,8 +86,9 @@ pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Resu
     let mut left = 0u64;
     let from = applied.map_or(0, |id| id.index.saturating_add(1));
     engine.scan(Space::Log, &keys::log::key(from), keys::END, Order::Up, &mut |key, value| {
-        left +=
-            u64::from(matches!(keys::log::decode(key, value)?.payload, EntryPayload::Normal(_)));
+        if let EntryPayload::Normal(payload) = keys::log::decode(key, value)?.payload {
+            left += u64::from(crate::codec::is_command(&payload));
+        }
         Ok(Visit::On)
     })?;
     if left > 0 {

@@ -28,7 +28,7 @@ use crate::content::content_hash;
 use crate::fault::{Fault, FaultKind};
 use crate::keys;
 use crate::keys::watermark::{self, Watermark};
-use crate::state::load::begin;
+use crate::state::load::with_mark;
 
 const MAGIC: &[u8; 8] = b"BAILSNAP";
 const FORMAT: u8 = 1;
@@ -258,15 +258,7 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
         .to_string();
         return Err(Fault::corrupt(place, cause));
     }
-    let empty = begin(&summary.mark);
-    let state = State {
-        revision: empty.revision,
-        tick: empty.tick,
-        requests_floor: empty.requests_floor,
-        history: empty.history,
-        audit_rows: empty.audit_rows,
-        ..state
-    };
+    let state = with_mark(state, &summary.mark);
     if content_hash(&state).as_slice() != head.content.as_slice() {
         return Err(Fault::corrupt(place, "content hash mismatch"));
     }

@@ -25,7 +25,7 @@ pub(crate) fn load<E: Engine>(engine: &E) -> Result<Loaded, Fault> {
         Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
     })?;
     let mark = watermark::decode(&value).map_err(place)?;
-    let mut state = begin(&mark);
+    let mut state = with_mark(State::default(), &mark);
     engine.scan(Space::Objects, &[0], keys::END, Order::Up, &mut |key, value| {
         state.put(&keys::object::decode(key, value).map_err(place)?);
         Ok(Visit::On)
@@ -40,15 +40,17 @@ pub(crate) fn load<E: Engine>(engine: &E) -> Result<Loaded, Fault> {
     Ok(Loaded { state, mark })
 }
 
-/// A state with what isn't objects.
-pub(crate) fn begin(mark: &Watermark) -> State {
+/// Sets the fields of a state that the watermark stores.
+pub(crate) fn with_mark(state: State, mark: &Watermark) -> State {
     State {
         revision: mark.revision,
         tick: mark.tick,
+        cluster_version: mark.cluster_version,
+        last_entry: mark.last_entry,
         requests_floor: mark.requests_floor,
         history: mark.history,
         audit_rows: mark.audit_rows,
-        ..State::default()
+        ..state
     }
 }
 

@@ -1,6 +1,7 @@
 //! Raft's state machine, and the only writer of state: it applies a batch to a private copy, publishes one view,
 //! answers, and leaves the disk to the persister. The quorum's synced log is the truth until that has caught up.
 
+mod apply;
 pub(crate) mod generations;
 pub(crate) mod load;
 pub(crate) mod persist;
@@ -9,40 +10,30 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::execute::execute;
 use bailiwick_policy::index::Index;
-use bailiwick_policy::state::State;
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::type_config::TypeConfigExt;
 use tokio::sync::oneshot;
 
 use crate::audit::{AuditReader, PendingRows};
-use crate::codec;
 use crate::engine::Engine;
 use crate::failpoint;
 use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
-use crate::keys;
-use crate::keys::watermark::Watermark;
 use crate::log::LogShared;
-use crate::planted_bugs::{self, Planted};
 use crate::progress::Marks;
-use crate::snapshot::{self, Installed, SnapshotFile, SnapshotStore};
-use crate::types::{
-    Entry, EntryPayload, LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, Types,
-};
+use crate::snapshot::{self, SnapshotFile, SnapshotStore};
+use crate::types::{Entry, LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, Types};
 use crate::views::{View, Views};
 use crate::worker::{Driver, Step, Worker};
+use apply::{Applied, Request, Work};
 use generations::Home;
 use load::Loaded;
-use persist::{Persister, Written};
+use persist::Persister;
 
 /// Entries of one view at most: a node that catches up publishes, and bounds what it holds, on the way.
 const BATCH_MAX: usize = 1_024;
-/// Bytes of a row that take as long as one record of the index that is made again: some 40 µs, of an entry's 10 ms for 64 KiB.
-const RECORD_COST_BYTES: usize = 256;
 
 /// After how long a snapshot that couldn't be written is tried again.
 const SNAPSHOT_RETRY: Duration =
@@ -52,48 +43,6 @@ const SNAPSHOT_RETRY: Duration =
 pub struct StateMachine<E: Engine> {
     work: Worker<Work>,
     shared: Arc<Shared<E>>,
-}
-
-/// The private copy, on a thread of its own. A change of a thousand stores takes milliseconds, and Raft's threads have heartbeats to send.
-struct Work {
-    state: State,
-    index: Index,
-    applied: Option<LogId>,
-    membership: StoredMembership,
-}
-
-/// What that thread can be asked for.
-enum Request {
-    /// To apply entries.
-    Apply(Vec<Entry>, oneshot::Sender<Result<Applied, Fault>>),
-    /// To go on from the state of a snapshot.
-    Install(Box<Installed>, oneshot::Sender<View>),
-}
-
-/// What came of a batch: a reply to each entry, what is left to write, and the state as it is now.
-struct Applied {
-    replies: Vec<Reply>,
-    written: Written,
-    view: View,
-}
-
-impl Step for Work {
-    type Request = Request;
-    const NAME: &'static str = "state machine";
-
-    fn step(&mut self, requests: Vec<Request>) {
-        for request in requests {
-            match request {
-                Request::Apply(entries, answer) => drop(answer.send(self.apply_all(&entries))),
-                Request::Install(installed, answer) => {
-                    *self = Self::new(installed.state, &installed.mark);
-                    drop(answer.send(self.view()));
-                }
-            }
-        }
-    }
-
-    fn close(&mut self) {}
 }
 
 /// What the state machine shares with the rest of the storage.
@@ -110,107 +59,9 @@ pub(crate) struct Shared<E: Engine> {
     pub(crate) driver: Driver,
 }
 
-impl Work {
-    fn new(state: State, mark: &Watermark) -> Self {
-        Self {
-            index: Index::build(&state),
-            state,
-            applied: mark.applied,
-            membership: mark.membership.clone(),
-        }
-    }
-
-    fn view(&self) -> View {
-        View {
-            policy: Arc::new(PolicyView::with_index(self.index.clone(), self.state.clone())),
-            applied: self.applied,
-            membership: self.membership.clone(),
-        }
-    }
-
-    fn apply_all(&mut self, entries: &[Entry]) -> Result<Applied, Fault> {
-        let mut written = Written::default();
-        let replies = entries
-            .iter()
-            .map(|entry| self.apply(entry, &mut written))
-            .collect::<Result<_, _>>()?;
-        written.mark(&self.state, self.applied, &self.membership);
-        Ok(Applied { replies, written, view: self.view() })
-    }
-
-    /// Applies one entry. Deterministic: nothing but the entry and the state is looked at.
-    fn apply(&mut self, entry: &Entry, written: &mut Written) -> Result<Reply, Fault> {
-        if Some(entry.log_id) <= self.applied {
-            let applied = self.applied.map_or(0, |id| id.index);
-            return Err(Fault::new(
-                FaultKind::Misuse,
-                "state machine",
-                format_args!(
-                    "entry {} is out of order: entry {applied} has already been applied",
-                    entry.log_id.index
-                ),
-            ));
-        }
-        self.applied = Some(entry.log_id);
-        match &entry.payload {
-            EntryPayload::Blank => Ok(Reply::Blank { revision: self.state.revision }),
-            EntryPayload::Membership(membership) => {
-                self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
-                Ok(Reply::Membership { revision: self.state.revision })
-            }
-            EntryPayload::Normal(payload) => {
-                let envelope = codec::decode_envelope(payload).map_err(|fault| {
-                    fault.while_doing(format_args!("applying entry {}", entry.log_id.index))
-                })?;
-                let executed = execute(&mut self.state, &envelope);
-                let mut row_bytes = 0;
-                if let Some(row) = executed.row {
-                    let chained = keys::audit::chain(&self.state.history, row);
-                    self.state.history = chained.head;
-                    self.state.audit_rows += 1;
-                    row_bytes = chained.value.len();
-                    written.rows.push(Arc::new(chained));
-                }
-                let indexed = self.index.written();
-                self.index.apply(&self.state, &executed.changes);
-                // A changed object is written to the state, and one record of its own to the index.
-                let others = (self.index.written() - indexed)
-                    .saturating_sub(2 * executed.changes.len() as u64);
-                let cost_bytes = row_bytes
-                    + usize::try_from(others)
-                        .unwrap_or(usize::MAX)
-                        .saturating_mul(RECORD_COST_BYTES);
-                if planted_bugs::has(Planted::DropRequestIds)
-                    && let Some(id) = executed.recorded
-                {
-                    self.state.forget(id);
-                }
-                if let Some(id) = executed.recorded
-                    && let Some(recorded) = self.state.requests.get(&id)
-                {
-                    written.requests.push((id, Some(recorded.clone())));
-                }
-                written.requests.extend(executed.evicted.into_iter().map(|id| (id, None)));
-                written.changes.extend(executed.changes);
-                Ok(Reply::Applied {
-                    outcome: executed.outcome,
-                    revision: self.state.revision,
-                    repeated: executed.repeated,
-                    cost_bytes,
-                })
-            }
-        }
-    }
-}
-
 impl<E: Engine> StateMachine<E> {
     pub(crate) fn new(loaded: Loaded, index: Index, shared: Arc<Shared<E>>) -> Result<Self, Fault> {
-        let work = Work {
-            state: loaded.state,
-            index,
-            applied: loaded.mark.applied,
-            membership: loaded.mark.membership,
-        };
+        let work = Work::new(loaded.state, index, &loaded.mark);
         Ok(Self { work: Worker::start(shared.driver, work, shared.health.clone())?, shared })
     }
 

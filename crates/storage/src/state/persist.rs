@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use arc_swap::ArcSwap;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::object::Object;
-use bailiwick_policy::outcome::{Change, Recorded};
+use bailiwick_policy::outcome::Recorded;
 use bailiwick_policy::state::State;
 use tokio::sync::oneshot;
 
@@ -29,7 +29,7 @@ use crate::worker::{Driver, Step};
 /// What one applied batch writes.
 #[derive(Default)]
 pub(crate) struct Written {
-    pub(crate) changes: Vec<Change>,
+    /// The audit entries, which also hold the changed objects.
     pub(crate) rows: Vec<Arc<Chained>>,
     /// Outcomes that were recorded or, without one, forgotten; in that order, since an id can be used again.
     pub(crate) requests: Vec<(RequestId, Option<Arc<Recorded>>)>,
@@ -62,6 +62,8 @@ pub(crate) fn mark_of(
         history: state.history,
         audit_rows: state.audit_rows,
         requests_floor: state.requests_floor,
+        cluster_version: state.cluster_version,
+        last_entry: state.last_entry,
         ..Watermark::default()
     }
 }
@@ -117,9 +119,9 @@ struct Coalesced {
 
 impl Coalesced {
     fn add(&mut self, written: Written) {
-        for Change { before, after } in written.changes {
-            if let Some(id) = after.as_ref().or(before.as_ref()).map(Object::id) {
-                self.objects.insert(keys::object::key(&id), after);
+        for change in written.rows.iter().flat_map(|chained| &chained.row.changes) {
+            if let Some(id) = change.id() {
+                self.objects.insert(keys::object::key(&id), change.after.clone());
             }
         }
         self.requests.extend(written.requests);
@@ -281,7 +283,7 @@ impl<E: Engine> Step for Persister<E> {
 mod tests {
     use bailiwick_policy::command::Actor;
     use bailiwick_policy::ids::Tick;
-    use bailiwick_policy::outcome::Outcome;
+    use bailiwick_policy::outcome::{AuditRow, Change, Outcome};
 
     use super::*;
     use crate::engine::Op;
@@ -314,8 +316,9 @@ mod tests {
         for (before, after) in
             [(None, Some(before.clone())), (Some(before.clone()), Some(after.clone()))]
         {
-            coalesced
-                .add(Written { changes: vec![Change { before, after }], ..Written::default() });
+            let row = AuditRow { changes: vec![Change { before, after }], ..sample::audit_row(1) };
+            let rows = vec![Arc::new(keys::audit::chain(&[0; 32], row))];
+            coalesced.add(Written { rows, ..Written::default() });
         }
         let batch = coalesced.batch(&Watermark::default());
         let key = keys::object::key(&after.id());

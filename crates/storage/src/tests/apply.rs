@@ -111,7 +111,10 @@ async fn an_entry_that_is_not_understood_halts_the_node() {
         .unwrap();
 
     let error = apply(&mut store, vec![entry]).await.unwrap_err();
-    assert!(error.to_string().contains("applying entry 2: unsupported version 9"), "{error}");
+    assert!(
+        error.to_string().contains("applying entry 2: unsupported payload version 9"),
+        "{error}"
+    );
     assert_eq!(store.storage.health().fault().unwrap().kind, FaultKind::Newer);
     assert_eq!(view(&store).applied_index(), Some(1), "nothing of the batch is seen");
 }

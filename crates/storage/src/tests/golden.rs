@@ -4,18 +4,22 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use bailiwick_policy::effects::{Effects, EntryId, Write};
 use bailiwick_policy::ids::{RequestId, Revision, Tick};
 use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::{AuditRow, Change};
 use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
 use sha2::{Digest, Sha256};
 
+use crate::codec::{Logged, decode_payload};
 use crate::identity::{Identity, IdentityExpectation};
 use crate::keys;
 use crate::keys::watermark::Watermark;
 use crate::sample;
 use crate::snapshot::format;
-use crate::{decode_entry, encode_entry};
+use crate::state::load::with_mark;
+use crate::{Payload, decode_entry, encode_entry};
 
 pub(super) fn golden(name: &str, written: &[u8]) -> Vec<u8> {
     let path = path(name);
@@ -189,6 +193,8 @@ fn mark() -> Watermark {
         requests_floor: RequestId(5),
         installed: None,
         audit_floor: (Revision(0), [0; 32]),
+        cluster_version: ClusterVersion::V1,
+        last_entry: None,
     }
 }
 
@@ -198,6 +204,36 @@ fn the_watermark() {
         keys::watermark::decode(&golden("watermark-v1", &keys::watermark::value(&mark()))),
         Ok(mark())
     );
+}
+
+#[test]
+fn the_watermark_and_a_snapshot_at_cluster_version_2() {
+    let mark =
+        Watermark { cluster_version: ClusterVersion::V2, last_entry: Some(EntryId(7)), ..mark() };
+    let value = golden("watermark-v1-cluster-v2", &keys::watermark::value(&mark));
+    assert_eq!(keys::watermark::decode(&value).as_ref(), Ok(&mark));
+    let written = snapshot(&with_mark(State::default(), &mark), &mark, &[]);
+    let file = golden("snapshot-v2-cluster-v2", &written);
+    let state = format::read("golden", file.as_slice(), &mut |_, _| Ok(())).unwrap().state;
+    assert_eq!((state.cluster_version, state.last_entry), (ClusterVersion::V2, Some(EntryId(7))));
+}
+
+#[test]
+fn effects() {
+    let decode = |bytes: Vec<u8>| decode_payload(&Payload::from_bytes(bytes.into()));
+    let effects = sample::effects();
+    let bytes = golden("effects-v2", sample::effects_payload(&effects).bytes());
+    assert_eq!(decode(bytes), Ok(Logged::Effects(effects.clone())));
+
+    // Compressed bytes depend on the library, so only reading them is promised.
+    let mut step = effects.steps[0].clone();
+    let store = |n| Write::Put(sample::store(&format!("s{n}"), "Store", true));
+    step.writes = (0..2_000).map(store).collect();
+    let large = Effects { steps: vec![step], ..effects };
+    if !path("effects-v2-deflated").exists() {
+        golden("effects-v2-deflated", sample::effects_payload(&large).bytes());
+    }
+    assert_eq!(decode(kept("effects-v2-deflated")), Ok(Logged::Effects(large)));
 }
 
 #[test]
@@ -221,7 +257,7 @@ fn snapshot(state: &State, mark: &Watermark, rows: &[keys::audit::Chained]) -> V
 
 #[test]
 fn a_snapshot() {
-    let mut state = crate::state::load::begin(&mark());
+    let mut state = with_mark(State::default(), &mark());
     for object in sample::objects() {
         state.put(&object);
     }
@@ -236,7 +272,7 @@ fn a_snapshot() {
 /// The catalogue and the clock come with the objects, and what is derived of them.
 #[test]
 fn a_snapshot_of_every_kind() {
-    let mut state = crate::state::load::begin(&mark());
+    let mut state = with_mark(State::default(), &mark());
     for object in sample::objects().iter().chain(&sample::later_objects()) {
         state.put(object);
     }
@@ -262,7 +298,7 @@ fn a_snapshot_with_a_row_of_several_blocks() {
         AuditRow { reason: Some(reason.as_str().into()), ..sample::audit_row(1) },
     );
     let mark = Watermark { history: row.head, audit_rows: 1, revision: Revision(1), ..mark() };
-    let bytes = snapshot(&crate::state::load::begin(&mark), &mark, &[row]);
+    let bytes = snapshot(&with_mark(State::default(), &mark), &mark, &[row]);
     golden("snapshot-v2-long-row-sha256", &Sha256::digest(&bytes));
     assert_eq!(format::skim("golden", bytes.as_slice()).unwrap().mark, mark);
 }

@@ -2,6 +2,7 @@
 
 mod apply;
 mod damage;
+mod effects;
 mod golden;
 mod older;
 mod purge;

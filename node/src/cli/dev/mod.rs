@@ -320,6 +320,7 @@ fn new_config(
         tls: Tls { ca: home.join("ca.pem"), certificate, key },
         first_operator: operator.certificate.clone(),
         initial_members: Vec::new(),
+        initial_version: None,
         staleness_bound_ms: 5_000,
         shares: Shares::default(),
         freshness_interval_ms: 100,

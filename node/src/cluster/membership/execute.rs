@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_policy::ids::CredentialId;
+use bailiwick_policy::ids::{CredentialId, RequestId};
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeReply, MemberChangeRequest};
@@ -20,7 +20,7 @@ use super::plan::{MembershipState, Plan, Step, plan, retired};
 use super::steps::{reject, retry};
 use super::{Membership, current_address};
 use crate::cluster::peers::{PeerError, Purpose};
-use crate::cluster::wire;
+use crate::cluster::{new_request_id, wire};
 
 /// The topic on which nodes forward a change to the leader.
 pub const TOPIC: &str = "members";
@@ -46,6 +46,17 @@ pub struct ForwardedChange {
     pub request: MemberChangeRequest,
     /// The leader's time limit.
     pub within_ms: u64,
+    /// The ID of the operation. Nodes of release 4a0de200 do not send one.
+    #[serde(default)]
+    pub id: Option<RequestId>,
+}
+
+/// A change that an authenticated client has requested.
+pub struct Operation {
+    /// Stays the same when the change is retried, so that it gets one audit entry.
+    pub id: RequestId,
+    pub credential: CredentialId,
+    pub request: MemberChangeRequest,
 }
 
 /// The result of one attempt at a change.
@@ -85,18 +96,15 @@ impl Membership {
         credential: CredentialId,
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, ApiError> {
+        let operation = Operation { id: new_request_id(self.clock.now()), credential, request };
         // tarpc drops a handler when its caller disconnects, but a spawned task keeps running.
-        let task = tokio::spawn(async move { self.change_members_as(&credential, &request).await });
+        let task = tokio::spawn(async move { self.change_members(&operation).await });
         task.await.unwrap_or_else(|error| {
             Err(outcome_unknown(&format!("the membership change task failed: {error}")))
         })
     }
 
-    async fn change_members_as(
-        &self,
-        credential: &CredentialId,
-        request: &MemberChangeRequest,
-    ) -> Result<MemberChangeReply, ApiError> {
+    async fn change_members(&self, operation: &Operation) -> Result<MemberChangeReply, ApiError> {
         let deadline = Instant::now() + CHANGE_WAIT;
         let mut may_have_begun = false;
         loop {
@@ -104,9 +112,9 @@ impl Membership {
             let result = match leader {
                 None => retry(false, "no leader is known"),
                 Some((id, _)) if id == self.config.node => {
-                    self.lead_change(credential, request, deadline).await
+                    self.lead_change(operation, deadline).await
                 }
-                Some(leader) => self.forward(leader, credential, request, deadline).await,
+                Some(leader) => self.forward(leader, operation, deadline).await,
             };
             let (begun, reason) = match result {
                 ChangeResult::Done(reply) => return Ok(*reply),
@@ -129,16 +137,16 @@ impl Membership {
     async fn forward(
         &self,
         (leader, node): (u64, PeerNode),
-        credential: &CredentialId,
-        request: &MemberChangeRequest,
+        operation: &Operation,
         deadline: Instant,
     ) -> ChangeResult {
         let within = deadline.saturating_duration_since(Instant::now());
         let within_ms = millis(within.saturating_sub(REPLY_MARGIN));
         let encoded = match wire::encode(&ForwardedChange {
-            credential: credential.to_string(),
-            request: request.clone(),
+            credential: operation.credential.to_string(),
+            request: operation.request.clone(),
             within_ms,
+            id: Some(operation.id),
         }) {
             Ok(encoded) => encoded,
             Err(error) => return reject(ApiError::BAD_REQUEST, error.to_string()),
@@ -163,13 +171,8 @@ impl Membership {
     }
 
     /// Authorizes, plans and executes a local or forwarded change as the leader.
-    pub async fn lead_change(
-        &self,
-        credential: &CredentialId,
-        request: &MemberChangeRequest,
-        deadline: Instant,
-    ) -> ChangeResult {
-        let viewer = Viewer::of_credential(&self.views.load().state, credential);
+    pub async fn lead_change(&self, operation: &Operation, deadline: Instant) -> ChangeResult {
+        let viewer = Viewer::of_credential(&self.views.load().state, &operation.credential);
         let authorized = viewer
             .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not valid"))
             .and_then(|v| ensure_operator(&v.kind));
@@ -179,7 +182,7 @@ impl Membership {
         let Ok(_changing) = timeout_at(deadline, self.changing.lock()).await else {
             return retry(false, "another membership change is in progress");
         };
-        match self.plan_and_execute(credential, request, deadline).await {
+        match self.plan_and_execute(operation, deadline).await {
             Ok(reply) => ChangeResult::Done(Box::new(reply)),
             Err(result) => result,
         }
@@ -187,10 +190,10 @@ impl Membership {
 
     async fn plan_and_execute(
         &self,
-        credential: &CredentialId,
-        request: &MemberChangeRequest,
+        operation: &Operation,
         deadline: Instant,
     ) -> Result<MemberChangeReply, ChangeResult> {
+        let Operation { credential, request, .. } = operation;
         self.finish_joint(deadline).await?;
         let (mut planned, at) = self.plan_change(request).await?;
         if let Step::Add(node) | Step::Correct(node) = &planned.step {
@@ -198,7 +201,7 @@ impl Membership {
         }
         let changed = planned.step != Step::Nothing;
         if !request.dry_run {
-            self.execute_plan(&planned, at, credential, request, deadline).await?;
+            self.execute_plan(&planned, at, operation, deadline).await?;
             if changed {
                 info!(change = ?request.change, by = %credential, "membership changed");
             }
@@ -211,15 +214,15 @@ impl Membership {
         &self,
         planned: &Plan,
         at: Option<LogId>,
-        credential: &CredentialId,
-        request: &MemberChangeRequest,
+        operation: &Operation,
         deadline: Instant,
     ) -> Result<(), ChangeResult> {
-        let (id, reason) = (planned.node, request.reason.as_deref());
+        let id = planned.node;
         let only = BTreeSet::from([id]);
         match &planned.step {
             Step::Nothing => Ok(()),
             Step::Add(node) => {
+                self.audit(&format!("add node {id} at {}", node.peer), operation, deadline).await?;
                 self.change(
                     ChangeMembers::AddNodes([(id, node.clone())].into()),
                     true,
@@ -229,18 +232,21 @@ impl Membership {
                 .await
             }
             Step::Correct(node) => {
+                self.audit(&format!("move node {id} to {}", node.peer), operation, deadline)
+                    .await?;
                 self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await?;
                 Err(retry(true, format!("node {id} has yet to be added at its new address {node}")))
             }
             Step::Promote => {
+                self.audit(&format!("promote node {id}"), operation, deadline).await?;
                 self.change(ChangeMembers::AddVoterIds(only), false, at, deadline).await
             }
             Step::RemoveLearner => {
-                self.retire(id, credential, reason, deadline).await?;
+                self.retire(id, operation, deadline).await?;
                 self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await
             }
             Step::RemoveVoter => {
-                self.retire(id, credential, reason, deadline).await?;
+                self.retire(id, operation, deadline).await?;
                 // Without `retain`, a removed voter leaves the cluster instead of becoming a
                 // learner.
                 self.change(ChangeMembers::RemoveVoters(only), false, at, deadline).await
@@ -255,7 +261,7 @@ impl Membership {
             Step::Transfer => {
                 let leader = self.transfer_leadership(id).await?;
                 let is_as_requested =
-                    leader == id || request.change == MemberChange::Transfer { to: None };
+                    leader == id || operation.request.change == MemberChange::Transfer { to: None };
                 if is_as_requested {
                     Ok(())
                 } else {

@@ -19,7 +19,7 @@ use bailiwick_pdp::task::ticker;
 use bailiwick_storage::{PeerNode, Views};
 use tokio::time::Instant;
 
-pub use execute::{ChangeResult, ForwardedChange, TOPIC};
+pub use execute::{ChangeResult, ForwardedChange, Operation, TOPIC};
 pub use own_membership::Role;
 pub use quorum_text::{quorum_alarm, quorum_line};
 

@@ -4,9 +4,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bailiwick_pdp::admission::Permit;
 use bailiwick_policy::command::{Actor, Command};
-use bailiwick_policy::ids::CredentialId;
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::plan::ClusterEvent;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, MemberChange};
 use bailiwick_storage::{LogId, PeerNode};
 use openraft::ChangeMembers;
@@ -15,10 +18,12 @@ use openraft::raft::Precondition;
 use tokio::time::{Instant, timeout_at};
 use tracing::{info, warn};
 
-use super::execute::ChangeResult;
+use super::execute::{ChangeResult, Operation};
 use super::plan::{plan, retired};
 use super::{Membership, Role};
-use crate::cluster::consensus::Proposed;
+use crate::cluster::consensus::Consensus;
+use crate::cluster::planner::Request;
+use crate::cluster::propose::Proposed;
 
 /// How long a leadership transfer may take: three elections.
 const TRANSFER_WAIT: Duration = Duration::from_secs(2);
@@ -31,6 +36,18 @@ pub(super) fn retry(begun: bool, reason: impl Into<String>) -> ChangeResult {
 
 pub(super) fn reject(code: &str, reason: impl Into<String>) -> ChangeResult {
     ChangeResult::Refused(ApiError::new(code, reason))
+}
+
+fn committed(proposed: Proposed) -> Result<(), ChangeResult> {
+    match proposed {
+        Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => Ok(()),
+        Proposed::Applied { outcome: Outcome::Rejected(cause), .. } => {
+            Err(reject(cause.code_name(), cause.message.to_string()))
+        }
+        Proposed::Failed(error) => Err(ChangeResult::Refused(error)),
+        Proposed::NotLeader | Proposed::PreviewOutdated => Err(retry(false, "leadership moved")),
+        Proposed::Unknown(reason) => Err(retry(true, reason)),
+    }
 }
 
 impl Membership {
@@ -96,33 +113,49 @@ impl Membership {
         })
     }
 
-    /// Records a node's ID as retired, before the node is removed.
+    /// Writes the audit entry of a change, once however often the change is retried. It comes
+    /// first, so that no change lacks one. Cluster version 1 cannot store such entries.
+    pub(super) async fn audit(
+        &self,
+        description: &str,
+        operation: &Operation,
+        deadline: Instant,
+    ) -> Result<(), ChangeResult> {
+        if self.consensus.cluster_version() == ClusterVersion::V1 {
+            return Ok(());
+        }
+        let actor = Actor::Credential(operation.credential.clone());
+        let reason = operation.request.reason.as_deref();
+        let event = ClusterEvent {
+            request_id: operation.id,
+            ..Consensus::event(actor, description, reason, self.timestamp().await?)
+        };
+        let wait = deadline.saturating_duration_since(Instant::now());
+        committed(self.consensus.plan(Request::Event(event), wait, Permit::default()).await)
+    }
+
+    /// Records a node's ID as retired, before the node is removed. This change is also the audit
+    /// entry of the removal.
     pub(super) async fn retire(
         &self,
         id: u64,
-        credential: &CredentialId,
-        reason: Option<&str>,
+        operation: &Operation,
         deadline: Instant,
     ) -> Result<(), ChangeResult> {
         if retired(&self.views.load().state).contains(&id) {
             return Ok(());
         }
-        let at = self
-            .clock
-            .timestamp()
-            .await
-            .ok_or_else(|| retry(false, "cannot read the clocks of a quorum"))?;
-        let (command, actor) =
-            (Command::RetireNode { node: id }, Actor::Credential(credential.clone()));
+        let at = self.timestamp().await?;
+        let command = Command::RetireNode { node: id };
+        let actor = Actor::Credential(operation.credential.clone());
+        let reason = operation.request.reason.as_deref();
         let wait = deadline.saturating_duration_since(Instant::now());
-        match self.consensus.propose_internal(command, actor, reason, at, wait).await {
-            Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => Ok(()),
-            Proposed::Applied { outcome: Outcome::Rejected(cause), .. } => {
-                Err(reject(cause.code.as_str(), cause.message.to_string()))
-            }
-            Proposed::NotLeader => Err(retry(false, "leadership moved")),
-            Proposed::Unknown(reason) => Err(retry(true, reason)),
-        }
+        committed(self.consensus.propose_internal(command, actor, reason, at, wait).await)
+    }
+
+    async fn timestamp(&self) -> Result<Tick, ChangeResult> {
+        let at = self.clock.timestamp().await;
+        at.ok_or_else(|| retry(false, "cannot read the clocks of a quorum"))
     }
 
     /// Checks that a joining node is empty, and returns a note if it does not respond.

@@ -1,0 +1,41 @@
+//! Prepares log entries for a node that is not running, where there is no planner.
+
+use bailiwick_policy::command::Envelope;
+use bailiwick_policy::effects::{EntryId, Position};
+use bailiwick_policy::execute::execute;
+use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
+
+use crate::codec::{
+    EncodedStep, Logged, StepError, decode_payload, encode_effects, encode_envelope,
+};
+use crate::fault::Fault;
+use crate::types::Payload;
+
+/// Applies a payload to a state as the state machine would, but without the audit chain.
+pub fn replay(state: &mut State, payload: &Payload) -> Result<(), Fault> {
+    match decode_payload(payload)? {
+        Logged::Command(envelope) if state.cluster_version == ClusterVersion::V1 => {
+            execute(state, &envelope);
+        }
+        Logged::Effects(effects) if state.enter(effects.position) => {
+            for step in &effects.steps {
+                state.apply_step(step);
+            }
+        }
+        Logged::Command(_) | Logged::Effects(_) => {}
+    }
+    Ok(())
+}
+
+/// The payload that executes a command on `state`, in the format of its cluster version.
+pub fn payload_for(state: &State, envelope: &Envelope) -> Result<Payload, StepError> {
+    let version = state.cluster_version;
+    if version == ClusterVersion::V1 {
+        return Ok(encode_envelope(envelope));
+    }
+    let position = Position { id: EntryId(rand::random()), follows: state.last_entry, version };
+    let mut state = state.clone();
+    let step = execute(&mut state, envelope).step(&state);
+    Ok(encode_effects(position, vec![EncodedStep::new(step)?]))
+}

@@ -1,0 +1,189 @@
+//! Applies log entries to the state machine's private copy of the state and the index. This runs on
+//! a thread of its own, because a large change takes milliseconds and Raft has heartbeats to send.
+
+use std::sync::Arc;
+
+use bailiwick_policy::command::Envelope;
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::effects::{AppliedStep, Effects};
+use bailiwick_policy::execute::execute;
+use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::index::Index;
+use bailiwick_policy::outcome::{AuditRow, Recorded};
+use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
+use tokio::sync::oneshot;
+
+use super::persist::Written;
+use crate::codec::{Logged, decode_payload};
+use crate::fault::{Fault, FaultKind};
+use crate::keys;
+use crate::keys::watermark::Watermark;
+use crate::planted_bugs::{self, Planted};
+use crate::snapshot::Installed;
+use crate::types::{Entry, EntryPayload, LogId, Reply, StoredMembership};
+use crate::views::View;
+use crate::worker::Step;
+
+/// Rebuilding one record of the index takes as long as this many bytes of an audit entry: about
+/// 40 µs, where 64 KiB take 10 ms.
+const RECORD_COST_BYTES: usize = 256;
+
+/// The private copy.
+pub(super) struct Work {
+    state: State,
+    index: Index,
+    applied: Option<LogId>,
+    membership: StoredMembership,
+}
+
+/// A request to the thread.
+pub(super) enum Request {
+    /// Applies entries.
+    Apply(Vec<Entry>, oneshot::Sender<Result<Applied, Fault>>),
+    /// Continues from the state of a snapshot.
+    Install(Box<Installed>, oneshot::Sender<View>),
+}
+
+/// The result of a batch: a reply to each entry, what remains to be persisted, and the new view.
+pub(super) struct Applied {
+    pub(super) replies: Vec<Reply>,
+    pub(super) written: Written,
+    pub(super) view: View,
+}
+
+impl Step for Work {
+    type Request = Request;
+    const NAME: &'static str = "state machine";
+
+    fn step(&mut self, requests: Vec<Request>) {
+        for request in requests {
+            match request {
+                Request::Apply(entries, answer) => drop(answer.send(self.apply_all(&entries))),
+                Request::Install(installed, answer) => {
+                    let index = Index::build(&installed.state);
+                    *self = Self::new(installed.state, index, &installed.mark);
+                    drop(answer.send(self.view()));
+                }
+            }
+        }
+    }
+
+    fn close(&mut self) {}
+}
+
+impl Work {
+    pub(super) fn new(state: State, index: Index, mark: &Watermark) -> Self {
+        Self { state, index, applied: mark.applied, membership: mark.membership.clone() }
+    }
+
+    fn view(&self) -> View {
+        View {
+            policy: Arc::new(PolicyView::with_index(self.index.clone(), self.state.clone())),
+            applied: self.applied,
+            membership: self.membership.clone(),
+        }
+    }
+
+    fn apply_all(&mut self, entries: &[Entry]) -> Result<Applied, Fault> {
+        let mut written = Written::default();
+        let replies = entries
+            .iter()
+            .map(|entry| self.apply(entry, &mut written))
+            .collect::<Result<_, _>>()?;
+        written.mark(&self.state, self.applied, &self.membership);
+        Ok(Applied { replies, written, view: self.view() })
+    }
+
+    /// Applies one entry. The result depends only on the entry and the state.
+    fn apply(&mut self, entry: &Entry, written: &mut Written) -> Result<Reply, Fault> {
+        let index = entry.log_id.index;
+        if Some(entry.log_id) <= self.applied {
+            let applied = self.applied.map_or(0, |id| id.index);
+            return Err(Fault::new(
+                FaultKind::Misuse,
+                "state machine",
+                format_args!(
+                    "entry {index} is out of order: entry {applied} has already been applied"
+                ),
+            ));
+        }
+        self.applied = Some(entry.log_id);
+        match &entry.payload {
+            EntryPayload::Blank => Ok(Reply::Blank { revision: self.state.revision }),
+            EntryPayload::Membership(membership) => {
+                self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
+                Ok(Reply::Membership { revision: self.state.revision })
+            }
+            EntryPayload::Normal(payload) => {
+                let logged = decode_payload(payload)
+                    .map_err(|fault| fault.while_doing(format_args!("applying entry {index}")))?;
+                Ok(match logged {
+                    Logged::Command(envelope) => self.apply_command(&envelope, written),
+                    Logged::Effects(effects) => self.apply_effects(effects, written),
+                })
+            }
+        }
+    }
+
+    fn apply_effects(&mut self, effects: Effects, written: &mut Written) -> Reply {
+        if !self.state.enter(effects.position) {
+            return Reply::Void { revision: self.state.revision };
+        }
+        let mut costs = Vec::with_capacity(effects.steps.len());
+        for mut step in effects.steps {
+            planted_bugs::falsify(&mut step, &self.state);
+            let AppliedStep { row, evicted } = self.state.apply_step(&step);
+            costs.push(row.map_or(0, |row| self.add_revision(row, written)));
+            self.add_requests(step.recorded, evicted, written);
+        }
+        Reply::Effects { revision: self.state.revision, costs }
+    }
+
+    fn apply_command(&mut self, envelope: &Envelope, written: &mut Written) -> Reply {
+        // A leader may have logged this command before it applied the upgrade.
+        if self.state.cluster_version > ClusterVersion::V1 {
+            return Reply::Void { revision: self.state.revision };
+        }
+        let executed = execute(&mut self.state, envelope);
+        let cost_bytes = executed.row.map_or(0, |row| self.add_revision(row, written));
+        self.add_requests(executed.recorded.zip(executed.record), executed.evicted, written);
+        Reply::Applied {
+            outcome: executed.outcome,
+            revision: self.state.revision,
+            repeated: executed.repeated,
+            cost_bytes,
+        }
+    }
+
+    /// Updates the index and the audit chain after a new revision. Returns the cost in bytes.
+    fn add_revision(&mut self, row: AuditRow, written: &mut Written) -> usize {
+        let chained = keys::audit::chain(&self.state.history, row);
+        self.state.history = chained.head;
+        self.state.audit_rows += 1;
+        let (changes, before) = (&chained.row.changes, self.index.written());
+        self.index.apply(&self.state, changes);
+        // Each changed object counts twice in any case: for the state and for its own record.
+        let rebuilt = (self.index.written() - before).saturating_sub(2 * changes.len() as u64);
+        let rebuilt = usize::try_from(rebuilt).unwrap_or(usize::MAX);
+        let cost_bytes = chained.value.len() + rebuilt.saturating_mul(RECORD_COST_BYTES);
+        written.rows.push(Arc::new(chained));
+        cost_bytes
+    }
+
+    fn add_requests(
+        &mut self,
+        recorded: Option<(RequestId, Arc<Recorded>)>,
+        evicted: Vec<RequestId>,
+        written: &mut Written,
+    ) {
+        if let Some((id, recorded)) = recorded {
+            if Planted::DropRequestIds.is_active() {
+                self.state.forget(id);
+            } else {
+                written.requests.push((id, Some(recorded)));
+            }
+        }
+        written.requests.extend(evicted.into_iter().map(|id| (id, None)));
+    }
+}

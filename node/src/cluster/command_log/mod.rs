@@ -1,0 +1,111 @@
+//! The write path of cluster version 1, where the log holds commands and every node plans them.
+//! It writes exactly what release 4a0de200 reads. Later cluster versions use `planner` instead.
+
+mod queue;
+
+use std::sync::Arc;
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::command::Envelope;
+use bailiwick_policy::execute::execute;
+use bailiwick_policy::outcome::{Outcome, Rejection};
+use bailiwick_rpc::api::{ApiError, At};
+use bailiwick_storage::{Payload, Reply, decode_envelope, encode_envelope};
+use futures::{StreamExt, TryFutureExt};
+
+use super::Write;
+use super::consensus::Raft;
+use super::planner::{Verdict, compare_preview};
+use super::propose::{Proposed, reply_of};
+use super::writer::{SMALL_COMMAND_BYTES, Writer, ensure_size};
+
+/// The queue of encoded commands.
+pub(super) type CommandQueue = queue::Proposals<Payload, Proposed>;
+
+/// Creates the queue, and the future that submits its commands to Raft.
+pub(super) fn start(raft: Raft) -> (CommandQueue, impl Future<Output = ()> + Send) {
+    CommandQueue::new(move |payloads: Vec<Payload>| {
+        let raft = raft.clone();
+        async move { raft.client_write_many(payloads).await }
+            .try_flatten_stream()
+            .map(|written| match reply_of(written) {
+                Ok(Some(Reply::Applied { outcome, cost_bytes, .. })) => {
+                    Proposed::Applied { outcome, cost_bytes }
+                }
+                Ok(Some(Reply::Void { .. }) | None) => Proposed::NotLeader,
+                Ok(Some(other)) => Proposed::Unknown(format!("unexpected reply {other:?}")),
+                Err(reason) => Proposed::Unknown(reason),
+            })
+            .boxed()
+    })
+}
+
+impl Writer {
+    /// Logs a client's command, unless the applied state already shows that it cannot succeed.
+    pub(super) async fn log_command(
+        &self,
+        write: Write<'_>,
+        envelope: Arc<Envelope>,
+        bytes_max: usize,
+    ) -> Result<Proposed, ApiError> {
+        if let Some(expected) = write.request.expect.clone()
+            && self.differs_from_preview(envelope.clone(), expected).await?
+        {
+            return Ok(Proposed::PreviewOutdated);
+        }
+        let encoding = envelope.clone();
+        let payload = self.run_sized(write.size, move || encode(&encoding, bytes_max)).await??;
+        if write.is_from_org
+            && payload.len() > SMALL_COMMAND_BYTES
+            && let Some(rejection) = self.dry_run(envelope).await?
+        {
+            let (outcome, cost_bytes) = (Outcome::Rejected(rejection), payload.len());
+            return Ok(Proposed::Applied { outcome, cost_bytes });
+        }
+        Ok(self.consensus.log_command(payload, write.time_left()?, write.permit).await)
+    }
+
+    /// Compares a command with its preview on the applied state, which lacks the changes in flight.
+    async fn differs_from_preview(
+        &self,
+        envelope: Arc<Envelope>,
+        expected: String,
+    ) -> Result<bool, Error> {
+        let view = self.reader.latest();
+        // A retry of an applied change gets the recorded outcome, whatever has happened since.
+        if view.state.requests.contains_key(&envelope.request_id) {
+            return Ok(false);
+        }
+        let compare = move || compare_preview(&view.state, &envelope, &expected);
+        Ok(self.pool.run_blocking(compare).await? == Verdict::Differs)
+    }
+
+    /// Executes a large command on a copy of the state, so that not every node has to read it only
+    /// to reject it. Returns the rejection, unless the request has been answered before.
+    async fn dry_run(&self, envelope: Arc<Envelope>) -> Result<Option<Rejection>, Error> {
+        let view = self.reader.read(&At::Linearizable).await?.view;
+        self.pool
+            .run_for_write(move || {
+                let executed = execute(&mut view.state.clone(), &envelope);
+                match executed.outcome {
+                    Outcome::Rejected(rejection) if !executed.repeated => Some(rejection),
+                    Outcome::Rejected(_) | Outcome::Committed { .. } => None,
+                }
+            })
+            .await
+    }
+}
+
+/// Encodes a command, unless it would block replication because no frame holds it, or stop every
+/// node because it cannot be decoded.
+fn encode(envelope: &Envelope, bytes_max: usize) -> Result<Payload, ApiError> {
+    let payload = encode_envelope(envelope);
+    ensure_size(payload.len(), bytes_max)?;
+    match decode_envelope(&payload) {
+        Ok(_) => Ok(payload),
+        Err(fault) => Err(ApiError::new(
+            ApiError::BAD_REQUEST,
+            format!("the change cannot be stored: {fault}"),
+        )),
+    }
+}

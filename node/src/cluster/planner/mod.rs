@@ -1,0 +1,123 @@
+//! The planner: from cluster version 2 on, the leader plans each request once, and the Raft log
+//! carries the resulting objects.
+//!
+//! The planner owns the *tip*: the applied state plus its own entries in flight. It plans all
+//! waiting requests on the tip, and proposes them as one entry. Each entry names the entry that it
+//! follows, and is void on every node if another one was applied last. So the planner need not
+//! know who leads, and an outdated tip only costs another attempt.
+//!
+//! No answer leaves before its entry is applied, not even a rejection or the outcome of a retry,
+//! because it may rest on an earlier entry that is never committed. Readers never see the tip.
+
+mod batch;
+mod expect;
+mod pipeline;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use bailiwick_pdp::admission::Permit;
+use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_policy::command::Envelope;
+use bailiwick_policy::plan::ClusterEvent;
+use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
+use bailiwick_storage::Payload;
+use futures::future::BoxFuture;
+use tokio::sync::{mpsc, oneshot};
+
+pub use expect::{Verdict, compare_preview, preview_digest, preview_outdated};
+
+use super::propose::Proposed;
+use pipeline::Pipeline;
+
+/// What the planner needs from Raft.
+pub trait Log: Send + 'static {
+    /// The state that this node has applied.
+    fn applied(&self) -> State;
+
+    /// Hands an entry to Raft, behind all earlier ones. The returned future waits for its result.
+    fn append(&self, payload: Payload) -> impl Future<Output = BoxFuture<'static, Appended>>;
+}
+
+/// What became of a log entry.
+#[derive(Clone, Debug)]
+pub enum Appended {
+    /// The entry was applied, with this cost in bytes for each step.
+    Applied(Vec<usize>),
+    /// The entry was committed, but is void.
+    Void,
+    /// Raft did not accept the entry.
+    Refused,
+    /// The entry may still be applied.
+    Unknown(String),
+}
+
+/// Something to plan.
+pub enum Request {
+    /// A command, and the digest that its preview must still have.
+    Command { envelope: Arc<Envelope>, expect: Option<Arc<str>> },
+    /// An audit entry for a membership change.
+    Event(ClusterEvent),
+    /// Raises the cluster version. A new cluster does that without an audit entry.
+    RaiseVersion { to: ClusterVersion, event: Option<ClusterEvent> },
+}
+
+/// A request whose caller is waiting.
+struct Pending {
+    request: Request,
+    reply: oneshot::Sender<Proposed>,
+    /// Held until Raft has finished with the request, even if the caller gives up.
+    permit: Permit,
+    /// How often the state changed while the request's preview was being compared.
+    invalidations: u32,
+}
+
+impl Pending {
+    fn answer(self, proposed: Proposed) {
+        drop(self.permit);
+        drop(self.reply.send(proposed));
+    }
+}
+
+/// The planner's queue. Clones share it.
+#[derive(Clone)]
+pub struct Planner(mpsc::UnboundedSender<Pending>);
+
+impl Planner {
+    /// Starts the planner on a thread of its own, because planning a large command takes longer
+    /// than Raft's threads can spare. The returned future ends if the thread does, and dropping it
+    /// stops the thread.
+    pub fn start(
+        log: impl Log,
+        pool: BackgroundPool,
+    ) -> std::io::Result<(Self, impl Future<Output = ()> + Send)> {
+        let (planner, inbox) = Self::channel();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
+        let (mut alive, ended) = oneshot::channel::<()>();
+        std::thread::Builder::new().name("planner".to_owned()).spawn(move || {
+            runtime.block_on(async {
+                tokio::select! {
+                    () = Pipeline::new(log, pool).run(inbox) => {}
+                    () = alive.closed() => {}
+                }
+            });
+        })?;
+        Ok((planner, async move { ended.await.unwrap_or_default() }))
+    }
+
+    fn channel() -> (Self, mpsc::UnboundedReceiver<Pending>) {
+        // Admission control bounds what organisations can enqueue. Operators have no quota.
+        let (queue, inbox) = mpsc::unbounded_channel();
+        (Self(queue), inbox)
+    }
+
+    /// Submits a request and waits for its result, or returns `None` if the planner has stopped.
+    /// A request that is cancelled before it is planned is skipped.
+    pub async fn submit(&self, request: Request, permit: Permit) -> Option<Proposed> {
+        let (reply, result) = oneshot::channel();
+        self.0.send(Pending { request, reply, permit, invalidations: 0 }).ok()?;
+        result.await.ok()
+    }
+}

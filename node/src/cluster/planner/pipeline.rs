@@ -1,0 +1,247 @@
+//! The planner's loop: decides when to plan a batch and on which state, and answers the requests
+//! when Raft has finished with their entry.
+//!
+//! Each entry costs every node a sync, several messages and a new view, however few steps it has.
+//! So requests that arrive while two entries are in flight wait, and form the next batch. A lone
+//! request is not delayed.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_policy::effects::EntryId;
+use bailiwick_policy::state::State;
+use bailiwick_rpc::api::ApiError;
+use futures::future::LocalBoxFuture;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::time::{Instant, sleep_until};
+
+use super::batch::{Answer, Batch};
+use super::expect::{Comparisons, Verdict};
+use super::{Appended, Log, Pending, Request};
+use crate::cluster::propose::Proposed;
+
+/// The most entries in flight: one can be replicated while the other is applied.
+const IN_FLIGHT_MAX: usize = 2;
+/// How long an entry may delay the next one. An entry can be large or lack a quorum.
+pub(super) const DELAY_MAX: Duration = Duration::from_millis(50);
+/// The tip and the published view hold separate copies of what was written since the tip was taken.
+/// After this many bytes, the planner waits for its entries and takes the view again.
+const UNSHARED_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// The memory that a request takes beyond its step, mostly for copied tree nodes.
+const REQUEST_BYTES: usize = 1024;
+/// How long the planner waits for its entries before it takes the view anyway.
+const DRAIN_WAIT: Duration = Duration::from_secs(5);
+/// How often a preview is compared before its request fails.
+pub(super) const COMPARISONS_MAX: u32 = 3;
+
+/// The requests of one entry, with the answers that they get if it is applied.
+type Answers = Vec<(Pending, Answer)>;
+
+pub(super) struct Pipeline<L> {
+    log: L,
+    /// `None` if the next batch starts from the published view.
+    tip: Option<State>,
+    /// The entries in flight that the tip includes, and when they were proposed.
+    tip_entries: VecDeque<(EntryId, Instant)>,
+    unshared_bytes: usize,
+    /// The last entry that the latest batch produced or started from.
+    last_entry: Option<EntryId>,
+    /// All entries in flight, including those of a tip that was dropped.
+    in_flight: FuturesUnordered<LocalBoxFuture<'static, (EntryId, Answers, Appended)>>,
+    waiting: VecDeque<Pending>,
+    /// Whether `waiting` may have a request that no comparison holds back.
+    has_work: bool,
+    comparisons: Comparisons,
+}
+
+impl<L: Log> Pipeline<L> {
+    pub(super) fn new(log: L, pool: BackgroundPool) -> Self {
+        Self {
+            log,
+            tip: None,
+            tip_entries: VecDeque::new(),
+            unshared_bytes: 0,
+            last_entry: None,
+            in_flight: FuturesUnordered::new(),
+            waiting: VecDeque::new(),
+            has_work: false,
+            comparisons: Comparisons::new(pool),
+        }
+    }
+
+    /// Runs until all senders are gone.
+    pub(super) async fn run(mut self, mut inbox: UnboundedReceiver<Pending>) {
+        loop {
+            let busy_until = self.busy_until().filter(|until| *until > Instant::now());
+            let is_ready = busy_until.is_none();
+            let has_work = self.has_work || self.comparisons.has_finished();
+            tokio::select! {
+                biased;
+                Some((id, answers, appended)) = self.in_flight.next() => {
+                    self.settle(id, answers, appended);
+                }
+                () = self.comparisons.wait() => {}
+                () = async {}, if is_ready && has_work => {
+                    self.waiting.extend(std::iter::from_fn(|| inbox.try_recv().ok()));
+                    self.propose_batch().await;
+                }
+                // While the planner is busy, new requests do not wake its thread.
+                received = inbox.recv(), if is_ready => {
+                    let Some(pending) = received else { return };
+                    self.waiting.push_back(pending);
+                    self.has_work = true;
+                }
+                () = sleep_until(busy_until.unwrap_or_else(Instant::now)), if !is_ready => {}
+            }
+        }
+    }
+
+    /// Until when the next batch must wait for entries in flight.
+    fn busy_until(&self) -> Option<Instant> {
+        if self.unshared_bytes >= UNSHARED_BYTES_MAX {
+            return self.tip_entries.back().map(|(_, since)| *since + DRAIN_WAIT);
+        }
+        let (_, since) = self.tip_entries.iter().nth_back(IN_FLIGHT_MAX - 1)?;
+        Some(*since + DELAY_MAX)
+    }
+
+    async fn propose_batch(&mut self) {
+        let mut batch = Batch::new(self.take_tip());
+        let mut answers = Answers::new();
+        self.plan_compared(&mut batch, &mut answers);
+        self.plan_waiting(&mut batch, &mut answers);
+        self.has_work = batch.is_full();
+        if batch.is_empty() {
+            self.tip = Some(batch.into_tip()).filter(|_| !self.tip_entries.is_empty());
+            return;
+        }
+        let entry = batch.finish();
+        self.last_entry = Some(entry.id);
+        self.tip = entry.tip;
+        self.tip_entries.push_back((entry.id, Instant::now()));
+        self.unshared_bytes += entry.bytes + answers.len() * REQUEST_BYTES;
+        let result = self.log.append(entry.payload).await;
+        self.in_flight.push(result.map(move |result| (entry.id, answers, result)).boxed_local());
+    }
+
+    fn take_tip(&mut self) -> State {
+        if let Some(tip) = self.tip.take().filter(|_| self.unshared_bytes < UNSHARED_BYTES_MAX) {
+            return tip;
+        }
+        self.drop_tip();
+        let applied = self.log.applied();
+        if std::mem::replace(&mut self.last_entry, applied.last_entry) != applied.last_entry {
+            self.comparisons.invalidate_all();
+        }
+        applied
+    }
+
+    fn drop_tip(&mut self) {
+        self.tip = None;
+        self.tip_entries.clear();
+        self.unshared_bytes = 0;
+    }
+
+    /// Plans the requests whose previews have been compared.
+    fn plan_compared(&mut self, batch: &mut Batch, answers: &mut Answers) {
+        while !batch.is_full()
+            && let Some((comparison, result)) = self.comparisons.take_finished()
+        {
+            let mut pending = comparison.pending;
+            pending.invalidations += u32::from(comparison.is_invalidated);
+            match result {
+                Err(error) => pending.answer(Proposed::Failed(error)),
+                Ok(verdict) if !comparison.is_invalidated => {
+                    self.plan(pending, verdict, batch, answers);
+                }
+                Ok(_) if pending.invalidations < COMPARISONS_MAX => {
+                    self.waiting.push_front(pending)
+                }
+                Ok(_) => pending.answer(Proposed::Failed(ApiError::new(
+                    ApiError::UNAVAILABLE,
+                    "the policy kept changing while the change was compared with its preview: \
+                     retry with the same request ID",
+                ))),
+            }
+        }
+    }
+
+    /// Plans the waiting requests in order, except those that wait for a comparison.
+    fn plan_waiting(&mut self, batch: &mut Batch, answers: &mut Answers) {
+        let mut held_back = VecDeque::new();
+        while !batch.is_full()
+            && let Some(pending) = self.waiting.pop_front()
+        {
+            if let Request::Command { envelope, expect } = &pending.request
+                && !pending.reply.is_closed()
+            {
+                if self.comparisons.holds_back(batch.tip(), envelope) {
+                    held_back.push_back(pending);
+                    continue;
+                }
+                if let Some(expected) = expect
+                    && !batch.tip().requests.contains_key(&envelope.request_id)
+                {
+                    let (envelope, expected) = (envelope.clone(), expected.clone());
+                    self.comparisons.start(batch.tip(), pending, envelope, expected);
+                    continue;
+                }
+            }
+            self.plan(pending, Verdict::Matches, batch, answers);
+        }
+        held_back.append(&mut self.waiting);
+        self.waiting = held_back;
+    }
+
+    fn plan(
+        &mut self,
+        pending: Pending,
+        verdict: Verdict,
+        batch: &mut Batch,
+        answers: &mut Answers,
+    ) {
+        // A caller that gave up may have made other changes since.
+        if pending.reply.is_closed() {
+            return;
+        }
+        let answer = match &pending.request {
+            Request::Command { envelope, .. } => {
+                let (answer, changes) = batch.add_command(envelope, verdict);
+                self.comparisons.invalidate(&changes);
+                answer
+            }
+            Request::Event(event) => batch.add_event(event),
+            Request::RaiseVersion { to, event } => batch.raise_version(*to, event.as_ref()),
+        };
+        answers.push((pending, answer));
+    }
+
+    /// Answers the requests of an entry that Raft has finished with, or queues them again.
+    fn settle(&mut self, id: EntryId, answers: Answers, appended: Appended) {
+        if let Some(position) = self.tip_entries.iter().position(|(entry, _)| *entry == id) {
+            self.tip_entries.remove(position);
+            if self.tip_entries.is_empty() || !matches!(appended, Appended::Applied(_)) {
+                self.drop_tip();
+            }
+        }
+        let answers = answers.into_iter();
+        match appended {
+            Appended::Applied(costs) => {
+                answers.for_each(|(pending, answer)| pending.answer(answer.with_costs(&costs)));
+            }
+            Appended::Void => {
+                answers.rev().for_each(|(pending, _)| self.waiting.push_front(pending));
+                self.has_work = true;
+            }
+            Appended::Refused => {
+                answers.for_each(|(pending, _)| pending.answer(Proposed::NotLeader));
+            }
+            Appended::Unknown(reason) => {
+                answers.for_each(|(pending, _)| pending.answer(Proposed::Unknown(reason.clone())));
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! Proposes entries to Raft as the leader, in the form that the cluster version requires.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bailiwick_pdp::admission::Permit;
+use bailiwick_policy::command::{Actor, Command, Envelope};
+use bailiwick_policy::ids::{RequestId, Tick};
+use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::plan::ClusterEvent;
+use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
+use bailiwick_rpc::api::ApiError;
+use bailiwick_storage::{Payload, Reply, TypeConfig, Views, encode_envelope};
+use futures::future::BoxFuture;
+use futures::{FutureExt, StreamExt};
+use openraft::errors::{ClientWriteError, Fatal};
+use openraft::raft::WriteResult;
+use tokio::time::timeout;
+
+use super::consensus::{Consensus, Raft};
+use super::planner::{Appended, Log, Request};
+
+/// What became of a proposal.
+#[derive(Debug)]
+pub enum Proposed {
+    /// The entry was applied. `cost_bytes` is what it added to each node's audit log and index.
+    Applied { outcome: Outcome, cost_bytes: usize },
+    /// The change no longer has the impact that was previewed. Nothing was changed.
+    PreviewOutdated,
+    /// The leader could not plan the change. Nothing was changed.
+    Failed(ApiError),
+    /// This node is not the leader, or the cluster version was raised meanwhile. Nothing was
+    /// changed, and the proposal can be repeated.
+    NotLeader,
+    /// The entry may have been appended, and may still be applied.
+    Unknown(String),
+}
+
+impl Consensus {
+    /// The cluster version that this node has applied.
+    pub fn cluster_version(&self) -> ClusterVersion {
+        self.views.load().state.cluster_version
+    }
+
+    /// Hands a request to the planner, and waits up to `wait` until it is applied here. `permit` is
+    /// held until Raft has finished with the entry, which can be later.
+    pub async fn plan(&self, request: Request, wait: Duration, permit: Permit) -> Proposed {
+        within(wait, self.planner.submit(request, permit)).await
+    }
+
+    /// Like [`Self::plan`], for an encoded command at cluster version 1.
+    pub async fn log_command(&self, payload: Payload, wait: Duration, permit: Permit) -> Proposed {
+        within(wait, self.commands.propose(payload, permit)).await
+    }
+
+    /// Proposes a command that the cluster itself issues, under a new request ID.
+    pub async fn propose_internal(
+        &self,
+        command: Command,
+        actor: Actor,
+        reason: Option<&str>,
+        at: Tick,
+        wait: Duration,
+    ) -> Proposed {
+        let envelope = Envelope {
+            request_id: new_request_id(at),
+            actor,
+            proposed_at: at,
+            reads: Vec::new(),
+            reason: reason.map(Arc::from),
+            job: None,
+            command,
+        };
+        if self.cluster_version() == ClusterVersion::V1 {
+            return self.log_command(encode_envelope(&envelope), wait, Permit::default()).await;
+        }
+        let request = Request::Command { envelope: Arc::new(envelope), expect: None };
+        self.plan(request, wait, Permit::default()).await
+    }
+
+    /// Describes an operation on the cluster for the audit log, under a new request ID.
+    pub fn event(actor: Actor, description: &str, reason: Option<&str>, at: Tick) -> ClusterEvent {
+        ClusterEvent {
+            request_id: new_request_id(at),
+            actor,
+            at,
+            description: description.into(),
+            reason: reason.map(Arc::from),
+        }
+    }
+
+    /// Raises the cluster version. The caller has confirmed that every member supports it.
+    pub async fn raise_version(
+        &self,
+        to: ClusterVersion,
+        event: Option<ClusterEvent>,
+        wait: Duration,
+    ) -> Proposed {
+        let current = self.views.load();
+        if to <= current.state.cluster_version {
+            let (revision, warnings) = (current.revision, Vec::new());
+            let outcome = Outcome::Committed { revision, changed: false, warnings };
+            return Proposed::Applied { outcome, cost_bytes: 0 };
+        }
+        self.plan(Request::RaiseVersion { to, event }, wait, Permit::default()).await
+    }
+}
+
+/// A random request ID with a timestamp.
+pub fn new_request_id(at: Tick) -> RequestId {
+    RequestId((u128::from(at.0) << 80) | u128::from(rand::random::<u64>()))
+}
+
+async fn within(wait: Duration, proposal: impl Future<Output = Option<Proposed>>) -> Proposed {
+    match timeout(wait, proposal).await {
+        Ok(Some(proposed)) => proposed,
+        Ok(None) => Proposed::Unknown("Raft has stopped".to_owned()),
+        Err(_) => Proposed::Unknown(format!(
+            "no quorum within {} s: query the outcome by the request ID",
+            wait.as_secs()
+        )),
+    }
+}
+
+/// Raft's log, as the planner sees it.
+pub(super) struct RaftLog {
+    pub(super) raft: Raft,
+    pub(super) views: Views,
+}
+
+impl Log for RaftLog {
+    fn applied(&self) -> State {
+        self.views.load().state.clone()
+    }
+
+    async fn append(&self, payload: Payload) -> BoxFuture<'static, Appended> {
+        let results = self.raft.client_write_many([payload]).await;
+        async move {
+            let written = match results {
+                Ok(mut results) => results.next().await.unwrap_or(Err(Fatal::Stopped)),
+                Err(fatal) => Err(fatal),
+            };
+            match reply_of(written) {
+                Ok(Some(Reply::Effects { costs, .. })) => Appended::Applied(costs),
+                Ok(Some(Reply::Void { .. })) => Appended::Void,
+                Ok(Some(other)) => Appended::Unknown(format!("unexpected reply {other:?}")),
+                Ok(None) => Appended::Refused,
+                Err(reason) => Appended::Unknown(reason),
+            }
+        }
+        .boxed()
+    }
+}
+
+/// The state machine's reply to an entry, `None` if Raft did not append the entry, or why its
+/// outcome is unknown.
+pub(super) fn reply_of(
+    written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>,
+) -> Result<Option<Reply>, String> {
+    match written {
+        Ok(Ok(written)) => Ok(Some(written.response)),
+        Ok(Err(ClientWriteError::ForwardToLeader(_))) => Ok(None),
+        Ok(Err(error)) => Err(error.to_string()),
+        Err(fatal) => Err(fatal.to_string()),
+    }
+}
