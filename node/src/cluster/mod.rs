@@ -22,6 +22,7 @@ mod peer_api;
 mod peers;
 mod planner;
 mod propose;
+mod raft_wire;
 mod replica;
 mod snapshots;
 mod status;

@@ -17,7 +17,8 @@ use openraft::raft::{
 
 use super::commits::piggyback;
 use super::peers::{PeerError, Peers, Purpose};
-use super::wire;
+use super::raft_wire::{self, Message, SnapshotHeader};
+use super::wire::WireError;
 
 /// The base timeout of an append with entries, used instead of the heartbeat interval.
 const APPEND_WAIT: Duration = Duration::from_secs(2);
@@ -84,7 +85,7 @@ fn rpc_error(error: &PeerError) -> RPCError<TypeConfig> {
     }
 }
 
-fn wire_error(error: &wire::WireError) -> RPCError<TypeConfig> {
+fn wire_error(error: &WireError) -> RPCError<TypeConfig> {
     RPCError::Network(NetworkError::new(error))
 }
 
@@ -125,7 +126,8 @@ impl Link {
             }
         };
         let read_error = |error: std::io::Error| StreamingError::Network(NetworkError::new(&error));
-        let meta = wire::encode_snapshot_meta(&vote, &snapshot.meta)
+        let meta = SnapshotHeader { vote, meta: snapshot.meta.clone() }
+            .encode()
             .map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
         let file: SnapshotFile = snapshot.snapshot;
         let len = file.len();
@@ -161,7 +163,7 @@ impl Link {
             };
             last_progress = Instant::now();
             if !reply.response.is_empty() {
-                return wire::decode(&reply.response)
+                return Message::decode(&reply.response)
                     .map_err(|e| StreamingError::Network(NetworkError::new(&e)));
             }
             // At the end of the file, the next iteration sends an empty chunk to poll for the
@@ -181,7 +183,8 @@ impl RaftNetworkV2<TypeConfig> for Link {
     ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
         // Messages are limited by size, not by entry count. Entries that do not fit are sent in the
         // next message.
-        let (bytes, truncated_at) = wire::encode_append(&request).map_err(|e| wire_error(&e))?;
+        let (bytes, truncated_at) =
+            raft_wire::encode_append(&request).map_err(|e| wire_error(&e))?;
         let timeout = if request.entries.is_empty() {
             option.soft_ttl().max(Duration::from_millis(50))
         } else {
@@ -193,7 +196,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
             })
             .await?;
         let response: AppendEntriesResponse<TypeConfig> =
-            wire::decode(&reply).map_err(|e| wire_error(&e))?;
+            Message::decode(&reply).map_err(|e| wire_error(&e))?;
         Ok(match (response, truncated_at) {
             (AppendEntriesResponse::Success, Some(last_sent)) => {
                 AppendEntriesResponse::PartialSuccess(Some(last_sent))
@@ -223,13 +226,13 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = wire::encode(&request).map_err(|e| wire_error(&e))?;
+        let bytes = request.encode().map_err(|e| wire_error(&e))?;
         let reply = self
             .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
                 client.vote(ctx, bytes).await
             })
             .await?;
-        wire::decode(&reply).map_err(|e| wire_error(&e))
+        Message::decode(&reply).map_err(|e| wire_error(&e))
     }
 
     async fn pre_vote(
@@ -237,13 +240,13 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = wire::encode(&request).map_err(|e| wire_error(&e))?;
+        let bytes = request.encode().map_err(|e| wire_error(&e))?;
         let reply = self
             .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
                 client.pre_vote(ctx, bytes).await
             })
             .await?;
-        wire::decode(&reply).map_err(|e| wire_error(&e))
+        Message::decode(&reply).map_err(|e| wire_error(&e))
     }
 
     async fn full_snapshot(
@@ -264,12 +267,12 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
-        let bytes = wire::encode(&request).map_err(|e| wire_error(&e))?;
+        let bytes = request.encode().map_err(|e| wire_error(&e))?;
         let reply = self
             .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
                 client.transfer_leader(ctx, bytes).await
             })
             .await?;
-        wire::decode(&reply).map_err(|e| wire_error(&e))
+        Message::decode(&reply).map_err(|e| wire_error(&e))
     }
 }

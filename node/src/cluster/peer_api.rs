@@ -26,6 +26,7 @@ use super::incoming_snapshots::IncomingSnapshots;
 use super::membership::{self, ChangeResult, ForwardedChange, Operation};
 use super::new_request_id;
 use super::peers::incarnation;
+use super::raft_wire::{self, Message, SnapshotHeader};
 use super::{Cluster, PeerRequests, clock, disk_space, divergence, wire};
 
 /// How long a node has to respond at its own address when a connection claims that it restarted.
@@ -212,24 +213,24 @@ impl PeerConnection {
 
 impl Peer for PeerConnection {
     async fn append(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
-        let request = wire::decode_append(&request).map_err(malformed)?;
+        let request = raft_wire::decode_append(&request).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
         let reply = self.cluster.consensus.raft.append_entries(request).await.map_err(stopped)?;
-        wire::encode(&reply).map_err(malformed)
+        reply.encode().map_err(malformed)
     }
 
     async fn vote(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
-        let request: VoteRequest<TypeConfig> = wire::decode(&request).map_err(malformed)?;
+        let request: VoteRequest<TypeConfig> = Message::decode(&request).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
         let reply = self.cluster.consensus.raft.vote(request).await.map_err(stopped)?;
-        wire::encode(&reply).map_err(malformed)
+        reply.encode().map_err(malformed)
     }
 
     async fn pre_vote(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
-        let request: VoteRequest<TypeConfig> = wire::decode(&request).map_err(malformed)?;
+        let request: VoteRequest<TypeConfig> = Message::decode(&request).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
         let reply = self.cluster.consensus.raft.pre_vote(request).await.map_err(stopped)?;
-        wire::encode(&reply).map_err(malformed)
+        reply.encode().map_err(malformed)
     }
 
     async fn snapshot_chunk(
@@ -237,13 +238,13 @@ impl Peer for PeerConnection {
         _: Context,
         chunk: SnapshotChunk,
     ) -> Result<ChunkAnswer, PeerFault> {
-        let (vote, meta) = wire::decode_snapshot_meta(&chunk.meta).map_err(malformed)?;
+        let SnapshotHeader { vote, meta } = Message::decode(&chunk.meta).map_err(malformed)?;
         self.validate_sender(&vote)?;
         let raft = self.cluster.consensus.raft.clone();
         let install = move |snapshot| async move {
             let installed = raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
             let reply = installed.map_err(|fatal| Fault::new(FaultKind::Stopped, "raft", fatal))?;
-            wire::encode(&reply).map_err(|error| Fault::new(FaultKind::Misuse, "raft", error))
+            reply.encode().map_err(|error| Fault::new(FaultKind::Misuse, "raft", error))
         };
         self.incoming_snapshots
             .receive(self.from, self.cluster.storage.snapshot_folder(), chunk, install)
@@ -259,11 +260,11 @@ impl Peer for PeerConnection {
 
     async fn transfer_leader(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
         let request: TransferLeaderRequest<TypeConfig> =
-            wire::decode(&request).map_err(malformed)?;
+            Message::decode(&request).map_err(malformed)?;
         self.validate_sender(request.from_leader())?;
         let reply =
             self.cluster.consensus.raft.handle_transfer_leader(request).await.map_err(stopped)?;
-        wire::encode(&reply).map_err(malformed)
+        reply.encode().map_err(malformed)
     }
 
     async fn forward(self, _: Context, request: ForwardRequest) -> Result<Bytes, PeerFault> {
