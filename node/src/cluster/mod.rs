@@ -5,6 +5,7 @@
 //! `replica` for reads.
 
 mod api;
+mod appends;
 mod backup;
 mod bootstrap;
 mod certificates;

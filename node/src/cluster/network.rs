@@ -15,6 +15,7 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
+use super::appends::drop_later_commit;
 use super::commits::piggyback;
 use super::peers::{PeerError, Peers, Purpose};
 use super::raft_wire::{self, Message, SnapshotHeader};
@@ -178,9 +179,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
 
     async fn append_entries(
         &mut self,
-        request: AppendEntriesRequest<TypeConfig>,
+        mut request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
+        drop_later_commit(&mut request);
         // Messages are limited by size, not by entry count. Entries that do not fit are sent in the
         // next message.
         let (bytes, truncated_at) =

@@ -27,7 +27,7 @@ use super::membership::{self, ChangeResult, ForwardedChange, Operation};
 use super::new_request_id;
 use super::peers::incarnation;
 use super::raft_wire::{self, Message, SnapshotHeader};
-use super::{Cluster, PeerRequests, clock, disk_space, divergence, wire};
+use super::{Cluster, PeerRequests, appends, clock, disk_space, divergence, wire};
 
 /// How long a node has to respond at its own address when a connection claims that it restarted.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
@@ -215,7 +215,8 @@ impl Peer for PeerConnection {
     async fn append(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
         let request = raft_wire::decode_append(&request).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
-        let reply = self.cluster.consensus.raft.append_entries(request).await.map_err(stopped)?;
+        let reply =
+            appends::receive(&self.cluster.consensus.raft, request).await.map_err(stopped)?;
         reply.encode().map_err(malformed)
     }
 

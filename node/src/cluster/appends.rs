@@ -1,0 +1,83 @@
+//! Passes a leader's appends to Raft, and corrects two defects of the pinned openraft release.
+
+use std::time::Duration;
+
+use bailiwick_storage::{LogId, TypeConfig, Vote};
+use openraft::errors::RaftError;
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+
+use super::consensus::Raft;
+
+/// How long a heartbeat waits for Raft's own response, which normally takes microseconds.
+const HEARTBEAT_WAIT: Duration = Duration::from_millis(10);
+
+/// Handles an append from the leader.
+///
+/// openraft answers a heartbeat only when all entries received before it are synced. On a slow disk
+/// every heartbeat then times out, and the leader can neither keep its lease nor serve a read
+/// index. A heartbeat asks less than that, so it is acknowledged here if Raft takes too long.
+pub async fn receive(
+    raft: &Raft,
+    mut request: AppendEntriesRequest<TypeConfig>,
+) -> Result<AppendEntriesResponse<TypeConfig>, RaftError<TypeConfig>> {
+    drop_later_commit(&mut request);
+    if !request.entries.is_empty() {
+        return raft.append_entries(request).await;
+    }
+    let (vote, prev) = (request.vote, request.prev_log_id);
+    let confirmed = async {
+        tokio::time::sleep(HEARTBEAT_WAIT).await;
+        is_following(raft, vote, prev).await
+    };
+    tokio::select! {
+        biased;
+        response = raft.append_entries(request) => response,
+        true = confirmed => Ok(AppendEntriesResponse::Success),
+    }
+}
+
+/// Removes a commit that a later leader than the append's sender has made.
+///
+/// openraft's replication task checks that its leader is still current, and then reads the commit.
+/// If its thread pauses in between while the node loses and regains leadership, it sends old
+/// entries with the new commit, and a follower applies entries that were never committed. The commit
+/// is always an entry of the leader that made it, so such a request is easy to recognise.
+///
+/// Both sender and receiver call this, because the other one may be an older build.
+pub fn drop_later_commit(request: &mut AppendEntriesRequest<TypeConfig>) {
+    let sender = request.vote.leader_id;
+    request.leader_commit = request.leader_commit.filter(|commit| commit.leader_id <= sender);
+}
+
+/// Whether this node still follows the leader with this vote, and has synced its log up to `prev`.
+async fn is_following(raft: &Raft, vote: Vote, prev: Option<LogId>) -> bool {
+    let synced = raft.watch_log_progress().get();
+    // The synced vote can lag behind, so Raft itself is asked whether it has seen a higher one.
+    synced.is_some_and(|synced| synced.vote == vote && synced.last_log_id >= prev)
+        && raft.with_raft_state(move |state| *state.vote_ref() == vote).await.unwrap_or(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use bailiwick_storage::LeaderId;
+
+    use super::*;
+
+    #[test]
+    fn only_the_commit_of_a_later_leader_is_dropped() {
+        let is_kept = |term, node_id| {
+            let mut request = AppendEntriesRequest {
+                vote: Vote::new_committed(5, 2),
+                prev_log_id: None,
+                entries: Vec::new(),
+                leader_commit: Some(LogId { leader_id: LeaderId { term, node_id }, index: 13 }),
+            };
+            drop_later_commit(&mut request);
+            request.leader_commit.is_some()
+        };
+        assert!(is_kept(4, 3), "an earlier leader");
+        assert!(is_kept(5, 1), "an earlier leader in the same term");
+        assert!(is_kept(5, 2), "the sender");
+        assert!(!is_kept(7, 2), "the same node, elected again");
+    }
+}
