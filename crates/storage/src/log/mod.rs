@@ -299,7 +299,16 @@ impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let vote = *vote;
-        self.ask(|done| Request::Vote { vote, done }).await?;
+        // Raft saves each vote again when its candidate has won. The promise to that candidate is
+        // already on disk, and a node that loses only the flag learns it from the next heartbeat.
+        // Syncing it would add two syncs to every election, one on the leader and one on a follower.
+        let is_promised =
+            self.core.shared.vote().is_some_and(|saved| saved.leader_id == vote.leader_id);
+        if is_promised && vote.committed {
+            self.ask(|done| Request::VoteCommitted { vote, done }).await?;
+        } else {
+            self.ask(|done| Request::Vote { vote, done }).await?;
+        }
         self.core.shared.set_vote(vote);
         Ok(())
     }

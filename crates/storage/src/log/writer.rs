@@ -26,6 +26,8 @@ pub(crate) enum Request {
     Append { seq: u64, entries: Vec<Entry>, done: Done },
     /// A vote.
     Vote { vote: Vote, done: Done },
+    /// The vote that is already on disk, now marked as committed. It is written without a sync.
+    VoteCommitted { vote: Vote, done: Done },
     /// To take the entries after this one away.
     Truncate { last: Option<LogId>, done: Done },
     /// To take entries up to this one away, once the state is flushed as far.
@@ -43,6 +45,8 @@ struct Plan {
     seq: Option<u64>,
     purged: Option<LogId>,
     votes: bool,
+    /// How many of the batch's operations need no sync.
+    unsynced: usize,
     done: Vec<Done>,
 }
 
@@ -86,6 +90,11 @@ fn plan(
             Request::Vote { vote, done } => {
                 plan.batch.put(Space::Marks, keys::vote::KEY, keys::vote::value(&vote));
                 plan.votes = true;
+                plan.done.push(done);
+            }
+            Request::VoteCommitted { vote, done } => {
+                plan.batch.put(Space::Marks, keys::vote::KEY, keys::vote::value(&vote));
+                plan.unsynced += 1;
                 plan.done.push(done);
             }
             Request::Truncate { last, done } => {
@@ -153,6 +162,17 @@ impl<E: Engine> Writer<E> {
         Ok(())
     }
 
+    fn write_unsynced(&mut self, batch: Batch) -> Result<(), Fault> {
+        self.health.check()?;
+        if !batch.is_empty() {
+            self.engine
+                .write(batch, false)
+                .map_err(|fault| fault.while_doing("writing the log"))?;
+        }
+        // The commit survives a killed process, even if nothing is logged after it.
+        self.mark(false)
+    }
+
     fn write(
         &mut self,
         mut batch: Batch,
@@ -161,10 +181,6 @@ impl<E: Engine> Writer<E> {
         purges: bool,
     ) -> Result<(), Fault> {
         self.health.check()?;
-        if batch.is_empty() {
-            // What was acknowledged is known to be so when the process has been killed, even if nothing was logged after it.
-            return self.mark(false);
-        }
         let committed = self.committed(last);
         if committed != self.committed {
             batch.put(Space::Marks, keys::mark::COMMITTED, keys::mark::value(committed));
@@ -188,13 +204,16 @@ impl<E: Engine> Step for Writer<E> {
     const NAME: &'static str = "log writer";
 
     fn step(&mut self, requests: Vec<Request>) {
-        let Plan { batch, last, seq, purged, votes, done } =
+        let Plan { batch, last, seq, purged, votes, unsynced, done } =
             plan(requests, self.last, &mut self.held, self.marks.flushed());
-        // Without anything to log, at most the committed mark is written, and not synced.
-        let is_synced = !batch.is_empty();
+        let is_synced = batch.ops.len() > unsynced;
         self.shared.write_begins_or_ends();
         let began = Instant::now();
-        let result = self.write(batch, last, votes, purged.is_some());
+        let result = if is_synced {
+            self.write(batch, last, votes, purged.is_some())
+        } else {
+            self.write_unsynced(batch)
+        };
         if is_synced {
             self.shared.note_sync(began.elapsed());
         }

@@ -79,6 +79,23 @@ async fn the_vote_is_on_disk_before_it_is_answered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_vote_is_synced_unless_it_only_confirms_the_saved_candidate() {
+    let (disk, mut store) = memory();
+    let (candidate, winner) = (crate::Vote::new(7, 2), crate::Vote::new_committed(7, 2));
+    let next = crate::Vote::new_committed(7, 3);
+    for (vote, syncs) in [(candidate, 1), (winner, 1), (next, 2)] {
+        log(&mut store).save_vote(&vote).await.unwrap();
+        assert_eq!(store.storage.log_syncs().0, syncs, "{vote}");
+
+        let left = disk.after_power_loss().unwrap();
+        let mut again = Storage::open_disk(&left, Driver::Thread).unwrap();
+        let mut reader = RaftLogStorage::<TypeConfig>::get_log_reader(&mut again.log).await;
+        let found = openraft::RaftLogReader::<TypeConfig>::read_vote(&mut reader).await.unwrap();
+        assert_eq!(found.map(|found| found.leader_id), Some(vote.leader_id));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_audit_reads_the_same_on_its_way_to_the_disk_and_there() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..12).await;
