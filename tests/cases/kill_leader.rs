@@ -10,7 +10,7 @@ use bailiwick_tests::harness::stats::percentile;
 use bailiwick_tests::harness::stream::write;
 use bailiwick_tests::harness::*;
 
-use crate::support::settings;
+use crate::support::{default_settings, settings};
 
 const ORG: &str = "acme";
 /// Writers of the stream. Each has its own stores.
@@ -20,7 +20,7 @@ const STORES_EACH: usize = 25;
 /// How long it may take at most until writes resume.
 const RESUME_MAX: Duration = promised(Duration::from_secs(4));
 /// How long it may take in 95 of 100 kills.
-const RESUME_P95: Duration = promised(Duration::from_secs(2));
+const RESUME_P95: Duration = promised(Duration::from_secs(3));
 /// The number of rounds from which a 95th percentile is meaningful.
 const ROUNDS_FOR_P95: usize = 50;
 /// Acknowledged writes before and after each kill: an idle run can't pass.
@@ -38,7 +38,7 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
     );
 
     story.phase("establish");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(default_settings()).await;
     let stores = seed::codes(WRITERS * STORES_EACH + 1);
     let base = seed::retailer(&cluster.node(1).caller, ORG, stores.len()).await;
     cluster.reached(base).await;

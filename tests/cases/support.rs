@@ -1,11 +1,17 @@
 //! Functions that the test cases share.
 
+use bailiwick_node::config::RaftTiming;
 use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;
 
-/// Three nodes with the default configuration.
+/// Three nodes with short election timeouts, so that tests spend less time waiting.
 pub fn settings() -> Settings {
+    Settings { raft: RaftTiming::fast(), ..default_settings() }
+}
+
+/// Three nodes with the default configuration.
+pub fn default_settings() -> Settings {
     Settings::shipped(
         env!("CARGO_BIN_EXE_bailiwick-tests-node").into(),
         env!("CARGO_BIN_EXE_bailiwick-tests-console").into(),

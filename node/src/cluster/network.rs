@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use bailiwick_rpc::peer::SnapshotChunk;
+use bailiwick_rpc::peer::{PeerClient, PeerFault, SnapshotChunk};
 use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -95,18 +95,43 @@ impl Link {
         &self,
         purpose: Purpose,
         timeout: Duration,
-        call: impl FnOnce(bailiwick_rpc::peer::PeerClient, tarpc::context::Context) -> F,
+        call: impl FnOnce(PeerClient, tarpc::context::Context) -> F,
     ) -> Rpc<Bytes>
     where
-        F: Future<
-            Output = Result<Result<Bytes, bailiwick_rpc::peer::PeerFault>, tarpc::client::RpcError>,
-        >,
+        F: Future<Output = Result<Result<Bytes, PeerFault>, tarpc::client::RpcError>>,
     {
         match self.peers.call((self.target, &self.addr), purpose, timeout, call).await {
             Ok(Ok(bytes)) => Ok(bytes),
             Ok(Err(fault)) => Err(rpc_error(&PeerError::Fault(fault))),
             Err(error) => Err(rpc_error(&error)),
         }
+    }
+
+    /// Sends a vote, a pre-vote or a leadership transfer. Raft does not retry these, so a lost one
+    /// costs a whole election timeout.
+    async fn exchange_in_election<R: Message, F>(
+        &self,
+        request: &(impl Message + Sync),
+        option: &RPCOption,
+        call: impl Fn(PeerClient, tarpc::context::Context, Bytes) -> F + Send + Sync,
+    ) -> Rpc<R>
+    where
+        F: Future<Output = Result<Result<Bytes, PeerFault>, tarpc::client::RpcError>>,
+    {
+        let bytes = request.encode().map_err(|e| wire_error(&e))?;
+        // A vote is answered after a sync, so it gets nearly all the time that Raft allows. It must
+        // time out here first, or a dead connection would never be discarded.
+        let deadline = Instant::now() + option.hard_ttl() * 19 / 20;
+        let attempt = || {
+            let timeout = deadline.saturating_duration_since(Instant::now());
+            self.exchange(Purpose::Vote, timeout, |client, ctx| call(client, ctx, bytes.clone()))
+        };
+        let reply = match attempt().await {
+            // The connection is idle between elections, and may lead to a process that has ended.
+            Err(RPCError::Unreachable(_)) => attempt().await?,
+            reply => reply?,
+        };
+        R::decode(&reply).map_err(|e| wire_error(&e))
     }
 
     /// Sends a snapshot file in chunks, each from the offset that the receiver reports. A broken
@@ -228,13 +253,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = request.encode().map_err(|e| wire_error(&e))?;
-        let reply = self
-            .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
-                client.vote(ctx, bytes).await
-            })
-            .await?;
-        Message::decode(&reply).map_err(|e| wire_error(&e))
+        self.exchange_in_election(&request, &option, |client, ctx, bytes| async move {
+            client.vote(ctx, bytes).await
+        })
+        .await
     }
 
     async fn pre_vote(
@@ -242,13 +264,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = request.encode().map_err(|e| wire_error(&e))?;
-        let reply = self
-            .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
-                client.pre_vote(ctx, bytes).await
-            })
-            .await?;
-        Message::decode(&reply).map_err(|e| wire_error(&e))
+        self.exchange_in_election(&request, &option, |client, ctx, bytes| async move {
+            client.pre_vote(ctx, bytes).await
+        })
+        .await
     }
 
     async fn full_snapshot(
@@ -269,12 +288,9 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
-        let bytes = request.encode().map_err(|e| wire_error(&e))?;
-        let reply = self
-            .exchange(Purpose::Vote, option.soft_ttl(), |client, ctx| async move {
-                client.transfer_leader(ctx, bytes).await
-            })
-            .await?;
-        Message::decode(&reply).map_err(|e| wire_error(&e))
+        self.exchange_in_election(&request, &option, |client, ctx, bytes| async move {
+            client.transfer_leader(ctx, bytes).await
+        })
+        .await
     }
 }

@@ -15,6 +15,9 @@ use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
+/// The smallest staleness bound that outlasts a failover with the default election timeouts.
+const DEFAULT_FAILOVER_STALENESS_MS: u64 = 4_000;
+
 /// The contents of the configuration file. The doc comments of the fields are the settings
 /// reference.
 ///
@@ -217,9 +220,13 @@ pub struct InitialMember {
 pub struct RaftTiming {
     /// Heartbeat interval, in milliseconds.
     pub heartbeat_ms: u64,
-    /// Minimum election timeout, in milliseconds. Must be at least twice `heartbeat_ms`.
+    /// Minimum election timeout, in milliseconds. Must be at least twice `heartbeat_ms`, and should
+    /// exceed the time of two disk syncs. If only `election_ms_max` is set, the default is 200 less,
+    /// between 300 and 1100. If neither is set and `staleness_bound_ms` is below 4000, it is 300.
     pub election_ms_min: u64,
-    /// Maximum election timeout, in milliseconds. Must be greater than `election_ms_min`.
+    /// Maximum election timeout, in milliseconds. Must be greater than `election_ms_min`. A
+    /// follower also waits this long for a silent leader before its election timeout starts. The
+    /// default is 200 more than `election_ms_min`, and at least 600.
     pub election_ms_max: u64,
     /// The node takes a snapshot when the Raft log has grown by this many bytes since the last one.
     /// The value also caps the size of the entries that `log_keep_entries` retains.
@@ -236,11 +243,41 @@ impl Default for RaftTiming {
     fn default() -> Self {
         Self {
             heartbeat_ms: 100,
-            election_ms_min: 300,
-            election_ms_max: 600,
+            election_ms_min: 1_100,
+            election_ms_max: 1_300,
             snapshot_log_bytes: 256 * 1024 * 1024,
             snapshot_age_s: 3_600,
             log_keep_entries: 10_000,
+        }
+    }
+}
+
+impl RaftTiming {
+    /// Shorter election timeouts, for a faster failover on disks that sync within 100 ms.
+    pub fn fast() -> Self {
+        Self { election_ms_min: 300, election_ms_max: 600, ..Self::default() }
+    }
+
+    /// Fits the election timeouts that the file's `[raft]` table omits to the other settings.
+    fn derive_omitted(&mut self, table: Option<&toml::Value>, staleness_bound_ms: u64) {
+        let is_set = |key: &str| table.is_some_and(|table| table.get(key).is_some());
+        let (fast, default) = (Self::fast(), Self::default());
+        let spread = default.election_ms_max - default.election_ms_min;
+        match (is_set("election_ms_min"), is_set("election_ms_max")) {
+            (true, true) => {}
+            (true, false) => {
+                self.election_ms_max =
+                    self.election_ms_min.saturating_add(spread).max(fast.election_ms_max);
+            }
+            (false, true) => {
+                let min = self.election_ms_max.saturating_sub(spread);
+                self.election_ms_min = min.clamp(fast.election_ms_min, default.election_ms_min);
+            }
+            (false, false) if staleness_bound_ms < DEFAULT_FAILOVER_STALENESS_MS => {
+                self.election_ms_min = fast.election_ms_min;
+                self.election_ms_max = fast.election_ms_max;
+            }
+            (false, false) => {}
         }
     }
 }
@@ -287,7 +324,7 @@ impl Config {
         let fail = |why: String| ConfigError { file: file.to_owned(), why };
         let text =
             std::fs::read_to_string(file).map_err(|e| fail(format!("cannot be read: {e}")))?;
-        let table = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
+        let table: toml::Table = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
         reject_duplicate_aliases(&table).map_err(fail)?;
         let mut config: Self = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
         let o = overrides.clone();
@@ -296,6 +333,7 @@ impl Config {
         config.client_listen = o.client_listen.unwrap_or(config.client_listen);
         config.web_listen = o.web_listen.or(config.web_listen);
         config.staleness_bound_ms = o.staleness_bound_ms.unwrap_or(config.staleness_bound_ms);
+        config.raft.derive_omitted(table.get("raft"), config.staleness_bound_ms);
         config.check().map_err(fail)?;
         Ok(config)
     }
@@ -468,6 +506,24 @@ mod tests {
 
     fn load_with(tables: &str) -> Result<Config, String> {
         load(&format!("{GOOD}\n{tables}"))
+    }
+
+    #[test]
+    fn omitted_election_timeouts_fit_the_other_settings() {
+        for (settings, expected) in [
+            ("", (1_100, 1_300)),
+            ("raft.heartbeat_ms = 150", (1_100, 1_300)),
+            ("raft = { election_ms_min = 300, election_ms_max = 600 }", (300, 600)),
+            ("raft.election_ms_min = 200", (200, 600)),
+            ("raft.election_ms_min = 2000", (2_000, 2_200)),
+            ("raft = { heartbeat_ms = 150, election_ms_max = 301 }", (300, 301)),
+            ("raft.election_ms_max = 1000", (800, 1_000)),
+            ("raft.election_ms_max = 3000", (1_100, 3_000)),
+            ("staleness_bound_ms = 2000", (300, 600)),
+        ] {
+            let raft = load(&format!("{settings}\n{GOOD}")).expect(settings).raft;
+            assert_eq!((raft.election_ms_min, raft.election_ms_max), expected, "{settings}");
+        }
     }
 
     #[test]

@@ -26,7 +26,7 @@ use crate::cluster::planner::Request;
 use crate::cluster::propose::Proposed;
 
 /// How long a leadership transfer may take: three elections.
-const TRANSFER_WAIT: Duration = Duration::from_secs(2);
+const TRANSFER_WAIT: Duration = Duration::from_secs(3);
 /// How long a joining node has to report its status.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
 
