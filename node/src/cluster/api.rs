@@ -131,6 +131,9 @@ pub struct Counters {
     pub leader_changes: u64,
     pub log_syncs: u64,
     pub log_sync_us: u64,
+    /// How long a sync takes while the disk is slow, and otherwise 0.
+    pub slow_sync_ms: u64,
+    pub data_directory: String,
     /// Until the node's certificate or its CA expires, whichever is first.
     pub certificate_seconds_left: u64,
 }
@@ -201,6 +204,8 @@ impl ClusterApi for Cluster {
             leader_changes: self.consensus.leader_changes(),
             log_syncs,
             log_sync_us,
+            slow_sync_ms: self.disk_watch.slow_sync_ms().unwrap_or(0),
+            data_directory: self.config.data.display().to_string(),
             certificate_seconds_left: expiries
                 .map(|expiry| expiry.seconds_left(now))
                 .min()

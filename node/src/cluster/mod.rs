@@ -27,6 +27,7 @@ mod raft_wire;
 mod replica;
 mod snapshots;
 mod status;
+mod sync_latency;
 mod watchdog;
 pub mod wire;
 mod writer;

@@ -131,7 +131,7 @@ fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Ve
             fault.place, fault.cause
         ));
     }
-    alarms.extend(cluster.disk_watch.alarm(cluster.config.node));
+    alarms.extend(cluster.disk_watch.alarms(&cluster.config));
     alarms.extend(process::open_file_alarm());
     alarms.extend(cluster.storage.health().fault().map(|fault| fault.to_string()));
     alarms.extend(cluster.divergence.alarms());

@@ -14,12 +14,15 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use bailiwick_pdp::freshness::millis_rounded_up;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use tracing::error;
+use tracing::{error, warn};
 
 use super::Cluster;
+use super::sync_latency::SyncLatency;
+use crate::config::Config;
 
 /// How often the disk is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -32,12 +35,10 @@ const ABORT_POLLS: u32 = 120;
 const SHUTDOWN_ABORT_POLLS: u32 = 20;
 /// Polls after which a shutdown is aborted, whatever it is waiting for: one minute.
 const SHUTDOWN_POLLS_MAX: u32 = 240;
-/// Polls over which the sync latency is averaged: one minute.
-const SYNC_WINDOW_POLLS: u32 = 240;
-/// A disk is slow if its syncs took longer than this on average.
-const SLOW_SYNC_MS: u64 = 100;
-/// The average is taken over at least this many syncs, so one slow sync raises no alarm.
-const SYNCS_MIN: u64 = 10;
+/// Polls after which the alarm for a slow disk is logged again: one minute.
+const REMINDER_POLLS: u32 = 240;
+/// The alarm advises an election timeout of this many syncs. An election needs two.
+const ELECTION_SYNCS: u64 = 3;
 /// How long connections get to close before the abort. The kernel cannot kill a thread that is
 /// blocked on a disk, and the process's sockets stay open until the disk responds.
 const CLOSE_WAIT: Duration = Duration::from_secs(1);
@@ -47,8 +48,8 @@ const CLOSE_WAIT: Duration = Duration::from_secs(1);
 pub struct DiskWatch {
     /// How many consecutive polls have found the same write still in progress.
     stalled_polls: watch::Sender<u32>,
-    /// The average sync latency in the last full minute.
-    sync_ms: AtomicU64,
+    /// How long a sync takes if the disk is slow, and otherwise 0.
+    slow_sync_ms: AtomicU64,
 }
 
 impl DiskWatch {
@@ -57,9 +58,13 @@ impl DiskWatch {
             .send_if_modified(|seen| std::mem::replace(seen, stalled_polls) != stalled_polls);
     }
 
-    /// Records one minute's number of syncs and their total duration in microseconds.
-    fn record_syncs(&self, syncs: u64, us: u64) {
-        self.sync_ms.store(us / syncs.max(SYNCS_MIN) / 1_000, Ordering::Relaxed);
+    fn record_slow_sync(&self, sync: Option<Duration>) {
+        self.slow_sync_ms.store(sync.map_or(0, millis_rounded_up), Ordering::Relaxed);
+    }
+
+    /// How many milliseconds a sync takes, if the disk is slow.
+    pub fn slow_sync_ms(&self) -> Option<u64> {
+        Some(self.slow_sync_ms.load(Ordering::Relaxed)).filter(|ms| *ms > 0)
     }
 
     /// How long the current write has been in progress, if the disk counts as stalled.
@@ -74,23 +79,38 @@ impl DiskWatch {
         drop(self.stalled_polls.subscribe().wait_for(|polls| *polls >= STALL_POLLS).await);
     }
 
-    /// The alarm for a stalled or slow disk.
-    pub fn alarm(&self, node: u64) -> Option<String> {
-        if let Some(time) = self.stall_duration() {
-            let (time, limit) = (time.as_secs(), (POLL_INTERVAL * ABORT_POLLS).as_secs());
-            return Some(format!(
-                "the disk of node {node} has not responded for {time} s: check the disk; the node \
-                 exits after {limit} s"
-            ));
-        }
-        let sync_ms = self.sync_ms.load(Ordering::Relaxed);
-        let message = || {
+    /// The alarms for a stalled and for a slow disk. They need no leader.
+    pub fn alarms(&self, config: &Config) -> impl Iterator<Item = String> + use<> {
+        self.stall_alarm(config).into_iter().chain(self.slow_alarm(config))
+    }
+
+    fn stall_alarm(&self, config: &Config) -> Option<String> {
+        let (time, limit) =
+            (self.stall_duration()?.as_secs(), (POLL_INTERVAL * ABORT_POLLS).as_secs());
+        let (node, directory) = (config.node, config.data.display());
+        Some(format!(
+            "the disk of node {node} has not responded for {time} s: check the disk of \
+             `{directory}`; the node exits after {limit} s"
+        ))
+    }
+
+    fn slow_alarm(&self, config: &Config) -> Option<String> {
+        let (node, directory, sync_ms) = (config.node, config.data.display(), self.slow_sync_ms()?);
+        let (timeout, needed) = (config.raft.election_ms_min, ELECTION_SYNCS * sync_ms);
+        Some(if needed > timeout {
+            let needed = needed.next_multiple_of(100);
             format!(
-                "the disk of node {node} is slow (a sync takes {sync_ms} ms): check the disk; if \
-                 the node is the leader, move leadership with `bailiwick cluster transfer`"
+                "the disk of node {node} is slow (a sync takes {sync_ms} ms), so elections may \
+                 time out: check the disk of `{directory}`, or raise `raft.election_ms_min` from \
+                 {timeout} to {needed} on every node"
             )
-        };
-        (sync_ms > SLOW_SYNC_MS).then(message)
+        } else {
+            format!(
+                "the disk of node {node} is slow (a sync takes {sync_ms} ms): check the disk of \
+                 `{directory}`; if the node is the leader, move leadership with `bailiwick cluster \
+                 transfer`"
+            )
+        })
     }
 }
 
@@ -157,15 +177,17 @@ fn monitor_disk(
     dropped: &Receiver<()>,
 ) {
     let (mut polls, mut stopping) = (StallCounter::default(), 0);
-    let (mut window_polls, mut previous) = (0, (0, 0));
+    let (mut latency, mut polls_until_reminder) = (SyncLatency::default(), 0u32);
     while dropped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         let stalled_polls = polls.observe(cluster.storage.log_write());
         cluster.disk_watch.record_stall(stalled_polls);
-        window_polls = (window_polls + 1) % SYNC_WINDOW_POLLS;
-        if window_polls == 0 {
-            let (syncs, us) = cluster.storage.log_syncs();
-            cluster.disk_watch.record_syncs(syncs - previous.0, us - previous.1);
-            previous = (syncs, us);
+        cluster.disk_watch.record_slow_sync(latency.observe(cluster.storage.log_syncs()));
+        polls_until_reminder = polls_until_reminder.saturating_sub(1);
+        if polls_until_reminder == 0
+            && let Some(alarm) = cluster.disk_watch.slow_alarm(&cluster.config)
+        {
+            polls_until_reminder = REMINDER_POLLS;
+            warn!(node = cluster.config.node, "{alarm}");
         }
         stopping += u32::from(stops[0].is_cancelled());
         if stalled_polls >= STALL_POLLS
@@ -204,27 +226,43 @@ mod tests {
         assert_eq!(seen, [0, 0, 0, 0, 1, 2, 0, 0, 0]);
     }
 
-    #[test]
-    fn the_alarm_names_the_node_and_the_fix() {
-        let watch = DiskWatch::default();
-        assert_eq!(watch.alarm(2), None);
-        watch.record_stall(STALL_POLLS);
-        let alarm = watch.alarm(2).expect("an alarm");
-        assert!(
-            alarm.contains("the disk of node 2 has not responded for 1 s: check the disk"),
-            "{alarm}"
-        );
+    fn alarms(watch: &DiskWatch) -> Vec<String> {
+        let text = r#"
+            cluster = "dev"
+            node = 2
+            data = "/data"
+            peer_listen = "127.0.0.1:1"
+            client_listen = "127.0.0.1:2"
+            first_operator = "operator.pem"
+            initial_members = []
+            tls = { ca = "ca.pem", certificate = "n2.pem", key = "n2.key" }
+        "#;
+        watch.alarms(&toml::from_str(text).expect("a configuration")).collect()
     }
 
     #[test]
-    fn a_high_average_sync_latency_raises_an_alarm() {
+    fn the_stall_alarm_names_the_node_and_the_directory() {
         let watch = DiskWatch::default();
-        for (syncs, us) in [(0, 0), (1, 900_000), (600, 600 * 9_000)] {
-            watch.record_syncs(syncs, us);
-            assert_eq!(watch.alarm(2), None, "{syncs} syncs in {us} µs");
+        assert!(alarms(&watch).is_empty());
+        watch.record_stall(STALL_POLLS);
+        let expected = "the disk of node 2 has not responded for 1 s: check the disk of `/data`";
+        assert!(alarms(&watch).concat().starts_with(expected), "{:?}", alarms(&watch));
+    }
+
+    #[test]
+    fn the_slow_disk_alarm_names_the_election_timeout_once_syncs_near_it() {
+        let watch = DiskWatch::default();
+        for (ms, advice) in [
+            (150, "`bailiwick cluster transfer`"),
+            (490, "raise `raft.election_ms_min` from 1100 to 1500"),
+        ] {
+            watch.record_slow_sync(Some(Duration::from_millis(ms)));
+            let alarm = alarms(&watch).concat();
+            for part in [&format!("node 2 is slow (a sync takes {ms} ms)"), "`/data`", advice] {
+                assert!(alarm.contains(part), "{alarm}");
+            }
         }
-        watch.record_syncs(60, 60 * 900_000);
-        let alarm = watch.alarm(2).expect("an alarm");
-        assert!(alarm.contains("the disk of node 2 is slow (a sync takes 900 ms)"), "{alarm}");
+        watch.record_stall(STALL_POLLS);
+        assert_eq!(alarms(&watch).len(), 2, "a stall does not hide the advice");
     }
 }

@@ -81,7 +81,7 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
         ("raft_term", "Current Raft term", status.term as f64),
         (
             "raft_leader",
-            "1 if this node is the leader, otherwise 0",
+            "1 if this node considers itself the leader, even without a quorum, otherwise 0",
             f64::from(status.leader == Some(status.id)),
         ),
         ("raft_last_log_index", "Index of the last log entry", status.last_log as f64),
@@ -117,6 +117,15 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     for (name, help, value) in gauges {
         registry.register(name, help, ConstGauge::new(value));
     }
+    let slow_disk = Family::<_, Gauge<f64, AtomicU64>>::default();
+    slow_disk
+        .get_or_create(&[("directory", counts.data_directory.clone())])
+        .set(counts.slow_sync_ms as f64 / 1e3);
+    registry.register(
+        "slow_disk_sync_seconds",
+        "Duration of a Raft log sync while the slow disk alarm is active, otherwise 0",
+        slow_disk,
+    );
     let counters = [
         (
             "leader_changes",

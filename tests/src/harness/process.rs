@@ -26,6 +26,7 @@ pub struct NodeProcess {
     namespace: Option<String>,
     clock: Option<Clock>,
     bug: Option<Planted>,
+    env: Mutex<Vec<(String, String)>>,
     child: Mutex<Option<Child>>,
 }
 
@@ -39,6 +40,7 @@ impl NodeProcess {
             namespace: None,
             clock: None,
             bug: None,
+            env: Mutex::default(),
             child: Mutex::new(None),
         }
     }
@@ -59,6 +61,12 @@ impl NodeProcess {
     pub fn with_bug(mut self, bug: Planted) -> Self {
         self.bug = Some(bug);
         self
+    }
+
+    /// Sets an environment variable from the next start on.
+    pub fn set_env(&self, name: &str, value: &str) {
+        let mut env = self.env.lock().unwrap_or_else(PoisonError::into_inner);
+        env.push((name.to_owned(), value.to_owned()));
     }
 
     /// The clock of the process.
@@ -103,6 +111,7 @@ impl NodeProcess {
         }
         command.envs(self.clock.iter().flat_map(Clock::environment));
         command.envs(self.bug.map(|bug| ("BAILIWICK_PLANT", bug.name())));
+        command.envs(self.env.lock().unwrap_or_else(PoisonError::into_inner).clone());
         prepare(&mut command);
         let started = command
             .spawn()
