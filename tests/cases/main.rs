@@ -41,6 +41,7 @@ mod reference;
 mod rejections;
 mod restart_all;
 mod scenarios;
+mod shutdown;
 mod slow_disks;
 mod tidy;
 mod usage;

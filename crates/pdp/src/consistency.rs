@@ -9,6 +9,7 @@ use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{ApiError, At, Receipt};
 use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
 
 use crate::Error;
 use crate::freshness::{Freshness, millis_rounded_up};
@@ -19,6 +20,9 @@ const READ_WAIT: Duration = Duration::from_secs(2);
 const REVISION_WAIT_MAX: Duration = Duration::from_secs(30);
 /// The part of a caller's deadline that is reserved for sending the response.
 const RESPONSE_MARGIN: Duration = Duration::from_millis(100);
+/// How long a read may still wait on a node that is shutting down. A read barrier in a healthy
+/// cluster finishes in that time, so checks at every consistency level are still answered.
+const SHUTDOWN_WAIT: Duration = Duration::from_millis(100);
 
 /// A replicated copy of the policy.
 #[async_trait]
@@ -118,12 +122,38 @@ pub enum NotReady {
 pub struct Reader {
     source: Arc<dyn StateSource>,
     bound: Duration,
+    shutdown: CancellationToken,
 }
 
 impl Reader {
     /// Creates a reader that never returns a view that is staler than `bound`.
     pub fn new(source: Arc<dyn StateSource>, bound: Duration) -> Self {
-        Self { source, bound }
+        Self { source, bound, shutdown: CancellationToken::new() }
+    }
+
+    /// Cuts short all current and future waits of this reader and its clones.
+    pub fn begin_shutdown(&self) {
+        self.shutdown.cancel();
+    }
+
+    /// Whether [`Self::begin_shutdown`] has been called.
+    pub fn is_shutting_down(&self) -> bool {
+        self.shutdown.is_cancelled()
+    }
+
+    /// Runs a wait. During a shutdown, fails with an error that sends the caller to another node.
+    pub async fn until_shutdown<T>(&self, wait: impl Future<Output = T>) -> Result<T, Error> {
+        let ended = async {
+            self.shutdown.cancelled().await;
+            tokio::time::sleep(SHUTDOWN_WAIT).await;
+        };
+        tokio::select! {
+            biased;
+            output = wait => Ok(output),
+            () = ended => {
+                Err(Error::Unavailable("this node is shutting down: use another node".to_owned()))
+            }
+        }
     }
 
     /// The latest view, however stale.
@@ -235,12 +265,13 @@ impl Reader {
     }
 
     async fn read_barrier(&self, wait: Duration, failure: Reason) -> Result<ReadView, ReadError> {
-        let read = timeout(wait.min(READ_WAIT), self.source.read_barrier()).await;
+        let barrier = timeout(wait.min(READ_WAIT), self.source.read_barrier());
+        let read = self.until_shutdown(barrier).await?;
         read.ok().flatten().ok_or(ReadError::Indeterminate(failure))
     }
 
     async fn wait_for(&self, revision: Revision, wait: Duration) -> Result<(), ReadError> {
-        match timeout(wait, self.source.wait_for(revision)).await {
+        match self.until_shutdown(timeout(wait, self.source.wait_for(revision))).await? {
             Ok(true) => Ok(()),
             Ok(false) | Err(_) => Err(ReadError::Indeterminate(Reason::Behind)),
         }

@@ -17,6 +17,10 @@ use serde::{Deserialize, Serialize};
 
 /// The smallest staleness bound that outlasts a failover with the default election timeouts.
 const DEFAULT_FAILOVER_STALENESS_MS: u64 = 4_000;
+/// The default of `shutdown_delay_ms`.
+const SHUTDOWN_DELAY_MS: u64 = 1_000;
+/// The longest shutdown delay: half of the time that the systemd unit allows for stopping.
+const SHUTDOWN_DELAY_MS_MAX: u64 = 30_000;
 
 /// The contents of the configuration file. The doc comments of the fields are the settings
 /// reference.
@@ -72,6 +76,10 @@ pub struct Config {
     /// core, and at least two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_threads: Option<NonZeroUsize>,
+    /// How long the node keeps answering checks after `SIGTERM` while `/readyz` already fails, in
+    /// milliseconds. Maximum: 30000. If unset, the delay is one second.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shutdown_delay_ms: Option<u64>,
     /// Raft timing, snapshots and log retention.
     #[serde(default)]
     pub raft: RaftTiming,
@@ -316,6 +324,9 @@ pub struct Overrides {
     /// Maximum staleness in milliseconds, above which checks return `indeterminate`
     #[arg(long, env = "BAILIWICK_STALENESS_BOUND_MS", value_name = "MS")]
     pub staleness_bound_ms: Option<u64>,
+    /// Milliseconds for which checks are still answered after SIGTERM, while `/readyz` fails
+    #[arg(long, env = "BAILIWICK_SHUTDOWN_DELAY_MS", value_name = "MS")]
+    pub shutdown_delay_ms: Option<u64>,
 }
 
 impl Config {
@@ -333,6 +344,7 @@ impl Config {
         config.client_listen = o.client_listen.unwrap_or(config.client_listen);
         config.web_listen = o.web_listen.or(config.web_listen);
         config.staleness_bound_ms = o.staleness_bound_ms.unwrap_or(config.staleness_bound_ms);
+        config.shutdown_delay_ms = o.shutdown_delay_ms.or(config.shutdown_delay_ms);
         config.raft.derive_omitted(table.get("raft"), config.staleness_bound_ms);
         config.check().map_err(fail)?;
         Ok(config)
@@ -353,6 +365,11 @@ impl Config {
     /// The staleness above which checks are indeterminate.
     pub fn staleness_bound(&self) -> Duration {
         Duration::from_millis(self.staleness_bound_ms)
+    }
+
+    /// The time between SIGTERM and the closing of the client listeners.
+    pub fn shutdown_delay(&self) -> Duration {
+        Duration::from_millis(self.shutdown_delay_ms.unwrap_or(SHUTDOWN_DELAY_MS))
     }
 
     /// The command that adds this node to a cluster. A wildcard listen address is replaced by the
@@ -421,6 +438,11 @@ impl Config {
                 .to_owned());
         }
         self.shares.validate()?;
+        if let Some(delay) = self.shutdown_delay_ms.filter(|ms| *ms > SHUTDOWN_DELAY_MS_MAX) {
+            return Err(format!(
+                "`shutdown_delay_ms` must be at most {SHUTDOWN_DELAY_MS_MAX}, but is {delay}"
+            ));
+        }
         if self.freshness_interval_ms == 0
             || self.staleness_bound_ms < 2 * self.freshness_interval_ms
         {
@@ -581,6 +603,7 @@ mod tests {
             (r#"peer = "127.0.0.1:1""#, r#"peer = "0.0.0.0:1""#),
             ("[tls]", no_share),
             ("[tls]", no_time),
+            ("[tls]", "shutdown_delay_ms = 30001\n[tls]"),
         ] {
             assert!(load(&GOOD.replace(from, to)).is_err(), "{to}");
         }

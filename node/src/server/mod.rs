@@ -185,10 +185,7 @@ async fn run(
         stopped
     };
     let result = tokio::select! {
-        () = shutdown_signal() => {
-            info!("stopping");
-            Ok(())
-        }
+        () = shutdown_requested(&service, config.shutdown_delay()) => Ok(()),
         error = cluster.failed() => Err(error),
         stopped = task_stopped => {
             error!(%stopped, "a background task has stopped: exiting");
@@ -299,17 +296,27 @@ fn request_threads(config: &Config) -> usize {
     config.request_threads.map_or_else(|| cores().max(REQUEST_THREADS_MIN), NonZeroUsize::get)
 }
 
-async fn shutdown_signal() {
-    match (signal(SignalKind::terminate()), signal(SignalKind::interrupt())) {
-        (Ok(mut terminate), Ok(mut interrupt)) => {
-            tokio::select! {
-                _ = terminate.recv() => {}
-                _ = interrupt.recv() => {}
+/// Returns when the listeners should close. After SIGTERM, the node reports that it is not ready
+/// but keeps serving for `delay`, so that load balancers can stop sending it requests first. SIGINT
+/// or a second signal skips the delay.
+async fn shutdown_requested(service: &Service, delay: Duration) {
+    let (mut terminate, mut interrupt) =
+        match (signal(SignalKind::terminate()), signal(SignalKind::interrupt())) {
+            (Ok(terminate), Ok(interrupt)) => (terminate, interrupt),
+            (Err(error), _) | (_, Err(error)) => {
+                error!(%error, "cannot handle signals: stop this node with SIGKILL");
+                return std::future::pending().await;
             }
-        }
-        (Err(error), _) | (_, Err(error)) => {
-            error!(%error, "cannot handle signals: stop this node with SIGKILL");
-            std::future::pending::<()>().await;
-        }
+        };
+    let delay = tokio::select! {
+        _ = terminate.recv() => delay,
+        _ = interrupt.recv() => Duration::ZERO,
+    };
+    info!(?delay, "stopping");
+    service.begin_shutdown();
+    tokio::select! {
+        () = tokio::time::sleep(delay) => {}
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
     }
 }

@@ -41,7 +41,6 @@ use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::{AuditReader, UsageRead, UsageStore, Views};
 use serde_bytes::ByteBuf;
-use tokio_util::sync::CancellationToken;
 
 pub use access::Session;
 pub use peer_requests::{OPERATOR_TOPIC, OperatorRequest};
@@ -82,8 +81,6 @@ struct Inner {
     writes: metrics::WriteStats,
     denied_writes: write::DeniedWriteLog,
     status_cache: status::StatusCache,
-    /// Cancelled when the node begins to shut down.
-    stopping: CancellationToken,
 }
 
 impl Service {
@@ -103,7 +100,6 @@ impl Service {
             writes: metrics::WriteStats::default(),
             denied_writes: write::DeniedWriteLog::default(),
             status_cache: status::StatusCache::default(),
-            stopping: CancellationToken::new(),
         }))
     }
 
@@ -112,10 +108,10 @@ impl Service {
         self.0.usage.run().await;
     }
 
-    /// Ends the long polls, which would otherwise hold their connections open for the whole grace
-    /// period, and makes the status report the shutdown.
+    /// Makes `/readyz` and the status report the shutdown, and ends the waiting readers, which would
+    /// otherwise hold their connections open for the whole grace period. Checks are still answered.
     pub fn begin_shutdown(&self) {
-        self.0.stopping.cancel();
+        self.0.pdp.reader().begin_shutdown();
     }
 
     /// Saves the remaining uses before the node stops.

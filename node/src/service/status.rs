@@ -43,7 +43,7 @@ pub(super) async fn cluster(cx: Context, hashes: bool) -> Result<ClusterStatus, 
 /// The full status of this node.
 pub(super) async fn local(service: &Inner, hashes: bool) -> NodeStatus {
     let mut status = service.cluster.node_status(hashes).await;
-    if service.stopping.is_cancelled() {
+    if service.pdp.reader().is_shutting_down() {
         // Raft keeps running until the requests in progress have finished.
         "shutdown".clone_into(&mut status.state);
     }

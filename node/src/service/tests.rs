@@ -421,6 +421,7 @@ async fn a_stopping_node_ends_its_watches_and_reports_the_shutdown() {
     assert_ne!(service.node_status(operator, false).await.unwrap().state, "shutdown");
 
     service.begin_shutdown();
-    assert!(matches!(futures::poll!(&mut watch), std::task::Poll::Ready(Ok(_))));
+    assert!(matches!(watch.await, Err(Error::Unavailable(_))));
+    service.0.pdp.reader().read(&At::Linearizable).await.map(drop).unwrap();
     assert_eq!(service.node_status(operator, false).await.unwrap().state, "shutdown");
 }

@@ -79,7 +79,7 @@ async fn wait_for_events(
             }
         }
         let changed = timeout_at(deadline, progress.wait_for(|(_, revision)| *revision > next));
-        if !matches!(cx.service.stopping.run_until_cancelled(changed).await, Some(Ok(Ok(_)))) {
+        if !matches!(cx.service.pdp.reader().until_shutdown(changed).await?, Ok(Ok(_))) {
             break;
         }
     }

@@ -453,6 +453,7 @@ impl Cluster {
             shares: self.settings.shares.clone(),
             decision_log: None,
             request_threads: None,
+            shutdown_delay_ms: None,
         };
         let path = folder.join(format!("{stem}.toml"));
         let mut table = toml::Table::try_from(&config).expect("a configuration is TOML");

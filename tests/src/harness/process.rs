@@ -109,6 +109,7 @@ impl NodeProcess {
         {
             command.env_remove(key);
         }
+        command.env("BAILIWICK_SHUTDOWN_DELAY_MS", "0");
         command.envs(self.clock.iter().flat_map(Clock::environment));
         command.envs(self.bug.map(|bug| ("BAILIWICK_PLANT", bug.name())));
         command.envs(self.env.lock().unwrap_or_else(PoisonError::into_inner).clone());

@@ -97,8 +97,11 @@ async fn livez() -> Response {
     plain_text(StatusCode::OK, "alive\n")
 }
 
-/// Succeeds if checks are answered within the staleness bound.
+/// Succeeds if checks are answered within the staleness bound, and the node is not shutting down.
 async fn readyz(State(pdp): State<Pdp>) -> Response {
+    if pdp.reader().is_shutting_down() {
+        return plain_text(StatusCode::SERVICE_UNAVAILABLE, "this node is shutting down\n");
+    }
     match pdp.reader().readiness() {
         Ok(()) => plain_text(StatusCode::OK, "ready\n"),
         Err(reason) => plain_text(StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),

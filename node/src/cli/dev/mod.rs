@@ -327,6 +327,7 @@ fn new_config(
         raft: RaftTiming::default(),
         decision_log: None,
         request_threads: None,
+        shutdown_delay_ms: None,
     })
 }
 
@@ -374,6 +375,8 @@ impl Running {
                 .arg("serve")
                 .arg("--config")
                 .arg(file)
+                // No load balancer is watching. An older build would reject this as a key in the file.
+                .env("BAILIWICK_SHUTDOWN_DELAY_MS", "0")
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
                 .stderr(log)
