@@ -13,15 +13,15 @@ use bailiwick_rpc::api::{
     HoldingsRequest, LONG_POLL_SLACK_MS, LintReply, ListReply, MatrixReply, MatrixRequest,
     MemberChangeReply, MemberChangeRequest, NodeStatus, OutcomeReply, OverviewReply,
     OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply,
-    RightsRequest, RowFault, ScopesReply, ScopesRequest, SuggestReply, SuggestRequest, UsageReply,
-    UsageRequest, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
-    WhoCanRequest, encode_command,
+    RightsRequest, RowFault, ScopesReply, ScopesRequest, SuggestReply, SuggestRequest,
+    UpgradeReply, UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply,
+    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, encode_command,
 };
 use serde_bytes::ByteBuf;
 
 use crate::client::{Client, TimeLimits};
 use crate::error::ClientError;
-use crate::pool::{Browsing, Changes, Checks, Members, Reporting};
+use crate::pool::{Browsing, Changes, Checks, Members, Reporting, Versioning};
 
 /// How long a node waits for a revision or a read index before it answers that it can't tell.
 const NODE_WAIT: Duration = Duration::from_secs(2);
@@ -280,6 +280,19 @@ impl Client {
     ) -> Result<MemberChangeReply, ClientError> {
         let limits = TimeLimits { whole: 2 * MEMBERS_WAIT, attempt: MEMBERS_WAIT, measures: false };
         self.read::<Members, _, _, _>(limits, call!(change_members, request)).await
+    }
+
+    /// Returns the build and the cluster version of every member. Fails with `unsupported` if all
+    /// reachable nodes predate cluster versions.
+    pub async fn version_report(&self) -> Result<VersionReport, ClientError> {
+        self.read::<Versioning, _, _, _>(self.unmeasured(), call!(report)).await
+    }
+
+    /// Raises the cluster version, through any node. Repeating the request is safe, and happens if
+    /// a node fails before it replies.
+    pub async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, ClientError> {
+        let limits = TimeLimits { whole: 2 * MEMBERS_WAIT, attempt: MEMBERS_WAIT, measures: false };
+        self.read::<Versioning, _, _, _>(limits, call!(upgrade, request)).await
     }
 
     /// Takes a backup, or reads more of one from the node that has it.

@@ -4,7 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bailiwick_rpc::api::{AdminClient, BrowseClient, CheckClient, ClusterClient, ReportsClient};
+use bailiwick_rpc::api::{
+    AdminClient, BrowseClient, CheckClient, ClusterClient, ReportsClient, VersionsClient,
+};
 use bailiwick_rpc::connect::Connected;
 use bailiwick_rpc::pool::{self, Link};
 use bailiwick_rpc::preface::Accepted;
@@ -92,6 +94,8 @@ services! {
     Reporting, "reports", true, ReportsClient, reports;
     /// The service for the cluster and its members.
     Members, "cluster", true, ClusterClient, cluster;
+    /// The service for the cluster version.
+    Versioning, "versions", true, VersionsClient, versions;
 }
 
 /// An open connection, as its users see it.

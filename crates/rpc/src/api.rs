@@ -25,6 +25,7 @@ mod members;
 mod overview;
 mod rights;
 mod usage;
+mod versions;
 
 pub use abilities::*;
 pub use backup::*;
@@ -38,17 +39,20 @@ pub use members::*;
 pub use overview::*;
 pub use rights::*;
 pub use usage::*;
+pub use versions::*;
 
 pub use crate::reports::*;
 pub use crate::services::{
     Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient, Reports,
-    ReportsClient,
+    ReportsClient, Versions, VersionsClient,
 };
 
 /// The services that every release offers, as the preface names them.
 pub const SERVICES: [&str; 4] = ["check", "admin", "browse", "cluster"];
 /// The name of the [`Reports`] service. Nodes up to release 4a0de200 do not offer it.
 pub const REPORTS_SERVICE: &str = "reports";
+/// The name of the [`Versions`] service. Nodes up to release 4a0de200 do not offer it.
+pub const VERSIONS_SERVICE: &str = "versions";
 
 /// Milliseconds by which the deadline of a long poll exceeds its wait.
 pub const LONG_POLL_SLACK_MS: u64 = 3_000;
@@ -160,7 +164,7 @@ impl ApiError {
     pub const OVERLOADED: &'static str = "overloaded";
     /// The disk is nearly full: what grows is refused, what takes away is not.
     pub const DISK_FULL: &'static str = "disk_full";
-    /// A change of members was begun, and what became of it isn't known: asking for the same again is safe.
+    /// A membership change or an upgrade was started, and its outcome is unknown. A retry is safe.
     pub const OUTCOME_UNKNOWN: &'static str = "outcome_unknown";
     /// The node is a member already, and not as asked.
     pub const NODE_KNOWN: &'static str = "node_known";
@@ -184,6 +188,10 @@ impl ApiError {
     pub const BACKUP_GONE: &'static str = "backup_gone";
     /// Without this voter there would be none.
     pub const LAST_VOTER: &'static str = "last_voter";
+    /// A node's build does not support the cluster version that the request needs.
+    pub const VERSION_UNSUPPORTED: &'static str = "version_unsupported";
+    /// An upgrade needs the confirmation of a member that did not respond.
+    pub const NODE_UNREACHABLE: &'static str = "node_unreachable";
 
     /// Makes one.
     pub fn new(code: &str, message: impl Into<String>) -> Self {

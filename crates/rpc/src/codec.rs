@@ -165,8 +165,9 @@ pub(crate) struct ReplyFormat {
 
 impl From<&ClientHello> for ReplyFormat {
     fn from(hello: &ClientHello) -> Self {
-        // Every later client states its rules.
-        Self { compressed: hello.reads_compressed, legacy: hello.rules == 0 }
+        // Every later client states its rules or its cluster versions.
+        let legacy = hello.rules == 0 && hello.versions.is_none();
+        Self { compressed: hello.reads_compressed, legacy }
     }
 }
 

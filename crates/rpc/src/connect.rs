@@ -133,9 +133,6 @@ pub async fn connect(
         ServerHello::Accepted(theirs)
             if theirs.magic == MAGIC && PROTOCOLS.contains(&theirs.protocol) =>
         {
-            // A node of before lets others in whatever their rules.
-            let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
-            preface::check_rules(&hello.service, theirs.rules).map_err(refused)?;
             Ok(Connected { hello: theirs, io })
         }
         ServerHello::Accepted(hello) => Err(ConnectError::Protocol {

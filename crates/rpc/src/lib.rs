@@ -2,7 +2,7 @@
 //! be asked. It knows neither what a command means nor that there is more than one node.
 //!
 //! Read in this order: `limits`; `codec` and `transport` are bytes; `token`, `identity`, `certs`, `tls` and `renewal` are who;
-//! `preface`, `net`, `connect`, `accept` and `server` are how two come together; `api`, `reports` and `services` are
+//! `preface`, `compatibility`, `net`, `connect`, `accept` and `server` are how two come together; `api`, `reports` and `services` are
 //! what callers say, `peer` is what nodes say to each other.
 
 pub mod limits;
@@ -18,6 +18,7 @@ pub mod tls;
 pub mod token;
 
 pub mod accept;
+pub mod compatibility;
 pub mod connect;
 pub mod net;
 pub mod pool;

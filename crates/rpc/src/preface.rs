@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::codec::{decode, encode};
+use crate::compatibility::PeerVersions;
 use crate::limits::{CLIENT_NAME_BYTES_MAX, PREFACE_BYTES_MAX};
 use crate::peer::PEER_SERVICE;
 use crate::token::Token;
@@ -39,7 +40,7 @@ pub struct ClientHello {
     pub token: Option<Token>,
     /// What it calls itself, with its version; for logs and the list of connections.
     pub client: String,
-    /// The rules by which it applies entries, which matter between nodes. 0 when it isn't said.
+    /// The rules version that it was built with, or 0. Between nodes, see [`PeerVersions::rules`].
     pub rules: u32,
     /// The data folder it runs on, if it is a node: one on another than it had has forgotten what it acknowledged.
     pub folder: String,
@@ -47,6 +48,9 @@ pub struct ClientHello {
     pub incarnation: u64,
     /// Whether it reads compressed answers.
     pub reads_compressed: bool,
+    /// Its cluster versions, if it is a node that is newer than release 4a0de200.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub versions: Option<PeerVersions>,
 }
 
 impl ClientHello {
@@ -63,7 +67,13 @@ impl ClientHello {
             folder: String::new(),
             incarnation: 0,
             reads_compressed: false,
+            versions: (service == PEER_SERVICE).then(|| PeerVersions::of_state(None)),
         }
+    }
+
+    /// States a node's cluster versions, and the rules version that goes with them.
+    pub fn with_versions(self, versions: PeerVersions) -> Self {
+        Self { rules: versions.rules(), versions: Some(versions), ..self }
     }
 
     /// The same of a client that has long answers compressed, or not.
@@ -121,23 +131,8 @@ impl ClientHello {
                 ),
             ));
         }
-        check_rules(&self.service, self.rules)?;
         Ok(newest)
     }
-}
-
-/// Nodes apply the same entries by the same rules, or they would come to different states: one that has others stays outside.
-pub(crate) fn check_rules(service: &str, theirs: u32) -> Result<(), Refusal> {
-    if service != PEER_SERVICE || theirs == RULES {
-        return Ok(());
-    }
-    let remedy = "run the same version on all nodes. If only one node differs, install the \
-        version of the other nodes on it. To upgrade the cluster, stop all nodes cleanly on the \
-        previous version, then start them all on the new version";
-    Err(Refusal::new(
-        RefusalCode::RULES,
-        format!("rules version mismatch (this node has {RULES}, the peer has {theirs}): {remedy}"),
-    ))
 }
 
 /// What a node answers.
@@ -170,6 +165,9 @@ pub struct Accepted {
     pub rules: u32,
     /// As in [`ClientHello`].
     pub folder: String,
+    /// As in [`ClientHello`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub versions: Option<PeerVersions>,
 }
 
 /// A refusal, with what to do about it.
@@ -220,8 +218,10 @@ impl RefusalCode {
     pub const PREFACE: Self = Self(std::borrow::Cow::Borrowed("preface"));
     /// No protocol in common.
     pub const PROTOCOL: Self = Self(std::borrow::Cow::Borrowed("protocol"));
-    /// A node that applies entries by other rules.
+    /// A node that states no cluster versions, and has another rules version.
     pub const RULES: Self = Self(std::borrow::Cow::Borrowed("rules"));
+    /// One of two nodes does not support the cluster version.
+    pub const VERSION: Self = Self(std::borrow::Cow::Borrowed("version"));
     /// A node on another data folder than it had.
     pub const FORGOT: Self = Self(std::borrow::Cow::Borrowed("forgot"));
     /// No such service on this port.
@@ -238,6 +238,11 @@ impl RefusalCode {
     /// The code itself.
     pub fn as_str(&self) -> &str {
         &self.0
+    }
+
+    /// Whether one of two nodes needs another build.
+    pub fn is_incompatibility(&self) -> bool {
+        *self == Self::RULES || *self == Self::VERSION
     }
 
     /// Whether another node, or the same one later, may well say yes.
@@ -309,23 +314,6 @@ mod tests {
         assert_eq!(
             ClientHello { magic: "http".into(), ..hello }.agree().unwrap_err().code,
             RefusalCode::PREFACE
-        );
-    }
-
-    #[test]
-    fn a_node_with_other_rules_is_refused_with_what_to_do() {
-        let peer = ClientHello::new(PEER_SERVICE, "test");
-        assert_eq!(peer.agree(), Ok(1));
-        // A node of before says nothing of rules.
-        for rules in [0, RULES + 1] {
-            let refusal = ClientHello { rules, ..peer.clone() }.agree().unwrap_err();
-            assert_eq!(refusal.code, RefusalCode::RULES);
-            assert!(refusal.message.contains("stop all nodes cleanly"), "{refusal}");
-        }
-        assert_eq!(
-            ClientHello { rules: 0, ..ClientHello::new("check", "test") }.agree(),
-            Ok(1),
-            "callers apply nothing"
         );
     }
 

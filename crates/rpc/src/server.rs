@@ -27,6 +27,7 @@ use tracing::{debug, info};
 
 pub use crate::accept::Stats;
 use crate::accept::{self, GaugeGuard, accept_connections};
+use crate::compatibility::PeerVersions;
 use crate::limits::{HANDSHAKE_TIMEOUT, PREFACE_TIMEOUT};
 use crate::net::{BoxIo, Listener};
 use crate::preface::{self, Accepted, ClientHello, MAGIC, Refusal, RefusalCode, ServerHello};
@@ -88,6 +89,11 @@ pub trait Handler<I>: Send + Sync + 'static {
 
     /// The services of this server.
     fn services(&self) -> &[&'static str];
+
+    /// The cluster versions to state in the preface. Only the peer listener has them.
+    fn versions(&self) -> Option<PeerVersions> {
+        None
+    }
 
     /// Whether this one may use this service, of those there are. Asked once for each connection; what may change
     /// while it stands (a credential that is revoked) is asked again at each request.
@@ -312,7 +318,12 @@ where
             }
             Err(refusal) => {
                 count(&self.stats.refused_total);
-                info!(from, code = %refusal.code, reason = %refusal, "connection refused");
+                if refusal.code.is_incompatibility() {
+                    // The peer retries many times a second, so the handler logs this at intervals.
+                    debug!(from, code = %refusal.code, reason = %refusal, "connection refused");
+                } else {
+                    info!(from, code = %refusal.code, reason = %refusal, "connection refused");
+                }
                 preface::send(&mut io, &ServerHello::Refused(refusal)).await?;
                 io.shutdown().await?;
                 Ok(None)
@@ -344,6 +355,7 @@ where
     }
 
     fn accepted(&self, protocol: u16) -> Accepted {
+        let versions = self.handler.versions();
         Accepted {
             magic: MAGIC.to_owned(),
             protocol,
@@ -351,8 +363,9 @@ where
             cluster: self.us.cluster.clone(),
             version: self.us.version.clone(),
             in_flight_max: u32::try_from(self.limits.in_flight_max).unwrap_or(u32::MAX),
-            rules: RULES,
+            rules: versions.map_or(RULES, PeerVersions::rules),
             folder: self.us.folder.clone(),
+            versions,
         }
     }
 }

@@ -10,6 +10,7 @@ mod operator;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use bailiwick_storage::Fault;
 use clap::{Parser, Subcommand};
@@ -25,9 +26,11 @@ use log_writer::LogWriter;
 /// `contrib/systemd` relies on this value.
 const EXIT_NO_RESTART: u8 = 78;
 
+static LONG_VERSION: LazyLock<String> = LazyLock::new(|| crate::cluster::build().long_version());
+
 /// Run and maintain a Bailiwick node, which serves checks and replicates the policy
 #[derive(Parser)]
-#[command(name = "bailiwick-node", version)]
+#[command(name = "bailiwick-node", version, long_version = LONG_VERSION.as_str())]
 pub struct Cli {
     #[command(subcommand)]
     verb: Verb,

@@ -10,11 +10,12 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{
     ApiError, BackupReply, BackupRequest, ClusterStatus, MemberChangeReply, MemberChangeRequest,
-    NodeStatus, SubmitReply, SubmitRequest,
+    NodeStatus, SubmitReply, SubmitRequest, UpgradeReply, UpgradeRequest, VersionReport,
 };
 use bailiwick_rpc::peer::PeerFault;
 use bytes::Bytes;
 
+use super::versions::{self, Upgrader};
 use super::{Cluster, status};
 
 /// What the service layer needs from the cluster. No method authorizes or applies quotas.
@@ -69,6 +70,16 @@ pub trait ClusterApi: Send + Sync + 'static {
         credential: &CredentialId,
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, ApiError>;
+
+    /// The build and the cluster version of every member.
+    async fn version_report(&self) -> VersionReport;
+
+    /// Raises the cluster version, through the leader. It continues if the caller is cancelled.
+    async fn upgrade(
+        &self,
+        credential: &CredentialId,
+        request: UpgradeRequest,
+    ) -> Result<UpgradeReply, ApiError>;
 
     /// Starts a backup, or reads its next chunk.
     async fn backup(&self, request: BackupRequest) -> Result<BackupReply, ApiError>;
@@ -220,6 +231,19 @@ impl ClusterApi for Cluster {
     ) -> Result<MemberChangeReply, ApiError> {
         self.ensure_member()?;
         self.membership.clone().submit(credential.clone(), request).await
+    }
+
+    async fn version_report(&self) -> VersionReport {
+        versions::report(&self.consensus, &self.views).await
+    }
+
+    async fn upgrade(
+        &self,
+        credential: &CredentialId,
+        request: UpgradeRequest,
+    ) -> Result<UpgradeReply, ApiError> {
+        self.ensure_member()?;
+        Upgrader::new(self).submit(credential.clone(), request).await
     }
 
     async fn backup(&self, request: BackupRequest) -> Result<BackupReply, ApiError> {

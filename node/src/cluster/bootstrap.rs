@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::object::Secret;
-use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::At;
 use bailiwick_storage::PeerNode;
 use futures::future::join_all;
@@ -124,8 +124,9 @@ async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
     }
     let Some(at) = cluster.clock.timestamp().await else { return };
     let consensus = &cluster.consensus;
+    let common = super::versions::common_max(cluster).await;
     let version =
-        cluster.config.initial_version.map_or(VersionRange::SUPPORTED.max, ClusterVersion);
+        cluster.config.initial_version.map_or(common, |own| common.min(ClusterVersion(own)));
     let mut proposed = consensus.raise_version(version, None, FIRST_ENTRY_WAIT).await;
     if let Proposed::Applied { .. } = proposed {
         let command = Command::InitCluster {

@@ -28,6 +28,7 @@ mod replica;
 mod snapshots;
 mod status;
 mod sync_latency;
+mod versions;
 mod watchdog;
 pub mod wire;
 mod writer;
@@ -55,6 +56,7 @@ pub(crate) use api::{ClusterApi, Leader, PeerRequests, Write, WriteResult};
 pub(crate) use peer_api::PeerApi;
 pub(crate) use planner::preview_digest;
 pub(crate) use propose::new_request_id;
+pub(crate) use versions::build;
 pub(crate) use watchdog::Watchdog;
 
 use crate::config::Config;
@@ -114,7 +116,7 @@ impl Cluster {
         let storage = Arc::new(storage);
         let addresses =
             config.initial_members.iter().map(|member| (member.id, member.peer.clone()));
-        let peers = Peers::new(net, tls, folders, addresses.collect(), views.clone());
+        let peers = Peers::new(config.node, net, tls, folders, addresses.collect(), views.clone());
         let (consensus, proposals) =
             Consensus::start(&config, peers, log, machine, pool.clone()).await?;
 

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::ids::CredentialId;
-use bailiwick_rpc::api::NodeStatus;
+use bailiwick_rpc::api::{NodeStatus, VersionRange};
+use bailiwick_rpc::compatibility::PeerVersions;
 use bailiwick_rpc::identity::PeerIdentity;
 use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_rpc::peer::*;
@@ -27,6 +28,7 @@ use super::membership::{self, ChangeResult, ForwardedChange, Operation};
 use super::new_request_id;
 use super::peers::incarnation;
 use super::raft_wire::{self, Message, SnapshotHeader};
+use super::versions::{self, Upgrader};
 use super::{Cluster, PeerRequests, appends, clock, disk_space, divergence, wire};
 
 /// How long a node has to respond at its own address when a connection claims that it restarted.
@@ -56,17 +58,25 @@ impl PeerApi {
 }
 
 impl Handler<PeerIdentity> for PeerApi {
-    type Admitted = ();
+    /// The cluster versions that the peer supports.
+    type Admitted = VersionRange;
 
     fn services(&self) -> &[&'static str] {
         &[PEER_SERVICE]
     }
 
-    /// TLS has verified that the peer is a node of this cluster. This also requires that it has the
-    /// same data directory as before and belongs to the same incarnation.
-    fn admit(&self, hello: &ClientHello, who: &PeerIdentity) -> Result<(), Refusal> {
-        let own = incarnation(&self.cluster.views.load());
+    fn versions(&self) -> Option<PeerVersions> {
+        Some(self.cluster.consensus.peers.versions())
+    }
+
+    /// TLS has verified that the peer is a node of this cluster. This also requires that it belongs
+    /// to the same incarnation, supports the cluster version and has the same data directory as
+    /// before.
+    fn admit(&self, hello: &ClientHello, who: &PeerIdentity) -> Result<VersionRange, Refusal> {
+        let (own, peers) = (incarnation(&self.cluster.views.load()), &self.cluster.consensus.peers);
         ensure_same_incarnation(own, who.node, hello.incarnation)?;
+        let supports =
+            peers.admission().check(peers.versions(), who.node, hello.rules, hello.versions)?;
         if self.clones.lock().get(&who.node) == Some(&hello.folder) {
             let message = format!(
                 "node {} is already running, and this process runs on a copy of its disk: stop it \
@@ -76,20 +86,25 @@ impl Handler<PeerIdentity> for PeerApi {
             );
             return Err(Refusal::new(RefusalCode::FORGOT, message));
         }
-        let folders = self.cluster.consensus.peers.folders();
+        let folders = peers.folders();
         // `serve` verifies that a restarted node is not a clone. Without a leader that is skipped,
         // because the node's vote may be needed immediately.
         if folders.has_started_again(who.node, &hello.folder, own)
             && self.cluster.consensus.leader().is_some()
         {
-            return Ok(());
+            return Ok(supports);
         }
         folders
             .meet(who.node, &hello.folder, (own, hello.incarnation))
-            .map_err(|reason| Refusal::new(RefusalCode::FORGOT, reason))
+            .map_err(|reason| Refusal::new(RefusalCode::FORGOT, reason))?;
+        Ok(supports)
     }
 
-    fn serve(&self, connection: Connection<PeerIdentity>, (): ()) -> BoxFuture<'static, ()> {
+    fn serve(
+        &self,
+        connection: Connection<PeerIdentity>,
+        supports: VersionRange,
+    ) -> BoxFuture<'static, ()> {
         let peer = PeerConnection {
             cluster: self.cluster.clone(),
             service: self.service.clone(),
@@ -101,7 +116,11 @@ impl Handler<PeerIdentity> for PeerApi {
         Box::pin(async move {
             if peer.verify_not_clone(&hello, &from, &clones).await {
                 peer.cluster.consensus.peers.flush_directories().await;
-                connection.run(Peer::serve(peer)).await;
+                let views = peer.cluster.views.clone();
+                tokio::select! {
+                    () = connection.run(Peer::serve(peer)) => {}
+                    () = versions::raised_beyond(&views, supports) => {}
+                }
             }
         })
     }
@@ -306,6 +325,14 @@ impl Peer for PeerConnection {
     async fn ask(self, _: Context, topic: String, request: Bytes) -> Result<Bytes, PeerFault> {
         match topic.as_str() {
             membership::TOPIC => self.lead_change(&request).await,
+            versions::TOPIC => {
+                let own = versions::local(self.cluster.config.node, &self.cluster.views);
+                wire::encode(&own).map_err(malformed)
+            }
+            versions::UPGRADE_TOPIC => {
+                self.ensure_member()?;
+                Upgrader::new(&self.cluster).answer(&request).await
+            }
             clock::TOPIC => wire::encode(&wall_clock()).map_err(malformed),
             disk_space::TOPIC => wire::encode(&self.cluster.disk_space.local()).map_err(malformed),
             divergence::TOPIC => {

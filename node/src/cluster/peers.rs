@@ -9,7 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use bailiwick_policy::plan::RULES;
+use bailiwick_rpc::api::VersionRange;
 use bailiwick_rpc::codec::context_within;
+use bailiwick_rpc::compatibility::PeerVersions;
 use bailiwick_rpc::connect::{ConnectError, connect};
 use bailiwick_rpc::net::Net;
 use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient, PeerFault};
@@ -23,6 +26,8 @@ use tarpc::client::RpcError;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tracing::{debug, warn};
+
+use super::versions::{PeerAdmission, version_of};
 
 /// What a connection is for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -62,6 +67,13 @@ pub enum PeerError {
 }
 
 impl PeerError {
+    /// The refusal, if the connection failed because one of the two nodes needs another build.
+    pub fn incompatibility(&self) -> Option<&Refusal> {
+        let Self::Connect(error) = self else { return None };
+        let ConnectError::Refused { refusal, .. } = &**error else { return None };
+        refusal.code.is_incompatibility().then_some(refusal)
+    }
+
     /// Whether it is certain that the peer proposed nothing.
     pub fn nothing_proposed(&self) -> bool {
         match self {
@@ -87,6 +99,8 @@ struct PeerLink {
     timeouts: Arc<AtomicU32>,
     /// The data directory identity that the peer reported.
     directory: Arc<str>,
+    /// The cluster versions that the peer supports.
+    supports: VersionRange,
 }
 
 impl Link for PeerLink {
@@ -129,8 +143,9 @@ struct Inner {
     folders: Folders,
     /// The members' configured addresses. Those in the log are outdated if a member has moved.
     configured: BTreeMap<u64, String>,
-    /// Provides the cluster's incarnation.
+    /// Provides the cluster's incarnation and version.
     views: Views,
+    admission: PeerAdmission,
     /// The message of a peer that rejected this node for having lost data.
     outdated: watch::Sender<Option<String>>,
     /// Runs the connections, so that a flood of client requests cannot starve them.
@@ -158,6 +173,7 @@ impl Drop for SnapshotTransfer {
 impl Peers {
     /// Connections are opened lazily, and run on the runtime that this is called on.
     pub fn new(
+        id: u64,
         net: Arc<dyn Net>,
         tls: Arc<NodeTls>,
         folders: Folders,
@@ -170,6 +186,7 @@ impl Peers {
             folders,
             configured,
             views,
+            admission: PeerAdmission::new(id),
             outdated: watch::Sender::new(None),
             runtime: Handle::current(),
             slots: parking_lot::Mutex::default(),
@@ -195,6 +212,16 @@ impl Peers {
     /// This node's certificate.
     pub fn tls(&self) -> &Arc<NodeTls> {
         &self.0.tls
+    }
+
+    /// The cluster versions that this node states to its peers.
+    pub fn versions(&self) -> PeerVersions {
+        PeerVersions::of_state(version_of(&self.0.views.load()))
+    }
+
+    /// The version checks with the other nodes.
+    pub fn admission(&self) -> &PeerAdmission {
+        &self.0.admission
     }
 
     /// The record of each node's data directory.
@@ -265,6 +292,15 @@ impl Peers {
                 return Err(PeerError::Connect(Arc::new(unreachable(addr.to_owned(), source))));
             }
         };
+        let versions = self.versions();
+        if versions.current > Some(link.supports.max) {
+            // The version was raised after the connection was opened.
+            link.discard();
+            let theirs = PeerVersions { supports: link.supports, current: None };
+            self.admission().check(versions, node, RULES, Some(theirs)).map_err(|refusal| {
+                PeerError::Connect(ConnectError::Refused { addr: addr.to_owned(), refusal }.into())
+            })?;
+        }
         let remaining = deadline.saturating_duration_since(tokio::time::Instant::now());
         match tokio::time::timeout(remaining, call(link.client.clone(), context_within(remaining)))
             .await
@@ -311,38 +347,47 @@ impl Peers {
     }
 
     async fn dial_at(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
-        let Inner { net, tls, folders, views, outdated, .. } = &*self.0;
+        let Inner { net, tls, folders, views, admission, outdated, .. } = &*self.0;
         let tls = tls.peers();
         let name = tls
             .server_name(node)
             .map_err(|e| ConnectError::Tls { addr: addr.to_owned(), cause: e.to_string() })?;
+        let versions = self.versions();
         let hello =
             ClientHello::new(PEER_SERVICE, concat!("bailiwick-node ", env!("CARGO_PKG_VERSION")))
                 .on_folder(folders.own())
-                .of_incarnation(incarnation(&views.load()));
-        let connected = connect(&**net, addr, tls.client_config(), name, &hello)
-            .await
-            .inspect_err(|error| {
-                if let ConnectError::Refused { refusal, .. } = error
-                    && refusal.code == RefusalCode::FORGOT
-                {
+                .of_incarnation(incarnation(&views.load()))
+                .with_versions(versions);
+        let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
+        let connected = match connect(&**net, addr, tls.client_config(), name, &hello).await {
+            Err(ConnectError::Refused { mut refusal, .. }) => {
+                if refusal.code == RefusalCode::FORGOT {
                     outdated.send_replace(Some(refusal.message.clone()));
+                } else if refusal.code == RefusalCode::RULES && hello.rules != RULES {
+                    // Release 4a0de200 advises stopping all nodes, which does not help.
+                    refusal = admission.check(versions, node, RULES, None).err().unwrap_or(refusal);
+                } else if refusal.code.is_incompatibility() {
+                    admission.record_refusal(node, &refusal);
                 }
-            })?;
-        let refused = |reason| ConnectError::Refused {
-            addr: addr.to_owned(),
-            refusal: Refusal::new(RefusalCode::FORGOT, reason),
+                return Err(refused(refusal));
+            }
+            connected => connected?,
         };
+        let theirs = &connected.hello;
+        let supports =
+            admission.check(versions, node, theirs.rules, theirs.versions).map_err(refused)?;
         // The peer has compared the incarnations, unless this node has no state yet. In that case
         // nothing is recorded, since the state that it later gets may be another cluster's.
         let own = incarnation(&views.load());
         if own > 0 {
-            folders.meet(node, &connected.hello.folder, (own, own)).map_err(refused)?;
+            folders
+                .meet(node, &connected.hello.folder, (own, own))
+                .map_err(|reason| refused(Refusal::new(RefusalCode::FORGOT, reason)))?;
             self.flush_directories().await;
         }
         let directory: Arc<str> = Arc::from(connected.hello.folder.as_str());
         let rpc = PeerClient::new(connected.client_config(), connected.transport());
-        let link = PeerLink { client: rpc.client, timeouts: Arc::default(), directory };
+        let link = PeerLink { client: rpc.client, timeouts: Arc::default(), directory, supports };
         // The task must not hold the client: the connection closes when the last one is dropped.
         let (addr, timeouts) = (addr.to_owned(), link.timeouts.clone());
         tokio::spawn(async move {

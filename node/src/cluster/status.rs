@@ -137,6 +137,7 @@ fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Ve
     alarms.extend(cluster.divergence.alarms());
     alarms.extend(cluster.clock.alarms());
     alarms.extend(certificates::alarms(cluster.consensus.peers.tls()));
+    alarms.extend(cluster.consensus.peers.admission().alarms());
     alarms.extend(cluster.membership.role_alarm());
     alarms.extend(unlisted_alarm(&cluster.config, members));
     if let Some((state, _)) = cluster.membership.state() {

@@ -56,6 +56,7 @@ pub(super) async fn render(cx: Context) -> Result<String, Error> {
     let mut registry = Registry::with_prefix("bailiwick");
     service.pdp.register_metrics(&mut registry);
     register_node(&mut registry, service, &status::local(service, false).await);
+    register_versions(&mut registry, service);
     register_listeners(&mut registry, service);
     let mut text = String::new();
     prometheus_client::encoding::text::encode(&mut text, &registry)
@@ -144,6 +145,26 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     for (name, help, value) in counters {
         registry.register(name, help, ConstCounter::new(value));
     }
+}
+
+fn register_versions(registry: &mut Registry, service: &Inner) {
+    let build = crate::cluster::build();
+    let labels = [
+        ("version", build.version_text().to_owned()),
+        ("commit", build.commit_text().to_owned()),
+        ("min_cluster_version", build.supports.min.to_string()),
+        ("max_cluster_version", build.supports.max.to_string()),
+    ];
+    let info = Family::<_, Gauge>::default();
+    info.get_or_create(&labels).set(1);
+    registry.register("build_info", "Always 1; the labels identify this node's build", info);
+    let state = &service.views.load().state;
+    let version = state.cluster.as_ref().map_or(0, |_| state.cluster_version.0);
+    registry.register(
+        "cluster_version",
+        "Cluster version on this node, or 0 before it has joined a cluster",
+        ConstGauge::new(i64::from(version)),
+    );
 }
 
 fn register_listeners(registry: &mut Registry, service: &Inner) {

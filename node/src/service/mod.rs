@@ -26,6 +26,7 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 mod usage;
+mod versions;
 mod watch;
 mod write;
 
@@ -80,7 +81,8 @@ struct Inner {
     listeners: Vec<(&'static str, Arc<Stats>)>,
     writes: metrics::WriteStats,
     denied_writes: write::DeniedWriteLog,
-    status_cache: status::StatusCache,
+    status_cache: status::Cache<ClusterStatus>,
+    version_cache: status::Cache<VersionReport>,
 }
 
 impl Service {
@@ -99,7 +101,8 @@ impl Service {
             listeners,
             writes: metrics::WriteStats::default(),
             denied_writes: write::DeniedWriteLog::default(),
-            status_cache: status::StatusCache::default(),
+            status_cache: status::Cache::default(),
+            version_cache: status::Cache::default(),
         }))
     }
 

@@ -14,9 +14,21 @@ use super::access::Context;
 /// How long users are served the same cluster status, so that they cannot keep the peers busy.
 const CACHE_TTL: Duration = Duration::from_millis(100);
 
-/// The cluster status that users were last served, and when it was collected.
+/// The reply that users were last served, and when it was collected from the members.
 #[derive(Default)]
-pub(super) struct StatusCache(ArcSwapOption<(Instant, ClusterStatus)>);
+pub(super) struct Cache<T>(ArcSwapOption<(Instant, T)>);
+
+impl<T: Clone> Cache<T> {
+    /// Returns the last reply if it is recent, and otherwise collects a new one.
+    pub async fn get_or(&self, collect: impl Future<Output = T>) -> T {
+        if let Some(cached) = self.0.load_full().filter(|cached| cached.0.elapsed() < CACHE_TTL) {
+            return cached.1.clone();
+        }
+        let reply = collect.await;
+        self.0.store(Some((Instant::now(), reply.clone()).into()));
+        reply
+    }
+}
 
 pub(super) async fn node(cx: Context, hashes: bool) -> Result<NodeStatus, Error> {
     let status = local(&cx.service, hashes).await;
@@ -30,14 +42,11 @@ pub(super) async fn cluster(cx: Context, hashes: bool) -> Result<ClusterStatus, 
     if is_operator(&cx) {
         return Ok(collect().await);
     }
-    let cache = &service.status_cache.0;
-    if let Some(cached) = cache.load_full().filter(|cached| cached.0.elapsed() < CACHE_TTL) {
-        return Ok(cached.1.clone());
-    }
-    let mut status = collect().await;
-    status.nodes = status.nodes.into_iter().map(without_totals).collect();
-    cache.store(Some((Instant::now(), status.clone()).into()));
-    Ok(status)
+    let collect_for_users = async {
+        let status = collect().await;
+        ClusterStatus { nodes: status.nodes.into_iter().map(without_totals).collect(), ..status }
+    };
+    Ok(service.status_cache.get_or(collect_for_users).await)
 }
 
 /// The full status of this node.
@@ -54,7 +63,7 @@ pub(super) async fn local(service: &Inner, hashes: bool) -> NodeStatus {
     status
 }
 
-fn is_operator(cx: &Context) -> bool {
+pub(super) fn is_operator(cx: &Context) -> bool {
     cx.viewer().kind == CredentialKind::Operator
 }
 

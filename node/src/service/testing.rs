@@ -275,6 +275,14 @@ impl ClusterApi for MemoryCluster {
         Err(ApiError::new(ApiError::LAST_VOTER, "the only node"))
     }
 
+    async fn version_report(&self) -> VersionReport {
+        VersionReport::default()
+    }
+
+    async fn upgrade(&self, _: &CredentialId, _: UpgradeRequest) -> Result<UpgradeReply, ApiError> {
+        Ok(UpgradeReply::default())
+    }
+
     async fn backup(&self, _: BackupRequest) -> Result<BackupReply, ApiError> {
         Ok(BackupReply::default())
     }

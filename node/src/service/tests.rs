@@ -147,9 +147,11 @@ async fn call_all(
         ("holdings", service.holdings(caller, HoldingsRequest::default()).await.err()),
         ("cluster_status", service.cluster_status(caller, false).await.err()),
         ("node_status", service.node_status(caller, false).await.err()),
+        ("version_report", service.version_report(caller).await.err()),
         ("hashes", service.node_status(caller, true).await.err()),
         ("metrics", service.metrics(caller, &connection).await.err()),
         ("change_members", service.change_members(caller, transfer).await.err()),
+        ("upgrade", service.upgrade(caller, UpgradeRequest::default()).await.err()),
         ("backup", service.backup(caller, BackupRequest::default()).await.err()),
     ]
 }
@@ -218,11 +220,11 @@ async fn each_kind_of_credential_may_call_only_its_operations() {
         &BROWSE,
         &["usage"],
         &subject,
-        &["cluster_status", "node_status", "metrics"],
+        &["cluster_status", "node_status", "version_report", "metrics"],
     ]
     .concat();
     assert_eq!(allowed(&fixture.owner("ann").await.identity).await, user);
-    assert_eq!(allowed(&fixture.operator).await.len(), user.len() + 3);
+    assert_eq!(allowed(&fixture.operator).await.len(), user.len() + 4);
 }
 
 #[tokio::test]
@@ -233,7 +235,16 @@ async fn a_stale_node_serves_only_monitoring_and_indeterminate_checks() {
         served(&fixture, &fixture.operator, |error| matches!(error, Error::Unavailable(_))).await;
     assert_eq!(
         served,
-        ["check", "check_many", "explain", "cluster_status", "node_status", "hashes", "metrics"]
+        [
+            "check",
+            "check_many",
+            "explain",
+            "cluster_status",
+            "node_status",
+            "version_report",
+            "hashes",
+            "metrics"
+        ]
     );
     let reply = fixture.service.check(&fixture.operator, check(At::Local), deadline()).await;
     assert_eq!(reply.unwrap().decision, "indeterminate");
@@ -424,4 +435,16 @@ async fn a_stopping_node_ends_its_watches_and_reports_the_shutdown() {
     assert!(matches!(watch.await, Err(Error::Unavailable(_))));
     service.0.pdp.reader().read(&At::Linearizable).await.map(drop).unwrap();
     assert_eq!(service.node_status(operator, false).await.unwrap().state, "shutdown");
+}
+
+#[tokio::test]
+async fn the_reason_for_an_upgrade_must_be_fit_for_the_audit_log() {
+    let Fixture { service, operator, .. } = &Fixture::new(QUOTAS).await;
+    for (reason, is_valid) in
+        [("all nodes run 0.1.0", true), ("\u{1b}[2J", false), (&*"x".repeat(1_001), false)]
+    {
+        let request = UpgradeRequest { reason: Some(reason.to_owned()), ..Default::default() };
+        let result = service.upgrade(operator, request).await;
+        assert_eq!(!matches!(result, Err(Error::BadRequest(_))), is_valid, "{result:?}");
+    }
 }

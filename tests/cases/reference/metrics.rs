@@ -64,7 +64,7 @@ fn every_alarm_is_listed() {
     let count =
         |call: &str| files.iter().map(|(_, text)| text.matches(call).count()).sum::<usize>();
     let raised = count("alarms.push(") + count("alarms.extend(");
-    assert_eq!(raised, 14, "an alarm was added or removed: update {PAGE}, then this count");
+    assert_eq!(raised, 15, "an alarm was added or removed: update {PAGE}, then this count");
 }
 
 /// Converts one metric family of a scrape, from after `# HELP `.

@@ -5,6 +5,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "in a test, a surprise is a failure")]
 
 mod callers;
+mod golden;
 mod load;
 mod peers;
 mod renewal;

@@ -22,7 +22,7 @@ impl Handler<CallerIdentity> for RpcApi {
     type Admitted = Session;
 
     fn services(&self) -> &[&'static str] {
-        &["check", "admin", "browse", "cluster", REPORTS_SERVICE]
+        &["check", "admin", "browse", "cluster", REPORTS_SERVICE, VERSIONS_SERVICE]
     }
 
     fn admit(&self, _: &ClientHello, who: &CallerIdentity) -> Result<Session, Refusal> {
@@ -76,6 +76,7 @@ impl Adapter {
             "admin" => connection.run(Admin::serve(self)).await,
             "browse" => connection.run(Browse::serve(self)).await,
             REPORTS_SERVICE => connection.run(Reports::serve(self)).await,
+            VERSIONS_SERVICE => connection.run(Versions::serve(self)).await,
             // The listener has refused any name that `services` does not list.
             _ => connection.run(Cluster::serve(self)).await,
         }
@@ -280,5 +281,15 @@ impl Cluster for Adapter {
 
     async fn backup(self, _: Context, request: BackupRequest) -> Result<BackupReply, ApiError> {
         Ok(self.service.backup(&self.caller, request).await?)
+    }
+}
+
+impl Versions for Adapter {
+    async fn report(self, _: Context) -> Result<VersionReport, ApiError> {
+        Ok(self.service.version_report(&self.caller).await?)
+    }
+
+    async fn upgrade(self, _: Context, request: UpgradeRequest) -> Result<UpgradeReply, ApiError> {
+        Ok(self.service.upgrade(&self.caller, request).await?)
     }
 }

@@ -314,6 +314,7 @@ impl Membership {
                 .map(|(id, node)| (*id, current_address(&self.config.initial_members, *id, node)))
                 .collect(),
             retired: retired(&self.views.load().state),
+            newest_version: self.consensus.peers.admission().newest_versions(),
             last_contact_ms: heartbeats
                 .iter()
                 .filter_map(|(id, at)| Some((*id, millis((*at)?.elapsed()))))

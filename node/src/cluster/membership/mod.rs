@@ -50,6 +50,11 @@ impl Membership {
         Self { config, consensus, views, clock, changing, exclusion }
     }
 
+    /// Prevents this node from changing the members until the guard is dropped.
+    pub async fn lock_changes(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.changing.lock().await
+    }
+
     /// Completes any change that a failed leader left in joint consensus. Never returns.
     pub async fn finish_interrupted_changes(&self) {
         let mut ticks = ticker(POLL_INTERVAL);

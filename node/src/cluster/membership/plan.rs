@@ -4,10 +4,11 @@
 //! Node IDs are never reused: a node that returned under an old ID with an empty disk would have
 //! forgotten its votes and the entries that it acknowledged.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::state::State;
-use bailiwick_rpc::api::{ApiError, MemberChange, MemberSets};
+use bailiwick_rpc::api::{ApiError, ClusterVersion, MemberChange, MemberSets};
 use bailiwick_storage::PeerNode;
 
 use super::quorum_text;
@@ -17,6 +18,9 @@ use crate::config::address;
 const REACHABLE_WITHIN_MS: u64 = 1_000;
 /// How many entries a node may lag and still count as caught up: a second or two of a busy log.
 pub(super) const LAG_MAX: u64 = 5_000;
+/// Lags that differ by at most this many entries count as equal: under load, they differ by the
+/// entries in flight.
+const LAG_TOLERANCE: u64 = 100;
 
 /// The cluster as its leader sees it.
 #[derive(Clone, Debug, Default)]
@@ -33,6 +37,8 @@ pub struct MembershipState {
     pub last_contact_ms: BTreeMap<u64, u64>,
     /// How many entries each node lags. Nodes with an unknown lag are absent.
     pub lag: BTreeMap<u64, u64>,
+    /// The newest cluster version that each node supports. Nodes that never connected are absent.
+    pub newest_version: BTreeMap<u64, ClusterVersion>,
 }
 
 /// The action that carries out a membership change.
@@ -100,14 +106,19 @@ impl MembershipState {
         }
     }
 
-    /// The caught-up voter with the least lag, excluding the leader.
+    /// The caught-up voter with the least lag, excluding the leader. Among equally up-to-date
+    /// voters it prefers the newest build, which a rolling upgrade does not restart again.
     pub(super) fn successor(&self) -> Option<u64> {
         let candidates = self
             .voters
             .iter()
             .copied()
             .filter(|id| *id != self.leader && self.lag_reason(*id).is_none());
-        candidates.min_by_key(|id| self.lag.get(id).copied().unwrap_or(u64::MAX))
+        let lag = |id: &u64| self.lag.get(id).copied().unwrap_or(u64::MAX);
+        let least = candidates.clone().map(|id| lag(&id)).min()?;
+        candidates
+            .filter(|id| lag(id) - least <= LAG_TOLERANCE)
+            .min_by_key(|id| (Reverse(self.newest_version.get(id)), lag(id)))
     }
 
     fn sets(&self) -> MemberSets {

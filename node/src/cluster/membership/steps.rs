@@ -158,7 +158,8 @@ impl Membership {
         at.ok_or_else(|| retry(false, "cannot read the clocks of a quorum"))
     }
 
-    /// Checks that a joining node is empty, and returns a note if it does not respond.
+    /// Checks that a joining node is empty and supports the cluster version, and returns a note if
+    /// it does not respond.
     ///
     /// A node that was never a voter is also accepted: the change that added it was lost with its
     /// leader, and its log will be overwritten. A removed node cannot get here, because its ID is
@@ -184,9 +185,12 @@ impl Membership {
                 );
                 Err(reject(ApiError::NODE_NOT_EMPTY, message))
             }
-            Err(reason) => Ok(Some(format!(
-                "the node is not reachable yet ({reason}): replication starts as soon as it is"
-            ))),
+            Err(error) => match error.incompatibility() {
+                Some(refusal) => Err(reject(ApiError::VERSION_UNSUPPORTED, &refusal.message)),
+                None => Ok(Some(format!(
+                    "the node is not reachable yet ({error}): replication starts as soon as it is"
+                ))),
+            },
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_rpc::api::MemberChange;
+use bailiwick_rpc::api::{ClusterVersion, MemberChange};
 
 use super::plan::*;
 use super::*;
@@ -21,6 +21,7 @@ fn cluster(voters: &[u64], learners: &[u64]) -> MembershipState {
         retired: BTreeSet::from([9]),
         last_contact_ms: all().map(|id| (id, 80)).collect(),
         lag: all().map(|id| (id, 0)).collect(),
+        newest_version: BTreeMap::new(),
     }
 }
 
@@ -360,4 +361,16 @@ fn quorum_descriptions_and_alarms() {
         "quorum lost: 2 of 3 voters unreachable (node 2, node 3); writes are unavailable until \
          quorum is restored"
     );
+}
+
+#[test]
+fn the_successor_has_the_newest_build_among_equally_up_to_date_voters() {
+    let mut state = cluster(&[1, 2, 3], &[4]);
+    state.newest_version =
+        [(2, 1), (3, 2), (4, 3)].map(|(id, max)| (id, ClusterVersion(max))).into();
+    assert_eq!(state.successor(), Some(3));
+    state.lag.insert(3, 2);
+    assert_eq!(state.successor(), Some(3), "two entries are in flight");
+    state.lag.insert(3, 1_000);
+    assert_eq!(state.successor(), Some(2));
 }

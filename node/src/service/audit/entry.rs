@@ -40,6 +40,13 @@ pub(in crate::service) async fn inverse(cx: Context, of: Revision) -> Result<Byt
              it"
         )));
     }
+    if row.changes.is_empty() {
+        return Err(Error::BadRequest(format!(
+            "cannot undo audit log entry {of} (`{}`): it records a cluster operation, which \
+             changed no objects",
+            row.command
+        )));
+    }
     let command = match plan::inverse(&row) {
         Command::Revert { of, changes } => {
             Command::Revert { of, changes: changes.into_iter().map(redact::secrets).collect() }
