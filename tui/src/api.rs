@@ -14,8 +14,9 @@ use bailiwick_rpc::api::{
     LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest,
     OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
     RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
-    SubmitRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply,
-    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply, UpgradeRequest, UsageReply,
+    UsageRequest, VersionReport, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI,
+    WhoCanReply, WhoCanRequest,
 };
 use tokio::sync::watch;
 
@@ -169,6 +170,13 @@ pub trait Api: Send + Sync + 'static {
         &self,
         request: MemberChangeRequest,
     ) -> impl Future<Output = Result<MemberChangeReply, CallError>> + Send;
+    /// The build and the cluster version of every member.
+    fn version_report(&self) -> impl Future<Output = Result<VersionReport, CallError>> + Send;
+    /// Raises the cluster version.
+    fn upgrade(
+        &self,
+        request: UpgradeRequest,
+    ) -> impl Future<Output = Result<UpgradeReply, CallError>> + Send;
     fn backup(
         &self,
         request: BackupRequest,

@@ -16,8 +16,9 @@ use bailiwick_rpc::api::{
     LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest,
     OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
     RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
-    SubmitRequest, SuggestReply, SuggestRequest, UsageReply, UsageRequest, WatchReply,
-    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
+    SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply, UpgradeRequest, UsageReply,
+    UsageRequest, VersionReport, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI,
+    WhoCanReply, WhoCanRequest, decode_command,
 };
 use tokio::sync::watch;
 
@@ -219,6 +220,14 @@ impl Api for Remote {
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, CallError> {
         self.client.change_members(request).await.map_err(call_error)
+    }
+
+    async fn version_report(&self) -> Result<VersionReport, CallError> {
+        self.client.version_report().await.map_err(call_error)
+    }
+
+    async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {
+        self.client.upgrade(request).await.map_err(call_error)
     }
 
     async fn backup(&self, request: BackupRequest) -> Result<BackupReply, CallError> {

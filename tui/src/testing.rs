@@ -8,6 +8,7 @@ mod holders;
 mod matrix;
 mod overview;
 mod rights;
+mod versions;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -89,6 +90,11 @@ pub struct Fake {
     pub faults: Shared<VecDeque<CallError>>,
     /// Changes of members that were requested.
     pub members: Shared<Vec<MemberChangeRequest>>,
+    pub cluster_version: Shared<ClusterVersion>,
+    /// Nodes whose build predates cluster versions.
+    pub old_builds: Shared<Vec<u64>>,
+    /// Upgrades that were requested.
+    pub upgrades: Shared<Vec<UpgradeRequest>>,
     /// How often a backup breaks off after its first piece.
     pub breaks: Shared<usize>,
     /// Nodes that don't answer.
@@ -139,6 +145,9 @@ impl Fake {
             mute: Shared::default(),
             faults: Shared::default(),
             members: Shared::default(),
+            cluster_version: Shared::new(ClusterVersion::V2),
+            old_builds: Shared::default(),
+            upgrades: Shared::default(),
             breaks: Shared::default(),
             dead: Shared::default(),
             page: Shared::new(usize::MAX),
@@ -1000,6 +1009,16 @@ impl Api for Fake {
             nodes: (1..=3).map(|id| seen(self.node(id, asked, hashes))).collect(),
             quorum,
         })
+    }
+
+    async fn version_report(&self) -> Result<VersionReport, CallError> {
+        self.answers().await?;
+        versions::report(self)
+    }
+
+    async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {
+        self.answers().await?;
+        versions::upgrade(self, request)
     }
 
     /// The first request only starts the backup. Later ones return pieces of ten bytes.

@@ -26,6 +26,8 @@ pub(crate) enum Action<'a> {
     Import(&'a Import),
     /// Changes the cluster's membership.
     Membership(MemberChange, Sure),
+    /// Raises the cluster version.
+    Upgrade(Sure),
     /// Writes a file, or its content to standard output.
     Download(Download<'a>),
     /// Prints results as they arrive, until interrupted.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
+use bailiwick_admin::results::cluster::UpgradeOutcome;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_rpc::api::{At, MemberChange, MemberChangeRequest};
@@ -20,7 +21,7 @@ use super::import::{self, Tried};
 use super::invocation::Invocation;
 use super::out::{Out, to_lines};
 use super::render::Report;
-use super::{as_of, build, dispatch, members, run};
+use super::{as_of, build, dispatch, members, run, versions};
 use crate::api::{Api, CallError};
 use crate::sentence::{self, Names};
 use crate::show;
@@ -47,7 +48,7 @@ pub enum Answer {
     Change(Change),
     /// A rendered result, and its exit code.
     Lines(Vec<String>, Exit),
-    /// The dry run of an import or of a membership change, which [`run_confirmed`] can execute.
+    /// The dry run of an import or of a cluster operation, which [`run_confirmed`] can execute.
     Tried(Vec<String>, Exit, Tried),
 }
 
@@ -72,7 +73,7 @@ pub(crate) async fn answer<A: Api>(api: &A, request: &Request) -> Result<Answer,
     })
 }
 
-/// Executes an import or a membership change that the user has confirmed. Calls `emit` with each
+/// Executes an import or a cluster operation that the user has confirmed. Calls `emit` with each
 /// line of its progress and of its result.
 pub(crate) async fn run_confirmed<A: Api>(
     api: &A,
@@ -88,8 +89,9 @@ pub(crate) async fn run_confirmed<A: Api>(
         Action::Membership(change, sure) => {
             Box::new(members::change(&context, change, sure, &mut out).await?)
         }
+        Action::Upgrade(sure) => Box::new(versions::upgrade(&context, sure, &mut out).await?),
         _ => {
-            let message = "only imports and membership changes can run in the background";
+            let message = "only imports and cluster operations can run in the background";
             return Err(CliError::Usage(message.to_owned()));
         }
     };
@@ -143,6 +145,14 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
             (render(&members::change(&context, change, sure, &mut out).await?)?, None)
         }
         Action::Membership(change, _) => return try_membership(&context, change).await,
+        Action::Upgrade(sure) => match versions::send(&context, versions::dry_run(&context)).await?
+        {
+            UpgradeOutcome::DryRun(preview) if !sure.dry_run => {
+                let tried = Tried { typed: Some(preview.to.to_string()), ..Tried::default() };
+                return Ok(Answer::Tried(versions::preview_lines(&preview), Exit::Done, tried));
+            }
+            outcome => (render(&outcome)?, None),
+        },
         Action::Download(what) => {
             if let Download::Export(export) = &what {
                 refuse_overwrite(export.file())?;

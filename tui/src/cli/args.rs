@@ -22,7 +22,10 @@ mod reports;
 mod scopes;
 mod users;
 
+use std::sync::LazyLock;
+
 use bailiwick_policy::ids::RequestId;
+use bailiwick_rpc::api::Build;
 use clap::Parser;
 use clap_complete::Shell;
 
@@ -59,9 +62,13 @@ Exit codes:
 Example:
   bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42";
 
+static LONG_VERSION: LazyLock<String> =
+    LazyLock::new(|| Build::current(env!("BUILD_COMMIT")).long_version());
+
 /// Manage and query the access policy of a Bailiwick cluster
 #[derive(Parser, Clone, Debug)]
 #[command(name = "bailiwick", version, about, after_help = AFTER_HELP, max_term_width = 110, subcommand_help_heading = "Commands")]
+#[command(long_version = LONG_VERSION.as_str())]
 pub struct Cli {
     /// The flags that every subcommand accepts.
     #[command(flatten)]
@@ -337,7 +344,7 @@ Example:
     /// Suggest policy from a request log
     #[command(subcommand, arg_required_else_help = true)]
     Suggest(SuggestVerb),
-    /// Show cluster status, manage members and take backups
+    /// Show cluster status, manage members, take backups and raise the cluster version
     #[command(subcommand, arg_required_else_help = true)]
     Cluster(ClusterVerb),
     /// Manage credentials

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
+use bailiwick_admin::results::cluster::NodeBuild;
+use bailiwick_rpc::api::{ClusterStatus, ClusterVersion, NodeStatus, VersionReport};
+use futures::future::try_join;
 use indicatif::HumanCount;
 use serde::Serialize;
 
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::render::{Render, Text};
-use crate::api::Api;
+use super::versions;
+use crate::api::{Api, CallError};
 
 /// Number of entries behind the others from which a node counts as lagging.
 pub const LAG_MANY: u64 = 1_000;
@@ -56,21 +59,61 @@ pub fn faults(status: &ClusterStatus) -> Vec<(bool, String)> {
 }
 
 /// The status of every node. Its exit code is 1 without a quorum.
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
+#[serde(into = "StatusRecord")]
 pub(crate) struct StatusView {
-    #[serde(flatten)]
+    #[serde(skip)]
     status: ClusterStatus,
+    /// Older nodes do not offer this report, and the status is useful without it.
+    #[serde(skip)]
+    versions: Result<VersionReport, CallError>,
     #[serde(skip)]
     show_hashes: bool,
 }
 
-/// Reads the status of every node.
+/// The JSON form of a [`StatusView`].
+#[derive(Serialize)]
+struct StatusRecord {
+    answered_by: u64,
+    cluster_version: Option<ClusterVersion>,
+    nodes: Vec<NodeRecord>,
+    quorum: String,
+}
+
+#[derive(Serialize)]
+struct NodeRecord {
+    #[serde(flatten)]
+    status: NodeStatus,
+    #[serde(flatten)]
+    build: NodeBuild,
+}
+
+impl From<StatusView> for StatusRecord {
+    fn from(view: StatusView) -> Self {
+        let ClusterStatus { answered_by, nodes, quorum } = view.status;
+        let report = view.versions.as_ref();
+        let record = |status: NodeStatus| {
+            let reported = report.ok().and_then(|report| report.build_of(status.id));
+            let mut build = reported.cloned().map(NodeBuild::from).unwrap_or_default();
+            // An older node has its package version only in its status.
+            if build.build.is_none() && !status.version.is_empty() {
+                build.build = Some(status.version.clone());
+            }
+            NodeRecord { status, build }
+        };
+        let nodes = nodes.into_iter().map(record).collect();
+        Self { answered_by, cluster_version: versions::cluster_version(report), nodes, quorum }
+    }
+}
+
+/// Reads the status and the build of every node.
 pub(crate) async fn status<A: Api>(
     context: &Context<'_, A>,
     hashes: bool,
 ) -> Result<StatusView, CliError> {
-    match context.api.cluster_status(hashes).await {
-        Ok(status) => Ok(StatusView { status, show_hashes: hashes }),
+    let versions = async { Ok(context.api.version_report().await) };
+    match try_join(context.api.cluster_status(hashes), versions).await {
+        Ok((status, versions)) => Ok(StatusView { status, versions, show_hashes: hashes }),
         Err(error) if error.is_temporary() => Err(CliError::Local(format!(
             "{error}: check that the nodes are running and that the addresses in --nodes or the \
              profile are correct"
@@ -96,6 +139,8 @@ impl Render for StatusView {
     fn render(&self, text: &mut Text) {
         text.table(&COLUMNS, self.status.nodes.iter().map(row));
         text.lines(lines(&self.status, self.show_hashes));
+        text.lines(versions::status_lines(self.versions.as_ref()));
+        text.line(format!("answered by node {}", self.status.answered_by));
     }
 
     fn exit(&self) -> Exit {
@@ -122,7 +167,6 @@ fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
         };
         lines.push(format!("quorum: {}{now}", status.quorum));
     }
-    lines.push(format!("answered by node {}", status.answered_by));
     lines
 }
 

@@ -147,6 +147,7 @@ fn cluster_action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ClusterVerb
         ClusterVerb::Transfer { to, sure } => {
             Action::Membership(MemberChange::Transfer { to: *to }, *sure)
         }
+        ClusterVerb::Upgrade { sure } => Action::Upgrade(*sure),
     }
 }
 

@@ -48,6 +48,7 @@ mod secret;
 mod suggest;
 mod suspend;
 mod usage;
+pub(crate) mod versions;
 mod watch;
 mod who_can;
 mod whoami;

@@ -10,7 +10,7 @@ use super::retry_key::retry_key;
 use super::write::{self, WriteOptions};
 use super::{
     as_of, audit, backup, denies, dispatch, export, files, import, members, proposals, secret,
-    watch,
+    versions, watch,
 };
 use crate::api::Api;
 
@@ -43,6 +43,10 @@ pub(crate) async fn subcommand<A: Api>(
             let outcome = members::change(context, change, sure, out).await?;
             out.report(&outcome)
         }
+        Action::Upgrade(sure) => {
+            let outcome = versions::upgrade(context, sure, out).await?;
+            out.report(&outcome)
+        }
         Action::Download(what) => download(context, what, out).await,
         Action::Follow(Follow::Changes(args)) => watch::watch(context, args, out).await,
         Action::Follow(Follow::Denies(args)) => denies::follow(context, args, out).await,
@@ -72,6 +76,10 @@ pub(crate) async fn preview<A: Api>(
         }
         Action::Membership(change, _) => {
             let outcome = members::change(context, change, Sure { dry_run: true }, out).await?;
+            out.report(&outcome)
+        }
+        Action::Upgrade(_) => {
+            let outcome = versions::upgrade(context, Sure { dry_run: true }, out).await?;
             out.report(&outcome)
         }
         Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login => {

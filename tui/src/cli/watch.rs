@@ -135,7 +135,9 @@ impl Render for WatchEvent {
         if let Some(org) = &self.org {
             line.push_str(&format!("  {org}"));
         }
-        line.push_str(&format!("  {}", self.objects.join(" ")));
+        if !self.objects.is_empty() {
+            line.push_str(&format!("  {}", self.objects.join(" ")));
+        }
         let more = self.objects_total.saturating_sub(self.objects.len() as u64);
         if more > 0 {
             line.push_str(&format!(" and {more} more"));

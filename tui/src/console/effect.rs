@@ -9,7 +9,7 @@ use bailiwick_rpc::api::{
     ExplainReply, GetReply, HoldersReply, HoldersRequest, LintReply, ListReply, MatrixReply,
     MatrixRequest, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest,
     RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest, SubmitRequest, UsageReply,
-    UsageRequest, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    UsageRequest, VersionReport, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use crossterm::event::Event;
 
@@ -31,6 +31,7 @@ pub enum Read {
     Get(ObjectId, At),
     Watch(WatchRequest),
     Status,
+    Versions,
     Preview(PreviewRequest),
     Explain(CheckRequest),
     WhoCan(WhoCanRequest),
@@ -65,6 +66,7 @@ pub enum Response {
     Get(GetReply),
     Watch(WatchReply),
     Status(ClusterStatus),
+    Versions(VersionReport),
     /// With a request id under which what was previewed can be sent.
     Preview(RequestId, PreviewReply),
     Explain(ExplainReply),
@@ -123,7 +125,7 @@ pub enum Effect {
         id: RequestId,
         delay_ms: u64,
     },
-    /// Run a confirmed import or membership change. It reports its progress.
+    /// Run a confirmed import or cluster operation. It reports its progress.
     Run(Request),
     Copy(String),
     /// Write the screen to a file.

@@ -317,6 +317,7 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Get(id, at) => api.get(id, at).await.map(Response::Get),
         Read::Watch(request) => api.watch(request).await.map(Response::Watch),
         Read::Status => api.cluster_status(false).await.map(Response::Status),
+        Read::Versions => api.version_report().await.map(Response::Versions),
         Read::Preview(request) => {
             api.preview(request).await.map(|reply| Response::Preview(api.new_request_id(), reply))
         }

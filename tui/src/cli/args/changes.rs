@@ -160,7 +160,8 @@ pub struct Watch {
 /// Subcommands of `cluster`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ClusterVerb {
-    /// Show the status of every node (exit code 1 if no quorum of voters responds)
+    /// Show the cluster version, and the status and build of every node (exit code 1 if no quorum
+    /// of voters responds)
     #[command(after_help = "Example:\n  bailiwick --dev cluster status --hashes --json")]
     Status {
         /// Also compute a hash of each node's state
@@ -220,9 +221,21 @@ pub enum ClusterVerb {
         #[command(flatten)]
         sure: Sure,
     },
+    /// Raise the cluster version to the newest that all nodes support, after a rolling upgrade;
+    /// only restoring a backup can reverse this
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev cluster upgrade --dry-run
+  bailiwick --dev cluster backup before-upgrade.backup
+  bailiwick --dev cluster upgrade --reason 'all nodes run the new build'")]
+    Upgrade {
+        /// The dry run flag.
+        #[command(flatten)]
+        sure: Sure,
+    },
 }
 
-/// The dry run flag of membership changes.
+/// The dry run flag of membership changes and upgrades.
 #[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sure {
     /// Show what would happen without changing anything

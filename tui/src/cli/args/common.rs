@@ -59,7 +59,7 @@ pub struct Common {
     /// Idempotency key for a change: retries with the same ID are applied only once
     #[arg(long, global = true, value_name = "ULID")]
     pub request_id: Option<RequestId>,
-    /// Skip confirmation prompts for wide-reaching changes and cluster membership changes
+    /// Skip confirmation prompts for wide-reaching changes, membership changes and upgrades
     #[arg(long, global = true)]
     pub yes: bool,
     /// Reason for the change, recorded in the audit log

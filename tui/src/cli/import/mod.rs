@@ -43,7 +43,7 @@ pub struct Tried {
     pub digest: Option<String>,
     /// Whether somebody may lose access by it.
     pub takes_access: bool,
-    /// The text that must be typed to confirm it: the id of a node.
+    /// The text that must be typed to confirm it: a node ID or a cluster version.
     pub typed: Option<String>,
 }
 

@@ -21,6 +21,7 @@ mod strict_input;
 mod terminal;
 mod usage;
 mod users;
+mod versions;
 
 use clap::Parser;
 use serde_json::Value;

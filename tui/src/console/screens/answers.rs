@@ -1,5 +1,5 @@
 //! Commands and their output. Results shows what a query prints. Jobs shows the commands that start
-//! with a dry run and continue once they are confirmed: imports and membership changes.
+//! with a dry run and continue once they are confirmed: imports, membership changes and upgrades.
 
 pub(super) mod sheet;
 
@@ -50,6 +50,12 @@ impl Output {
     /// Whether it is an import, and no change of members.
     pub fn is_import(&self) -> bool {
         self.command.as_ref().is_some_and(Invocation::is_import)
+    }
+
+    /// Whether it raises the cluster version.
+    pub fn is_upgrade(&self) -> bool {
+        let subcommand = self.command.as_ref().map(|command| &*command.subcommand);
+        matches!(subcommand, Some(Subcommand::Cluster(args::ClusterVerb::Upgrade { .. })))
     }
 
     /// Draws the lines that the filter lets through. `empty` is the message if there are none yet, and a hint.
@@ -269,7 +275,7 @@ fn export_form(model: &mut Model) {
 
 pub fn none_runs(model: &Model) -> Result<(), &'static str> {
     if model.jobs.is_running {
-        Err("an import or a membership change is in progress")
+        Err("an import or a cluster operation is in progress")
     } else {
         Ok(())
     }
@@ -343,6 +349,9 @@ pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     model.jobs.is_running = false;
     let (what, look) = if model.jobs.is_import() {
         ("the import", "open Jobs (`:jobs`) for details")
+    } else if model.jobs.is_upgrade() {
+        super::cluster::refresh_versions(model);
+        ("the upgrade", "open Cluster (8) to check the version")
     } else {
         ("the membership change", "open Cluster (8) to check the members")
     };

@@ -73,7 +73,7 @@ const KEYS: &[Binding] = &[
     )
     .when(can_open),
     Binding::change("undo", "z", "Undo", "Undo the selected change, with a preview", undo_entry)
-        .when(has_entry),
+        .when(can_undo),
 ];
 
 fn awaits(model: &Model) -> Option<QueryKey> {
@@ -115,6 +115,13 @@ fn command_line(model: &Model) -> Option<Vec<String>> {
 
 fn has_entry(model: &Model) -> Result<(), &'static str> {
     current(model).map(|_| ()).ok_or("no entry selected")
+}
+
+fn can_undo(model: &Model) -> Result<(), &'static str> {
+    match current(model) {
+        Some(entry) if entry.changes_total == 0 => Err("a cluster operation cannot be undone"),
+        _ => has_entry(model),
+    }
 }
 
 fn can_open(model: &Model) -> Result<(), &'static str> {
@@ -317,6 +324,10 @@ fn describe(model: &Model, entry: &AuditEntry) -> String {
     if let Some(change) = latest.find(|change| change.revision == entry.revision) {
         return change.action.clone();
     }
+    if let Some(operation) = cluster_operation(&entry.command).filter(|_| entry.changes_total == 0)
+    {
+        return operation;
+    }
     let objects: Vec<String> =
         entry.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
     let (command, listed) = (&entry.command, objects.join(", "));
@@ -325,6 +336,20 @@ fn describe(model: &Model, entry: &AuditEntry) -> String {
         0 => format!("ran `{command}` on {listed}"),
         more => format!("ran `{command}` on {listed} and {} more", count(more)),
     }
+}
+
+/// Puts the description of a cluster operation, such as `add node 4`, into the past tense.
+fn cluster_operation(command: &str) -> Option<String> {
+    let (verb, object) = command.split_once(' ')?;
+    let past = match verb {
+        "upgrade" => "upgraded the",
+        "add" => "added",
+        "promote" => "promoted",
+        "remove" => "removed",
+        "transfer" => "transferred",
+        _ => return None,
+    };
+    Some(format!("{past} {object}"))
 }
 
 fn row(model: &Model, entry: &AuditEntry) -> Row {
@@ -420,4 +445,20 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         }
     }
     sheet.draw(canvas, inner, model.cursor(View::Audit).scroll);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cluster_operations_read_as_sentences() {
+        for (command, sentence) in [
+            ("upgrade cluster to version 2", Some("upgraded the cluster to version 2")),
+            ("transfer leadership to node 2", Some("transferred leadership to node 2")),
+            ("zone edit", None),
+        ] {
+            assert_eq!(cluster_operation(command).as_deref(), sentence);
+        }
+    }
 }

@@ -4,17 +4,24 @@
 mod node;
 
 use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_rpc::api::{At, ClusterStatus, NodeStatus, OverviewPart, OverviewRequest};
+use bailiwick_rpc::api::{
+    At, Build, ClusterStatus, ClusterVersion, NodeStatus, OverviewPart, OverviewRequest,
+    VersionReport,
+};
 
 use super::answers::none_runs;
 use super::prelude::*;
 use super::pulse::is_operator;
 use crate::cli::args::{ClusterVerb, Sure};
 use crate::cli::cluster::{LAG_MANY, lag, quorum};
+use crate::cli::versions;
 use crate::console::theme::Theme;
 use crate::console::widgets::chart::{Frame, traffic_charts};
 
 const TRAFFIC: QueryKey = QueryKey::Data(View::Cluster, 0);
+const VERSIONS: QueryKey = QueryKey::Data(View::Cluster, 1);
+/// Milliseconds between reads of the builds, which change only when a node restarts.
+const VERSIONS_EVERY_MS: u64 = 5_000;
 /// Milliseconds between reads of the traffic.
 const TRAFFIC_EVERY_MS: u64 = 2_000;
 /// Milliseconds after which an unanswered read of the status puts the last one in doubt. A node
@@ -94,7 +101,45 @@ const KEYS: &[Binding] = &[
             }
         })
     }),
+    Binding::change(
+        "upgrade-cluster",
+        "V",
+        "Upgrade",
+        "Raise the cluster version, with a preview",
+        |model, _| {
+            let upgrade = Subcommand::Cluster(ClusterVerb::Upgrade { sure: Sure::default() });
+            let command = Invocation::shown_as(upgrade, &["cluster", "upgrade"]);
+            command_line::ask(model, command, None, None);
+        },
+    )
+    .when(|model| {
+        can_change(model)?;
+        let available = report(model).and_then(VersionReport::available_upgrade);
+        available.map(|_| ()).ok_or("no upgrade is available")
+    }),
 ];
+
+/// The builds of the members, unless the last request for them failed.
+fn report(model: &Model) -> Option<&VersionReport> {
+    match (model.requests.reply(VERSIONS), model.requests.error(VERSIONS)) {
+        (Some((_, Response::Versions(report))), None) => Some(report),
+        _ => None,
+    }
+}
+
+fn build_of<'a>(model: &'a Model, node: &NodeStatus) -> Option<&'a Build> {
+    report(model)?.build_of(node.id)
+}
+
+fn cluster_version(model: &Model) -> Option<ClusterVersion> {
+    let result = report(model).map(Ok).or_else(|| model.requests.error(VERSIONS).map(Err));
+    versions::cluster_version(result?)
+}
+
+/// Reads the cluster version again, without waiting for the next interval.
+pub(super) fn refresh_versions(model: &mut Model) {
+    model.requests.forget(VERSIONS);
+}
 
 fn current(model: &Model) -> Option<&NodeStatus> {
     model.cluster.status.as_ref()?.nodes.get(model.cursor(View::Cluster).at)
@@ -133,7 +178,11 @@ fn ask(model: &mut Model, words: &[&str], verb: fn(u64, Sure) -> ClusterVerb) {
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    Ok(if is_operator(model).is_ok() { vec![traffic_query(TRAFFIC, None)] } else { Vec::new() })
+    if is_operator(model).is_err() {
+        return Ok(Vec::new());
+    }
+    let versions = Query::read(VERSIONS, Read::Versions, Fresh::Every(VERSIONS_EVERY_MS));
+    Ok(vec![traffic_query(TRAFFIC, None), versions])
 }
 
 /// The query for the traffic of an org, or of all orgs.
@@ -243,6 +292,9 @@ const FIELDS: &[FieldOf<NodeStatus>] = &[
     (figure("uptime", 7, 14), |_, node| span_of(node.uptime_s.saturating_mul(1_000)).into()),
     (text("address", 15, 24, 15), |model, node| Cell::new(node.client.as_str(), model.theme.dim)),
     (text("version", 7, 12, 16), |model, node| Cell::new(node.version.as_str(), model.theme.dim)),
+    (text("commit", 8, 8, 8), |model, node| {
+        Cell::new(build_of(model, node).map_or("unknown", Build::commit_text), model.theme.dim)
+    }),
 ];
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
@@ -289,7 +341,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
-/// The lines below the table: a failed refresh, the quorum, and the selected node's alarms.
+/// The lines below the table: a failed refresh, the quorum, the builds, and the selected node's
+/// alarms.
 fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
     let (theme, mut lines) = (&model.theme, Vec::new());
     if let Some(error) = model.requests.error(QueryKey::Status) {
@@ -299,6 +352,13 @@ fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
         (true, text) => lines.push((format!("✗ {text}"), theme.bad)),
         (false, text) if !text.is_empty() => lines.push((text, theme.dim)),
         (false, _) => {}
+    }
+    if let Some(report) = report(model) {
+        lines.extend(versions::advice(report).map(|advice| (format!("▲ {advice}"), theme.warn)));
+        if versions::is_mixed(report) {
+            let builds = versions::build_lines(report).into_iter();
+            lines.extend(builds.map(|line| (format!("  {line}"), theme.dim)));
+        }
     }
     for alarm in current(model).into_iter().flat_map(|node| &node.alarms) {
         lines.push((format!("✗ alarm: {alarm}"), theme.bad));
@@ -315,7 +375,8 @@ fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
 fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &ClusterStatus) {
     let fields = if is_operator(model).is_ok() { FIELDS } else { HEALTH_FIELDS };
     let columns: Vec<Column> = fields.iter().map(|(column, _)| *column).collect();
-    let note = format!("reported by node {}", status.answered_by);
+    let version = cluster_version(model).map(|version| format!("cluster version {version} · "));
+    let note = format!("{}reported by node {}", version.unwrap_or_default(), status.answered_by);
     let table = Table { note, ..Table::new("Nodes", &columns, true) };
     table.rows(canvas, area, &status.nodes, Some(model.cursor(View::Cluster)), |_, node| {
         match &node.error {

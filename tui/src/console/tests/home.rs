@@ -94,7 +94,7 @@ fn overview(world: &Fake) -> OverviewReply {
     now(world.overview(request)).expect("it answers at once").expect("an overview")
 }
 
-fn console(world: Fake, (columns, rows): (u16, u16)) -> Driver {
+pub(super) fn console(world: Fake, (columns, rows): (u16, u16)) -> Driver {
     let mut driver = Driver::over(world);
     driver.size(columns, rows);
     driver
@@ -102,7 +102,7 @@ fn console(world: Fake, (columns, rows): (u16, u16)) -> Driver {
 
 /// Asserts that each text is on the screen, where runs of spaces count as one.
 #[track_caller]
-fn assert_shows(driver: &Driver, texts: &[&str]) {
+pub(super) fn assert_shows(driver: &Driver, texts: &[&str]) {
     let screen = driver.screen();
     let words = screen.split_whitespace().collect::<Vec<_>>().join(" ");
     for text in texts {

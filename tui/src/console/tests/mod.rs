@@ -20,5 +20,6 @@ mod speed;
 mod stories;
 mod themes;
 mod together;
+mod versions;
 mod who_can;
 mod world;

@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 
 use bailiwick_policy::decision::{Reason, Verdict};
-use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
+use bailiwick_rpc::api::{Build, ClusterStatus, NodeStatus};
 
-use super::staleness;
+use super::{build_of, staleness};
 use crate::cli::cluster::lag;
+use crate::cli::versions::versions;
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::canvas::width;
@@ -37,9 +38,11 @@ pub fn draw(
     let areas = Layout::horizontal(shares.iter().copied().map(Constraint::Fill))
         .spacing(frame.gap())
         .split(area);
-    let panels = [("replication", replication(model, status, node)), ("process", process(node))];
-    for (area, (part, facts)) in areas.iter().zip(panels) {
-        let inner = padded(frame.draw(canvas, *area, (&title(part), ""), false));
+    let panels =
+        [("replication", replication(model, status, node)), ("process", process(model, node))];
+    let notes = [String::new(), format!("up {}", span_of(node.uptime_s.saturating_mul(1_000)))];
+    for ((area, (part, facts)), note) in areas.iter().zip(panels).zip(notes) {
+        let inner = padded(frame.draw(canvas, *area, (&title(part), &note), false));
         for (y, (label, value)) in (inner.top()..inner.bottom()).zip(facts) {
             canvas.text((inner.x, y), inner.width, label, model.theme.dim);
             let room = inner.width.saturating_sub(LABEL_COLUMNS);
@@ -69,14 +72,15 @@ fn replication(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<
         ("staleness", format!("{stale} (limit {bound})")),
         ("applied", format!("{}, {} behind", count(node.applied), count(lag(status, node)))),
         ("log", format!("{} last, {} committed", count(node.last_log), count(node.committed))),
-        ("persisted", count(node.persisted)),
+        ("read index", micros(node.read_index_us)),
         ("snapshot", format!("{}, purged to {}", count(node.snapshot), count(node.purged))),
         ("members", members.collect::<Vec<_>>().join(", ")),
         ("history", node.history_hash.chars().take(16).collect()),
     ]
 }
 
-fn process(node: &NodeStatus) -> Vec<Fact> {
+fn process(model: &Model, node: &NodeStatus) -> Vec<Fact> {
+    let build = build_of(model, node);
     let latency = format!("p50 {}, p99 {}", micros(node.write_p50_us), micros(node.write_p99_us));
     let checks = count(node.decisions.values().sum());
     let writes = format!("{}, {latency}", count(node.writes));
@@ -84,13 +88,16 @@ fn process(node: &NodeStatus) -> Vec<Fact> {
     vec![
         ("checks", checks),
         ("writes", writes),
-        ("read index", micros(node.read_index_us)),
-        ("disk free", bytes(node.disk_free_bytes)),
+        (
+            "disk",
+            format!("{} free, persisted {}", bytes(node.disk_free_bytes), count(node.persisted)),
+        ),
         ("memory", bytes(node.resident_bytes)),
         (
-            "version",
-            format!("{}, up {}", node.version, span_of(node.uptime_s.saturating_mul(1_000))),
+            "build",
+            format!("{}, commit {}", node.version, build.map_or("unknown", Build::commit_text)),
         ),
+        ("supports", build.map_or("unknown".to_owned(), |build| versions(build.supports))),
         ("clients", node.client.clone()),
         ("peers", own.map_or("not a member".to_owned(), |member| member.peer.clone())),
     ]

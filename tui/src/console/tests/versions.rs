@@ -1,0 +1,30 @@
+//! The cluster version on the cluster screen.
+
+use bailiwick_rpc::api::ClusterVersion;
+
+use super::home::{assert_shows, console};
+use super::world::retailer;
+
+#[test]
+fn the_cluster_screen_follows_a_rolling_upgrade() {
+    for size in [(80, 24), (160, 45)] {
+        let world = retailer();
+        world.cluster_version.set(ClusterVersion::V1);
+        world.old_builds.set(vec![1, 2, 3]);
+        let mut driver = console(world, size);
+        assert_shows(driver.press("8"), &["cluster version 1", "✓ follower"]);
+
+        driver.world.old_builds.set(vec![3]);
+        assert_shows(driver.seconds(6), &["mixed builds", "supports version 1: node 3"]);
+        assert_shows(driver.press("V"), &["no upgrade is available"]);
+
+        driver.world.old_builds.set(Vec::new());
+        assert_shows(driver.seconds(6), &["upgrade due", "5e1f07c3", "versions 1 to 2"]);
+        assert_shows(driver.press("V"), &["cluster version: 1 → 2", "cluster backup"]);
+        assert_eq!(driver.world.cluster_version.get(), ClusterVersion::V1);
+
+        assert_shows(driver.type_text("2").press("enter"), &["the upgrade finished"]);
+        assert_shows(driver.seconds(1), &["cluster version 2"]);
+        assert!(!driver.screen().contains("upgrade due"), "{}", driver.screen());
+    }
+}
