@@ -45,4 +45,5 @@ mod shutdown;
 mod slow_disks;
 mod tidy;
 mod usage;
+mod versions;
 mod visibility;
