@@ -22,6 +22,7 @@ use super::disk::Disk;
 use super::namespaces::Namespaces;
 use super::ports;
 use super::process::NodeProcess;
+use super::slow_sync::SlowSync;
 use super::wait::{BOUND, until};
 
 /// Clusters take turns: three processes and their load are all that two cores can bear without missing deadlines.
@@ -50,6 +51,12 @@ pub struct Settings {
     pub clocks: bool,
     /// The size of each node's own disk, in MiB. If absent, the data is on this machine's disk.
     pub disks: Option<u64>,
+    /// Whether a test can delay each node's syncs.
+    pub slow_syncs: bool,
+    /// The cluster version at which the cluster starts. If absent, it is the build's newest one.
+    pub initial_version: Option<u32>,
+    /// Environment variables of single nodes: the node's ID, the name and the value.
+    pub env: Vec<(u64, &'static str, &'static str)>,
     /// A deliberate bug that all nodes have.
     pub planted: Option<Planted>,
     /// The folder below which the nodes' data is. If absent, it is the system's folder for temporary files.
@@ -71,6 +78,9 @@ impl Settings {
             raft: RaftTiming::default(),
             clocks: false,
             disks: None,
+            slow_syncs: false,
+            initial_version: None,
+            env: Vec::new(),
             planted: None,
             under: None,
             issuer_ca: None,
@@ -217,6 +227,14 @@ impl Cluster {
         if self.settings.clocks {
             let clock = Clock::create(self.folder.path().join(format!("n{}.clock", own.id)));
             process = process.by_clock(clock.unwrap_or_else(|why| panic!("{why}")));
+        }
+        if self.settings.slow_syncs {
+            process = process.with_slow_sync(SlowSync::create(self.folder.path(), own.id));
+        }
+        for &(node, name, value) in &self.settings.env {
+            if node == own.id {
+                process.set_env(name, Some(value));
+            }
         }
         if let Some(bug) = self.settings.planted {
             process = process.with_bug(bug);
@@ -457,10 +475,18 @@ impl Cluster {
         };
         let path = folder.join(format!("{stem}.toml"));
         let mut table = toml::Table::try_from(&config).expect("a configuration is TOML");
-        // Quotas at their default are left out, so that released nodes accept the file too.
-        let defaults = toml::Table::try_from(Shares::default()).expect("quotas are TOML");
-        let quotas = table["shares"].as_table_mut().expect("a table");
-        quotas.retain(|key, value| defaults.get(key) != Some(value));
+        // Settings at their default are left out, so that released nodes accept the file too, and
+        // each build uses its own defaults.
+        let shares = toml::Table::try_from(Shares::default()).expect("quotas are TOML");
+        let raft = toml::Table::try_from(RaftTiming::default()).expect("Raft settings are TOML");
+        for (name, defaults) in [("shares", shares), ("raft", raft)] {
+            let section = table[name].as_table_mut().expect("a table");
+            section.retain(|key, value| defaults.get(key) != Some(value));
+        }
+        match self.settings.initial_version {
+            Some(version) => table.insert("initial_version".to_owned(), i64::from(version).into()),
+            None => table.remove("initial_version"),
+        };
         std::fs::write(&path, table.to_string()).expect("written");
         path
     }

@@ -11,6 +11,8 @@
 //!   names of keys, and `picture` draws a screen for the docs.
 //! - `checks` and `stream` send checks and writes while a test does something else. `flood` attacks with the credential of an org.
 //! - `gateway` asks as gateways do, over the HTTP client in `web`.
+//! - `nginx` runs the shipped gateway configuration. `slow_sync` delays a node's syncs.
+//! - `upgrade` raises the cluster version.
 //! - `seed` and `ask` have constructors for commands and checks.
 //! - `restored` sends a state by snapshot without a cluster.
 //! - `stats` computes percentiles.
@@ -29,15 +31,18 @@ pub mod gateway;
 mod keys;
 mod link;
 pub mod namespaces;
+pub mod nginx;
 mod picture;
 pub mod ports;
 pub mod process;
 pub mod restored;
 pub mod seed;
+pub mod slow_sync;
 pub mod stats;
 pub mod story;
 pub mod stream;
 pub mod terminal;
+pub mod upgrade;
 pub mod wait;
 pub mod web;
 pub mod writes;
@@ -51,6 +56,7 @@ pub use cluster::{Cluster, Node, Settings};
 pub use disk::Disk;
 pub use gateway::{Answered, Asked, Gateway, Identity};
 pub use namespaces::Namespaces;
+pub use nginx::Nginx;
 pub use story::Story;
 pub use stream::{Route, Stream};
 pub use terminal::Terminal;

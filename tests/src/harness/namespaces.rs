@@ -1,6 +1,8 @@
 //! Network namespaces for nodes, one each, joined by a bridge that the test itself is on too. They are made for one
 //! test and deleted when it ends. What a killed test has left behind is deleted by the next one.
 
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -24,6 +26,8 @@ pub struct Namespaces {
     tag: String,
     /// The third part of all addresses.
     net: u32,
+    /// Reserves `net` against other test processes.
+    _claim: UnixDatagram,
     made: Vec<u64>,
     round_trip: Duration,
 }
@@ -41,9 +45,11 @@ impl Namespaces {
         sweep();
         let (pid, count) = (std::process::id(), MADE.fetch_add(1, Ordering::Relaxed));
         let letter = char::from(b'a' + u8::try_from(count % 26).expect("a letter"));
+        let (net, claim) = claim_subnet(pid + count)?;
         let this = Self {
             tag: format!("{pid}{letter}"),
-            net: (pid + count) % 250,
+            net,
+            _claim: claim,
             made: Vec::new(),
             round_trip: Duration::ZERO,
         };
@@ -103,8 +109,11 @@ impl Namespaces {
         } else {
             format!("delete table ip {PREFIX}")
         };
-        ip(&["netns", "exec", &name, "nft", &rules])
-            .unwrap_or_else(|why| panic!("node {node} can't be made deaf: {why}"));
+        // `ip netns exec` would copy the mounts, and keep the disks of a concurrent test busy.
+        let mut nft = Command::new("nsenter");
+        nft.arg(format!("--net=/run/netns/{name}")).arg("nft").arg(rules);
+        let output = nft.output().expect("nsenter is installed");
+        assert!(output.status.success(), "{nft:?}: {}", String::from_utf8_lossy(&output.stderr));
     }
 
     /// The name of a node's namespace.
@@ -136,6 +145,18 @@ impl Drop for Namespaces {
         }
         tell(ip(&["link", "del", &self.bridge()]));
     }
+}
+
+/// Reserves a subnet by binding an abstract Unix socket, which the kernel releases when the process
+/// exits. The search starts at `first`, to avoid a subnet that has only just been released.
+fn claim_subnet(first: u32) -> Result<(u32, UnixDatagram), String> {
+    let claim = |net: u32| {
+        let address = SocketAddr::from_abstract_name(format!("bailiwick-test-net-{net}")).ok()?;
+        Some((net, UnixDatagram::bind_addr(&address).ok()?))
+    };
+    (first..first + 250)
+        .find_map(|net| claim(net % 250))
+        .ok_or_else(|| format!("other tests use all subnets of {RANGE}.0.0/16"))
 }
 
 /// Prints what couldn't be deleted. That is no reason for a test to fail, but somebody should know.

@@ -1,5 +1,7 @@
 //! The process of one node, which a test starts, pauses and kills.
 
+use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fs::{File, OpenOptions};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -11,6 +13,7 @@ use bailiwick_storage::Planted;
 
 use super::clock::Clock;
 use super::ended::ended;
+use super::slow_sync::SlowSync;
 
 /// The number of log lines that are printed when a test fails.
 const TAIL_LINES: usize = 40;
@@ -20,13 +23,14 @@ const OPEN_FILES: u64 = 1_024;
 /// A node's program with its configuration; running, paused or down.
 #[derive(Debug)]
 pub struct NodeProcess {
-    program: PathBuf,
+    program: Mutex<PathBuf>,
+    env: Mutex<BTreeMap<String, String>>,
     config: PathBuf,
     log: PathBuf,
     namespace: Option<String>,
     clock: Option<Clock>,
+    slow_sync: Option<SlowSync>,
     bug: Option<Planted>,
-    env: Mutex<Vec<(String, String)>>,
     child: Mutex<Option<Child>>,
 }
 
@@ -34,13 +38,14 @@ impl NodeProcess {
     /// Describes a process without starting it. Its standard error is appended to `log` at every start.
     pub fn new(program: &Path, config: PathBuf, log: PathBuf) -> Self {
         Self {
-            program: program.to_owned(),
+            program: Mutex::new(program.to_owned()),
+            env: Mutex::default(),
             config,
             log,
             namespace: None,
             clock: None,
+            slow_sync: None,
             bug: None,
-            env: Mutex::default(),
             child: Mutex::new(None),
         }
     }
@@ -63,10 +68,37 @@ impl NodeProcess {
         self
     }
 
-    /// Sets an environment variable from the next start on.
-    pub fn set_env(&self, name: &str, value: &str) {
+    /// Lets the test delay the syncs of the process.
+    pub fn with_slow_sync(mut self, slow_sync: SlowSync) -> Self {
+        self.slow_sync = Some(slow_sync);
+        self
+    }
+
+    /// Returns the control of the process's sync delay.
+    ///
+    /// # Panics
+    /// If the process has none.
+    pub fn slow_sync(&self) -> &SlowSync {
+        self.slow_sync.as_ref().expect("`Settings::slow_syncs` is set")
+    }
+
+    /// Returns the node's binary.
+    pub fn program(&self) -> PathBuf {
+        self.program.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Replaces the node's binary from the next start on.
+    pub fn set_program(&self, program: &Path) {
+        *self.program.lock().unwrap_or_else(PoisonError::into_inner) = program.to_owned();
+    }
+
+    /// Sets or unsets an environment variable from the next start on.
+    pub fn set_env(&self, name: &str, value: Option<&str>) {
         let mut env = self.env.lock().unwrap_or_else(PoisonError::into_inner);
-        env.push((name.to_owned(), value.to_owned()));
+        match value {
+            Some(value) => env.insert(name.to_owned(), value.to_owned()),
+            None => env.remove(name),
+        };
     }
 
     /// The clock of the process.
@@ -87,15 +119,16 @@ impl NodeProcess {
             .append(true)
             .open(&self.log)
             .expect("a log that can be written");
+        let program = self.program();
         // `nsenter` becomes the node, so its process id is the node's. `ip netns exec` would give the node its own mounts, which
         // keep the other nodes' disks busy.
         let mut command = match &self.namespace {
             Some(namespace) => {
                 let mut command = Command::new("nsenter");
-                command.arg(format!("--net=/run/netns/{namespace}")).arg(&self.program);
+                command.arg(format!("--net=/run/netns/{namespace}")).arg(&program);
                 command
             }
-            None => Command::new(&self.program),
+            None => Command::new(&program),
         };
         command
             .args(["serve", "--config"])
@@ -110,13 +143,23 @@ impl NodeProcess {
             command.env_remove(key);
         }
         command.env("BAILIWICK_SHUTDOWN_DELAY_MS", "0");
-        command.envs(self.clock.iter().flat_map(Clock::environment));
+        let mut preload = OsString::new();
+        let clock = self.clock.iter().flat_map(Clock::environment);
+        for (name, value) in clock.chain(self.slow_sync.iter().flat_map(SlowSync::environment)) {
+            if name == "LD_PRELOAD" {
+                preload.push(value);
+                preload.push(" ");
+                command.env(name, &preload);
+            } else {
+                command.env(name, value);
+            }
+        }
         command.envs(self.bug.map(|bug| ("BAILIWICK_PLANT", bug.name())));
-        command.envs(self.env.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        command.envs(self.env.lock().unwrap_or_else(PoisonError::into_inner).iter());
         prepare(&mut command);
         let started = command
             .spawn()
-            .unwrap_or_else(|why| panic!("`{}` can't be started: {why}", self.program.display()));
+            .unwrap_or_else(|why| panic!("`{}` can't be started: {why}", program.display()));
         *child = Some(started);
     }
 

@@ -237,6 +237,27 @@ impl Log {
         }
     }
 
+    /// Asserts that every revision after `base`, up to `head`, is either an acknowledged write or an
+    /// operation on the cluster that changes no object. Returns the operations' command texts.
+    pub async fn cluster_events(
+        &self,
+        caller: &Caller,
+        base: Revision,
+        head: Revision,
+    ) -> Vec<String> {
+        const OPERATIONS: [&str; 5] =
+            ["upgrade cluster", "add node", "promote node", "remove node", "transfer leadership"];
+        let written: BTreeSet<Revision> = self.written.iter().map(|write| write.revision).collect();
+        let mut events = Vec::new();
+        for revision in (base.0 + 1..=head.0).map(Revision).filter(|r| !written.contains(r)) {
+            let entry = caller.audit_entry(revision).await.expect("an audit entry");
+            let is_operation = OPERATIONS.iter().any(|text| entry.command.starts_with(*text));
+            assert!(is_operation && entry.changes.is_empty(), "nobody made {entry:?}");
+            events.push(entry.command);
+        }
+        events
+    }
+
     /// Asserts that the audit has every acknowledged write at its revision, with its store, and no other allocation
     /// after `base`.
     pub async fn every_write_is_in_the_audit(&self, caller: &Caller, base: Revision) {
