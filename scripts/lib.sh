@@ -227,6 +227,42 @@ build() {
     cargo build --profile "$profile" --quiet --workspace "$@" 9>&-
 }
 
+release_cache="$CARGO_TARGET_DIR/compat"
+
+# need_release COMMIT: provides the two binaries of a release in $release_cache/COMMIT.
+need_release() {
+    with_lock "$release_cache/lock" build_release "$1"
+}
+
+# build_release COMMIT: builds a release unless it is cached. All releases share one target
+# directory, and are built without optimisation or debug information.
+build_release() {
+    local commit=$1 cache=$release_cache
+    local source="$cache/source"
+    [ ! -d "$cache/$commit" ] || return 0
+    git cat-file -e "$commit^{commit}" 2>/dev/null ||
+        fail "commit $commit not found in this clone: run \`git fetch --unshallow\`"
+    say "building $commit, once: about five minutes on two cores"
+    rm -rf "$source" "$cache/partial"
+    mkdir -p "$source" "$cache/partial"
+    # Cargo recognises changed sources by their time, so they must not have the time of the commit.
+    git archive "$commit" | tar --extract --touch --directory "$source"
+    (
+        cd "$source"
+        CARGO_INCREMENTAL=0 cargo build --locked --quiet --target-dir "$cache/target" \
+            --config 'profile.dev.debug=false' --config 'profile.dev.package."*".opt-level=0' \
+            --bin bailiwick-node --bin bailiwick 9>&-
+    )
+    cp "$cache"/target/debug/bailiwick{,-node} "$cache/partial"
+    mv "$cache/partial" "$cache/$commit"
+}
+
+# Installs nginx, and puts it on the PATH.
+need_nginx() {
+    case ":$PATH:" in *:/usr/sbin:*) ;; *) export PATH="$PATH:/usr/sbin" ;; esac
+    command -v nginx >/dev/null || install_packages nginx
+}
+
 # Installs the linters that scripts/test runs, and puts cargo-deny on the PATH.
 need_lint_tools() {
     local tool

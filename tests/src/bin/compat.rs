@@ -1,10 +1,11 @@
 //! Tests a release's binaries against the current ones, or records its fixtures. `scripts/compat`
 //! builds the binaries and runs this.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use bailiwick_tests::compat::rolling::{self, Shutdown};
 use bailiwick_tests::compat::{
-    Programs, Release, Sandbox, commands, data, http, mixed, options, requests,
+    Programs, Release, Sandbox, commands, copy_directory, data, http, mixed, options, requests,
 };
 use clap::Parser;
 
@@ -24,7 +25,8 @@ struct Options {
     record: bool,
 }
 
-#[tokio::main(flavor = "current_thread")]
+// The load must keep running while the main thread waits for a process.
+#[tokio::main]
 async fn main() {
     let options = Options::parse();
     let release = Release::new(&options.commit);
@@ -69,11 +71,12 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
     data::check_killed(&fresh, new).await;
     data::check_backup(&fresh, new).await;
 
-    stage("a rolling upgrade under load");
-    mixed::check_rolling_upgrade(release, old, new).await;
-}
+    stage("every command on a cluster of old and new nodes");
+    mixed::check_commands(release, old, new).await;
 
-fn copy_directory(from: &Path, to: &Path) {
-    let copied = std::process::Command::new("cp").arg("-rT").args([from, to]).status();
-    assert!(copied.is_ok_and(|status| status.success()), "cannot copy `{}`", from.display());
+    stage("a rolling upgrade behind nginx, with clean stops");
+    rolling::check(old, new, Shutdown::Clean).await;
+
+    stage("a rolling upgrade behind nginx, with kill -9");
+    rolling::check(old, new, Shutdown::Kill).await;
 }

@@ -186,7 +186,7 @@ async fn has_unapplied_entries(release: &Release, programs: &Programs, archive: 
 }
 
 /// Creates the org that [`under_load`] writes to.
-pub(super) async fn create_load_org(client: &Client) {
+async fn create_load_org(client: &Client) {
     for command in [seed::org(LOAD_ORG), seed::default(LOAD_ORG, Some("POS"))] {
         let outcome = client.submit(Change::new(command)).await;
         assert!(matches!(outcome, Ok(WriteOutcome::Committed(_))), "{outcome:?}");
@@ -195,11 +195,7 @@ pub(super) async fn create_load_org(client: &Client) {
 
 /// Creates stores concurrently, runs `fault` once the load is under way, and returns the stores
 /// whose creation was acknowledged until `fault` was done.
-pub(super) async fn under_load(
-    client: &Client,
-    round: usize,
-    fault: impl Future<Output = ()>,
-) -> Vec<String> {
+async fn under_load(client: &Client, round: usize, fault: impl Future<Output = ()>) -> Vec<String> {
     let acknowledged = RefCell::new(Vec::new());
     let next = Cell::new(0);
     let writer = async || {
@@ -227,7 +223,7 @@ async fn create_store(client: &Client, store: &str) -> bool {
 }
 
 /// Asserts that the load's org has these stores.
-pub(super) async fn assert_stores_exist(client: &Client, stores: &[String]) {
+async fn assert_stores_exist(client: &Client, stores: &[String]) {
     assert!(stores.len() >= WRITES, "only {} writes were acknowledged", stores.len());
     for store in stores {
         let found = client.get(seed::store_id(LOAD_ORG, store), At::Linearizable).await;

@@ -8,7 +8,8 @@
 //! - `sandbox` is a temporary directory with certificates, configuration files and nodes.
 //! - `commands`, `options`, `requests`, `http` and `data` check one interface each.
 //! - `proxy` records the RPC traffic between a client and a node.
-//! - `mixed` runs a cluster of old and new nodes.
+//! - `mixed` runs every command on a cluster of old and new nodes.
+//! - `rolling` upgrades a cluster behind nginx, under load.
 
 pub mod commands;
 pub mod data;
@@ -17,6 +18,7 @@ pub mod mixed;
 pub mod options;
 mod proxy;
 pub mod requests;
+pub mod rolling;
 pub mod sandbox;
 mod shape;
 mod transcript;
@@ -87,6 +89,12 @@ impl Release {
             differences.join("\n")
         );
     }
+}
+
+/// Copies the contents of a directory into another one.
+pub fn copy_directory(from: &Path, to: &Path) {
+    let copied = std::process::Command::new("cp").arg("-rT").args([from, to]).status();
+    assert!(copied.is_ok_and(|status| status.success()), "cannot copy `{}`", from.display());
 }
 
 fn fixtures() -> PathBuf {
