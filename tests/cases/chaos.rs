@@ -18,8 +18,9 @@ async fn whatever_goes_wrong_every_answer_is_as_promised() {
         return story.skipped(&why);
     }
     let judged =
-        run(Plan { lasts: Duration::from_secs(30), seed, nodes: 3 }, settings(), &story).await;
-    story.note(&format!("{judged:?}"));
+        run(Plan { lasts: Duration::from_secs(30), seed, nodes: 3, old: None }, settings(), &story)
+            .await;
+    story.note(&judged.to_string());
     assert!(
         judged.faults > 2 && judged.changes > 100 && judged.checks > 1_000,
         "an idle run shows nothing: {judged:?}"

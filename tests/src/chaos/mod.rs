@@ -1,17 +1,28 @@
 //! Runs a cluster under load while clocks, disks, networks and power fail, and then checks every answer that it gave.
 //!
 //! `faults` draws faults from a seed. `judge` compares every answer with what the audit says was true at its revision.
+//! `round` injects and repairs them. `builds` chooses the build of each restarted node, and `planted` sends the writes on
+//! which those builds disagree. `summary` has the figures.
 
+mod builds;
 mod faults;
 mod judge;
+mod planted;
+mod round;
+mod summary;
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use crate::harness::{Cluster, Disk, Namespaces, Route, Settings, Story, Stream, promised, seed};
+use crate::harness::upgrade::{self, UPGRADE_EVENT};
+use crate::harness::{Cluster, Disk, Namespaces, Route, Settings, Story, Stream, seed};
 use crate::year::dice::Dice;
 
-use faults::Fault;
+use builds::{Builds, CAN_PLANT, Phase};
 use judge::{Asker, Groups, History};
+use planted::PlantedWriter;
+use round::Rounds;
+pub use summary::Judged;
 
 const ORG: &str = "acme";
 /// The number of writers. Each has its own stores.
@@ -19,15 +30,11 @@ const WRITERS: usize = 4;
 const STORES_EACH: usize = 10;
 /// The size of each node's disk, in MiB.
 const DISK_MIB: u64 = 1_024;
-/// The shortest and the longest time that a fault lasts, in milliseconds.
-const LASTS_MS: (usize, usize) = (500, 8_000);
-/// How long it may take until a change is acknowledged after the last fault has ended.
-const PROGRESS_WITHIN: Duration = promised(Duration::from_secs(5));
 /// The number of changes between two faults, so that the next fault has something to lose.
 const CHANGES_BETWEEN: usize = 20;
 
 /// The parameters of a run.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Plan {
     /// How long faults go on.
     pub lasts: Duration,
@@ -35,21 +42,8 @@ pub struct Plan {
     pub seed: u64,
     /// Nodes of the cluster.
     pub nodes: u64,
-}
-
-/// The figures of a run in which everything was as promised.
-#[derive(Clone, Copy, Default, Debug)]
-pub struct Judged {
-    /// Faults, one or two at a time.
-    pub faults: usize,
-    /// Acknowledged changes. All of them are on every node.
-    pub changes: usize,
-    /// Changes whose first answer was "unknown".
-    pub unknown: usize,
-    /// Answers to checks. Each is right for its revision, and none is staler than promised.
-    pub checks: u64,
-    /// The longest time from the end of the faults until changes were acknowledged again.
-    pub slowest: Duration,
+    /// The node binary of a release that supports only cluster version 1. The cluster starts on it.
+    pub old: Option<PathBuf>,
 }
 
 /// Returns why this machine can't do such a run, or `None` if it can.
@@ -63,57 +57,76 @@ pub fn unsupported() -> Option<String> {
 /// At the first thing that isn't as promised.
 pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     let namespaces = Namespaces::create().unwrap_or_else(|why| panic!("{why}"));
-    let settings = Settings { nodes: plan.nodes, clocks: true, disks: Some(DISK_MIB), ..settings };
+    let mut dice = Dice::new(plan.seed);
+    let starts_at_version_1 = dice.one_in(2) || plan.old.is_some();
+    let upgrade_after = plan.lasts * (50 + dice.below(25) as u32) / 100;
+    let phase = if starts_at_version_1 { Phase::Version1 } else { Phase::Version2 };
+    let builds = Builds::new(phase, plan.old.clone(), settings.node_program.clone(), plan.seed);
+    let settings = Settings {
+        node_program: plan.old.clone().unwrap_or_else(|| settings.node_program.clone()),
+        nodes: plan.nodes,
+        clocks: true,
+        disks: Some(DISK_MIB),
+        slow_syncs: true,
+        // The old build has no such setting.
+        initial_version: (starts_at_version_1 && plan.old.is_none()).then_some(1),
+        ..settings
+    };
     let cluster = Cluster::start_in(namespaces, settings).await;
-    let stores = seed::codes(WRITERS * STORES_EACH);
+    // The first store belongs to the writer whose changes have the reason `planted`.
+    let stores = seed::codes(1 + WRITERS * STORES_EACH);
     let base = seed::retailer(&cluster.node(1).caller, ORG, stores.len()).await;
     cluster.reached(base).await;
     let groups = Groups::learn(&cluster, ORG, &stores[0]).await;
     let (base, ..) = cluster.equal().await;
 
     let writers =
-        Stream::start(ORG, stores.chunks(STORES_EACH), &[Route::Client(cluster.client())]);
+        Stream::start(ORG, stores[1..].chunks(STORES_EACH), &[Route::Client(cluster.client())]);
+    let planted = CAN_PLANT.then(|| PlantedWriter::start(cluster.client(), ORG, stores[0].clone()));
     let askers: Vec<Asker> =
         cluster.nodes().iter().map(|node| Asker::start(&cluster, node.id, ORG, &stores)).collect();
-    let (mut dice, mut judged, began) = (Dice::new(plan.seed), Judged::default(), Instant::now());
-    while began.elapsed() < plan.lasts {
+    let judged = Judged::default();
+    let mut rounds =
+        Rounds { cluster: &cluster, writers: &writers, story, dice, builds, judged, transfers: 0 };
+    let began = Instant::now();
+    // A run at version 1 ends only after at least one attempt to upgrade under faults.
+    while began.elapsed() < plan.lasts || rounds.builds.phase == Phase::Version1 {
+        if rounds.builds.phase == Phase::Version1 && began.elapsed() >= upgrade_after {
+            story.phase("all nodes change to the current build");
+            rounds.builds.roll_forward(&cluster).await;
+        }
         writers.acknowledged(CHANGES_BETWEEN).await;
-        let mut faults = vec![Fault::draw(&mut dice, &cluster).await];
-        if dice.one_in(3) {
-            let second = Fault::draw(&mut dice, &cluster).await;
-            faults.extend(Some(second).filter(|second| !second.meets(&faults[0])));
-        }
-        let lasts =
-            Duration::from_millis((LASTS_MS.0 + dice.below(LASTS_MS.1 - LASTS_MS.0)) as u64);
-        story.phase(&format!("{faults:?} for {lasts:?}"));
-        faults.iter().for_each(|fault| fault.begin(&cluster));
-        // Here the test really waits for a time: the fault has to last.
-        tokio::time::sleep(lasts).await;
-        for fault in &faults {
-            fault.end(&cluster).await;
-        }
-        let healed = Instant::now();
-        writers.acknowledged(WRITERS).await;
-        let took = healed.elapsed();
-        assert!(
-            took <= PROGRESS_WITHIN,
-            "changes went on {took:?} after {faults:?}, promised are {PROGRESS_WITHIN:?}"
-        );
-        judged.slowest = judged.slowest.max(took);
-        judged.faults += faults.len();
+        rounds.run_one().await;
+    }
+    let Rounds { builds, mut judged, transfers, .. } = rounds;
+    if builds.phase == Phase::Upgrading {
+        upgrade::complete(&cluster.cli(ORG)).await;
+        judged.count("upgrade completed after the last fault", 1);
+        writers.acknowledged(CHANGES_BETWEEN).await;
     }
 
     story.phase("all is well: judge");
+    if let Some(planted) = planted {
+        let (accepted, rejected) = planted.end().await;
+        judged.count("planted write accepted", accepted.len());
+        judged.count("planted write rejected by the stricter rule", rejected);
+        accepted.into_iter().for_each(|written| writers.note(written));
+    }
     let log = writers.end().await;
     let mut answers = Vec::new();
     for asker in askers {
         answers.extend(asker.end().await);
     }
     cluster.fresh().await;
-    cluster.equal().await;
+    let (head, ..) = cluster.equal().await;
     log.assert_revisions_unique();
     log.every_store_is_as_last_acknowledged(&cluster).await;
     log.every_write_is_in_the_audit(&cluster.node(1).caller, base).await;
+    let events = log.cluster_events(&cluster.node(1).caller, base, head).await;
+    let upgrades = events.iter().filter(|event| *event == UPGRADE_EVENT).count();
+    assert_eq!(upgrades, usize::from(starts_at_version_1), "upgrades in the audit: {events:#?}");
+    assert!(events.len() - upgrades <= transfers, "{transfers} transfers made {events:#?}");
+    judged.count("audit entry for an upgrade or a transfer", events.len());
     let history = History::of(&log, &groups, &stores);
     answers.iter().for_each(|answer| history.judge(answer));
     let checks = answers.iter().map(|answer| answer.permits.len() as u64).sum();
