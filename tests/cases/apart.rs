@@ -98,7 +98,9 @@ async fn a_large_change_holds_up_no_others() {
         election_ms_max: 9_000,
         ..RaftTiming::default()
     };
-    let cluster = Cluster::start_in(namespaces, Settings { raft, ..settings() }).await;
+    // Only cluster version 1 logs a command that is rejected.
+    let settings = Settings { raft, initial_version: Some(1), ..settings() };
+    let cluster = Cluster::start_in(namespaces, settings).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
     story.phase("a change of 7 MB in the log, which is then rejected");

@@ -10,8 +10,7 @@ use bailiwick_rpc::api::{
     ApiError, At, MemberChange, MemberChangeRequest, NodeStatus, Receipt, WatchRequest,
 };
 use bailiwick_storage::{
-    Entry, EntryPayload, IdentityExpectation, LeaderId, LogId, Opened, Storage, TypeConfig,
-    encode_envelope,
+    Entry, EntryPayload, IdentityExpectation, LeaderId, LogId, Opened, Storage, TypeConfig, offline,
 };
 use bailiwick_tests::harness::*;
 use openraft::storage::{RaftLogStorageExt, RaftStateMachine};
@@ -280,9 +279,10 @@ async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
         job: None,
         command: seed::allocate(ORG, &["s1"], Some("Admin")),
     };
+    let payload = offline::payload_for(&views.load().state, &envelope).expect("a payload");
     let entry = Entry {
         log_id: LogId { leader_id, index: leader.applied },
-        payload: EntryPayload::Normal(encode_envelope(&envelope)),
+        payload: EntryPayload::Normal(payload),
     };
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut log, [entry.clone()])
         .await

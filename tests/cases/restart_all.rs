@@ -70,7 +70,7 @@ async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
         "restart_all::another_version_goes_on_where_all_nodes_were_stopped_under_load",
     );
     story.phase("establish");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
     let stores = seed::codes(16);
     let base = seed::retailer(&cluster.node(1).caller, "acme", stores.len()).await;
     cluster.reached(base).await;

@@ -15,7 +15,7 @@ async fn a_stopping_node_is_not_ready_but_answers_checks() {
     let cluster = Cluster::start(settings()).await;
     let node = cluster.node(1);
     // The second signal ends the delay, so the test does not wait for it.
-    node.process.set_env("BAILIWICK_SHUTDOWN_DELAY_MS", "30000");
+    node.process.set_env("BAILIWICK_SHUTDOWN_DELAY_MS", Some("30000"));
     cluster.stop(1);
     cluster.start_node(1).await;
     cluster.fresh().await;

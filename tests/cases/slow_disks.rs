@@ -13,7 +13,7 @@ async fn restart_with_syncs_of(cluster: &Cluster, ms: u64) {
     let delays = ["vote_sync", "append_sync", "purge"].map(|at| format!("{at}.before:delay:{ms}"));
     for node in cluster.nodes() {
         node.process.kill();
-        node.process.set_env("BAILIWICK_FAILPOINT", &delays.join(","));
+        node.process.set_env("BAILIWICK_FAILPOINT", Some(&delays.join(",")));
     }
     for node in cluster.nodes() {
         cluster.start_node(node.id).await;

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::effects::{Step, Write};
-use bailiwick_policy::object::Object;
+use bailiwick_policy::object::{Object, Store};
+use bailiwick_policy::outcome::Change;
 use bailiwick_policy::state::State;
 
 /// A bug.
@@ -21,7 +21,7 @@ pub enum Planted {
     /// The planner rejects every command whose reason is `planted`, as a build with a stricter
     /// rule would.
     StricterRule,
-    /// The store `planted` is created with the wrong `active` flag.
+    /// The store `planted` is inactive in memory after it is created.
     WrongObject,
 }
 
@@ -46,18 +46,16 @@ impl Planted {
     }
 }
 
-/// Implements [`Planted::WrongObject`].
-pub(crate) fn falsify(step: &mut Step, state: &State) {
+/// Implements [`Planted::WrongObject`]. The audit entry stays correct, as after a memory fault.
+pub(crate) fn falsify(state: &mut State, changes: &[Change]) {
     if !has(Planted::WrongObject) {
         return;
     }
-    for write in &mut step.writes {
-        if let Write::Put(object) = write
-            && state.get(&object.id()).is_none()
-            && let Object::Store(store) = object
+    for change in changes {
+        if let Change { before: None, after: Some(Object::Store(store)) } = change
             && store.code.as_str() == "planted"
         {
-            Arc::make_mut(store).active ^= true;
+            state.put(&Object::Store(Arc::new(Store { active: false, ..(**store).clone() })));
         }
     }
 }

@@ -86,8 +86,7 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     let askers: Vec<Asker> =
         cluster.nodes().iter().map(|node| Asker::start(&cluster, node.id, ORG, &stores)).collect();
     let judged = Judged::default();
-    let mut rounds =
-        Rounds { cluster: &cluster, writers: &writers, story, dice, builds, judged, transfers: 0 };
+    let mut rounds = Rounds { cluster: &cluster, writers: &writers, story, dice, builds, judged };
     let began = Instant::now();
     // A run at version 1 ends only after at least one attempt to upgrade under faults.
     while began.elapsed() < plan.lasts || rounds.builds.phase == Phase::Version1 {
@@ -98,7 +97,7 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
         writers.acknowledged(CHANGES_BETWEEN).await;
         rounds.run_one().await;
     }
-    let Rounds { builds, mut judged, transfers, .. } = rounds;
+    let Rounds { builds, mut judged, .. } = rounds;
     if builds.phase == Phase::Upgrading {
         upgrade::complete(&cluster.cli(ORG)).await;
         judged.count("upgrade completed after the last fault", 1);
@@ -123,10 +122,7 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     log.every_store_is_as_last_acknowledged(&cluster).await;
     log.every_write_is_in_the_audit(&cluster.node(1).caller, base).await;
     let events = log.cluster_events(&cluster.node(1).caller, base, head).await;
-    let upgrades = events.iter().filter(|event| *event == UPGRADE_EVENT).count();
-    assert_eq!(upgrades, usize::from(starts_at_version_1), "upgrades in the audit: {events:#?}");
-    assert!(events.len() - upgrades <= transfers, "{transfers} transfers made {events:#?}");
-    judged.count("audit entry for an upgrade or a transfer", events.len());
+    assert_eq!(events, vec![UPGRADE_EVENT; usize::from(starts_at_version_1)]);
     let history = History::of(&log, &groups, &stores);
     answers.iter().for_each(|answer| history.judge(answer));
     let checks = answers.iter().map(|answer| answer.permits.len() as u64).sum();

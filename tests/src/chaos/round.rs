@@ -26,8 +26,6 @@ pub struct Rounds<'a> {
     pub dice: Dice,
     pub builds: Builds,
     pub judged: Judged,
-    /// The attempts to transfer leadership that may have been recorded in the audit log.
-    pub transfers: usize,
 }
 
 impl Rounds<'_> {
@@ -78,9 +76,6 @@ impl Rounds<'_> {
         let cluster = self.cluster;
         let mut begun = Vec::new();
         for fault in faults {
-            if matches!(fault, Fault::Transfer(..)) && self.builds.phase != Phase::Version1 {
-                self.transfers += 1;
-            }
             let delayed = fault.delayed_syncs(cluster);
             if fault.begin(cluster).await {
                 begun.push((fault, delayed));

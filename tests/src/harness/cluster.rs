@@ -464,7 +464,7 @@ impl Cluster {
             tls: Tls { ca: self.ca(), certificate, key },
             first_operator: self.operator.certificate.clone(),
             initial_members: self.first.clone(),
-            initial_version: None,
+            initial_version: self.settings.initial_version,
             staleness_bound_ms: self.settings.staleness_bound_ms,
             freshness_interval_ms: 50,
             raft: self.settings.raft.clone(),
@@ -483,10 +483,6 @@ impl Cluster {
             let section = table[name].as_table_mut().expect("a table");
             section.retain(|key, value| defaults.get(key) != Some(value));
         }
-        match self.settings.initial_version {
-            Some(version) => table.insert("initial_version".to_owned(), i64::from(version).into()),
-            None => table.remove("initial_version"),
-        };
         std::fs::write(&path, table.to_string()).expect("written");
         path
     }

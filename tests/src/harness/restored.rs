@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bailiwick_policy::command::Envelope;
 use bailiwick_storage::engine::MemoryEngine;
 use bailiwick_storage::{
-    Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Receiving, Storage,
+    Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Payload, Receiving, Storage,
     TypeConfig, View, content_hash, encode_envelope,
 };
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine};
@@ -46,9 +46,19 @@ impl Original {
     /// Does what Raft does with a committed entry: appends it, waits for the sync, saves that it is committed, and
     /// applies it.
     pub async fn commit(&mut self, envelope: &Envelope) {
+        self.commit_payload(encode_envelope(envelope)).await;
+    }
+
+    /// The current view.
+    pub fn view(&self) -> Arc<View> {
+        self.store.views.load()
+    }
+
+    /// Like [`Self::commit`], for any payload.
+    pub async fn commit_payload(&mut self, payload: Payload) {
         let log_id = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index: self.next };
         self.next += 1;
-        let entry = Entry { log_id, payload: EntryPayload::Normal(encode_envelope(envelope)) };
+        let entry = Entry { log_id, payload: EntryPayload::Normal(payload) };
         RaftLogStorageExt::<TypeConfig>::blocking_append(&mut self.store.log, [entry.clone()])
             .await
             .expect("appended");

@@ -4,9 +4,11 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::*;
+use bailiwick_policy::limits::TICK_EXPIRIES_MAX;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::version::ClusterVersion;
 
 use crate::app::*;
 use crate::world::*;
@@ -490,4 +492,28 @@ fn an_undo_tells_of_a_beginning_that_comes_too_early() {
         told.iter().any(|line| line.contains("start immediately") && line.ends_with("`user:bob`")),
         "{told:?}"
     );
+}
+
+#[test]
+fn a_tick_that_ends_many_allocations_is_split_from_cluster_version_2_on() {
+    let mut world = World::acme();
+    let codes: Vec<String> = (0..TICK_EXPIRIES_MAX + 1).map(|n| format!("s{n}")).collect();
+    let codes: Vec<&str> = codes.iter().map(String::as_str).collect();
+    for chunk in codes.chunks(1_000) {
+        world.ok(stores(chunk));
+        broken(&mut world, chunk, "Admin", HOUR);
+    }
+    let end = world.now + HOUR;
+
+    let mut unsplit = world.clone();
+    tick(&mut unsplit, end);
+    assert!(unsplit.acme_state().overrides.is_empty());
+
+    world.state.cluster_version = ClusterVersion::V2;
+    tick(&mut world, end);
+    assert_eq!((world.acme_state().overrides.len(), world.state.clock), (1, Tick(0)));
+    assert!(world.state.next_flip().is_some_and(|due| due.0 <= end), "another tick is due");
+    tick(&mut world, end);
+    assert_eq!((world.state.clock, world.state.next_flip()), (Tick(end), None));
+    assert_eq!(content(&world.state), content(&unsplit.state));
 }

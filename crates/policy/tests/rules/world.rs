@@ -122,8 +122,16 @@ impl World {
         self.execute(&envelope)
     }
 
+    /// Executes an envelope, and checks that a follower reaches the same state from its step.
     pub fn execute(&mut self, envelope: &Envelope) -> Executed {
+        let mut follower = self.state.clone();
         let executed = execute(&mut self.state, envelope);
+        let mut step = executed.step(&self.state);
+        step.writes = rmp_serde::from_slice(&rmp_serde::to_vec(&step.writes).unwrap()).unwrap();
+        assert_eq!(follower.apply_step(&step).row, executed.row);
+        let counters = |state: &State| (state.revision, state.tick, state.requests_floor);
+        assert_eq!(counters(&follower), counters(&self.state));
+        assert_eq!(follower.requests.diff(&self.state.requests).count(), 0);
         match &executed.outcome {
             Outcome::Rejected(rejection) => assert_client_neutral(&rejection.message),
             Outcome::Committed { warnings, .. } => {

@@ -131,8 +131,7 @@ impl Work {
             return Reply::Void { revision: self.state.revision };
         }
         let mut costs = Vec::with_capacity(effects.steps.len());
-        for mut step in effects.steps {
-            planted_bugs::falsify(&mut step, &self.state);
+        for step in effects.steps {
             let AppliedStep { row, evicted } = self.state.apply_step(&step);
             costs.push(row.map_or(0, |row| self.add_revision(row, written)));
             self.add_requests(step.recorded, evicted, written);
@@ -162,6 +161,7 @@ impl Work {
         self.state.history = chained.head;
         self.state.audit_rows += 1;
         let (changes, before) = (&chained.row.changes, self.index.written());
+        planted_bugs::falsify(&mut self.state, changes);
         self.index.apply(&self.state, changes);
         // Each changed object counts twice in any case: for the state and for its own record.
         let rebuilt = (self.index.written() - before).saturating_sub(2 * changes.len() as u64);

@@ -19,13 +19,15 @@ pub struct Mirror {
     pub state: State,
     /// Milliseconds since 1970.
     pub now: u64,
+    /// If set, receives every envelope that is executed.
+    pub journal: Option<Vec<Envelope>>,
     requests: u64,
 }
 
 impl Mirror {
     /// Creates the state after a cluster's first entry.
     pub fn new(cluster: &str, now: u64) -> Self {
-        let mut mirror = Self { state: State::default(), now, requests: 0 };
+        let mut mirror = Self { state: State::default(), now, journal: None, requests: 0 };
         let operator = Secret::TokenHash([1; 32]);
         mirror.execute(Actor::System, Command::InitCluster { cluster: cluster.into(), operator });
         mirror
@@ -55,6 +57,9 @@ impl Mirror {
             job: None,
             command,
         };
+        if let Some(journal) = &mut self.journal {
+            journal.push(envelope.clone());
+        }
         execute(&mut self.state, &envelope)
     }
 
