@@ -109,7 +109,7 @@ impl Consensus {
 
 /// A random request ID with a timestamp.
 pub fn new_request_id(at: Tick) -> RequestId {
-    RequestId((u128::from(at.0) << 80) | u128::from(rand::random::<u64>()))
+    RequestId(u128::from(rand::random::<u64>())).remade_at(at)
 }
 
 async fn within(wait: Duration, proposal: impl Future<Output = Option<Proposed>>) -> Proposed {

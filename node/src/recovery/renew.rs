@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::command::{Actor, Command, Envelope};
 
+use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
 use bailiwick_storage::engine::Engine;
@@ -18,7 +19,6 @@ use openraft::storage::{
     RaftLogReader, RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine,
 };
 
-use crate::cluster::new_request_id;
 use crate::error::BoxError;
 use bailiwick_pdp::freshness::wall_clock;
 
@@ -76,7 +76,7 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
     let at = wall_clock().max(state.tick);
     let incarnation = at.0 / 1_000;
     let envelope = Envelope {
-        request_id: new_request_id(at),
+        request_id: RequestId(u128::from(rand::random::<u64>())).remade_at(at),
         actor: Actor::System,
         proposed_at: at,
         reads: Vec::new(),
