@@ -40,7 +40,12 @@ fn requests(seed: u64) -> Vec<Envelope> {
     for _ in 0..CHANGES {
         let now = year.mirror.now;
         match dice.below(50) {
-            0 => year.mirror.now -= 2 * STAMP_BACK_MS,
+            0 => {
+                // The first request after the clock goes back is refused as expired.
+                year.mirror.now -= 2 * STAMP_BACK_MS;
+                year.mirror.operate(Command::RetireNode { node: 9 });
+                year.mirror.now += 1_000;
+            }
             1 => drop(year.mirror.at(now + REQUEST_KEPT_MS)),
             _ => drop(year.mirror.at(now + 1_000)),
         }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::RequestId;
+
 use bailiwick_rpc::api::{
     At, AuditQuery, MemberChange, MemberChangeRequest, NodeStatus, PreviewRequest, SubmitReply,
     SubmitRequest, encode_command,
@@ -176,14 +176,14 @@ async fn a_preview_is_compared_with_a_change_that_is_not_applied_yet() {
     assert_eq!(summary(&settled(caller, &current).await), "committed");
 }
 
-/// Kills the followers, and creates the same store twice. On the leader's tip, the second request
+/// Kills the followers, and creates the same group twice. On the leader's tip, the second request
 /// is rejected because of the first. Returns the leader and both requests.
-async fn cut_off_with_two_entries(cluster: &Cluster, store: &str) -> (u64, [SubmitRequest; 2]) {
+async fn cut_off_with_two_entries(cluster: &Cluster, name: &str) -> (u64, [SubmitRequest; 2]) {
     cluster.equal().await;
     let leader = cluster.leader().await;
     let caller = &cluster.node(leader).caller;
-    let create = |id: RequestId| request(id, &seed::stores(ORG, [store]));
-    let (first, second) = (create(new_id()), create(new_id()));
+    let create = || request(new_id(), &seed::group(ORG, name, &[]));
+    let (first, second) = (create(), create());
     cluster.others(leader).iter().for_each(|node| node.process.kill());
     let (first_reply, second_reply) =
         while_in_flight(caller, first.clone(), async || caller.submit(second.clone()).await).await;
@@ -211,13 +211,13 @@ async fn a_leader_that_is_cut_off_answers_nothing_from_its_tip() {
     lead(&cluster, leader).await;
     let caller = &cluster.node(leader).caller;
     assert_eq!(summary(&settled(caller, &second).await), "committed");
-    assert_eq!(summary(&settled(caller, &first).await), "store_exists");
+    assert_eq!(summary(&settled(caller, &first).await), "name_taken");
 
     story.phase("it regains a quorum, and commits its entries");
     let (leader, [first, second]) = cut_off_with_two_entries(&cluster, "kept").await;
     let (caller, others) = (&cluster.node(leader).caller, cluster.others(leader));
     cluster.start_node(others[0].id).await;
-    assert_eq!(summary(&settled(caller, &second).await), "store_exists");
+    assert_eq!(summary(&settled(caller, &second).await), "name_taken");
     assert_eq!(summary(&settled(caller, &first).await), "committed");
     cluster.start_node(others[1].id).await;
     cluster.equal().await;

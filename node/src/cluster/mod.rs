@@ -55,7 +55,7 @@ pub(crate) use api::Counters;
 pub(crate) use api::{ClusterApi, Leader, PeerRequests, Write, WriteResult};
 pub(crate) use peer_api::PeerApi;
 pub(crate) use planner::preview_digest;
-pub(crate) use propose::new_request_id;
+use propose::new_request_id;
 pub(crate) use versions::build;
 pub(crate) use watchdog::Watchdog;
 

@@ -142,7 +142,9 @@ impl Log for RaftLog {
                 Err(fatal) => Err(fatal),
             };
             match reply_of(written) {
-                Ok(Some(Reply::Effects { costs, .. })) => Appended::Applied(costs),
+                Ok(Some(Reply::Effects { revision, costs })) => {
+                    Appended::Applied { revision, costs }
+                }
                 Ok(Some(Reply::Void { .. })) => Appended::Void,
                 Ok(Some(other)) => Appended::Unknown(format!("unexpected reply {other:?}")),
                 Ok(None) => Appended::Refused,

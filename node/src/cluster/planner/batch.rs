@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use bailiwick_policy::command::Envelope;
 use bailiwick_policy::effects::{EntryId, Position, Step};
 use bailiwick_policy::execute::execute_with;
-use bailiwick_policy::ids::Tick;
+use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::outcome::{Change, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::{ClusterEvent, Plan, plan};
 use bailiwick_policy::state::State;
@@ -27,18 +27,22 @@ const BATCH_REQUESTS_MAX: usize = 1_024;
 pub(super) enum Answer {
     /// The outcome of the step with this index.
     Step(usize, Outcome),
+    /// The cluster version was raised. Commands of version 1 may be ahead of the entry in the log,
+    /// so the revision is known only when the entry is applied.
+    Raised,
     /// The answer to a request that needed no step.
     Ready(Proposed),
 }
 
 impl Answer {
-    /// Completes the answer with the cost of each step in the entry.
-    pub(super) fn with_costs(self, costs: &[usize]) -> Proposed {
+    /// Completes the answer with the revision after the entry, and the cost of each step in it.
+    pub(super) fn complete(self, revision: Revision, costs: &[usize]) -> Proposed {
         match self {
             Self::Step(index, outcome) => {
                 let cost_bytes = costs.get(index).copied().unwrap_or_default();
                 Proposed::Applied { outcome, cost_bytes }
             }
+            Self::Raised => Proposed::Applied { outcome: committed(revision, true), cost_bytes: 0 },
             Self::Ready(proposed) => proposed,
         }
     }
@@ -141,8 +145,11 @@ impl Batch {
     pub(super) fn add_event(&mut self, event: &ClusterEvent) -> Answer {
         self.requests += 1;
         match event.step_once(&self.tip) {
-            Some(step) => self.add_step(step),
-            None => self.ready(false),
+            Some(step) => match self.add_step(step) {
+                Ok(index) => Answer::Step(index, committed(self.tip.revision, true)),
+                Err(error) => failed(&error.to_string()),
+            },
+            None => self.unchanged(),
         }
     }
 
@@ -154,16 +161,15 @@ impl Batch {
     ) -> Answer {
         self.requests += 1;
         if to <= self.tip.cluster_version {
-            return self.ready(false);
+            return self.unchanged();
         }
-        let answer = match event {
-            Some(event) => self.add_step(event.step(&self.tip)),
-            None => self.ready(true),
-        };
-        if !matches!(answer, Answer::Ready(Proposed::Failed(_))) {
-            self.tip.cluster_version = to;
+        if let Some(event) = event
+            && let Err(error) = self.add_step(event.step(&self.tip))
+        {
+            return failed(&error.to_string());
         }
-        answer
+        self.tip.cluster_version = to;
+        Answer::Raised
     }
 
     pub(super) fn finish(mut self) -> PlannedEntry {
@@ -194,14 +200,10 @@ impl Batch {
         Ok((Answer::Step(index, executed.outcome), executed.changes))
     }
 
-    fn add_step(&mut self, step: Step) -> Answer {
-        match self.push(step.clone()) {
-            Ok(index) => {
-                self.tip.apply_step(&step);
-                Answer::Step(index, self.committed(true))
-            }
-            Err(error) => failed(&error.to_string()),
-        }
+    fn add_step(&mut self, step: Step) -> Result<usize, StepError> {
+        let index = self.push(step.clone())?;
+        self.tip.apply_step(&step);
+        Ok(index)
     }
 
     fn push(&mut self, step: Step) -> Result<usize, StepError> {
@@ -219,13 +221,14 @@ impl Batch {
         }
     }
 
-    fn ready(&self, changed: bool) -> Answer {
-        Answer::Ready(Proposed::Applied { outcome: self.committed(changed), cost_bytes: 0 })
+    fn unchanged(&self) -> Answer {
+        let outcome = committed(self.tip.revision, false);
+        Answer::Ready(Proposed::Applied { outcome, cost_bytes: 0 })
     }
+}
 
-    fn committed(&self, changed: bool) -> Outcome {
-        Outcome::Committed { revision: self.tip.revision, changed, warnings: Vec::new() }
-    }
+fn committed(revision: Revision, changed: bool) -> Outcome {
+    Outcome::Committed { revision, changed, warnings: Vec::new() }
 }
 
 fn failed(cause: &str) -> Answer {

@@ -20,6 +20,7 @@ use std::sync::Arc;
 use bailiwick_pdp::admission::Permit;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::command::Envelope;
+use bailiwick_policy::ids::Revision;
 use bailiwick_policy::plan::ClusterEvent;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
@@ -44,8 +45,9 @@ pub trait Log: Send + 'static {
 /// What became of a log entry.
 #[derive(Clone, Debug)]
 pub enum Appended {
-    /// The entry was applied, with this cost in bytes for each step.
-    Applied(Vec<usize>),
+    /// The entry was applied. `costs` has the cost in bytes of each step, and `revision` is the
+    /// revision after the last one.
+    Applied { revision: Revision, costs: Vec<usize> },
     /// The entry was committed, but is void.
     Void,
     /// Raft did not accept the entry.

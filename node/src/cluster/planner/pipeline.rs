@@ -223,14 +223,16 @@ impl<L: Log> Pipeline<L> {
     fn settle(&mut self, id: EntryId, answers: Answers, appended: Appended) {
         if let Some(position) = self.tip_entries.iter().position(|(entry, _)| *entry == id) {
             self.tip_entries.remove(position);
-            if self.tip_entries.is_empty() || !matches!(appended, Appended::Applied(_)) {
+            if self.tip_entries.is_empty() || !matches!(appended, Appended::Applied { .. }) {
                 self.drop_tip();
             }
         }
         let answers = answers.into_iter();
         match appended {
-            Appended::Applied(costs) => {
-                answers.for_each(|(pending, answer)| pending.answer(answer.with_costs(&costs)));
+            Appended::Applied { revision, costs } => {
+                for (pending, answer) in answers {
+                    pending.answer(answer.complete(revision, &costs));
+                }
             }
             Appended::Void => {
                 answers.rev().for_each(|(pending, _)| self.waiting.push_front(pending));

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use bailiwick_policy::command::{Actor, Command, Field, PutMode, StoreRow, TillRow};
+use bailiwick_policy::command::{Actor, Command, EndpointRow, Field, PutMode, StoreRow, TillRow};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::object::Secret;
@@ -145,9 +145,8 @@ impl Fixture {
             let before = inner.state.last_entry;
             offline::replay(&mut inner.state, &payload).unwrap();
             let is_applied = inner.state.last_entry != before;
-            result
-                .send(if is_applied { Appended::Applied(vec![]) } else { Appended::Void })
-                .unwrap();
+            let applied = Appended::Applied { revision: inner.state.revision, costs: Vec::new() };
+            result.send(if is_applied { applied } else { Appended::Void }).unwrap();
             is_applied
         };
         sleep(MS).await;
@@ -295,6 +294,10 @@ async fn a_preview_is_compared_with_the_changes_in_flight() {
     execute(&mut state, &envelope(create_store("acme", "a")));
     execute(&mut state, &envelope(create_group("Empty")));
     execute(&mut state, &envelope(create_till("t1")));
+    let endpoint =
+        EndpointRow { resource: Field::To(parse("Tasks")), ..EndpointRow::new("GET", "/tasks") };
+    let (org, mode, rows) = (parse("acme"), PutMode::Import, vec![endpoint]);
+    execute(&mut state, &envelope(Command::PutEndpoints { org, mode, rows }));
     let command = set_default("acme", "Empty");
     let expected = digest(&state, &command);
     with_planner(state, async |fixture| {
@@ -310,12 +313,12 @@ async fn a_preview_is_compared_with_the_changes_in_flight() {
         let matching = fixture.submit(current.clone(), Some(expected.clone()));
         sleep(MS).await;
         fixture.commit_all().await;
-        assert_eq!(answer(matching).await, "revision 10");
+        assert_eq!(answer(matching).await, "revision 11");
 
         let retry = fixture.submit(current, Some(expected));
         sleep(MS).await;
         fixture.commit_all().await;
-        assert_eq!(answer(retry).await, "revision 10", "a retry is not compared again");
+        assert_eq!(answer(retry).await, "revision 11", "a retry is not compared again");
     })
     .await;
 }
@@ -413,16 +416,19 @@ async fn the_upgrade_and_membership_changes_are_audited_once() {
             description: description.into(),
             reason: None,
         };
-        for _ in 0..2 {
+        let upgrades = [0, 1].map(|_| {
             let event = Some(event("upgrade"));
-            fixture.request(Request::RaiseVersion { to: ClusterVersion::V2, event });
-        }
+            fixture.request(Request::RaiseVersion { to: ClusterVersion::V2, event })
+        });
         sleep(MS).await;
         // A command of version 1 is ahead of the upgrade in the log.
         fixture.commit_elsewhere(create_store("acme", "a"));
         fixture.commit_all().await;
         let state = fixture.log.applied();
         assert_eq!((state.cluster_version, state.revision.0), (ClusterVersion::V2, 7));
+        for upgrade in upgrades {
+            assert_eq!(answer(upgrade).await, "revision 7");
+        }
 
         let added = event("add node 4");
         for _ in 0..2 {
@@ -449,7 +455,7 @@ fn plan_between(middle: impl FnOnce(&mut Batch, &Envelope) -> Answer) -> (String
     offline::replay(&mut state, &entry.payload).unwrap();
     assert_eq!(format!("{state:?}"), format!("{:?}", entry.tip.unwrap()));
     assert_eq!(state.orgs["acme"].stores.len(), 2);
-    (summary(&answer.with_costs(&[])), state)
+    (summary(&answer.complete(state.revision, &[])), state)
 }
 
 #[test]

@@ -20,9 +20,10 @@ use tracing::info;
 use super::plan::plan;
 use super::{is_unknown_topic, report};
 use crate::cluster::clock::Clock;
-use crate::cluster::consensus::{Consensus, Proposed};
+use crate::cluster::consensus::Consensus;
 use crate::cluster::membership::Membership;
 use crate::cluster::peers::{PeerError, Purpose};
+use crate::cluster::propose::Proposed;
 use crate::cluster::{Cluster, wire};
 
 /// The topic on which nodes forward an upgrade to the leader.
