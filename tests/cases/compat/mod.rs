@@ -16,8 +16,9 @@ mod program_4a0de200;
 
 use std::collections::BTreeSet;
 
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_tests::compat::{
-    FIRST_RELEASE, Programs, Release, Sandbox, commands, data, http, options, requests,
+    FIRST_RELEASE, Programs, Release, Sandbox, commands, data, formats, http, options, requests,
 };
 use bailiwick_tests::harness::Cluster;
 use clap::CommandFactory;
@@ -112,6 +113,14 @@ async fn a_backup_is_restored() {
     let _turn = Cluster::turn().await;
     for release in later_releases() {
         data::check_backup(&release, &programs()).await;
+    }
+}
+
+#[tokio::test]
+async fn the_data_of_every_later_cluster_version_opens() {
+    let _turn = Cluster::turn().await;
+    for version in ClusterVersion::V2.0..=VersionRange::SUPPORTED.max.0 {
+        formats::check(ClusterVersion(version), &programs()).await;
     }
 }
 

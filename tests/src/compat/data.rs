@@ -24,6 +24,8 @@ pub const BACKUP: &str = "backup.tar.gz";
 /// The transcript of reads that have the same answers on all three.
 const QUERIES: &str = "queries.txt";
 const EXPECTED: &str = "data.json";
+/// The files that the checks of this module read.
+pub const FILES: [&str; 5] = [STOPPED, KILLED, BACKUP, QUERIES, EXPECTED];
 const DATA: &str = "data-1";
 const BACKUP_FILE: &str = "cluster.backup";
 

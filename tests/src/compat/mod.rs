@@ -7,12 +7,14 @@
 //! - `transcript` is the file format, and `shape` masks and compares values.
 //! - `sandbox` is a temporary directory with certificates, configuration files and nodes.
 //! - `commands`, `options`, `requests`, `http` and `data` check one interface each.
+//! - `formats` opens the data of each cluster version.
 //! - `proxy` records the RPC traffic between a client and a node.
 //! - `mixed` runs every command on a cluster of old and new nodes.
 //! - `rolling` upgrades a cluster behind nginx, under load.
 
 pub mod commands;
 pub mod data;
+pub mod formats;
 pub mod http;
 pub mod mixed;
 pub mod options;
