@@ -190,8 +190,7 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
     let story =
         Story::begin("faults::a_change_that_no_message_holds_is_refused_before_it_is_logged");
     story.phase("establish");
-    // Only cluster version 1 logs commands.
-    let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
+    let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
     story.phase("2 MB on the wire that are 11 in the log");

@@ -95,10 +95,8 @@ async fn an_org_at_full_speed_stops_no_other() {
     let id = new_id();
     let no_undo = submit(id, Command::Revert { of: Revision(1), changes: parts }).await;
     assert!(matches!(no_undo, Ok(SubmitReply::Rejected(_))), "{no_undo:?}");
-    assert!(
-        matches!(owner_of_hostile.outcome(id).await, Ok(OutcomeReply::NotApplied)),
-        "it isn't in the log"
-    );
+    let outcome = owner_of_hostile.outcome(id).await;
+    assert!(matches!(outcome, Ok(OutcomeReply::Known(SubmitReply::Rejected(_)))), "{outcome:?}");
 
     story.phase("beside an org that does what it can");
     let spared = cluster.others(cluster.leader().await)[0].id;

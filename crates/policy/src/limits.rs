@@ -197,8 +197,14 @@ pub const PROPOSAL_MS_MAX: u64 = 30 * DAY_MS;
 
 /// Maximum number of pending proposals per organisation.
 ///
-/// Each one can be as large as a command.
+/// Each one stores a command, and the objects that it changes.
 pub const PROPOSALS_MAX: usize = 200;
+
+/// Maximum number of places and user groups that the users and user groups in one proposal refer
+/// to, counted before and after the change.
+///
+/// Keeps a pending proposal about as small as the largest command.
+pub const PROPOSAL_PLACES_MAX: usize = 200_000;
 
 /// Maximum number of pending proposals per user. Owners are exempt.
 pub const PROPOSALS_OF_ONE_MAX: usize = 50;

@@ -13,7 +13,7 @@ use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, SubmitReply, SubmitRequest, decode_command};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 use bailiwick_rpc::peer::ForwardRequest;
-use bailiwick_storage::Room;
+use bailiwick_storage::{Room, encode_envelope};
 
 use super::clock::Clock;
 use super::consensus::Consensus;
@@ -154,7 +154,12 @@ impl Writer {
         if self.consensus.cluster_version() == ClusterVersion::V1 {
             return self.log_command(write, envelope, bytes_max).await;
         }
-        ensure_size(write.size, bytes_max)?;
+        if write.size > SMALL_COMMAND_BYTES {
+            // The limit applies to the usual encoding. A client can send a far more compact one.
+            let measured = envelope.clone();
+            let bytes = self.pool.run_for_write(move || encode_envelope(&measured).len()).await?;
+            ensure_size(bytes, bytes_max)?;
+        }
         let expect = write.request.expect.as_deref().map(Arc::from);
         let request = Request::Command { envelope, expect };
         Ok(self.consensus.plan(request, write.time_left()?, write.permit).await)

@@ -45,7 +45,8 @@ pub struct Position {
 pub struct Step {
     /// Replicated time after the step. Even a refused request moves it.
     pub tick: Tick,
-    /// The new [`State::requests_floor`], or `None` to keep it.
+    /// The new [`State::requests_floor`]. A step without one may follow commands that its planner
+    /// has not seen, so it keeps the floor, and cannot move time backwards.
     pub requests_floor: Option<RequestId>,
     /// The audit entry, if the step creates a revision.
     pub audit: Option<AuditHeader>,
@@ -115,8 +116,10 @@ impl State {
     /// Applies a step. The audit entry gets the previous objects from this state, not from the
     /// leader, so that a node whose objects differ produces a different history hash.
     pub fn apply_step(&mut self, step: &Step) -> AppliedStep {
-        self.tick = step.tick;
-        self.requests_floor = step.requests_floor.unwrap_or(self.requests_floor);
+        match step.requests_floor {
+            Some(floor) => (self.tick, self.requests_floor) = (step.tick, floor),
+            None => self.tick = self.tick.max(step.tick),
+        }
         let row = step.audit.clone().map(|header| self.apply_writes(header, &step.writes));
         // This comes after the writes, which may create the actor's credential.
         if let Some((id, recorded)) = &step.recorded {

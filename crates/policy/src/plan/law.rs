@@ -30,19 +30,25 @@ pub(super) struct Transition<'a> {
     pub(super) new: &'a OrgState,
 }
 
-/// Rejects a plan if the state after it would break a rule.
-pub(super) fn check(before: &State, after: &State, changes: &[Change]) -> Result<(), Rejection> {
-    // The platform's catalogue renews the built-in groups of every org, and was checked as a whole.
-    if changes.iter().any(|change| matches!(change.after, Some(Object::Platform(_)))) {
-        return Ok(());
-    }
+/// Counts the places and user groups that both sides of some changes refer to. These make up most
+/// of the size of a large change.
+pub(super) fn places_rewritten(changes: &[Change]) -> usize {
     let objects = changes.iter().flat_map(|change| change.before.iter().chain(&change.after));
     let named = |object: &Object| match object {
         Object::User(user) => user.more().places_named() + user.more().groups.len(),
         Object::UserGroup(group) => group.places_named(),
         _names_none => 0,
     };
-    let places: usize = objects.map(named).sum();
+    objects.map(named).sum()
+}
+
+/// Rejects a plan if the state after it would break a rule.
+pub(super) fn check(before: &State, after: &State, changes: &[Change]) -> Result<(), Rejection> {
+    // The platform's catalogue renews the built-in groups of every org, and was checked as a whole.
+    if changes.iter().any(|change| matches!(change.after, Some(Object::Platform(_)))) {
+        return Ok(());
+    }
+    let places = places_rewritten(changes);
     if places > PLACES_REWRITTEN_MAX {
         let message = format!(
             "the affected users and user groups refer to {places} places and user groups in \

@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::draft::Draft;
+use super::law::places_rewritten;
+use crate::limits::PROPOSAL_PLACES_MAX;
 use crate::model::command::{Command, PutMode, Verb};
 use crate::model::ids::{ObjectId, OrgCode, StoreCode};
 use crate::model::object::{Meta, Object, Proposal, Settings};
@@ -24,13 +26,25 @@ use merge::{Conflict, Versions};
 type Patch<'a> = BTreeMap<ObjectId, &'a Change>;
 
 /// Adds the planned changes to a new proposal, if its approval will need them.
-pub(super) fn attach(state: &State, proposal: Proposal, mut changes: Vec<Change>) -> Proposal {
+pub(super) fn attach(
+    state: &State,
+    proposal: Proposal,
+    mut changes: Vec<Change>,
+) -> Result<Proposal, Rejection> {
     if state.cluster_version < ClusterVersion::V2 || edit_of(&proposal.command) == Edit::Exact {
-        return proposal;
+        return Ok(proposal);
+    }
+    let places = places_rewritten(&changes);
+    if places > PROPOSAL_PLACES_MAX {
+        let message = format!(
+            "the affected users and user groups refer to {places} places and user groups in \
+             total, but the maximum for a proposal is {PROPOSAL_PLACES_MAX}: propose fewer at once"
+        );
+        return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     // The approval derives revoked invitations again, from the merged result.
     changes.retain(|change| !matches!(change.id(), Some(ObjectId::Credential(_))));
-    proposal.with_patch(changes)
+    Ok(proposal.with_patch(changes))
 }
 
 /// Reduces the draft of a proposal's command to what the proposal was meant to change.

@@ -238,7 +238,7 @@ pub(super) fn propose(
         command: Arc::new(command.clone()),
         meta: draft.new_meta(),
     };
-    let proposal = patch::attach(draft.state, proposal, plan.changes);
+    let proposal = patch::attach(draft.state, proposal, plan.changes)?;
     draft.put(Object::Proposal(Arc::new(proposal)));
     Ok(())
 }

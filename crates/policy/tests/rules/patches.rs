@@ -3,6 +3,7 @@
 use bailiwick_policy::access::{Class, Grant, Narrow};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
+use bailiwick_policy::limits::PROPOSAL_PLACES_MAX;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Change, RejectionCode};
 use bailiwick_policy::place::Bounds;
@@ -192,6 +193,41 @@ fn replaced_assignments_are_merged_by_place() {
         care(&["store:north-1"]),
         care(&["store:north-1", "store:south-1"]),
     );
+}
+
+#[test]
+fn narrowing_a_revoked_place_restores_no_part_of_it() {
+    let care = |at: &[&str]| assign("sam", Verb::Set, &[("care", at)]);
+    let revoke = assign("sam", Verb::Remove, &[("care", &[])]);
+    assert_conflicts(&[care(&["zone:North"])], care(&["store:north-1"]), revoke);
+
+    let at = |places: &[&str]| edit_user(user_row("sam", places));
+    assert_conflicts(&[at(&["org"])], at(&["zone:North"]), at(&["store:south-1"]));
+}
+
+#[test]
+fn a_merge_leaves_no_user_without_a_place() {
+    let at = |places: &[&str]| edit_user(user_row("sam", places));
+    let setup = [at(&["zone:North", "zone:South"])];
+    assert_conflicts(&setup, at(&["zone:North"]), at(&["zone:South"]));
+}
+
+#[test]
+fn the_size_of_a_patch_is_bounded() {
+    let mut world = world_at(ClusterVersion::V2);
+    let codes: Vec<String> = (0..1_000).map(|n| format!("s{n}")).collect();
+    world.ok(stores(&codes.iter().map(String::as_str).collect::<Vec<_>>()));
+    let places: Vec<String> = codes.iter().map(|code| format!("store:{code}")).collect();
+    let places: Vec<&str> = places.iter().map(String::as_str).collect();
+    let users: Vec<String> = (0..=PROPOSAL_PLACES_MAX / 2_000).map(|n| format!("u{n}")).collect();
+    let put = |mode, rows| Command::PutUsers { org: id("acme"), mode, rows };
+    world.ok(put(PutMode::Create, users.iter().map(|user| user_row(user, &places)).collect()));
+    let rename = |users: &[String]| {
+        let row = |user: &String| UserRow { name: Some(id("Renamed")), ..UserRow::new(id(user)) };
+        propose(put(PutMode::Edit, users.iter().map(row).collect()))
+    };
+    assert_eq!(world.rejection_as(by("acme-ann"), rename(&users)).code, RejectionCode::TooMany);
+    assert!(world.ok_as(by("acme-ann"), rename(&users[1..])).changed);
 }
 
 #[test]

@@ -421,11 +421,13 @@ async fn the_upgrade_and_membership_changes_are_audited_once() {
             fixture.request(Request::RaiseVersion { to: ClusterVersion::V2, event })
         });
         sleep(MS).await;
-        // A command of version 1 is ahead of the upgrade in the log.
+        // A command of version 1, with a later timestamp, is ahead of the upgrade in the log.
         fixture.commit_elsewhere(create_store("acme", "a"));
+        fixture.log.0.lock().state.tick.0 += 1;
         fixture.commit_all().await;
         let state = fixture.log.applied();
         assert_eq!((state.cluster_version, state.revision.0), (ClusterVersion::V2, 7));
+        assert_eq!(state.tick.0, NOW.0 + 1);
         for upgrade in upgrades {
             assert_eq!(answer(upgrade).await, "revision 7");
         }

@@ -114,8 +114,16 @@ const KEYS: &[Binding] = &[
     )
     .when(|model| {
         can_change(model)?;
-        let available = report(model).and_then(VersionReport::available_upgrade);
-        available.map(|_| ()).ok_or("no upgrade is available")
+        let report = report(model).ok_or("the nodes have not reported their builds")?;
+        if report.available_upgrade().is_some() {
+            Ok(())
+        } else if report.nodes.iter().any(|node| node.build.is_none()) {
+            Err("every member must be reachable")
+        } else if report.newest() > report.common_max() {
+            Err("install the new build on every node first")
+        } else {
+            Err("the cluster is at the newest version")
+        }
     }),
 ];
 

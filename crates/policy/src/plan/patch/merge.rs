@@ -265,6 +265,7 @@ fn narrowing(versions: Versions<Option<&Narrow>>) -> Result<Option<Narrow>, Conf
 fn user(users: Versions<&User>) -> Result<User, Conflict> {
     let more = users.map(User::more);
     let profile = more.map(|it| &it.profile);
+    check_replaced_places(more.map(|it| it.places.iter().collect()))?;
     let more = UserMore {
         email: more.value(|it| &it.email),
         audience: more.value(|it| &it.audience),
@@ -282,13 +283,35 @@ fn user(users: Versions<&User>) -> Result<User, Conflict> {
         },
     };
     let (name, user_type) = (users.value(|it| &it.name), users.value(|it| &it.user_type));
+    // Each side may have removed other places. No command leaves a user without any.
+    if more.places.is_empty() && user_type != UserType::Owner {
+        return Err(Conflict);
+    }
     Ok(User { name, user_type, ..users.current.with_more(more) })
+}
+
+/// Fails if the proposal replaces a place that has been removed since. Places contain each other, so
+/// the replacement may be a part of what was revoked.
+fn check_replaced_places(places: Versions<BTreeSet<&Place>>) -> Result<(), Conflict> {
+    let Versions { base, wanted, current } = places;
+    let adds = wanted.difference(&base).any(|place| !current.contains(place));
+    let replaces_removed = base.difference(&wanted).any(|place| !current.contains(place));
+    if adds && replaces_removed { Err(Conflict) } else { Ok(()) }
 }
 
 /// Merges a user's permission sets, each at each place separately.
 fn set_grants(versions: Versions<&Vec<SetGrant>>) -> Result<Vec<SetGrant>, Conflict> {
     if versions.base == versions.wanted {
         return Ok(versions.current.clone());
+    }
+    for set in versions.wanted.iter().map(|grant| &grant.set).collect::<BTreeSet<_>>() {
+        check_replaced_places(versions.map(|grants| {
+            grants
+                .iter()
+                .filter(|grant| grant.set == *set)
+                .flat_map(|grant| &grant.places)
+                .collect()
+        }))?;
     }
     let periods = versions.map(|grants| {
         let mut periods: BTreeMap<(&SetId, &Place), BTreeSet<Bounds>> = BTreeMap::new();
