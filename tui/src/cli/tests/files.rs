@@ -311,7 +311,7 @@ fn a_fault_of_a_file_is_told_with_its_place_and_nothing_is_applied() {
     let file = path(&fake, "acme.yaml");
     for (text, told) in [
         ("zonez:\n  a: {name: A}\n", "zonez"),
-        ("stores:\n  North: {name: N}\n", "no store code"),
+        ("stores:\n  North: {name: N}\n", "invalid store code"),
         (
             "endpoints:\n  GET: {}\n",
             "endpoints.GET: expected a method, a space and a path template",

@@ -72,8 +72,9 @@ fn replication(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<
         ("staleness", format!("{stale} (limit {bound})")),
         ("applied", format!("{}, {} behind", count(node.applied), count(lag(status, node)))),
         ("log", format!("{} last, {} committed", count(node.last_log), count(node.committed))),
-        ("read index", micros(node.read_index_us)),
+        ("persisted", count(node.persisted)),
         ("snapshot", format!("{}, purged to {}", count(node.snapshot), count(node.purged))),
+        ("read index", micros(node.read_index_us)),
         ("members", members.collect::<Vec<_>>().join(", ")),
         ("history", node.history_hash.chars().take(16).collect()),
     ]
@@ -88,10 +89,7 @@ fn process(model: &Model, node: &NodeStatus) -> Vec<Fact> {
     vec![
         ("checks", checks),
         ("writes", writes),
-        (
-            "disk",
-            format!("{} free, persisted {}", bytes(node.disk_free_bytes), count(node.persisted)),
-        ),
+        ("disk free", bytes(node.disk_free_bytes)),
         ("memory", bytes(node.resident_bytes)),
         (
             "build",
