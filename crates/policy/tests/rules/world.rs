@@ -127,7 +127,8 @@ impl World {
         let mut follower = self.state.clone();
         let executed = execute(&mut self.state, envelope);
         let mut step = executed.step(&self.state);
-        step.writes = rmp_serde::from_slice(&rmp_serde::to_vec(&step.writes).unwrap()).unwrap();
+        let encoded = rmp_serde::to_vec(&step.writes).expect("writes can be encoded");
+        step.writes = rmp_serde::from_slice(&encoded).expect("writes can be decoded");
         assert_eq!(follower.apply_step(&step).row, executed.row);
         let counters = |state: &State| (state.revision, state.tick, state.requests_floor);
         assert_eq!(counters(&follower), counters(&self.state));
