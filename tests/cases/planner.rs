@@ -224,6 +224,25 @@ async fn a_leader_that_is_cut_off_answers_nothing_from_its_tip() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_forced_new_cluster_is_planned_behind_the_uncommitted_entries() {
+    let _story =
+        Story::begin("planner::a_forced_new_cluster_is_planned_behind_the_uncommitted_entries");
+    let cluster = Cluster::start(default_settings()).await;
+    let base = seed::retailer(&cluster.node(1).caller, ORG, 4).await;
+    let (survivor, [first, second]) = cut_off_with_two_entries(&cluster, "kept").await;
+    cluster.node(survivor).process.kill();
+
+    let config = cluster.config(survivor).display().to_string();
+    cluster.node_cli().expect(0, &["force-new-cluster", "--config", &config, "--confirm", "tests"]);
+    cluster.start_node(survivor).await;
+    cluster.fresh_node(survivor).await;
+    let caller = &cluster.node(survivor).caller;
+    assert_eq!(caller.status(false).await.expect("a status").revision.0, base.0 + 2);
+    assert_eq!(summary(&settled(caller, &second).await), "name_taken");
+    assert_eq!(summary(&settled(caller, &first).await), "committed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn membership_changes_are_in_the_audit_log() {
     let _story = Story::begin("planner::membership_changes_are_in_the_audit_log");
     let mut cluster = Cluster::start(settings()).await;

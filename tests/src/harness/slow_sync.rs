@@ -58,7 +58,7 @@ fn compile(library: &Path) {
     let source = library.with_extension("c");
     fs::write(&source, include_str!("slow_sync.c")).expect("the source is written");
     let mut cc = Command::new("cc");
-    cc.args(["-shared", "-fPIC", "-o"]).arg(library).arg(&source);
+    cc.args(["-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o"]).arg(library).arg(&source);
     let output = cc.output().expect("slow disks need a C compiler named `cc`");
     assert!(output.status.success(), "{cc:?}: {}", String::from_utf8_lossy(&output.stderr));
 }
