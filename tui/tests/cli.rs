@@ -50,18 +50,52 @@ fn the_console_wants_a_terminal() {
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
 }
 
+/// Returns the candidates that bash offers for the last word of a command line.
+fn complete_in_bash(words: &[&str]) -> Vec<String> {
+    let press_tab = r#"
+        eval "$(bailiwick completions bash)"
+        [[ $(complete -p bailiwick) =~ -F\ ([^ ]+) ]]
+        COMP_WORDS=(bailiwick "$@") COMP_CWORD=$#
+        "${BASH_REMATCH[1]}" bailiwick "${COMP_WORDS[-1]}"
+        printf '%s\n' "${COMPREPLY[@]}""#;
+    let binary = std::path::Path::new(env!("CARGO_BIN_EXE_bailiwick"));
+    let dir = binary.parent().expect("a directory").display();
+    let output = Command::new("bash")
+        .args(["-c", press_tab, "bash"])
+        .args(words)
+        .env("PATH", format!("{dir}:/usr/bin:/bin"))
+        .output()
+        .expect("bash runs");
+    assert!(output.status.success(), "{}", text(&output.stderr));
+    text(&output.stdout).lines().map(str::to_owned).collect()
+}
+
 #[test]
-fn completions_are_a_script_that_knows_the_subcommands() {
-    for shell in ["bash", "zsh", "fish"] {
+fn bash_completes_subcommands_flags_and_values() {
+    assert_eq!(complete_in_bash(&["--dev", "alloc"]), ["allocate"]);
+    assert_eq!(complete_in_bash(&["preview", "access-group", "cre"]), ["create"]);
+    assert_eq!(complete_in_bash(&["user", "list", "--prof"]), ["--profile"]);
+    assert_eq!(complete_in_bash(&["completions", "z"]), ["zsh"]);
+}
+
+#[test]
+fn completion_scripts_are_small() {
+    for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let output = bailiwick(&["completions", shell]);
-        let script = text(&output.stdout);
-        assert!(
-            output.status.success()
-                && script.contains("allocate")
-                && script.contains("access-group"),
-            "{shell}"
-        );
+        assert!(output.status.success(), "{shell}: {}", text(&output.stderr));
+        assert!((1..4096).contains(&output.stdout.len()), "{shell}: {}", output.stdout.len());
     }
+}
+
+#[test]
+fn man_pages_cover_the_subcommands_once() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let output = bailiwick(&["man", dir.path().to_str().expect("UTF-8")]);
+    assert!(output.status.success(), "{}", text(&output.stderr));
+    for page in ["bailiwick.1", "bailiwick-preview.1", "bailiwick-user-create.1"] {
+        assert!(dir.path().join(page).is_file(), "{page}");
+    }
+    assert!(!dir.path().join("bailiwick-preview-user.1").exists());
 }
 
 #[test]

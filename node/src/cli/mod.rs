@@ -1,5 +1,5 @@
-//! The node's command line: `serve`, `dev`, `certs`, `operator`, `backup`, `force-new-cluster` and
-//! `audit verify`.
+//! The node's command line: `serve`, `dev`, `certs`, `operator`, `backup`, `force-new-cluster`,
+//! `audit verify`, `completions` and `man`.
 
 mod backup;
 mod certs;
@@ -12,8 +12,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::LazyLock;
 
+use bailiwick_help::completion::{self, Shell};
+use bailiwick_help::man;
 use bailiwick_storage::Fault;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::config::{Config, Overrides};
 use crate::error::BoxError;
@@ -113,6 +115,20 @@ Examples:
     /// Inspect the audit log of a stopped node
     #[command(subcommand, arg_required_else_help = true)]
     Audit(AuditVerb),
+    /// Generate a shell completion script
+    #[command(after_help = "\
+Example:
+  bailiwick-node completions bash > /etc/bash_completion.d/bailiwick-node")]
+    Completions {
+        /// Shell to generate the script for
+        shell: Shell,
+    },
+    /// Generate the man pages
+    #[command(after_help = "Example:\n  bailiwick-node man /usr/local/share/man/man1")]
+    Man {
+        /// Directory to write the pages to
+        dir: PathBuf,
+    },
 }
 
 #[derive(Subcommand)]
@@ -129,6 +145,7 @@ enum AuditVerb {
 
 /// Parses the command line, runs the subcommand, and reports any error.
 pub fn main() -> ExitCode {
+    completion::serve_request(Cli::command);
     let cli = Cli::parse();
     let filter = match tracing_subscriber::EnvFilter::try_new(&cli.log) {
         Ok(filter) => filter,
@@ -160,6 +177,10 @@ pub fn main() -> ExitCode {
         Verb::Audit(AuditVerb::Verify { data }) => {
             verify::verify(&data).map(|output| println!("{output}"))
         }
+        Verb::Completions { shell } => completion::script(shell, "bailiwick-node")
+            .and_then(|script| std::io::stdout().write_all(&script))
+            .map_err(BoxError::from),
+        Verb::Man { dir } => man::write_pages(Cli::command(), &[], &dir).map_err(BoxError::from),
     };
     let code = match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -22,12 +22,13 @@ mod reports;
 mod scopes;
 mod users;
 
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
+use bailiwick_help::completion::Shell;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::Build;
 use clap::Parser;
-use clap_complete::Shell;
 
 pub use self::applications::*;
 pub use self::assign::*;
@@ -119,6 +120,12 @@ Examples:
     Completions {
         /// Shell to generate the script for
         shell: Shell,
+    },
+    /// Generate the man pages
+    #[command(after_help = "Example:\n  bailiwick man /usr/local/share/man/man1")]
+    Man {
+        /// Directory to write the pages to
+        dir: PathBuf,
     },
 }
 

@@ -10,6 +10,7 @@ use bailiwick_admin::results::error::Failure;
 use bailiwick_client::home::{Lookup, environment};
 use bailiwick_client::profile::Profiles;
 use bailiwick_client::{Client, Credential};
+use bailiwick_help::{completion, man};
 use bailiwick_rpc::renewal::Expiry;
 use bailiwick_rpc::token::Token;
 use clap::error::ErrorKind;
@@ -42,6 +43,7 @@ const COLUMNS: usize = 80;
 
 /// Parses the arguments, runs the command, and reports errors.
 pub fn main() -> ExitCode {
+    completion::serve_request(Cli::command);
     // Arguments that can't be parsed end the program here, with code 2; `--help` and `--version` with 0.
     let cli = Cli::try_parse().unwrap_or_else(|error| refuse(&error));
     let (mut stdout, mut stderr) = (std::io::stdout().lock(), std::io::stderr());
@@ -58,11 +60,13 @@ pub fn main() -> ExitCode {
     };
     let ended = match &cli.verb {
         None | Some(Verb::Tour) => console_of(&cli, &mut out),
-        Some(Verb::Completions { shell }) => {
-            let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Cli::command(), "bailiwick", &mut script);
-            out.raw(&script).map(|()| Exit::Done)
-        }
+        Some(Verb::Completions { shell }) => completion::script(*shell, "bailiwick")
+            .map_err(CliError::from)
+            .and_then(|script| out.raw(&script))
+            .map(|()| Exit::Done),
+        Some(Verb::Man { dir }) => man::write_pages(Cli::command(), &["preview", "propose"], dir)
+            .map(|()| Exit::Done)
+            .map_err(|error| CliError::Local(error.to_string())),
         // Looks through a file: no cluster is needed.
         Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all }))) => {
             lint::file(verb, *all).and_then(|report| out.report(&report))
@@ -168,7 +172,7 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
             Verb::Subcommand(subcommand) => run::subcommand(&context, subcommand, out).await,
             Verb::Preview { subcommand } => run::preview(&context, subcommand, out).await,
             Verb::Propose(args) => run::propose(&context, args, out).await,
-            Verb::Completions { .. } | Verb::Tour => Ok(Exit::Done),
+            Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour => Ok(Exit::Done),
         }
     })
 }

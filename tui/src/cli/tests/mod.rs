@@ -173,7 +173,7 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
                 run::preview(&context, subcommand, &mut out).await
             }
             Some(Verb::Propose(args)) => run::propose(&context, args, &mut out).await,
-            Some(Verb::Completions { .. } | Verb::Tour) | None => Ok(Exit::Done),
+            Some(Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour) | None => Ok(Exit::Done),
         }
     });
     let exit = ended.unwrap_or_else(|trouble| start::report_error(&trouble, &mut out));
