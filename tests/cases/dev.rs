@@ -23,6 +23,9 @@ impl Dev {
         command
             .env_remove("BAILIWICK_DEV_STATE")
             .env("XDG_STATE_HOME", state)
+            // The settings of a real node on the same host must not reach the dev nodes.
+            .env("BAILIWICK_DATA", state.join("production"))
+            .env("BAILIWICK_WEB_LISTEN", "127.0.0.1:17420")
             .args(["dev", "--no-demo", "--base-port", "17400"])
             .stdout(Stdio::piped())
             .stderr(Stdio::null());
@@ -61,6 +64,7 @@ async fn what_is_missing_of_a_dev_cluster_comes_back() {
     let folder = tempfile::tempdir().expect("a folder");
     let dev = Dev::start(folder.path());
     let before = nodes(folder.path());
+    assert!(!folder.path().join("production").exists(), "a dev node used BAILIWICK_DATA");
 
     story.phase("a node is killed, and asked for again");
     signal(pid(&before[1]), libc::SIGKILL);

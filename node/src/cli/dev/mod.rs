@@ -3,8 +3,10 @@
 
 pub mod calls;
 pub mod demo;
+mod state;
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -14,13 +16,13 @@ use std::time::{Duration, Instant};
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::tls::KeyFiles;
 use rustix::process::{Pid, Signal, kill_process};
-use serde::{Deserialize, Serialize};
 use tokio::signal::unix::{Signal as Signals, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 use tracing::{info, warn};
 
 use crate::config::{Config, InitialMember, RaftTiming, Shares, Tls};
 use crate::error::BoxError;
+use state::{DevFile, DevNode, DevOperator};
 
 /// The name of the cluster that `dev` runs.
 const CLUSTER: &str = "dev";
@@ -53,34 +55,6 @@ pub struct Options {
     no_traffic: bool,
 }
 
-/// The contents of `dev.json`, which `bailiwick --dev` reads.
-#[derive(Debug, Serialize, Deserialize)]
-struct DevFile {
-    cluster: String,
-    org: String,
-    ca: PathBuf,
-    pid: u32,
-    nodes: Vec<DevNode>,
-    operator: DevOperator,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct DevNode {
-    id: u64,
-    client: String,
-    peer: String,
-    /// The HTTP and gRPC address for gateways and monitoring.
-    web: String,
-    pid: u32,
-    dir: PathBuf,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct DevOperator {
-    certificate: PathBuf,
-    key: PathBuf,
-}
-
 /// Runs the cluster until a shutdown signal arrives.
 pub fn run(options: Options) -> Result<(), BoxError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -88,19 +62,9 @@ pub fn run(options: Options) -> Result<(), BoxError> {
 }
 
 async fn run_until_signal(options: Options) -> Result<(), BoxError> {
-    let state = options.state.clone().map_or_else(default_state, Ok)?;
+    let state = state::locate(options.state.clone(), |name| std::env::var_os(name))?;
+    let _lock = state::lock(&state)?;
     let dev_json = state.join("dev.json");
-    fs::create_dir_all(&state)?;
-    // The lock is held until this process exits. Two concurrent runs would use the same data.
-    let lock = fs::File::create(state.join("dev.lock"))?;
-    lock.try_lock().map_err(|_| {
-        format!(
-            "a dev cluster is already starting or running in `{}`: wait for it, or stop it with \
-             scripts/down",
-            state.display()
-        )
-    })?;
-    refuse_if_running(&dev_json)?;
     let home = state.join("dev");
     if options.fresh && home.exists() {
         fs::remove_dir_all(&home)?;
@@ -122,7 +86,7 @@ async fn run_until_signal(options: Options) -> Result<(), BoxError> {
     let binary = std::env::current_exe()?;
     let mut cluster = Running { binary, configs, home, children: BTreeMap::new() };
     cluster.start_missing()?;
-    // The file is written early, so that scripts/down can stop a cluster that is still starting.
+    // The file is written early, so that a cluster that is still starting can be stopped by PID.
     cluster.write(&dev_json, &operator)?;
     let result = tokio::select! {
         result = supervise(&dev_json, &operator, &mut cluster, &options) => result,
@@ -130,7 +94,7 @@ async fn run_until_signal(options: Options) -> Result<(), BoxError> {
     };
     info!("stopping the cluster");
     cluster.stop().await;
-    remove_if_ours(&dev_json);
+    state::remove_if_ours(&dev_json);
     result
 }
 
@@ -152,6 +116,7 @@ async fn supervise(
     }
     cluster.write(dev_json, operator)?;
     println!("ready: {NODES} nodes, org {}, {}", demo::ORG, dev_json.display());
+    info!("run `bailiwick --dev` in another terminal; press Ctrl-C here to stop the cluster");
     let has_traffic = !options.no_demo && !options.no_traffic;
     tokio::select! {
         result = watch_nodes(dev_json, operator, cluster, restart) => result,
@@ -189,55 +154,6 @@ async fn watch_nodes(
         if reported.len() as u64 == NODES {
             return Err("all nodes have exited: see their logs".into());
         }
-    }
-}
-
-fn default_state() -> Result<PathBuf, BoxError> {
-    let base = match std::env::var_os("XDG_STATE_HOME").filter(|v| !v.is_empty()) {
-        Some(dir) => PathBuf::from(dir),
-        None => PathBuf::from(
-            std::env::var_os("HOME")
-                .ok_or("neither XDG_STATE_HOME nor HOME is set: specify --state DIR")?,
-        )
-        .join(".local/state"),
-    };
-    Ok(base.join("bailiwick"))
-}
-
-/// Whether a process is running. Reads `/proc`, because sending signal 0 would need unsafe code.
-fn is_running(pid: u32) -> bool {
-    let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
-    let state = stat
-        .rsplit_once(')')
-        .and_then(|(_, rest)| rest.split_whitespace().next().map(str::to_owned));
-    state.is_some_and(|s| s != "Z" && s != "X")
-}
-
-fn refuse_if_running(dev_json: &Path) -> Result<(), BoxError> {
-    let Ok(text) = fs::read(dev_json) else { return Ok(()) };
-    let Ok(file) = serde_json::from_slice::<DevFile>(&text) else { return Ok(()) };
-    let running: Vec<u32> = std::iter::once(file.pid)
-        .chain(file.nodes.iter().map(|n| n.pid))
-        .filter(|pid| is_running(*pid))
-        .collect();
-    if running.is_empty() {
-        return Ok(());
-    }
-    Err(format!(
-        "a dev cluster is already running (PIDs {running:?}, `{}`): use it, or stop it with \
-         scripts/down",
-        dev_json.display()
-    )
-    .into())
-}
-
-fn remove_if_ours(dev_json: &Path) {
-    let ours = fs::read(dev_json)
-        .ok()
-        .and_then(|text| serde_json::from_slice::<DevFile>(&text).ok())
-        .is_some_and(|f| f.pid == std::process::id());
-    if ours && let Err(error) = fs::remove_file(dev_json) {
-        warn!(%error, path = %dev_json.display(), "cannot remove the state file");
     }
 }
 
@@ -371,7 +287,11 @@ impl Running {
                 .create(true)
                 .append(true)
                 .open(self.home.join(format!("n{}.log", config.node)))?;
-            let child = Command::new(&self.binary)
+            let mut command = Command::new(&self.binary);
+            for (name, _) in std::env::vars_os().filter(|(name, _)| is_for_another_node(name)) {
+                command.env_remove(name);
+            }
+            let child = command
                 .arg("serve")
                 .arg("--config")
                 .arg(file)
@@ -427,7 +347,8 @@ impl Running {
 
     fn first_exit(&mut self) -> Option<String> {
         self.exited().first().map(|(id, status)| {
-            format!("node {id} exited during startup ({status}): see dev/n{id}.log")
+            let log = self.home.join(format!("n{id}.log"));
+            format!("node {id} exited during startup ({status}): see `{}`", log.display())
         })
     }
 
@@ -448,6 +369,16 @@ impl Running {
             }
         }
     }
+}
+
+/// Whether a variable sets a node's identity, addresses or files. Such a variable would override the
+/// generated configurations, and could point the dev nodes at a real node's data.
+fn is_for_another_node(variable: &OsStr) -> bool {
+    let prefixes =
+        ["CLUSTER", "NODE", "NAME", "DATA", "TLS_", "FIRST_OPERATOR", "INITIAL_", "DECISION_LOG"];
+    variable.to_str().and_then(|name| name.strip_prefix("BAILIWICK_")).is_some_and(|key| {
+        key.ends_with("_LISTEN") || prefixes.iter().any(|prefix| key.starts_with(prefix))
+    })
 }
 
 /// Sends SIGTERM to a child process.
