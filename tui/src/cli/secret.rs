@@ -73,7 +73,8 @@ impl NewSecret {
             Purpose::Credential { id } => format!("token for credential {id}"),
             Purpose::Invitation { user } => {
                 let user = user.trim_start_matches("user:");
-                format!("one-time `bailiwick login` code for user {user}")
+                // A quoted `bailiwick …` would be completed with the inviter's own credential.
+                format!("one-time `login` code for user {user}")
             }
             Purpose::ApplicationKey { application, key_id } => {
                 let application = application.trim_start_matches("application:");

@@ -141,7 +141,12 @@ fn um_23_a_secret_that_is_not_in_force_leaves_no_file_and_none_is_sent_twice() {
         "no node answered in time".to_owned(),
     ))));
     assert_eq!((bailiwick(&fake, &invite).exit, file.exists()), (Exit::Failed, false));
-    assert_eq!((bailiwick(&fake, &invite).exit, file.exists()), (Exit::Done, true));
+    let invited = bailiwick(&fake, &invite);
+    assert_eq!((invited.exit, file.exists()), (Exit::Done, true));
+    assert!(
+        !invited.stderr.contains("`bailiwick "),
+        "it would get the inviter's flags: {invited:?}"
+    );
     // A second try would make another secret, and the cluster keep the first.
     let seen =
         bailiwick(&fake, "--org acme user invite bob --request-id 01HF7YAT00ABCDEFGHJKMNPQRS");
