@@ -16,7 +16,7 @@ use bailiwick_rpc::peer::PeerFault;
 use bytes::Bytes;
 
 use super::versions::{self, Upgrader};
-use super::{Cluster, status};
+use super::{Alarm, Cluster, PeerHealth, peer_health, status};
 
 /// What the service layer needs from the cluster. No method authorizes or applies quotas.
 #[async_trait]
@@ -55,8 +55,14 @@ pub trait ClusterApi: Send + Sync + 'static {
         wait: Duration,
     ) -> Vec<(u64, Option<Bytes>)>;
 
-    /// This node's status, without the counts of checks and writes.
+    /// This node's status, without the alarms and the counts of checks and writes.
     async fn node_status(&self, hashes: bool) -> NodeStatus;
+
+    /// The active alarms of the cluster layer.
+    fn alarms(&self) -> Vec<Alarm>;
+
+    /// Probes every other member.
+    async fn peer_health(&self) -> Vec<PeerHealth>;
 
     /// Adds the status of every other member to this node's own.
     async fn cluster_status(&self, own: NodeStatus, hashes: bool) -> ClusterStatus;
@@ -145,6 +151,7 @@ pub struct Counters {
     /// How long a sync takes while the disk is slow, and otherwise 0.
     pub slow_sync_ms: u64,
     pub data_directory: String,
+    pub disk_size_bytes: u64,
     /// Until the node's certificate or its CA expires, whichever is first.
     pub certificate_seconds_left: u64,
 }
@@ -203,6 +210,14 @@ impl ClusterApi for Cluster {
         status::node(self, hashes).await
     }
 
+    fn alarms(&self) -> Vec<Alarm> {
+        status::alarms(self)
+    }
+
+    async fn peer_health(&self) -> Vec<PeerHealth> {
+        peer_health::probe_all(self).await
+    }
+
     async fn cluster_status(&self, own: NodeStatus, hashes: bool) -> ClusterStatus {
         status::cluster(&self.consensus, own, hashes).await
     }
@@ -217,6 +232,7 @@ impl ClusterApi for Cluster {
             log_sync_us,
             slow_sync_ms: self.disk_watch.slow_sync_ms().unwrap_or(0),
             data_directory: self.config.data.display().to_string(),
+            disk_size_bytes: self.storage.disk_free().map_or(0, |space| space.total_bytes),
             certificate_seconds_left: expiries
                 .map(|expiry| expiry.seconds_left(now))
                 .min()

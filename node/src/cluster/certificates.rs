@@ -10,6 +10,8 @@ use bailiwick_rpc::renewal::{Expiry, NodeTls};
 use tokio::signal::unix::Signal;
 use tracing::{error, info, warn};
 
+use super::{Alarm, AlarmKind};
+
 /// How often the files are read.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How often the warning about an expiring certificate is logged.
@@ -50,11 +52,12 @@ pub async fn reload(tls: Arc<NodeTls>, mut hangup: Signal) {
 }
 
 /// The alarms for the node's certificate and its CA.
-pub fn alarms(tls: &NodeTls) -> impl Iterator<Item = String> {
+pub fn alarms(tls: &NodeTls) -> impl Iterator<Item = Alarm> {
     let fault = tls.fault().map(|reason| {
         format!("cannot load the new certificate, so the old one remains in use: {reason}")
     });
-    fault.into_iter().chain(expiry_warnings(tls, SystemTime::now()))
+    let expiring = AlarmKind::CertificateExpiry.each(expiry_warnings(tls, SystemTime::now()));
+    AlarmKind::CertificateReload.each(fault).chain(expiring)
 }
 
 /// A warning with a suggested fix for each certificate that expires soon.

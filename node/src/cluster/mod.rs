@@ -4,6 +4,7 @@
 //! without Raft. Start at `consensus`, then read `writer` and `planner` for changes, and
 //! `replica` for reads.
 
+mod alarm;
 mod api;
 mod appends;
 mod backup;
@@ -20,6 +21,7 @@ mod membership;
 mod network;
 mod past_views;
 mod peer_api;
+mod peer_health;
 mod peers;
 mod planner;
 mod propose;
@@ -50,10 +52,12 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
+pub(crate) use alarm::{Alarm, AlarmKind};
 #[cfg(test)]
 pub(crate) use api::Counters;
 pub(crate) use api::{ClusterApi, Leader, PeerRequests, Write, WriteResult};
 pub(crate) use peer_api::PeerApi;
+pub(crate) use peer_health::PeerHealth;
 pub(crate) use planner::preview_digest;
 use propose::new_request_id;
 pub(crate) use versions::build;

@@ -44,8 +44,8 @@ pub enum Purpose {
     ReadIndex,
     /// Forwarded writes and status requests.
     Ask,
-    /// History comparisons. They are separate from `Ask`, because a connection attempt during a
-    /// network partition would delay the next write.
+    /// History comparisons and probes. They are separate from `Ask`, because a connection attempt
+    /// during a network partition would delay the next write.
     History,
 }
 

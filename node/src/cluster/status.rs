@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use bailiwick_pdp::freshness::millis_rounded_up;
 use bailiwick_rpc::api::{ClusterStatus, Member, NodeStatus};
-use bailiwick_storage::{DiskSpace, LogId};
-use bailiwick_storage::{PeerNode, content_hash};
+use bailiwick_storage::{LogId, PeerNode, content_hash};
 use futures::future::join_all;
 
 use super::consensus::Consensus;
 use super::membership::{Role, current_address, quorum_alarm, quorum_line};
-use super::{Cluster, certificates};
+use super::{Alarm, AlarmKind, Cluster, certificates};
 use crate::config::Config;
 use crate::process;
 
@@ -19,27 +18,13 @@ const STATUS_WAIT: Duration = Duration::from_secs(1);
 /// How long a peer has to report its status if it must hash its state first.
 const HASH_WAIT: Duration = Duration::from_secs(30);
 
-/// This node's status. The service layer adds the counts of checks and writes.
+/// This node's status. The service layer adds the alarms and the counts of checks and writes.
 pub(super) async fn node(cluster: &Cluster, hashes: bool) -> NodeStatus {
     let Cluster { config, storage, .. } = cluster;
     let (metrics, view) = (cluster.consensus.metrics(), cluster.views.load());
     let membership = metrics.membership_config.membership();
-    let voters: Vec<u64> = membership.voter_ids().collect();
-    let members: Vec<Member> = membership
-        .nodes()
-        .map(|(id, node)| {
-            let role = if voters.contains(id) { Role::Voter } else { Role::Learner };
-            Member {
-                id: *id,
-                peer: node.peer.clone(),
-                client: node.client.clone(),
-                role: role.as_str().to_owned(),
-            }
-        })
-        .collect();
     let staleness_ms = cluster.reader.staleness().map(millis_rounded_up);
     let (space, role) = (storage.disk_free().ok(), cluster.membership.role());
-    let alarms = alarms(cluster, space, &members);
     let mut hash = None;
     if hashes {
         let view = view.clone();
@@ -74,8 +59,7 @@ pub(super) async fn node(cluster: &Cluster, hashes: bool) -> NodeStatus {
         resident_bytes: process::resident_bytes(),
         history_hash: hex::encode(view.state.history),
         content_hash: hash.map(hex::encode),
-        members,
-        alarms,
+        members: members(&cluster.consensus),
         ..NodeStatus::default()
     }
 }
@@ -114,43 +98,63 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
     }
 }
 
-fn alarms(cluster: &Cluster, space: Option<DiskSpace>, members: &[Member]) -> Vec<String> {
+/// The active alarms of the cluster layer.
+pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
     let mut alarms = Vec::new();
     if !cluster.reader.is_fresh() {
-        alarms.push(
-            "the state is older than the staleness bound: checks return indeterminate".to_owned(),
-        );
+        let message = "the state is older than the staleness bound: checks return indeterminate";
+        alarms.push(AlarmKind::StaleState.alarm(message));
     }
+    let space = cluster.storage.disk_free().ok();
     if space.is_none_or(|space| space.near_full()) {
         let free = space.map_or_else(|| "0 MiB".to_owned(), |space| space.free());
-        alarms.push(format!("disk nearly full: {free} free"));
+        alarms.push(AlarmKind::DiskSpace.alarm(format!("disk nearly full: {free} free")));
     }
     if let Some(fault) = cluster.storage.snapshot_trouble() {
-        alarms.push(format!(
+        alarms.push(AlarmKind::SnapshotFailed.alarm(format!(
             "snapshot failed: {}: {}; check the disk (the node retries automatically)",
             fault.place, fault.cause
-        ));
+        )));
     }
     alarms.extend(cluster.disk_watch.alarms(&cluster.config));
-    alarms.extend(process::open_file_alarm());
-    alarms.extend(cluster.storage.health().fault().map(|fault| fault.to_string()));
-    alarms.extend(cluster.divergence.alarms());
-    alarms.extend(cluster.clock.alarms());
+    alarms.extend(AlarmKind::OpenFiles.each(process::open_file_alarm()));
+    let fault = cluster.storage.health().fault().map(|fault| fault.to_string());
+    alarms.extend(AlarmKind::StorageFault.each(fault));
+    alarms.extend(AlarmKind::Divergence.each(cluster.divergence.alarms()));
+    alarms.extend(AlarmKind::Clock.each(cluster.clock.alarms()));
     alarms.extend(certificates::alarms(cluster.consensus.peers.tls()));
-    alarms.extend(cluster.consensus.peers.admission().alarms());
-    alarms.extend(cluster.membership.role_alarm());
-    alarms.extend(unlisted_alarm(&cluster.config, members));
+    alarms.extend(AlarmKind::IncompatibleBuild.each(cluster.consensus.peers.admission().alarms()));
+    alarms.extend(AlarmKind::NotMember.each(cluster.membership.role_alarm()));
+    let unlisted = unlisted_alarm(&cluster.config, &members(&cluster.consensus));
+    alarms.extend(AlarmKind::UnlistedVoters.each(unlisted));
     if let Some((state, _)) = cluster.membership.state() {
         alarms.extend(quorum_alarm(&state));
         if cluster.consensus.metrics().membership_config.membership().get_joint_config().len() > 1 {
-            alarms.push(
+            alarms.push(AlarmKind::MembershipChange.alarm(
                 "a membership change is in progress: writes need a quorum of both the old and the \
-                 new voters"
-                    .to_owned(),
-            );
+                 new voters",
+            ));
         }
     }
     alarms
+}
+
+fn members(consensus: &Consensus) -> Vec<Member> {
+    let metrics = consensus.metrics();
+    let membership = metrics.membership_config.membership();
+    let voters: Vec<u64> = membership.voter_ids().collect();
+    membership
+        .nodes()
+        .map(|(id, node)| {
+            let role = if voters.contains(id) { Role::Voter } else { Role::Learner };
+            Member {
+                id: *id,
+                peer: node.peer.clone(),
+                client: node.client.clone(),
+                role: role.as_str().to_owned(),
+            }
+        })
+        .collect()
 }
 
 /// The address at which clients reach this node. A non-member has no address in the log, so it

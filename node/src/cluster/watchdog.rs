@@ -20,8 +20,8 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
-use super::Cluster;
 use super::sync_latency::SyncLatency;
+use super::{Alarm, AlarmKind, Cluster};
 use crate::config::Config;
 
 /// How often the disk is polled.
@@ -80,8 +80,9 @@ impl DiskWatch {
     }
 
     /// The alarms for a stalled and for a slow disk. They need no leader.
-    pub fn alarms(&self, config: &Config) -> impl Iterator<Item = String> + use<> {
-        self.stall_alarm(config).into_iter().chain(self.slow_alarm(config))
+    pub fn alarms(&self, config: &Config) -> impl Iterator<Item = Alarm> + use<> {
+        let stalled = AlarmKind::DiskStalled.each(self.stall_alarm(config));
+        stalled.chain(AlarmKind::DiskSlow.each(self.slow_alarm(config)))
     }
 
     fn stall_alarm(&self, config: &Config) -> Option<String> {
@@ -237,7 +238,10 @@ mod tests {
             initial_members = []
             tls = { ca = "ca.pem", certificate = "n2.pem", key = "n2.key" }
         "#;
-        watch.alarms(&toml::from_str(text).expect("a configuration")).collect()
+        watch
+            .alarms(&toml::from_str(text).expect("a configuration"))
+            .map(|alarm| alarm.message)
+            .collect()
     }
 
     #[test]

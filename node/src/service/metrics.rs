@@ -15,6 +15,7 @@ use prometheus_client::registry::Registry;
 
 use super::access::Context;
 use super::{Inner, status};
+use crate::cluster::{Alarm, AlarmKind, PeerHealth};
 
 /// The number of recent writes from which latency percentiles are computed.
 const WRITES_SAMPLED: usize = 1_024;
@@ -53,9 +54,13 @@ impl WriteStats {
 
 pub(super) async fn render(cx: Context) -> Result<String, Error> {
     let service = &cx.service;
+    let peers = service.peer_cache.get_or(service.cluster.peer_health()).await;
+    let status = status::without_alarms(service, false).await;
     let mut registry = Registry::with_prefix("bailiwick");
     service.pdp.register_metrics(&mut registry);
-    register_node(&mut registry, service, &status::local(service, false).await);
+    register_node(&mut registry, service, &status);
+    register_alarms(&mut registry, &status::alarms(service));
+    register_membership(&mut registry, &status, &peers);
     register_versions(&mut registry, service);
     register_listeners(&mut registry, service);
     let mut text = String::new();
@@ -102,17 +107,17 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
             "Free space on the disk of the data directory",
             status.disk_free_bytes as f64,
         ),
+        (
+            "disk_size_bytes",
+            "Size of the disk of the data directory",
+            counts.disk_size_bytes as f64,
+        ),
         ("resident_memory_bytes", "Resident memory of the process", status.resident_bytes as f64),
         ("uptime_seconds", "Time since the process started", status.uptime_s as f64),
         (
             "certificate_seconds_left",
             "Time until the node's certificate or its CA expires",
             counts.certificate_seconds_left as f64,
-        ),
-        (
-            "alarms",
-            "Number of active alarms, as listed by `bailiwick cluster status`",
-            status.alarms.len() as f64,
         ),
     ];
     for (name, help, value) in gauges {
@@ -145,6 +150,57 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     for (name, help, value) in counters {
         registry.register(name, help, ConstCounter::new(value));
     }
+}
+
+fn register_alarms(registry: &mut Registry, alarms: &[Alarm]) {
+    registry.register(
+        "alarms",
+        "Number of active alarms, as listed by `bailiwick cluster status`",
+        ConstGauge::new(alarms.len() as f64),
+    );
+    let by_kind = Family::<_, Gauge>::default();
+    for kind in AlarmKind::ALL {
+        let count = alarms.iter().filter(|alarm| alarm.kind == *kind).count();
+        by_kind.get_or_create(&[("kind", kind.as_str())]).set(count as i64);
+    }
+    registry.register("alarm", "Number of active alarms, by kind", by_kind);
+}
+
+fn register_membership(registry: &mut Registry, status: &NodeStatus, peers: &[PeerHealth]) {
+    registry.register("node_id", "Raft ID of this node", ConstGauge::new(status.id));
+    let flags = [
+        ("raft_voter", "1 if this node is a voter, otherwise 0", status.role == "voter"),
+        ("raft_has_leader", "1 if this node knows a leader, otherwise 0", status.leader.is_some()),
+    ];
+    for (name, help, is_set) in flags {
+        registry.register(name, help, ConstGauge::new(i64::from(is_set)));
+    }
+    let members = Family::<_, Gauge>::default();
+    for role in ["voter", "learner"] {
+        let count = status.members.iter().filter(|member| member.role == role).count();
+        members.get_or_create(&[("role", role)]).set(count as i64);
+    }
+    registry.register(
+        "members",
+        "Members of the cluster as this node knows them, by role",
+        members,
+    );
+
+    let (up, lags) = (Family::<_, Gauge>::default(), Family::<_, Gauge<u64, AtomicU64>>::default());
+    for peer in peers {
+        let role = if peer.is_voter { "voter" } else { "learner" };
+        let labels = [("peer", peer.id.to_string()), ("role", role.to_owned())];
+        up.get_or_create(&labels).set(i64::from(peer.is_reachable));
+        if let Some(lag) = peer.lag {
+            lags.get_or_create(&labels).set(lag);
+        }
+    }
+    registry.register("peer_up", "1 if another member responds to this node, otherwise 0", up);
+    registry.register(
+        "peer_lag_entries",
+        "Log entries that another member lacks; only the leader reports this",
+        lags,
+    );
 }
 
 fn register_versions(registry: &mut Registry, service: &Inner) {

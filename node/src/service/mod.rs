@@ -47,7 +47,7 @@ pub use access::Session;
 pub use peer_requests::{OPERATOR_TOPIC, OperatorRequest};
 pub use write::WriteOptions;
 
-use crate::cluster::ClusterApi;
+use crate::cluster::{ClusterApi, PeerHealth};
 use access::Access;
 
 /// The operations of a node. Clones share their state.
@@ -83,6 +83,7 @@ struct Inner {
     denied_writes: write::DeniedWriteLog,
     status_cache: status::Cache<ClusterStatus>,
     version_cache: status::Cache<VersionReport>,
+    peer_cache: status::Cache<Vec<PeerHealth>>,
 }
 
 impl Service {
@@ -103,6 +104,7 @@ impl Service {
             denied_writes: write::DeniedWriteLog::default(),
             status_cache: status::Cache::default(),
             version_cache: status::Cache::default(),
+            peer_cache: status::Cache::default(),
         }))
     }
 

@@ -10,6 +10,7 @@ use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
 
 use super::Inner;
 use super::access::Context;
+use crate::cluster::{Alarm, AlarmKind};
 
 /// How long users are served the same cluster status, so that they cannot keep the peers busy.
 const CACHE_TTL: Duration = Duration::from_millis(100);
@@ -51,6 +52,22 @@ pub(super) async fn cluster(cx: Context, hashes: bool) -> Result<ClusterStatus, 
 
 /// The full status of this node.
 pub(super) async fn local(service: &Inner, hashes: bool) -> NodeStatus {
+    let status = without_alarms(service, hashes).await;
+    NodeStatus {
+        alarms: alarms(service).into_iter().map(|alarm| alarm.message).collect(),
+        ..status
+    }
+}
+
+/// The active alarms of all layers.
+pub(super) fn alarms(service: &Inner) -> Vec<Alarm> {
+    let mut alarms = service.cluster.alarms();
+    alarms.extend(AlarmKind::Quota.each(service.pdp.admission().alarm()));
+    alarms
+}
+
+/// The status of this node, except for its alarms.
+pub(super) async fn without_alarms(service: &Inner, hashes: bool) -> NodeStatus {
     let mut status = service.cluster.node_status(hashes).await;
     if service.pdp.reader().is_shutting_down() {
         // Raft keeps running until the requests in progress have finished.
@@ -59,7 +76,6 @@ pub(super) async fn local(service: &Inner, hashes: bool) -> NodeStatus {
     status.decisions = service.pdp.metrics().decisions();
     status.writes = service.writes.count();
     [status.write_p50_us, status.write_p99_us] = service.writes.percentiles_us([50, 99]);
-    status.alarms.extend(service.pdp.admission().alarm());
     status
 }
 

@@ -33,7 +33,7 @@ use openraft::storage::{RaftLogStorageExt, RaftStateMachine};
 use parking_lot::Mutex;
 
 use super::{Dependencies, Service};
-use crate::cluster::{ClusterApi, Counters, Leader, Write, WriteResult};
+use crate::cluster::{Alarm, ClusterApi, Counters, Leader, PeerHealth, Write, WriteResult};
 
 pub const QUOTAS: Quotas = Quotas {
     memory_mib: 64,
@@ -261,6 +261,14 @@ impl ClusterApi for MemoryCluster {
 
     async fn cluster_status(&self, own: NodeStatus, _: bool) -> ClusterStatus {
         ClusterStatus { answered_by: 1, nodes: vec![own], ..ClusterStatus::default() }
+    }
+
+    fn alarms(&self) -> Vec<Alarm> {
+        Vec::new()
+    }
+
+    async fn peer_health(&self) -> Vec<PeerHealth> {
+        Vec::new()
     }
 
     fn counters(&self) -> Counters {

@@ -1,6 +1,7 @@
 //! Formats voter counts and quorums for operators. No I/O.
 
 use super::plan::{MembershipState, majority};
+use crate::cluster::{Alarm, AlarmKind};
 
 /// `node 3`.
 pub(super) fn node(id: u64) -> String {
@@ -69,7 +70,7 @@ pub fn quorum_line(count: usize, unreachable: usize) -> String {
 }
 
 /// The leader's alarm for unreachable voters.
-pub fn quorum_alarm(state: &MembershipState) -> Option<String> {
+pub fn quorum_alarm(state: &MembershipState) -> Option<Alarm> {
     let count = state.voters.len();
     let unreachable: Vec<u64> =
         state.voters.iter().copied().filter(|id| !state.is_reachable(*id)).collect();
@@ -81,8 +82,11 @@ pub fn quorum_alarm(state: &MembershipState) -> Option<String> {
     let summary =
         format!("{} of {} unreachable ({})", unreachable.len(), voters(count), names.join(", "));
     Some(match reachable.checked_sub(majority(count)) {
-        None => format!("quorum lost: {summary}; writes are unavailable until quorum is restored"),
-        Some(0) => format!("quorum at risk: {summary}; one more failure will stop writes"),
-        Some(_) => summary,
+        None => AlarmKind::QuorumLost.alarm(format!(
+            "quorum lost: {summary}; writes are unavailable until quorum is restored"
+        )),
+        Some(0) => AlarmKind::QuorumAtRisk
+            .alarm(format!("quorum at risk: {summary}; one more failure will stop writes")),
+        Some(_) => AlarmKind::VoterUnreachable.alarm(summary),
     })
 }

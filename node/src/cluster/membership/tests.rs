@@ -348,7 +348,7 @@ fn quorum_descriptions_and_alarms() {
     let alarm = |voters: &[u64], silent: &[u64]| {
         let mut state = cluster(voters, &[]);
         state.last_contact_ms.retain(|id, _| !silent.contains(id));
-        quorum_alarm(&state).unwrap_or_default()
+        quorum_alarm(&state).map(|alarm| alarm.message).unwrap_or_default()
     };
     assert_eq!(alarm(&[1, 2, 3], &[]), "");
     assert_eq!(
