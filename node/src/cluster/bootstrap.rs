@@ -62,9 +62,8 @@ async fn retry_until<F: Future<Output = ()>>(is_done: impl Fn() -> bool, attempt
 async fn initialize(cluster: &Cluster) {
     let config = &cluster.config;
     let existing = find_existing_member(cluster).await;
-    let mut ids = config.initial_members.iter().map(|member| member.id);
-    if ids.clone().min() != Some(config.node) {
-        if !ids.any(|id| id == config.node) {
+    if config.first_member().map(|(id, _)| id) != Some(config.node) {
+        if config.own_member().is_none() {
             info!(
                 node = config.node,
                 "waiting to join the cluster: add this node with {}",
@@ -82,14 +81,13 @@ async fn initialize(cluster: &Cluster) {
         return;
     }
     let members: BTreeMap<u64, PeerNode> = config
-        .initial_members
-        .iter()
-        .map(|member| {
-            (member.id, PeerNode { peer: member.peer.clone(), client: member.client.clone() })
+        .initial_ids()
+        .map(|(id, member)| {
+            (id, PeerNode { peer: member.peer.clone(), client: member.client.clone() })
         })
         .collect();
     match cluster.consensus.raft.initialize(members).await {
-        Ok(()) => info!(cluster = config.cluster, "cluster formed"),
+        Ok(()) => info!(cluster = config.cluster, "waiting for a quorum to form the cluster"),
         Err(error) => warn!(%error, "cannot bootstrap the cluster"),
     }
 }
@@ -98,17 +96,12 @@ async fn initialize(cluster: &Cluster) {
 /// late or has lost its data.
 async fn find_existing_member(cluster: &Cluster) -> Option<u64> {
     let mut probes = Vec::new();
-    for member in
-        cluster.config.initial_members.iter().filter(|member| member.id != cluster.config.node)
-    {
+    for (id, member) in cluster.config.initial_ids().filter(|(id, _)| *id != cluster.config.node) {
         probes.push(async move {
-            let status = cluster
-                .consensus
-                .status_of((member.id, &member.peer), false, PROBE_WAIT)
-                .await
-                .ok()?;
+            let status =
+                cluster.consensus.status_of((id, &member.peer), false, PROBE_WAIT).await.ok()?;
             // A member refuses its status to a node that it has removed.
-            (!status.members.is_empty() || status.error.is_some()).then_some(member.id)
+            (!status.members.is_empty() || status.error.is_some()).then_some(id)
         });
     }
     join_all(probes).await.into_iter().flatten().next()
@@ -137,7 +130,7 @@ async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
             consensus.propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT).await;
     }
     match proposed {
-        Proposed::Applied { outcome, .. } => info!(?outcome, "cluster initialised"),
+        Proposed::Applied { outcome, .. } => info!(?outcome, "cluster formed"),
         Proposed::NotLeader | Proposed::PreviewOutdated => {}
         Proposed::Failed(error) => error!(%error, "cannot initialise the cluster"),
         Proposed::Unknown(reason) => warn!(reason, "outcome of cluster initialisation unknown"),

@@ -118,8 +118,10 @@ impl Cluster {
     ) -> Result<(Arc<Self>, Task), BoxError> {
         let Opened { log, machine, views, audit, storage } = opened;
         let storage = Arc::new(storage);
-        let addresses =
-            config.initial_members.iter().map(|member| (member.id, member.peer.clone()));
+        let addresses = config
+            .initial_members
+            .iter()
+            .filter_map(|member| Some((member.id?, member.peer.clone())));
         let peers = Peers::new(config.node, net, tls, folders, addresses.collect(), views.clone());
         let (consensus, proposals) =
             Consensus::start(&config, peers, log, machine, pool.clone()).await?;

@@ -170,12 +170,11 @@ fn client_address(config: &Config, logged: Option<&PeerNode>) -> String {
 /// forms a new cluster if it starts without data and no other listed node knows of one. Every
 /// majority of the current voters must therefore include a listed node.
 fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
-    let listed: Vec<u64> = config.initial_members.iter().map(|member| member.id).collect();
     let (known, unlisted): (Vec<_>, Vec<_>) = members
         .iter()
         .filter(|member| member.role == "voter")
-        .partition(|voter| listed.contains(&voter.id));
-    if listed.iter().min() != Some(&config.node)
+        .partition(|voter| config.listed_member(voter.id, &voter.peer).is_some());
+    if config.first_member() != config.own_member()
         || unlisted.is_empty()
         || unlisted.len() < known.len()
     {
@@ -236,7 +235,8 @@ mod tests {
             let initial_members = listed
                 .iter()
                 .map(|id| InitialMember {
-                    id: *id,
+                    name: None,
+                    id: Some(*id),
                     peer: address(*id, 7400),
                     client: address(*id, 7410),
                 })

@@ -5,6 +5,7 @@
 //! the replicated state.
 
 pub mod address;
+mod members;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -33,7 +34,13 @@ pub struct Config {
     /// Cluster name: 1 to 40 lower-case letters, digits and dashes. The name is part of the DNS
     /// names in the nodes' certificates.
     pub cluster: String,
-    /// ID of this node, starting at 1. An ID is never reused within a cluster.
+    /// Name of this node's entry in `initial_members`, such as the name of its pod. The node finds
+    /// out its ID by itself, and keeps its name when it is replaced. Set either `name` or `node`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// ID of this node, starting at 1. An ID is never reused within a cluster. Set either `name` or
+    /// `node`.
+    #[serde(default, skip_serializing_if = "members::is_unset")]
     pub node: u64,
     /// Data directory, which holds the Raft log, the state and the snapshots.
     pub data: PathBuf,
@@ -57,7 +64,7 @@ pub struct Config {
     pub first_operator: PathBuf,
     /// The initial members of the cluster, and any that were added later. Use the same list on
     /// every node. Once the cluster has formed, the Raft log determines membership, but a member
-    /// that has moved is contacted at the address in this list.
+    /// whose entry has an `id` is also contacted at the address in this list.
     pub initial_members: Vec<InitialMember>,
     /// Cluster version at which a new cluster starts. Use the same value on every node. If unset,
     /// a new cluster starts at the newest version. This setting has no effect once the cluster has
@@ -191,15 +198,28 @@ impl Shares {
 }
 
 /// Paths of the node's TLS files.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
-    /// Certificate (PEM) of the cluster's CA.
+    /// CA certificates (PEM) that verify clients, and also peers unless `peer_ca` is set.
     pub ca: PathBuf,
     /// Certificate (PEM) of this node.
     pub certificate: PathBuf,
     /// Private key (PEM) of this node.
     pub key: PathBuf,
+    /// CA certificates (PEM) that verify peers. If unset, the node uses `ca`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_ca: Option<PathBuf>,
+    /// Certificate (PEM) that this node presents to peers. If unset, the node uses `certificate`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_certificate: Option<PathBuf>,
+    /// Private key (PEM) of `peer_certificate`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_key: Option<PathBuf>,
+    /// DNS name that marks a certificate as valid for any node of this cluster. Use the same value
+    /// on every node. If unset, the name is `node.CLUSTER.bailiwick.internal`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_name: Option<String>,
 }
 
 impl Tls {
@@ -214,8 +234,12 @@ impl Tls {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct InitialMember {
-    /// Node ID of the member.
-    pub id: u64,
+    /// Name of the member, for the `name` setting and the `cluster` commands.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// Node ID of the member. If unset, a new cluster uses the entry's position, starting at 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<u64>,
     /// Address (`host:port`) at which other nodes reach the member's peer listener.
     pub peer: String,
     /// Address (`host:port`) at which clients reach the member's client listener.
@@ -372,21 +396,6 @@ impl Config {
         Duration::from_millis(self.shutdown_delay_ms.unwrap_or(SHUTDOWN_DELAY_MS))
     }
 
-    /// The command that adds this node to a cluster. A wildcard listen address is replaced by the
-    /// placeholder `HOST`.
-    pub fn add_command(&self) -> String {
-        let place = |listen: &str| match listen.rsplit_once(':') {
-            Some(("0.0.0.0" | "[::]" | "", port)) => format!("HOST:{port}"),
-            Some(_) | None => listen.to_owned(),
-        };
-        format!(
-            "`bailiwick cluster add {} --peer {} --client {}`",
-            self.node,
-            place(&self.peer_listen),
-            place(&self.client_listen)
-        )
-    }
-
     fn check(&self) -> Result<(), String> {
         let word = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         if self.cluster.is_empty() || self.cluster.len() > 40 || !self.cluster.chars().all(word) {
@@ -394,9 +403,6 @@ impl Config {
                 "invalid `cluster` {:?}: use 1 to 40 lower-case letters, digits and dashes",
                 self.cluster
             ));
-        }
-        if self.node == 0 {
-            return Err("invalid `node` 0: node IDs start at 1".to_owned());
         }
         let supported = VersionRange::SUPPORTED;
         if let Some(version) = self.initial_version
@@ -406,27 +412,7 @@ impl Config {
                 "invalid `initial_version` {version}: this build supports {supported}"
             ));
         }
-        if self.initial_members.is_empty() {
-            return Err(
-                "`initial_members` is empty: list all initial members, identically on every node"
-                    .to_owned(),
-            );
-        }
-        let mut ids: Vec<u64> = self.initial_members.iter().map(|m| m.id).collect();
-        ids.sort_unstable();
-        ids.dedup();
-        if ids.len() != self.initial_members.len() || ids.first() == Some(&0) {
-            return Err("`initial_members`: node IDs must be unique and start at 1".to_owned());
-        }
-        for member in &self.initial_members {
-            let others = || self.initial_members.iter().filter(|other| other.id != member.id);
-            let peer = address::validate(&member.peer, others().map(|other| &*other.peer));
-            if let Some(message) = peer
-                .or_else(|| address::validate(&member.client, others().map(|other| &*other.client)))
-            {
-                return Err(format!("`initial_members`, node {}: {message}", member.id));
-            }
-        }
+        self.check_members()?;
         let r = &self.raft;
         if r.heartbeat_ms == 0
             || r.election_ms_min < 2 * r.heartbeat_ms

@@ -15,7 +15,7 @@ use openraft::storage::{RaftLogStorage, RaftStateMachine};
 use super::ensure_same_owner;
 use super::renew::{Renewal, renew};
 use super::{at, files};
-use crate::config::Config;
+use crate::config::{Config, InitialMember};
 use crate::error::BoxError;
 
 /// The staging directory inside the data directory. While it exists, the restore is incomplete.
@@ -58,7 +58,7 @@ pub async fn restore(
     config: &Config,
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
-    ensure_first_node(config)?;
+    let config = &Config { node: first_node(config)?, ..config.clone() };
     let operator =
         operator.map(super::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
     let data = &config.data;
@@ -92,9 +92,8 @@ pub async fn restore(
     let mut opened = Storage::open(&staging, &expected)?;
     install(&mut opened, file).await?;
     let voters = config
-        .initial_members
-        .iter()
-        .map(|m| (m.id, PeerNode { peer: m.peer.clone(), client: m.client.clone() }))
+        .initial_ids()
+        .map(|(id, m)| (id, PeerNode { peer: m.peer.clone(), client: m.client.clone() }))
         .collect();
     // All data directories of the new cluster are new, so its nodes may reuse former node IDs.
     renew(
@@ -107,10 +106,9 @@ pub async fn restore(
     drop(opened);
     publish(data)?;
     let others: Vec<String> = config
-        .initial_members
-        .iter()
-        .filter(|m| m.id != config.node)
-        .map(|m| format!("node {}", m.id))
+        .initial_ids()
+        .filter(|(id, _)| *id != config.node)
+        .map(|(id, member)| label(id, member))
         .collect();
     let next = if others.is_empty() {
         "start this node".to_owned()
@@ -120,21 +118,26 @@ pub async fn restore(
     Ok(format!("backup:   {backup}\nrestored: {restored}\nnext: {next}"))
 }
 
-/// Fails unless this node is the one that forms the cluster. On any other node, the restored state
-/// would be stranded alongside a new, empty cluster.
-fn ensure_first_node(config: &Config) -> Result<(), BoxError> {
-    match config.initial_members.iter().map(|m| m.id).min() {
-        Some(lowest) if lowest == config.node => Ok(()),
-        Some(lowest) => {
-            let message = format!(
-                "run the restore on node {lowest}, which has the lowest ID in `initial_members` \
-                 and bootstraps the cluster; start node {} with an empty data directory",
-                config.node
-            );
-            Err(message.into())
-        }
-        None => Err("`initial_members` is empty".into()),
+/// This node's ID in the new cluster. Fails unless this node is the one that forms the cluster. On
+/// any other node, the restored state would be stranded alongside a new, empty cluster.
+fn first_node(config: &Config) -> Result<u64, BoxError> {
+    let (lowest, first) = config.first_member().ok_or("`initial_members` is empty")?;
+    if config.own_member().is_some_and(|(id, _)| id == lowest) {
+        return Ok(lowest);
     }
+    let own = config
+        .own_member()
+        .map_or_else(|| format!("node {}", config.node), |(id, member)| label(id, member));
+    Err(format!(
+        "run the restore on {}, which has the lowest ID in `initial_members` and bootstraps the \
+         cluster; start {own} with an empty data directory",
+        label(lowest, first)
+    )
+    .into())
+}
+
+fn label(id: u64, member: &InitialMember) -> String {
+    member.name.as_ref().map_or_else(|| format!("node {id}"), |name| format!("`{name}`"))
 }
 
 /// Removes what an interrupted restore left behind. Rejects a directory that holds a node's data.

@@ -28,7 +28,7 @@ pub async fn force(
         &config.data,
         &bailiwick_storage::IdentityExpectation {
             cluster: config.cluster.clone(),
-            node: config.node,
+            node: if config.name.is_some() { identity.node } else { config.node },
         },
     )?;
     catch_up(&mut opened, identity.node).await?;
@@ -73,10 +73,8 @@ pub async fn force(
     let own = members.get_node(&identity.node).cloned();
     let own = own.or_else(|| {
         config
-            .initial_members
-            .iter()
-            .find(|m| m.id == config.node)
-            .map(|m| PeerNode { peer: m.peer.clone(), client: m.client.clone() })
+            .own_member()
+            .map(|(_, m)| PeerNode { peer: m.peer.clone(), client: m.client.clone() })
     });
     let own = own.unwrap_or_else(|| PeerNode {
         peer: config.peer_listen.clone(),

@@ -188,7 +188,7 @@ impl Cluster {
         let web = (1..).zip(places.iter().map(|[_, _, web]| web.clone())).collect();
         let first = (1..)
             .zip(places)
-            .map(|(id, [peer, client, _])| InitialMember { id, peer, client })
+            .map(|(id, [peer, client, _])| InitialMember { name: None, id: Some(id), peer, client })
             .collect();
         let last_id = settings.nodes;
         let mut cluster = Self {
@@ -207,7 +207,10 @@ impl Cluster {
         for id in 1..=last_id {
             cluster.add_disk(id);
         }
-        cluster.nodes = cluster.first.iter().map(|member| cluster.prepare_node(member)).collect();
+        cluster.nodes = (1..)
+            .zip(&cluster.first)
+            .map(|(id, member)| cluster.prepare_node(id, member))
+            .collect();
         cluster
     }
 
@@ -217,22 +220,22 @@ impl Cluster {
         }
     }
 
-    fn prepare_node(&self, own: &InitialMember) -> Node {
-        let config = self.write_config(own);
+    fn prepare_node(&self, id: u64, own: &InitialMember) -> Node {
+        let config = self.write_config(id, own);
         let mut process = NodeProcess::new(
             &self.settings.node_program,
             config,
-            self.folder.path().join(format!("n{}.log", own.id)),
+            self.folder.path().join(format!("n{id}.log")),
         );
         if self.settings.clocks {
-            let clock = Clock::create(self.folder.path().join(format!("n{}.clock", own.id)));
+            let clock = Clock::create(self.folder.path().join(format!("n{id}.clock")));
             process = process.by_clock(clock.unwrap_or_else(|why| panic!("{why}")));
         }
         if self.settings.slow_syncs {
-            process = process.with_slow_sync(SlowSync::create(self.folder.path(), own.id));
+            process = process.with_slow_sync(SlowSync::create(self.folder.path(), id));
         }
         for &(node, name, value) in &self.settings.env {
-            if node == own.id {
+            if node == id {
                 process.set_env(name, Some(value));
             }
         }
@@ -240,9 +243,9 @@ impl Cluster {
             process = process.with_bug(bug);
         }
         Node {
-            id: own.id,
+            id,
             process: match &self.namespaces {
-                Some(namespaces) => process.within(namespaces.name(own.id)),
+                Some(namespaces) => process.within(namespaces.name(id)),
                 None => process,
             },
             caller: Caller::new(
@@ -252,7 +255,7 @@ impl Cluster {
             ),
             peer_addr: own.peer.clone(),
             client_addr: own.client.clone(),
-            web_addr: self.web[&own.id].clone(),
+            web_addr: self.web[&id].clone(),
         }
     }
 
@@ -264,7 +267,8 @@ impl Cluster {
             places(&mut self.namespaces, self.last_id, self.last_id).remove(0);
         self.web.insert(self.last_id, web);
         self.add_disk(self.last_id);
-        let node = self.prepare_node(&InitialMember { id: self.last_id, peer, client });
+        let own = InitialMember { name: None, id: Some(self.last_id), peer, client };
+        let node = self.prepare_node(self.last_id, &own);
         node.process.start();
         self.nodes.push(node);
         self.last_id
@@ -447,21 +451,22 @@ impl Cluster {
         .await;
     }
 
-    fn write_config(&self, own: &InitialMember) -> PathBuf {
-        let (folder, stem) = (self.folder.path(), format!("n{}", own.id));
+    fn write_config(&self, id: u64, own: &InitialMember) -> PathBuf {
+        let (folder, stem) = (self.folder.path(), format!("n{id}"));
         let host = own.client.rsplit_once(':').map_or("", |(host, _)| host);
         let issued =
-            self.authority.issue_node(own.id, &[host, "localhost"]).expect("a node's certificate");
+            self.authority.issue_node(id, &[host, "localhost"]).expect("a node's certificate");
         let (certificate, key) = issued.write(folder, &stem).expect("the node's files");
         let config = Config {
             cluster: NAME.to_owned(),
-            node: own.id,
-            data: self.data(own.id),
+            name: None,
+            node: id,
+            data: self.data(id),
             peer_listen: own.peer.clone(),
             client_listen: own.client.clone(),
-            web_listen: Some(self.web[&own.id].clone()),
+            web_listen: Some(self.web[&id].clone()),
             issuer_ca: self.settings.issuer_ca.clone(),
-            tls: Tls { ca: self.ca(), certificate, key },
+            tls: Tls { ca: self.ca(), certificate, key, ..Tls::default() },
             first_operator: self.operator.certificate.clone(),
             initial_members: self.first.clone(),
             initial_version: self.settings.initial_version,

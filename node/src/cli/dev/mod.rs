@@ -201,7 +201,8 @@ fn prepare_configs(
     let addresses: Vec<[String; 3]> =
         addresses.iter().map(|ports| ports.map(|port| format!("127.0.0.1:{port}"))).collect();
     let member = |(id, [peer, client, _]): (u64, &[String; 3])| InitialMember {
-        id,
+        name: None,
+        id: Some(id),
         peer: peer.clone(),
         client: client.clone(),
     };
@@ -227,13 +228,14 @@ fn new_config(
         authority.issue_node(id, &["localhost", "127.0.0.1"])?.write(&dir, "node")?;
     Ok(Config {
         cluster: CLUSTER.to_owned(),
+        name: None,
         node: id,
         data: dir.join("data"),
         peer_listen: String::new(),
         client_listen: String::new(),
         web_listen: None,
         issuer_ca: None,
-        tls: Tls { ca: home.join("ca.pem"), certificate, key },
+        tls: Tls { ca: home.join("ca.pem"), certificate, key, ..Tls::default() },
         first_operator: operator.certificate.clone(),
         initial_members: Vec::new(),
         initial_version: None,

@@ -71,7 +71,7 @@ impl Membership {
 /// The current addresses of a member. The log keeps those that it was added with, and the
 /// configuration overrides them if it has moved.
 pub fn current_address(configured: &[InitialMember], id: u64, logged: &PeerNode) -> PeerNode {
-    match configured.iter().find(|member| member.id == id) {
+    match configured.iter().find(|member| member.id == Some(id)) {
         Some(member) => PeerNode { peer: member.peer.clone(), client: member.client.clone() },
         None => logged.clone(),
     }

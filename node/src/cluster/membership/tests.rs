@@ -102,7 +102,8 @@ fn ids_and_addresses_must_be_valid_and_unique() {
 fn a_moved_member_frees_its_old_address_and_holds_its_new_one() {
     let mut state = cluster(&[1, 2, 3], &[]);
     let moved = InitialMember {
-        id: 2,
+        name: None,
+        id: Some(2),
         peer: "10.0.0.22:7400".to_owned(),
         client: "10.0.0.22:7410".to_owned(),
     };
