@@ -8,7 +8,7 @@ use super::requirements::{Requirement, Requirements, of_changes, requirements};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::authority::visibility::{Viewer, sees};
 use crate::model::command::{Actor, Command, Envelope, UserRow};
-use crate::model::ids::{OrgCode, StoreCode, UserId};
+use crate::model::ids::{CredentialId, OrgCode, StoreCode, UserId};
 use crate::model::not_found;
 use crate::model::object::{CredentialKind, UserType};
 use crate::model::outcome::{Change, Rejection, RejectionCode};
@@ -38,7 +38,8 @@ pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, 
             "the cluster is not initialised yet",
         ));
     }
-    let viewer = Viewer::of_credential(state, id).ok_or_else(|| {
+    let viewer = Viewer::of_credential(state, id);
+    let viewer = viewer.or_else(|| recovering_operator(state, id, command)).ok_or_else(|| {
         Rejection::new(
             RejectionCode::CredentialRefused,
             format!("credential `{id}` is unknown or revoked, or its holder is suspended"),
@@ -66,8 +67,25 @@ pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, 
     Ok(if viewer.user().is_some() { viewer.kind.holder().to_string().into() } else { viewer.label })
 }
 
+/// An expired operator credential that creates another operator. No client can authenticate with
+/// it, so only a node's recovery command gets here, which must work when all operators have expired.
+fn recovering_operator(state: &State, id: &CredentialId, command: &Command) -> Option<Viewer> {
+    let Command::CreateCredential { kind: CredentialKind::Operator, .. } = command else {
+        return None;
+    };
+    let credential = state.credentials.get(id)?;
+    (credential.kind == CredentialKind::Operator && !credential.revoked).then(|| Viewer {
+        credential: id.clone(),
+        label: credential.label.as_str().into(),
+        kind: CredentialKind::Operator,
+    })
+}
+
 /// Whether a user could run a command about their own org, as far as the table says.
 pub(crate) fn may(powers: &AdminRights<'_>, command: &Command) -> bool {
+    if let Some((plain, _)) = command.split_expiry() {
+        return may(powers, &plain);
+    }
     let judge = Authorizer { state: powers.state, powers: *powers, command };
     in_own_org(powers.state, command, &powers.org.org.org).is_ok()
         && judge.judge(&requirements(powers.org, command)).is_ok()
@@ -259,7 +277,7 @@ impl Authorizer<'_> {
     }
 
     /// Users may revoke their own credentials. Those who may edit applications may also revoke applications' credentials.
-    fn revokes(&self, id: &crate::model::ids::CredentialId) -> Result<(), Rejection> {
+    fn revokes(&self, id: &CredentialId) -> Result<(), Rejection> {
         let Some(credential) = self.state.credentials.get(id) else {
             return Err(not_found::credential(id));
         };

@@ -303,6 +303,7 @@ fn members<'a>(org: &'a OrgState, group: &str, verb: Verb, users: &'a [UserId]) 
 fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {
     match kind {
         CredentialKind::Operator => Requirements::Operator,
+        CredentialKind::Application { .. } if kind.role().is_some() => Requirements::Operator,
         CredentialKind::Application { .. } => of_org(AdminModule::Applications, Action::Edit),
         CredentialKind::User { .. }
         | CredentialKind::EnforcementPoint { .. }

@@ -55,9 +55,13 @@ impl Viewer {
         }
     }
 
-    /// Returns the viewer's own org. Questions that name no org are about this one.
+    /// The viewer's own organisation, and the default for its requests. Only operators have none.
+    /// Platform roles have the reserved code, so they are subject to quotas and match no real one.
     pub fn org(&self) -> Option<&OrgCode> {
-        self.kind.org()
+        match &self.kind {
+            CredentialKind::Application { org, .. } => Some(org),
+            other => other.org(),
+        }
     }
 
     /// Returns whether the viewer may ask for decisions about a subject of an org, and for their explanations. An
@@ -70,7 +74,7 @@ impl Viewer {
         subject: Subject<'_>,
         place: Option<&str>,
     ) -> bool {
-        if self.kind.org().is_some_and(|own| own.as_str() != org) {
+        if self.kind.role().is_some() || self.org().is_some_and(|own| own.as_str() != org) {
             return false;
         }
         match &self.kind {
@@ -207,6 +211,10 @@ fn holder_is_active(state: &State, credential: &Credential) -> bool {
     match &credential.kind {
         CredentialKind::Operator => true,
         CredentialKind::EnforcementPoint { org } => state.orgs.contains_key(org),
+        // Version 1 does not reserve the code, and an organisation's keys must not become roles.
+        CredentialKind::Application { org, .. } if credential.kind.role().is_some() => {
+            !state.orgs.contains_key(org)
+        }
         CredentialKind::Application { org, application } => state
             .orgs
             .get(org)

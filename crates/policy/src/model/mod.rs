@@ -7,6 +7,7 @@
 pub mod access;
 pub mod bundles;
 pub mod command;
+pub mod credential;
 pub mod effects;
 pub mod ids;
 pub mod issuer;

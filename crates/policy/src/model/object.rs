@@ -369,10 +369,11 @@ pub enum CredentialKind {
 }
 
 impl CredentialKind {
-    /// The org it is bound to; none for a platform operator.
+    /// The organisation that the credential belongs to. Platform operators and roles have none.
     pub fn org(&self) -> Option<&OrgCode> {
         match self {
             Self::Operator => None,
+            Self::Application { .. } if self.role().is_some() => None,
             Self::User { org, .. }
             | Self::EnforcementPoint { org }
             | Self::Application { org, .. }

@@ -96,6 +96,11 @@ impl Secret {
 
 /// Blanks the hash of a command's secret. Policy files and undo entries never contain credentials, so they need no blanking.
 fn blank(command: &mut Command) {
+    if let Some((mut plain, until)) = command.split_expiry() {
+        blank(&mut plain);
+        *command = plain.with_expiry(until);
+        return;
+    }
     let secret = match command {
         Command::CreateCredential { secret, .. }
         | Command::Invite { secret, .. }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::credential_terms;
 use super::draft::Draft;
 use super::objects::few;
 use super::org as org_of;
@@ -30,6 +31,7 @@ pub(super) fn create(
 ) -> Result<(), Rejection> {
     match kind {
         CredentialKind::Operator => {}
+        CredentialKind::Application { .. } if credential_terms::is_role(draft.state, kind) => {}
         CredentialKind::EnforcementPoint { org } => {
             org_of(draft.state, org)?;
         }
@@ -66,7 +68,9 @@ pub(super) fn put(
     secret: &Secret,
     bounds: Bounds,
 ) -> Result<(), Rejection> {
-    check_new(draft.state, id, secret)?;
+    if !credential_terms::check_rebinding(draft, id, label, secret)? {
+        check_new(draft.state, id, secret)?;
+    }
     let credential = Credential {
         id: id.clone(),
         label: label.clone(),
@@ -107,10 +111,11 @@ pub(super) fn revoke(
 ) -> Result<(), Rejection> {
     let credential = draft.state.credentials.get(id).ok_or_else(|| not_found::credential(id))?;
     let is_own = *actor == Actor::Credential(id.clone());
+    // At version 1, only application keys expire, and applications cannot revoke.
     let another = draft
         .state
-        .credentials_of(credential.kind.holder())
-        .any(|c| !c.revoked && c.id != *id && c.kind == credential.kind);
+        .valid_credentials_of(credential.kind.holder())
+        .any(|other| other.id != *id && other.kind == credential.kind);
     if is_own && !another {
         let message = format!("`{id}` is your last credential: ask someone else to revoke it");
         return Err(Rejection::new(RejectionCode::SelfLockout, message));

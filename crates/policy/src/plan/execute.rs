@@ -174,6 +174,7 @@ fn row(
 fn of_org(envelope: &Envelope, changes: &[Change]) -> Option<crate::model::ids::OrgCode> {
     match &envelope.command {
         Command::SetPlatform { .. } | Command::Tick { .. } | Command::RestoreCluster { .. } => None,
+        other if other.split_expiry().is_some() => changes.iter().find_map(Change::org).cloned(),
         other => other.org().or_else(|| changes.iter().find_map(Change::org)).cloned(),
     }
 }

@@ -7,6 +7,7 @@
 mod applications;
 mod catalogue;
 mod controls;
+mod credential_terms;
 mod credentials;
 mod draft;
 mod events;
@@ -97,6 +98,21 @@ fn planned(
     envelope: &Envelope,
     now: Tick,
     origin: Origin<'_>,
+) -> Result<Plan, Rejection> {
+    match credential_terms::split_expiry(state, envelope) {
+        Some((plain, until)) => plan_plain(state, &plain, now, origin, Some(until)),
+        None => plan_plain(state, envelope, now, origin, None)
+            .map_err(|rejection| credential_terms::explain(state, &envelope.command, rejection)),
+    }
+}
+
+/// Plans a command that wraps no expiry. `expiry` applies to the credential that it creates.
+fn plan_plain(
+    state: &State,
+    envelope: &Envelope,
+    now: Tick,
+    origin: Origin<'_>,
+    expiry: Option<Tick>,
 ) -> Result<Plan, Rejection> {
     let actor_label = authorize::authorize(state, envelope)?;
     if matches!(origin, Origin::Direct) {
@@ -287,8 +303,14 @@ fn planned(
             proposals::withdraw(&mut draft, envelope, org, *proposal)?
         }
     }
-    if let Origin::Pending(proposal) = origin {
-        patch::rebase(&mut draft, proposal)?;
+    if let Some(until) = expiry {
+        credential_terms::set_expiry(&mut draft, until)?;
+    }
+    match (origin, &envelope.command) {
+        (Origin::Pending(proposal), _) => patch::rebase(&mut draft, proposal)?,
+        // An owner approves an operator's binding, which was checked when it was proposed.
+        (_, Command::Approve { .. }) => {}
+        _ => credential_terms::check_bindings(&draft, &envelope.actor)?,
     }
     credentials::end_invitations(&mut draft);
     credentials::end_invitations_by(&mut draft, &envelope.actor);

@@ -108,6 +108,7 @@ pub(super) fn create(
     owner: &UserId,
     owner_name: &Name,
 ) -> Result<(), Rejection> {
+    super::credential_terms::check_not_reserved(draft.state, org)?;
     if draft.state.orgs.contains_key(org) {
         return Err(Rejection::new(
             RejectionCode::OrgExists,

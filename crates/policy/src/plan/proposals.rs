@@ -362,7 +362,9 @@ pub(super) fn decline(
         return Err(self_approval(&proposal, "withdraw it instead"));
     }
     let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
-    authorize::authorize(draft.state, &as_of(envelope.actor.clone()))?;
+    let as_reviewer = as_of(envelope.actor.clone());
+    let plain = super::credential_terms::split_expiry(draft.state, &as_reviewer);
+    authorize::authorize(draft.state, plain.as_ref().map_or(&as_reviewer, |(plain, _)| plain))?;
     // Declining requires the right to make the change, unless the proposer has lost it too.
     if let Err(no) = planned(
         draft.state,

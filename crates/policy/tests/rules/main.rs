@@ -23,6 +23,7 @@ mod app;
 mod app_sequences;
 mod authority;
 mod catalogue;
+mod credential_terms;
 mod document;
 mod document_beside;
 mod document_files;

@@ -67,7 +67,7 @@ impl Command {
             Self::CreateCredential { .. } => "credential create",
             Self::RevokeCredential { .. } => "credential revoke",
             Self::Revert { .. } => "undo",
-            Self::Apply { .. } => "apply",
+            Self::Apply { .. } => self.split_expiry().map_or("apply", |(plain, _)| plain.name()),
             Self::RetireNode { .. } => "cluster remove",
             Self::RestoreCluster { .. } => "cluster restore",
             Self::PutUsers { mode, .. } => {

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use super::{OrgState, State};
+use crate::model::credential::CertificateName;
 use crate::model::ids::ObjectId;
 use crate::model::object::{Application, Credential, CredentialKind, Secret, User, UserType};
+use crate::model::version::ClusterVersion;
 
 impl State {
     /// Adds a credential to the indexes, or removes it.
@@ -25,6 +27,16 @@ impl State {
     pub fn credential_with(&self, secret: &Secret) -> Option<&Arc<Credential>> {
         let (of, _, id) = self.by_secret.range((secret.clone(), false, Arc::default())..).next()?;
         self.credentials.get(&**id).filter(|_| of == secret)
+    }
+
+    /// Returns the credential that is bound to a certificate name. It can be revoked.
+    pub fn credential_named(&self, name: &CertificateName) -> Option<&Arc<Credential>> {
+        // Only operators can bind names, but version 1 lets a user store the same values.
+        self.credential_with(&name.secret()).filter(|credential| {
+            self.cluster_version >= ClusterVersion::V2
+                && credential.label == *name.label()
+                && !credential.meta.created_by.starts_with("user:")
+        })
     }
 
     /// Returns the credentials of a holder (see `CredentialKind::holder`), revoked ones too, in order of their ids.

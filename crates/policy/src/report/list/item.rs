@@ -250,7 +250,9 @@ impl Item {
                 CredentialKind::Operator => "operator",
                 CredentialKind::User { .. } => "user",
                 CredentialKind::EnforcementPoint { .. } => "enforcement-point",
-                CredentialKind::Application { .. } => "application",
+                CredentialKind::Application { .. } => {
+                    credential.kind.role().map_or("application", |role| role.name())
+                }
                 CredentialKind::Invitation { .. } => "invitation",
             }
             .to_owned(),

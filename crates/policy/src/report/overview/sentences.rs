@@ -92,7 +92,7 @@ pub(super) fn describe_command(command: &Command, names: &Names<'_>) -> String {
         Command::Resume { target } => format!("resume {target}"),
         Command::Remove { target, .. } => format!("remove {target}"),
         Command::Revert { of, .. } => format!("undo revision {of}"),
-        Command::Apply { changes, .. } => {
+        Command::Apply { changes, .. } if command.split_expiry().is_none() => {
             format!("change {}", counted(changes.len() as u64, "object"))
         }
         _ => format!("run `{}`", command.name()),
@@ -328,6 +328,9 @@ fn name(object: &Object, names: &Names<'_>) -> String {
 }
 
 fn credential_name(credential: &Credential, names: &Names<'_>) -> String {
+    if let Some(role) = credential.kind.role() {
+        return format!("{} credential {}", role.name(), credential.label);
+    }
     match &credential.kind {
         CredentialKind::Invitation { user, .. } => {
             format!("an invitation for {}", names.user(user))

@@ -1,0 +1,130 @@
+//! The rules for credential lifetimes, platform roles and certificate names.
+//!
+//! At cluster version 1 these commands must keep the rejection codes that the released rules give
+//! them, so only their messages are replaced.
+
+use std::sync::Arc;
+
+use super::draft::Draft;
+use crate::authority::visibility::Viewer;
+use crate::model::command::{Actor, Command, Envelope};
+use crate::model::credential::{CertificateName, PLATFORM_ORG};
+use crate::model::ids::{CredentialId, OrgCode, Tick};
+use crate::model::moment::moment;
+use crate::model::name::Name;
+use crate::model::object::{CredentialKind, Object, Secret};
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::state::State;
+use crate::model::version::ClusterVersion;
+
+/// The first time that RFC 3339 cannot express.
+const YEAR_10000: Tick = Tick(253_402_300_800_000);
+
+/// Separates the expiry of a new credential from the command that creates it.
+pub(super) fn split_expiry(state: &State, envelope: &Envelope) -> Option<(Envelope, Tick)> {
+    let (command, until) = envelope.command.split_expiry().filter(|_| are_supported(state))?;
+    Some((Envelope { command, ..envelope.clone() }, until))
+}
+
+/// Makes the credential that the draft creates expire.
+pub(super) fn set_expiry(draft: &mut Draft<'_>, until: Tick) -> Result<(), Rejection> {
+    if until <= draft.later(0) {
+        let message = format!(
+            "the credential would have expired already, at {}: choose a longer lifetime",
+            moment(until)
+        );
+        return Err(Rejection::new(RejectionCode::LifetimeInvalid, message));
+    }
+    if until >= YEAR_10000 {
+        let message = "the lifetime ends after the year 9999: omit it for no expiry";
+        return Err(Rejection::new(RejectionCode::LifetimeInvalid, message));
+    }
+    for change in draft.take_changes() {
+        let Some(mut object) = change.after else { continue };
+        if let (None, Object::Credential(credential)) = (&change.before, &mut object) {
+            Arc::make_mut(credential).bounds.not_after = Some(until);
+        }
+        draft.put(object);
+    }
+    Ok(())
+}
+
+/// Whether a credential of this kind can be created as a platform role.
+pub(super) fn is_role(state: &State, kind: &CredentialKind) -> bool {
+    are_supported(state) && kind.role().is_some() && !state.orgs.contains_key(PLATFORM_ORG)
+}
+
+/// Rejects the organisation code under which platform roles are stored.
+pub(super) fn check_not_reserved(state: &State, org: &OrgCode) -> Result<(), Rejection> {
+    if are_supported(state) && org.as_str() == PLATFORM_ORG {
+        let message = format!("organisation code `{org}` is reserved: choose another one");
+        return Err(Rejection::new(RejectionCode::OrgExists, message));
+    }
+    Ok(())
+}
+
+/// Only operators can bind names. All organisations share the CA, so an owner could otherwise bind
+/// the name of another organisation's gateway, whose checks would then use the owner's policy.
+pub(super) fn check_bindings(draft: &Draft<'_>, actor: &Actor) -> Result<(), Rejection> {
+    let mut created = draft.changes().iter().filter(|change| change.before.is_none());
+    let name = created.find_map(|change| match &change.after {
+        Some(Object::Credential(new)) => CertificateName::bound_by(&new.label, &new.secret),
+        _ => None,
+    });
+    let Some(name) = name.filter(|_| are_supported(draft.state)) else { return Ok(()) };
+    match Viewer::of_actor(draft.state, actor) {
+        Some(viewer) if viewer.kind != CredentialKind::Operator => {
+            let message = format!(
+                "only a platform operator can bind a credential to `{name}`, because all \
+                 organisations share the CA: ask an operator, or register the certificate itself"
+            );
+            Err(Rejection::new(RejectionCode::Forbidden, message))
+        }
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Returns whether a new credential binds a name whose earlier credential was revoked. Unlike other
+/// secrets, a name can be used again, because it outlives the certificates that were issued for it.
+pub(super) fn check_rebinding(
+    draft: &mut Draft<'_>,
+    id: &CredentialId,
+    label: &Name,
+    secret: &Secret,
+) -> Result<bool, Rejection> {
+    let state = draft.state;
+    let name = CertificateName::bound_by(label, secret).filter(|_| are_supported(state));
+    let Some((name, earlier)) = name.zip(state.credential_with(secret)) else { return Ok(false) };
+    if state.credentials.contains_key(id) {
+        return Ok(false);
+    }
+    if !earlier.revoked {
+        let message = format!("`{name}` is already bound to a credential: revoke that one first");
+        return Err(Rejection::new(RejectionCode::CredentialExists, message));
+    }
+    draft.warn(format!(
+        "`{name}` was bound to a credential that is revoked: every unexpired certificate with \
+         this name is accepted again"
+    ));
+    Ok(true)
+}
+
+/// Explains the rejection of a command that needs a newer cluster version.
+pub(super) fn explain(state: &State, command: &Command, rejection: Rejection) -> Rejection {
+    let feature = match command {
+        _ if are_supported(state) => return rejection,
+        Command::CreateCredential { kind, .. } if kind.role().is_some() => {
+            "this kind of credential"
+        }
+        _ if command.split_expiry().is_some() => "a credential with a lifetime",
+        _ => return rejection,
+    };
+    let message = format!(
+        "{feature} requires cluster version 2: upgrade every node, then raise the cluster version"
+    );
+    Rejection { message: message.into(), ..rejection }
+}
+
+fn are_supported(state: &State) -> bool {
+    state.cluster_version >= ClusterVersion::V2
+}
