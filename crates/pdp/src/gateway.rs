@@ -321,8 +321,9 @@ impl Pdp {
     ) -> Result<String, Refusal> {
         let mut certificate_error = None;
         if let Some(fingerprint) = call.certificate {
+            // The gateway may trust other CAs than the cluster does, so names are not used here.
             let identity =
-                CallerIdentity { certificate_fingerprint: Some(fingerprint), token_hash: None };
+                CallerIdentity { certificate_fingerprint: Some(fingerprint), ..Default::default() };
             // The certificate may be meant for another system, so an unknown one is skipped.
             match self.authenticate(&identity).map(|caller| subject_in_org(org, &caller)) {
                 Ok(Ok(subject)) => return Ok(subject),
@@ -376,7 +377,7 @@ pub fn bearer_token(authorization: Option<&str>) -> Option<&str> {
 /// The identity of whoever presents a Bailiwick key.
 pub fn key_identity(key: &str) -> Result<CallerIdentity, Refusal> {
     let key = Token::parse(key).map_err(|error| Refusal::credential(error.to_string()))?;
-    Ok(CallerIdentity { certificate_fingerprint: None, token_hash: Some(key.hash()) })
+    Ok(CallerIdentity { token_hash: Some(key.hash()), ..CallerIdentity::default() })
 }
 
 /// Denies a permit that is limited to some places if the gateway cannot pass those on to the API.
@@ -409,8 +410,11 @@ fn has_jwt(call: &Call<'_>) -> bool {
 fn own_subject(viewer: &Viewer) -> Result<String, Refusal> {
     match &viewer.kind {
         CredentialKind::User { user, .. } => Ok(format!("user:{user}")),
-        CredentialKind::Application { application, .. } => Ok(format!("application:{application}")),
+        CredentialKind::Application { application, .. } if viewer.kind.role().is_none() => {
+            Ok(format!("application:{application}"))
+        }
         CredentialKind::Operator
+        | CredentialKind::Application { .. }
         | CredentialKind::EnforcementPoint { .. }
         | CredentialKind::Invitation { .. } => Err(Refusal::credential(format!(
             "credential `{}` belongs to neither a user nor an application",

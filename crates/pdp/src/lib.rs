@@ -28,6 +28,7 @@ pub use error::Error;
 
 use admission::Admission;
 use authn::jwks::KeySets;
+use authn::seen_certificates::SeenCertificates;
 use consistency::Reader;
 use decision_log::DecisionLog;
 use deny_feed::DenyFeed;
@@ -44,6 +45,7 @@ struct Inner {
     key_sets: KeySets,
     decision_log: DecisionLog,
     deny_feed: DenyFeed,
+    seen_certificates: SeenCertificates,
     usage: UsageRecorder,
     metrics: Metrics,
 }
@@ -63,6 +65,7 @@ impl Pdp {
             key_sets,
             decision_log,
             deny_feed: DenyFeed::default(),
+            seen_certificates: SeenCertificates::default(),
             usage: UsageRecorder::default(),
             metrics: Metrics::default(),
         }))
@@ -81,6 +84,11 @@ impl Pdp {
     /// The calls that this process denied recently.
     pub fn deny_feed(&self) -> &DenyFeed {
         &self.0.deny_feed
+    }
+
+    /// The certificates with which callers have authenticated.
+    pub fn seen_certificates(&self) -> &SeenCertificates {
+        &self.0.seen_certificates
     }
 
     /// The uses of grants that have not been collected yet.

@@ -2,12 +2,14 @@
 
 use std::fmt;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use rustls::pki_types::CertificateDer;
 use sha2::{Digest, Sha256};
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
+use crate::client_certificate::CertificateFacts;
 use crate::preface::{ClientHello, Refusal, RefusalCode};
 
 /// What the names of nodes end in. `internal` is reserved for private use.
@@ -30,6 +32,8 @@ pub struct PeerIdentity {
 pub struct CallerIdentity {
     /// SHA-256 of its certificate, which our CA signed.
     pub certificate_fingerprint: Option<[u8; 32]>,
+    /// What that certificate says, if this process has verified it.
+    pub certificate: Option<Arc<CertificateFacts>>,
     /// SHA-256 of its access token.
     pub token_hash: Option<[u8; 32]>,
 }
@@ -48,14 +52,20 @@ impl fmt::Debug for CallerIdentity {
 }
 
 impl CallerIdentity {
+    /// The holder of a certificate chain that TLS has verified, if the client presented one.
+    pub fn of_certificates(chain: Option<&[CertificateDer<'_>]>) -> Self {
+        let own = chain.and_then(<[_]>::first);
+        Self {
+            certificate_fingerprint: own.map(|der| fingerprint(der)),
+            certificate: own.and_then(|der| CertificateFacts::parse(der)).map(Arc::new),
+            token_hash: None,
+        }
+    }
+
     /// From what TLS has verified and the preface has brought.
     pub(crate) fn new(certificates: Option<&[CertificateDer<'_>]>, hello: &ClientHello) -> Self {
-        Self {
-            certificate_fingerprint: certificates
-                .and_then(<[_]>::first)
-                .map(|der| fingerprint(der)),
-            token_hash: hello.token.as_ref().map(crate::token::Token::hash),
-        }
+        let token_hash = hello.token.as_ref().map(crate::token::Token::hash);
+        Self { token_hash, ..Self::of_certificates(certificates) }
     }
 }
 

@@ -12,6 +12,7 @@ mod legacy;
 pub mod transport;
 
 pub mod certs;
+pub mod client_certificate;
 pub mod identity;
 pub mod renewal;
 pub mod tls;

@@ -4,9 +4,10 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Work};
-use bailiwick_pdp::authn::{Principal, invitation_forbidden};
+use bailiwick_pdp::authn::{Principal, invitation_forbidden, role_forbidden};
 use bailiwick_pdp::consistency::ReadView;
 use bailiwick_pdp::{Error, Pdp};
+use bailiwick_policy::credential::PlatformRole;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::object::CredentialKind;
@@ -28,8 +29,12 @@ pub(super) enum Access {
     Subject,
     /// Users and operators. Only operators may have the state hashed, which reads all of it.
     Status { hashes: bool },
-    /// Users, operators and enforcement points.
+    /// Users, operators, enforcement points and the metrics role.
     Metrics,
+    /// Users, operators and the audit role, which sees the audit log as an operator does.
+    Audit,
+    /// Operators and the backup role.
+    Backup,
     /// Operators. The text completes "only a platform operator may …".
     Operator(&'static str),
 }
@@ -37,11 +42,24 @@ pub(super) enum Access {
 impl Access {
     fn authorize(self, kind: &CredentialKind) -> Result<(), Error> {
         let forbidden = |message: &str| Err(Error::Forbidden(message.to_owned()));
+        if let Some(role) = kind.role() {
+            return match (self, role) {
+                (Self::Any, _)
+                | (Self::Metrics, PlatformRole::Metrics)
+                | (Self::Audit, PlatformRole::Audit)
+                | (Self::Backup, PlatformRole::Backup) => Ok(()),
+                _ => Err(role_forbidden(role)),
+            };
+        }
         match (self, kind) {
             (Self::Any, _) | (_, CredentialKind::Operator) => Ok(()),
             (Self::Operator(action), _) => {
                 forbidden(&format!("only a platform operator can {action}"))
             }
+            (Self::Backup, _) => forbidden(
+                "only a platform operator or a backup credential can take a backup, because it \
+                 contains every organisation",
+            ),
             (Self::Status { hashes: true }, _) => {
                 forbidden("only a platform operator can request state hashes")
             }
@@ -64,7 +82,12 @@ impl Access {
         match self {
             Self::Metrics => true,
             Self::Status { .. } => *kind == CredentialKind::Operator,
-            Self::Any | Self::Browse | Self::Subject | Self::Operator(_) => false,
+            Self::Any
+            | Self::Browse
+            | Self::Subject
+            | Self::Audit
+            | Self::Backup
+            | Self::Operator(_) => false,
         }
     }
 }
@@ -84,7 +107,10 @@ impl Service {
         if !access.tolerates_staleness(&principal.kind) {
             pdp.read_as(&principal, &At::Local, None).await?;
         }
-        Ok(Context { service: self.0.clone(), principal, _memory: Arc::new(memory) })
+        let is_auditor = matches!(access, Access::Audit) && principal.kind.role().is_some();
+        let kind = if is_auditor { CredentialKind::Operator } else { principal.kind.clone() };
+        let viewer = Viewer { kind, ..Viewer::clone(&principal) };
+        Ok(Context { service: self.0.clone(), principal, viewer, _memory: Arc::new(memory) })
     }
 }
 
@@ -93,12 +119,14 @@ impl Service {
 pub(super) struct Context {
     pub service: Arc<Inner>,
     principal: Principal,
+    /// Whose rights filter the reply.
+    viewer: Viewer,
     _memory: Arc<Permit>,
 }
 
 impl Context {
     pub fn viewer(&self) -> &Viewer {
-        &self.principal
+        &self.viewer
     }
 
     pub fn tenant(&self) -> Tenant<'_> {

@@ -8,6 +8,7 @@ use bailiwick_policy::query::{self, ListQuery};
 use bailiwick_rpc::api::{At, GetReply, ListReply, WhoAmI};
 
 use super::access::Context;
+use super::credential_expiry;
 
 pub(super) async fn whoami(cx: Context) -> WhoAmI {
     let now = cx.service.cluster.timestamp().await.unwrap_or_else(wall_clock);
@@ -16,7 +17,10 @@ pub(super) async fn whoami(cx: Context) -> WhoAmI {
         CredentialKind::Operator => ("operator", None, None),
         CredentialKind::User { user, .. } => ("user", Some(user), None),
         CredentialKind::EnforcementPoint { .. } => ("enforcement_point", None, None),
-        CredentialKind::Application { application, .. } => ("application", None, Some(application)),
+        CredentialKind::Application { application, .. } => match viewer.kind.role() {
+            Some(role) => (role.name(), None, None),
+            None => ("application", None, Some(application)),
+        },
         CredentialKind::Invitation { user, .. } => ("invitation", Some(user), None),
     };
     let credential = view.state.credentials.get(&viewer.credential);
@@ -24,7 +28,7 @@ pub(super) async fn whoami(cx: Context) -> WhoAmI {
         credential: viewer.credential.to_string(),
         label: viewer.label.to_string(),
         kind: kind.to_owned(),
-        org: viewer.org().cloned(),
+        org: viewer.kind.org().cloned(),
         user: user.map(ToString::to_string),
         application: application.map(ToString::to_string),
         until: credential.and_then(|credential| credential.bounds.not_after),
@@ -38,16 +42,17 @@ pub(super) async fn whoami(cx: Context) -> WhoAmI {
 
 pub(super) async fn list(cx: Context, query: ListQuery, at: At) -> Result<ListReply, Error> {
     let (read, viewer) = cx.read_with_viewer(&at).await?;
-    cx.run_blocking(move || {
-        let window = query::list(&read.view.state, &viewer, &query);
-        Ok(ListReply { window, revision: read.view.revision, staleness_ms: read.staleness_ms() })
-    })
-    .await
+    let (revision, staleness_ms) = (read.view.revision, read.staleness_ms());
+    let mut window =
+        cx.run_blocking(move || Ok(query::list(&read.view.state, &viewer, &query))).await?;
+    credential_expiry::complete(&cx.service, window.items.iter_mut()).await?;
+    Ok(ListReply { window, revision, staleness_ms })
 }
 
 pub(super) async fn get(cx: Context, id: ObjectId, at: At) -> Result<GetReply, Error> {
     let (read, viewer) = cx.read_with_viewer(&at).await?;
-    let item = query::item(&read.view.state, &viewer, &id)
+    let mut item = query::item(&read.view.state, &viewer, &id)
         .ok_or_else(|| Error::NotFound(format!("`{id}` not found")))?;
+    credential_expiry::complete(&cx.service, std::iter::once(&mut item)).await?;
     Ok(GetReply { item, revision: read.view.revision, staleness_ms: read.staleness_ms() })
 }

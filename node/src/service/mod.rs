@@ -9,6 +9,7 @@ mod access;
 mod advice;
 mod audit;
 mod browse;
+mod credential_expiry;
 mod denials;
 mod history;
 mod holders;
@@ -254,7 +255,7 @@ impl Service {
         caller: &CallerIdentity,
         query: AuditQuery,
     ) -> Result<AuditReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| audit::search(cx, query)).await
+        self.admit(caller, Access::Audit, 0).await?.query(|cx| audit::search(cx, query)).await
     }
 
     /// One audit entry with its changes.
@@ -263,7 +264,7 @@ impl Service {
         caller: &CallerIdentity,
         revision: Revision,
     ) -> Result<AuditEntry, Error> {
-        self.admit(caller, Access::Browse, 0)
+        self.admit(caller, Access::Audit, 0)
             .await?
             .query(move |cx| audit::entry(cx, revision))
             .await
@@ -415,8 +416,7 @@ impl Service {
         caller: &CallerIdentity,
         request: BackupRequest,
     ) -> Result<BackupReply, Error> {
-        let action = "take a backup, because it contains every organisation";
-        let _cx = self.admit(caller, Access::Operator(action), 0).await?;
+        let _cx = self.admit(caller, Access::Backup, 0).await?;
         Ok(self.0.cluster.backup(request).await?)
     }
 }

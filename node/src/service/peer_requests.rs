@@ -6,9 +6,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{CredentialId, RequestId};
+use bailiwick_policy::ids::{CredentialId, ObjectId, RequestId};
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::view::Viewer;
+
 use bailiwick_rpc::api::{ApiError, NodeStatus, SubmitReply, SubmitRequest, encode_command};
 use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::write::{Origin, replicate};
-use super::{Inner, Service, denials, overview, status, usage};
+use super::{Inner, Service, credential_expiry, denials, overview, status, usage};
 use crate::cluster::{PeerRequests, wire};
 
 /// The topic of [`OperatorRequest`]. A node accepts it only from the holder of its own key.
@@ -50,6 +50,10 @@ impl PeerRequests for Service {
         let reply =
             match topic {
                 denials::TOPIC => wire::encode(&denials::local(&self.0, &wire::decode(request)?)),
+                credential_expiry::TOPIC => {
+                    let ids: Vec<CredentialId> = wire::decode(request)?;
+                    wire::encode(&credential_expiry::seen_here(&self.0, &ids))
+                }
                 overview::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;
                     wire::encode(&overview::local_traffic(&self.0, org.as_ref()))
@@ -94,7 +98,8 @@ pub(super) async fn ask_members<R: DeserializeOwned>(
     Ok((replies, silent))
 }
 
-/// Creates an operator credential in the name of any valid one. The audit log says how it was made.
+/// Creates an operator credential in the name of an existing one, which may have expired. The audit
+/// log says how it was made.
 async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<SubmitReply, Error> {
     let invalid = |error: &dyn std::fmt::Display| {
         Error::BadRequest(format!("`{}`: {error}", request.id.escape_debug()))
@@ -102,15 +107,12 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
     let id: CredentialId = request.id.parse().map_err(|error| invalid(&error))?;
     let label = request.id.parse().map_err(|error| invalid(&error))?;
     let view = service.views.policy();
-    let mut operators = view
-        .state
-        .credentials
-        .values()
-        .filter(|credential| credential.kind == CredentialKind::Operator);
+    let operators = view.state.credentials_of(ObjectId::Cluster);
     let actor = operators
-        .find_map(|credential| Viewer::of_credential(&view.state, &credential.id))
+        .filter(|credential| !credential.revoked)
+        .min_by_key(|credential| !credential.bounds.hold(view.state.clock))
         .ok_or_else(|| {
-            Error::BadRequest("this node has no valid operator credential in its state".to_owned())
+            Error::BadRequest("this node has no operator credential in its state".to_owned())
         })?;
     let secret = Secret::TokenHash(request.token_hash);
     let command = Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };
@@ -125,5 +127,5 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
         )),
         job: None,
     };
-    replicate(service, &actor.credential, request, Origin::Client).await
+    replicate(service, &actor.id, request, Origin::Client).await
 }

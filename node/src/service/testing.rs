@@ -308,7 +308,7 @@ impl Key {
     pub fn generate(id: &str) -> Self {
         let token = Token::generate();
         let identity =
-            CallerIdentity { token_hash: Some(token.hash()), certificate_fingerprint: None };
+            CallerIdentity { token_hash: Some(token.hash()), ..CallerIdentity::default() };
         Self { id: id.parse().unwrap(), token, identity }
     }
 }
@@ -353,7 +353,7 @@ impl Fixture {
         });
         let operator = CallerIdentity {
             certificate_fingerprint: Some(OPERATOR_FINGERPRINT),
-            token_hash: None,
+            ..CallerIdentity::default()
         };
         Self { service, pdp, cluster, operator, _data_dir: data_dir }
     }

@@ -2,12 +2,15 @@
 
 pub mod jwks;
 pub(crate) mod jwt;
+pub mod seen_certificates;
 mod signatures;
 
 use std::borrow::Cow;
 use std::ops::Deref;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bailiwick_policy::credential::PlatformRole;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, Revision};
 use bailiwick_policy::object::{Credential, CredentialKind, Secret};
@@ -44,9 +47,10 @@ impl Pdp {
     /// Finds the caller's credential in the latest view, however stale that is.
     pub fn authenticate(&self, identity: &CallerIdentity) -> Result<Principal, Error> {
         let view = self.reader().latest();
-        let Some(viewer) =
-            secrets(identity).find_map(|secret| Viewer::of_secret(&view.state, &secret))
-        else {
+        let valid = credentials(&view.state, identity).find_map(|credential| {
+            Some((credential, Viewer::of_credential(&view.state, &credential.id)?))
+        });
+        let Some((credential, viewer)) = valid else {
             // A lagging node may not know a credential that was just created.
             return Err(if view.state.cluster.is_some() && self.reader().is_fresh() {
                 Error::Unauthenticated(explain_failure(&view.state, identity))
@@ -58,6 +62,9 @@ impl Pdp {
                 )
             });
         };
+        if let Some(certificate) = &identity.certificate {
+            self.seen_certificates().record(&credential.secret, certificate, wall_clock());
+        }
         self.usage().record_credential(view.revision, &viewer);
         Ok(Principal { viewer, identity: identity.clone(), revision: view.revision })
     }
@@ -142,20 +149,34 @@ pub fn invitation_forbidden() -> Error {
     )
 }
 
-fn secrets(identity: &CallerIdentity) -> impl Iterator<Item = Secret> {
-    let token = identity.token_hash.map(Secret::TokenHash);
-    token.into_iter().chain(identity.certificate_fingerprint.map(Secret::CertificateFingerprint))
+/// The error for a platform role that is used for another task than its own.
+pub fn role_forbidden(role: PlatformRole) -> Error {
+    Error::Forbidden(format!("this credential can only {}", role.task()))
+}
+
+/// The credentials that an identity matches, valid or not, in order of precedence. Names come before
+/// the fingerprint: only operators bind names, whereas any owner can register a public certificate.
+fn credentials<'a>(
+    state: &'a State,
+    identity: &'a CallerIdentity,
+) -> impl Iterator<Item = &'a Arc<Credential>> {
+    let with = |secret: Option<Secret>| {
+        secret.into_iter().filter_map(move |secret| state.credential_with(&secret))
+    };
+    let names = identity.certificate.iter().flat_map(|certificate| &certificate.names);
+    with(identity.token_hash.map(Secret::TokenHash))
+        .chain(names.filter_map(|name| state.credential_named(name)))
+        .chain(with(identity.certificate_fingerprint.map(Secret::CertificateFingerprint)))
 }
 
 fn explain_failure(state: &State, identity: &CallerIdentity) -> String {
     // A revoked credential is reported like an unknown one.
-    let known = secrets(identity)
-        .find_map(|secret| state.credential_with(&secret).filter(|found| !found.revoked).cloned());
+    let known = credentials(state, identity).find(|credential| !credential.revoked);
     match known {
-        Some(credential) => explain_inactive(state, &credential),
+        Some(credential) => explain_inactive(state, credential),
         None if identity.token_hash.is_none() => {
             "this certificate is not registered as a credential: register it with `credential \
-             create … --with-certificate FILE`"
+             create … --with-certificate FILE`, or bind one of its names with `--with-name NAME`"
                 .to_owned()
         }
         None => "this certificate or token is not a valid credential: it was revoked or already \

@@ -236,9 +236,12 @@ pub fn list_obligations(
     (obligations, people::places(state, request).iter().map(ToString::to_string).collect())
 }
 
-/// Every credential may check, except an invitation. Which subjects it may ask about is decided
-/// for each request.
+/// Every credential may check, except an invitation or a platform role. Which subjects it may ask
+/// about is decided for each request.
 fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
+    if let Some(role) = viewer.kind.role() {
+        return Err(crate::authn::role_forbidden(role));
+    }
     match &viewer.kind {
         CredentialKind::Invitation { .. } => Err(invitation_forbidden()),
         CredentialKind::Operator

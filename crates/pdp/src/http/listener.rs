@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use axum::Router;
 use bailiwick_rpc::accept::{Accepted, accept_connections};
-use bailiwick_rpc::identity::fingerprint;
+use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::net::{BoxIo, Listener};
-use bailiwick_rpc::renewal::end as certificate_expiry;
+
 use bailiwick_rpc::tls::{CallerTls, ServerTls};
 use hyper::Request;
 use hyper::body::Incoming;
@@ -83,10 +83,10 @@ impl Server {
             Ok(Err(error)) => return debug!(from, %error, "TLS handshake failed"),
             Err(_) => return debug!(from, "TLS handshake timed out"),
         };
-        let certificate = io.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let expiry = certificate.and_then(|der| certificate_expiry(der));
+        let client = CallerIdentity::of_certificates(io.get_ref().1.peer_certificates());
+        let expiry = client.certificate.as_ref().map(|certificate| certificate.not_after);
         let connection = Connection {
-            certificate: certificate.map(|der| fingerprint(der)),
+            client,
             slot: Arc::new(ConnectionSlot::new(self.slots.clone(), Some(pending))),
         };
         let service = service_fn(|mut request: Request<Incoming>| {

@@ -37,8 +37,8 @@ const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The connection of a request. The listener adds it to every request as an extension.
 #[derive(Clone)]
 pub struct Connection {
-    /// The SHA-256 of the client certificate, if the client presented one.
-    pub certificate: Option<[u8; 32]>,
+    /// The holder of the client certificate. Empty if the client presented none.
+    pub client: CallerIdentity,
     /// The connection's quota.
     pub slot: Arc<ConnectionSlot>,
 }
@@ -54,11 +54,9 @@ impl Connection {
     }
 
     fn identity(&self, key: Option<&str>) -> Result<CallerIdentity, Refusal> {
-        match (self.certificate, key) {
+        match (self.client.certificate_fingerprint, key) {
             (None, Some(key)) => key_identity(key),
-            (certificate_fingerprint, _) => {
-                Ok(CallerIdentity { certificate_fingerprint, token_hash: None })
-            }
+            _ => Ok(self.client.clone()),
         }
     }
 }

@@ -182,7 +182,7 @@ pub async fn open<T: ServerTls>(
 pub async fn open_callers(pki: &Pki, limits: Limits) -> Open {
     let tls = Arc::new(CallerTls::load(&pki.node(1)).unwrap());
     open(tls, limits, |who: &CallerIdentity| match who {
-        CallerIdentity { certificate_fingerprint: None, token_hash: None } => {
+        CallerIdentity { certificate_fingerprint: None, token_hash: None, .. } => {
             Err(Refusal::new(RefusalCode::CREDENTIAL, "a certificate or an access token is wanted"))
         }
         CallerIdentity { .. } => Ok(()),

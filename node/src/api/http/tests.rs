@@ -18,7 +18,7 @@ use crate::service::testing::{Fixture, Key, QUOTAS};
 
 async fn get(fixture: &Fixture, path: &str, headers: &[(&str, &str)]) -> Response<Body> {
     let slot = Arc::new(ConnectionSlot::new(Arc::new(Semaphore::new(1)), None));
-    let mut request = Request::get(path).extension(Connection { certificate: None, slot });
+    let mut request = Request::get(path).extension(Connection { client: Default::default(), slot });
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
