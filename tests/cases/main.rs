@@ -17,6 +17,7 @@ mod compat;
 mod console_failover;
 mod console_far_away;
 mod console_terminal;
+mod credentials;
 mod dev;
 mod disk_hangs;
 mod disks;

@@ -68,6 +68,13 @@ impl<'a> Writer<'a> {
     }
 
     fn command(&self, command: &Command) -> String {
+        if let Some((plain, until)) = command.split_expiry() {
+            return format!(
+                "{}, valid until {}",
+                self.command(&plain),
+                describe_end(until, self.now)
+            );
+        }
         match command {
             Command::CreateOrg { name, owner_name, .. } => {
                 format!("create organisation {name}, owned by {owner_name}")
@@ -347,6 +354,9 @@ impl<'a> Writer<'a> {
     }
 
     fn credential_holder(&self, kind: &CredentialKind) -> String {
+        if let Some(role) = kind.role() {
+            return format!("a program that can only {}", role.task());
+        }
         match kind {
             CredentialKind::Operator => "a platform operator".to_owned(),
             CredentialKind::EnforcementPoint { .. } => "a gateway".to_owned(),

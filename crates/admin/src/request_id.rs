@@ -31,7 +31,11 @@ pub fn for_command(base: RequestId, command: &Command) -> Result<RequestId, ApiE
             platform.version = 0;
             encode_command(&Command::SetPlatform { platform })?
         }
-        _ => encode_command(command)?,
+        // An expiry depends on the time of the attempt.
+        _ => match command.split_expiry() {
+            Some((plain, _)) => encode_command(&plain)?,
+            None => encode_command(command)?,
+        },
     };
     Ok(derive(base, &encoded))
 }

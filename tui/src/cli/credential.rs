@@ -1,12 +1,17 @@
-//! The `credential` commands: credentials of operators, users and enforcement points.
+//! The `credential` commands: credentials of operators, users, enforcement points and platform
+//! roles.
 
 use std::path::Path;
+use std::time::Duration;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{CredentialId, ObjectId};
+use bailiwick_policy::credential::{CertificateName, PlatformRole};
+use bailiwick_policy::ids::{CredentialId, ObjectId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
+use bailiwick_rpc::client_certificate::CertificateFacts;
 use bailiwick_rpc::identity::fingerprint;
 use bailiwick_rpc::tls::caller_certificate;
 use bailiwick_rpc::token::Token;
@@ -24,9 +29,14 @@ pub(crate) fn action<'a, A: Api>(
     verb: &'a CredentialVerb,
 ) -> Action<'a> {
     match verb {
-        CredentialVerb::Create(holder) => match &flags(holder).with_certificate {
-            Some(file) => Action::command(create(context, holder, || certificate(context, file))),
-            None => Action::secret(create_with_token(context, holder)),
+        CredentialVerb::Create(holder) => match flags(holder) {
+            NewCredential { with_certificate: Some(file), .. } => {
+                Action::command(create_with_certificate(context, holder, file))
+            }
+            NewCredential { with_name: Some(name), .. } => {
+                Action::command(create_with_name(context, holder, name))
+            }
+            _ => Action::secret(create_with_token(context, holder)),
         },
         CredentialVerb::Revoke { id } => Action::command(revoke(context, id)),
         CredentialVerb::List(listing) => Action::query(read::list_in(
@@ -41,10 +51,22 @@ pub(crate) fn action<'a, A: Api>(
     }
 }
 
+/// The time at which a credential with this lifetime expires, by the cluster's clock.
+pub(super) async fn expiry_after<A: Api>(
+    context: &Context<'_, A>,
+    lasts: Duration,
+) -> Result<Tick, CliError> {
+    let now = context.new_id().await?.made_at();
+    Ok(Tick(now.0.saturating_add(u64::try_from(lasts.as_millis()).unwrap_or(u64::MAX))))
+}
+
 fn flags(holder: &CredentialOf) -> &NewCredential {
     match holder {
         CredentialOf::Operator(new)
         | CredentialOf::EnforcementPoint(new)
+        | CredentialOf::Backup(new)
+        | CredentialOf::Audit(new)
+        | CredentialOf::Metrics(new)
         | CredentialOf::Owner { new, .. } => new,
     }
 }
@@ -54,15 +76,43 @@ async fn create_with_token<A: Api>(
     holder: &CredentialOf,
 ) -> Result<(Command, NewSecret), CliError> {
     let (flags, token) = (flags(holder), Token::generate());
-    let command = create(context, holder, || Ok(secret::hash(&token))).await?;
+    let command = create(context, holder, secret::hash(&token), None).await?;
     let purpose = Purpose::Credential { id: flags.id.clone() };
     Ok((command, NewSecret { token, purpose, file: flags.token_out.clone() }))
+}
+
+/// Registers a certificate that the cluster would accept. Any other is refused, because an owner
+/// who cannot sign in would still count as an approver.
+async fn create_with_certificate<A: Api>(
+    context: &Context<'_, A>,
+    holder: &CredentialOf,
+    file: &Path,
+) -> Result<Command, CliError> {
+    let certificate = caller_certificate(file, &context.api.ca())
+        .map_err(|error| CliError::Local(error.to_string()))?;
+    let expiry = match CertificateFacts::parse(&certificate) {
+        Some(facts) if has_version_2(context).await? => {
+            Some(Tick(facts.not_after.saturating_mul(1_000)))
+        }
+        Some(_) | None => None,
+    };
+    create(context, holder, Secret::CertificateFingerprint(fingerprint(&certificate)), expiry).await
+}
+
+async fn create_with_name<A: Api>(
+    context: &Context<'_, A>,
+    holder: &CredentialOf,
+    name: &CertificateName,
+) -> Result<Command, CliError> {
+    require_version_2(context, "--with-name").await?;
+    create(context, holder, name.secret(), None).await
 }
 
 async fn create<A: Api>(
     context: &Context<'_, A>,
     holder: &CredentialOf,
-    secret: impl FnOnce() -> Result<Secret, CliError>,
+    secret: Secret,
+    certificate_expiry: Option<Tick>,
 ) -> Result<Command, CliError> {
     let kind = match holder {
         CredentialOf::Operator(_) => CredentialKind::Operator,
@@ -72,22 +122,56 @@ async fn create<A: Api>(
         CredentialOf::EnforcementPoint(_) => {
             CredentialKind::EnforcementPoint { org: context.org().await? }
         }
+        CredentialOf::Backup(_) => PlatformRole::Backup.kind(),
+        CredentialOf::Audit(_) => PlatformRole::Audit.kind(),
+        CredentialOf::Metrics(_) => PlatformRole::Metrics.kind(),
     };
-    let NewCredential { id, label, .. } = flags(holder);
-    Ok(Command::CreateCredential {
+    if let Some(role) = kind.role() {
+        require_version_2(context, &format!("`credential create {}`", role.name())).await?;
+    }
+    let NewCredential { id, label, with_name, lasts, .. } = flags(holder);
+    let command = Command::CreateCredential {
         id: build::value("credential", id)?,
-        label: build::value("--label", label.as_deref().unwrap_or(id))?,
+        label: match with_name {
+            Some(name) => name.label().clone(),
+            None => build::value("--label", label.as_deref().unwrap_or(id))?,
+        },
         kind,
-        secret: secret()?,
+        secret,
+    };
+    let mut expiries = Vec::from_iter(certificate_expiry);
+    if let Some(lasts) = lasts {
+        require_version_2(context, "--lasts").await?;
+        expiries.push(expiry_after(context, *lasts).await?);
+    }
+    Ok(match expiries.into_iter().min() {
+        Some(until) => command.with_expiry(until),
+        None => command,
     })
 }
 
-/// The fingerprint of a certificate that the cluster would accept. Any other is refused, because an
-/// owner who cannot sign in would still count as an approver.
-fn certificate<A: Api>(context: &Context<'_, A>, file: &Path) -> Result<Secret, CliError> {
-    let certificate = caller_certificate(file, &context.api.ca())
-        .map_err(|error| CliError::Local(error.to_string()))?;
-    Ok(Secret::CertificateFingerprint(fingerprint(&certificate)))
+/// Whether the cluster can store lifetimes, names and platform roles.
+async fn has_version_2<A: Api>(context: &Context<'_, A>) -> Result<bool, CliError> {
+    match context.api.version_report().await {
+        Ok(report) => Ok(report.cluster_version() >= Some(ClusterVersion::V2)),
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(false),
+        // The change itself will be rejected, with the usual exit code.
+        Err(error) if error.code() == ApiError::FORBIDDEN => Ok(true),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn require_version_2<A: Api>(
+    context: &Context<'_, A>,
+    feature: &str,
+) -> Result<(), CliError> {
+    if has_version_2(context).await? {
+        return Ok(());
+    }
+    Err(CliError::Local(format!(
+        "{feature} requires cluster version 2: upgrade every node, then run `bailiwick cluster \
+         upgrade`"
+    )))
 }
 
 /// Fails if the credential belongs to another organisation than the selected one.

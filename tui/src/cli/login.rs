@@ -18,7 +18,7 @@ use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::render::{Render, Text};
 use super::write::WriteResult;
-use super::{build, secret};
+use super::{build, credential, secret};
 use crate::api::Api;
 
 /// The profile that is created if none is named.
@@ -76,13 +76,16 @@ pub(crate) async fn login<A: Api>(
     let place = &Place { org: who.org.clone(), ..place.clone() };
     let token = Token::generate();
     let id = secret::id(args.id.as_deref(), &place.profile, "login", &token)?;
-    let command = Command::RedeemInvitation {
+    let mut command = Command::RedeemInvitation {
         // The label of the invitation is the name of its user. Keep it for the credential, so that the audit finds the person
         // by name also once they were removed.
         label: build::value("--label", &args.label.clone().unwrap_or(who.label))?,
         secret: secret::hash(&token),
         id: id.clone(),
     };
+    if let Some(lasts) = args.lasts {
+        command = command.with_expiry(credential::expiry_after(context, lasts).await?);
+    }
     let token_file = place.config.with_file_name(format!("{}.token", place.profile));
     folder(&place.config)?;
     let request_id = secret::request_id(context).await?;

@@ -16,6 +16,12 @@ pub(crate) fn wrapped<A: Api>(
     command: &Command,
 ) -> Result<Command, CliError> {
     let Some(Proposing { lasts_ms }) = context.proposing else { return Ok(command.clone()) };
+    if let Some((plain, _)) = command.split_expiry().filter(|(plain, _)| plain.org().is_none()) {
+        return Err(CliError::Usage(format!(
+            "`{}` cannot be proposed for this kind of credential: it does not belong to an organisation",
+            plain.name()
+        )));
+    }
     let Some(org) = command.org().or(context.org.as_ref()) else {
         return Err(CliError::Usage(format!(
             "cannot propose `{}`: only changes within an organisation can be approved",

@@ -311,7 +311,8 @@ impl From<&Grant> for GrantRecord {
 pub struct CredentialRecord {
     pub id: CredentialId,
     pub label: Name,
-    /// `operator`, `user`, `enforcement-point`, `application` or `invitation`.
+    /// `operator`, `user`, `enforcement-point`, `application`, `invitation`, `backup`, `audit` or
+    /// `metrics`.
     pub kind: &'static str,
     pub org: Option<OrgCode>,
     pub user: Option<UserId>,
@@ -327,9 +328,10 @@ impl From<&Credential> for CredentialRecord {
             CredentialKind::Operator => ("operator", None, None),
             CredentialKind::User { user, .. } => ("user", Some(user), None),
             CredentialKind::EnforcementPoint { .. } => ("enforcement-point", None, None),
-            CredentialKind::Application { application, .. } => {
-                ("application", None, Some(application))
-            }
+            CredentialKind::Application { application, .. } => match credential.kind.role() {
+                Some(role) => (role.name(), None, None),
+                None => ("application", None, Some(application)),
+            },
             CredentialKind::Invitation { user, .. } => ("invitation", Some(user), None),
         };
         Self {

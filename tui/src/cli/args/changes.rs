@@ -1,13 +1,15 @@
 //! Arguments for changes and policy files.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
+use bailiwick_policy::credential::CertificateName;
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::Receipt;
 use clap::{Args, Subcommand};
 
 use super::Listing;
-use crate::parse::parse_start;
+use crate::parse::{parse_lifetime, parse_start};
 
 /// Arguments of `allocate`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
@@ -292,9 +294,24 @@ pub enum CredentialOf {
     /// Create a credential for a gateway or service that checks access for the organisation's
     /// subjects
     #[command(
-        after_help = "Example:\n  bailiwick --dev credential create enforcement-point gateway-1 --label 'Gateway, rack 1'"
+        after_help = "Example:\n  bailiwick --dev credential create enforcement-point gateway-1 --label 'Gateway, rack 1'\n  bailiwick --dev credential create enforcement-point gateway-2 --with-name DNS:gateway.example"
     )]
     EnforcementPoint(NewCredential),
+    /// Create a credential that can only take backups
+    #[command(
+        after_help = "Example:\n  bailiwick --dev credential create backup nightly --lasts 365d --token-out backup.token"
+    )]
+    Backup(NewCredential),
+    /// Create a credential that can only read the audit log, of every organisation
+    #[command(
+        after_help = "Example:\n  bailiwick --dev credential create audit siem --token-out siem.token"
+    )]
+    Audit(NewCredential),
+    /// Create a credential that can only read the nodes' metrics
+    #[command(
+        after_help = "Example:\n  bailiwick --dev credential create metrics prometheus --token-out prometheus.token"
+    )]
+    Metrics(NewCredential),
 }
 
 /// The arguments common to all kinds of credential.
@@ -311,4 +328,13 @@ pub struct NewCredential {
     /// Register this certificate (PEM), signed by the cluster's CA, instead of generating a token
     #[arg(long, value_name = "FILE", conflicts_with = "token_out")]
     pub with_certificate: Option<PathBuf>,
+    /// Accept every certificate from the cluster's CA that has this name, so that renewal needs no
+    /// step: DNS:HOST, URI:URI, EMAIL:ADDRESS or CN:NAME. The name becomes the label. Only platform
+    /// operators can use this option
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["token_out", "with_certificate", "label"])]
+    pub with_name: Option<CertificateName>,
+    /// Time until the credential expires, such as 8h or 90d [default: until the certificate given
+    /// by --with-certificate expires, otherwise no expiry]
+    #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
+    pub lasts: Option<Duration>,
 }

@@ -80,4 +80,7 @@ pub struct Login {
     /// Label that describes the credential's purpose [default: the user's name]
     #[arg(long)]
     pub label: Option<String>,
+    /// Time until the credential expires, such as 8h or 90d [default: no expiry]
+    #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
+    pub lasts: Option<Duration>,
 }

@@ -7,6 +7,9 @@ use super::prelude::*;
 use super::pulse::is_operator;
 use crate::cli::args::{CredentialOf, CredentialVerb, NewCredential};
 use crate::console::abilities;
+use crate::parse::parse_lifetime;
+
+const LINES: [(&str, &str); 3] = [("id", ""), ("--label", ""), ("--lasts", "")];
 
 pub static SCREEN: Screen = Screen {
     title: "Credentials",
@@ -118,9 +121,10 @@ fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
         CredentialKind::Operator => ("operator", "all organisations".to_owned()),
         CredentialKind::User { org, user } => ("user", format!("{user} of {org}")),
         CredentialKind::EnforcementPoint { org } => ("gateway", org.to_string()),
-        CredentialKind::Application { org, application } => {
-            ("application", format!("{application} of {org}"))
-        }
+        CredentialKind::Application { org, application } => match kind.role() {
+            Some(role) => (role.name(), "all organisations".to_owned()),
+            None => ("application", format!("{application} of {org}")),
+        },
         CredentialKind::Invitation { org, user } => {
             ("invitation", format!("{user} of {org}, single use"))
         }
@@ -130,19 +134,18 @@ fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
 fn new_enforcement_point(model: &mut Model) {
     let note = "A gateway (enforcement point) uses this credential to check requests.";
     let words = ["credential", "create", "enforcement-point"];
-    let build = |[id, label]: [FormEntry; 2]| {
-        Ok(create_command(CredentialOf::EnforcementPoint(new_credential(id, label)?)))
+    let build = |[id, label, lasts]: [FormEntry; 3]| {
+        Ok(create_command(CredentialOf::EnforcementPoint(new_credential(id, label, lasts)?)))
     };
-    Form::command("New gateway credential", note, &words, [("id", ""), ("--label", "")], build)
-        .open(model);
+    Form::command("New gateway credential", note, &words, LINES, build).open(model);
 }
 
 fn new_user_credential(model: &mut Model) {
     let note = "To issue a one-time sign-in code instead, press K in Users.";
     let words = ["credential", "create", "user"];
-    let lines = [("id", ""), ("--user", ""), ("--label", "")];
-    let build = |[id, user, label]: [FormEntry; 3]| {
-        let new = new_credential(id, label)?;
+    let lines = [("id", ""), ("--user", ""), ("--label", ""), ("--lasts", "")];
+    let build = |[id, user, label, lasts]: [FormEntry; 4]| {
+        let new = new_credential(id, label, lasts)?;
         Ok(create_command(CredentialOf::Owner { new, user: user.required()? }))
     };
     Form::command("New user credential", note, &words, lines, build).open(model);
@@ -151,19 +154,24 @@ fn new_user_credential(model: &mut Model) {
 fn new_operator(model: &mut Model) {
     let note = "A platform operator has full access to every organisation.";
     let words = ["credential", "create", "operator"];
-    let build = |[id, label]: [FormEntry; 2]| {
-        Ok(create_command(CredentialOf::Operator(new_credential(id, label)?)))
+    let build = |[id, label, lasts]: [FormEntry; 3]| {
+        Ok(create_command(CredentialOf::Operator(new_credential(id, label, lasts)?)))
     };
-    Form::command("New platform operator", note, &words, [("id", ""), ("--label", "")], build)
-        .open(model);
+    Form::command("New platform operator", note, &words, LINES, build).open(model);
 }
 
-fn new_credential(id: FormEntry, label: FormEntry) -> Result<NewCredential, String> {
+fn new_credential(
+    id: FormEntry,
+    label: FormEntry,
+    lasts: FormEntry,
+) -> Result<NewCredential, String> {
     Ok(NewCredential {
+        lasts: lasts.parse(parse_lifetime)?,
         id: id.required()?,
         label: label.text,
         token_out: None,
         with_certificate: None,
+        with_name: None,
     })
 }
 

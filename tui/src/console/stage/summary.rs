@@ -58,7 +58,10 @@ pub fn outcome(theme: &Theme, command: &Command, reply: &PreviewReply) -> Vec<Te
         _ => None,
     };
     let mut lines = Vec::from_iter(revoked.map(|text| (text.to_owned(), theme.bad)));
-    if let Command::CreateCredential { kind: CredentialKind::Operator, .. } = command {
+    let plain = command.split_expiry().map(|(plain, _)| plain);
+    if let Command::CreateCredential { kind: CredentialKind::Operator, .. } =
+        plain.as_ref().unwrap_or(command)
+    {
         lines.push(("▲ Its holder gets full access to every organisation".to_owned(), theme.warn));
     }
     if lines.is_empty() || !reply.impact.is_none() {

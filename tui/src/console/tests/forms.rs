@@ -23,6 +23,7 @@ fn sample(label: &str) -> String {
         "--until" => "30d",
         "--overlap" => "Revoke now",
         "--key-ttl" => "90d",
+        "--lasts" => "8h",
         "--approval" => "required",
         "--least-privilege-registration" => "off",
         "--kind" => "user",

@@ -338,7 +338,10 @@ fn add_credential(card: &mut Card<'_>, credential: &Credential) {
         CredentialKind::Operator => "a platform operator".to_owned(),
         CredentialKind::User { user, .. } => format!("user {user}"),
         CredentialKind::EnforcementPoint { .. } => "an enforcement point".to_owned(),
-        CredentialKind::Application { application, .. } => format!("application {application}"),
+        CredentialKind::Application { application, .. } => match credential.kind.role() {
+            Some(role) => format!("a program that can only {}", role.task()),
+            None => format!("application {application}"),
+        },
         CredentialKind::Invitation { user, .. } => format!("user {user} (invitation)"),
     };
     card.fact("Held by", holder);

@@ -281,6 +281,7 @@ fn time(name: &str) -> Option<Field> {
         "as of" => field("As of", PAST, Kind::Day(Direction::Past)),
         "since" => field("Since", PAST, Kind::Day(Direction::Past)),
         "for" => duration("Duration", "How long it lasts, such as 30m or 2h. At most a week."),
+        "lasts" => duration("Lifetime", "Such as 8h or 90d. Empty means no expiry."),
         "key ttl" => duration("Key lifetime", "Such as 90d or 6mo. Empty means no expiry."),
         _ => return None,
     })
