@@ -155,12 +155,13 @@ async fn limited_credentials_do_one_task_and_expire() {
     .await;
     let (config, rescue) = (cluster.config(1), token_file("rescue"));
     let paths = [config.to_str().expect("UTF-8"), rescue.to_str().expect("UTF-8")];
-    cluster
-        .node_cli()
-        .expect(0, &["operator", "rescue", "--config", paths[0], "--token-out", paths[1]]);
+    cluster.node_cli().expect(
+        0,
+        &["operator", "rescue", "--lasts", "1h", "--config", paths[0], "--token-out", paths[1]],
+    );
     until("the new operator to be accepted", BOUND, async || {
-        let status = run_with(&cluster, &rescue, "cluster status");
-        if status.code == 0 { Ok(()) } else { Err(status.to_string()) }
+        let whoami = run_with(&cluster, &rescue, "whoami");
+        if whoami.stdout.contains("expires") { Ok(()) } else { Err(whoami.to_string()) }
     })
     .await;
 }

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bailiwick_policy::ids::RequestId;
-
+use bailiwick_policy::moment::length_ms;
 use bailiwick_rpc::api::{ApiError, SubmitReply};
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::connect::connect;
@@ -39,6 +39,9 @@ pub struct Options {
     /// Write the token to this new file (mode 0600) instead of printing it
     #[arg(long, value_name = "FILE")]
     token_out: Option<PathBuf>,
+    /// Time until the credential expires, such as 8h [default: no expiry]
+    #[arg(long, visible_alias = "ttl", value_name = "DURATION", value_parser = parse_lifetime_ms)]
+    lasts: Option<u64>,
     #[command(flatten)]
     overrides: Overrides,
 }
@@ -58,7 +61,7 @@ pub fn run(options: &Options) -> Result<String, BoxError> {
     let result = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?
-        .block_on(request_token(&config, &options.id));
+        .block_on(request_token(&config, options));
     match (token_file, result) {
         (None, token) => token,
         (Some((path, mut file)), Ok(token)) => {
@@ -77,7 +80,11 @@ pub fn run(options: &Options) -> Result<String, BoxError> {
     }
 }
 
-async fn request_token(config: &Config, id: &str) -> Result<String, BoxError> {
+fn parse_lifetime_ms(text: &str) -> Result<u64, &'static str> {
+    length_ms(text).filter(|ms| *ms > 0).ok_or("expected a duration such as 30m, 8h or 7d")
+}
+
+async fn request_token(config: &Config, options: &Options) -> Result<String, BoxError> {
     let tls = PeerTls::load(&config.tls.files(), &config.cluster, config.node)?;
     // A node that listens on all addresses is reachable on loopback.
     let addr = config.peer_listen.replace("0.0.0.0:", "127.0.0.1:").replace("[::]:", "[::1]:");
@@ -90,7 +97,8 @@ async fn request_token(config: &Config, id: &str) -> Result<String, BoxError> {
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();
     let token = Token::generate();
     let request = OperatorRequest {
-        id: id.to_owned(),
+        id: options.id.clone(),
+        lasts_ms: options.lasts,
         token_hash: token.hash(),
         request_id: RequestId(ulid::Ulid::new().0),
     };

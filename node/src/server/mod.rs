@@ -101,6 +101,7 @@ async fn run(
         Cluster::start(config.clone(), opened, folders, Arc::new(Tcp), tls.clone(), pool.clone())
             .await?;
     let pdp = decision_point(&config, cluster.reader(), pool)?;
+    record_first_operator(&pdp, &config.first_operator);
     let (peer_stats, client_stats) = (Arc::<Stats>::default(), Arc::<Stats>::default());
     let service = Service::new(Dependencies {
         cluster_name: config.cluster.clone(),
@@ -272,6 +273,16 @@ fn decision_point(config: &Config, reader: Reader, pool: BackgroundPool) -> Resu
         None => DecisionLog::default(),
     };
     Ok(Pdp::new(reader, Admission::new(config.shares.quotas(), pool), key_sets, decision_log))
+}
+
+/// Tells the expiry alarm about the first operator's certificate, which may be used rarely. The file
+/// is optional once the cluster has formed.
+fn record_first_operator(pdp: &Pdp, file: &Path) {
+    let chain = bailiwick_rpc::tls::read_certificates(file).ok();
+    let operator = bailiwick_rpc::identity::CallerIdentity::of_certificates(chain.as_deref());
+    if let Some((hash, facts)) = operator.certificate_fingerprint.zip(operator.certificate) {
+        pdp.seen_certificates().record(&Secret::CertificateFingerprint(hash), &facts, wall_clock());
+    }
 }
 
 /// Whether a log file may grow. It may share its disk with the data, and changes are rejected once

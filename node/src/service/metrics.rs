@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bailiwick_pdp::Error;
+use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::NodeStatus;
 use parking_lot::Mutex;
@@ -14,7 +15,7 @@ use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 
 use super::access::Context;
-use super::{Inner, status};
+use super::{Inner, credential_expiry, status};
 use crate::cluster::{Alarm, AlarmKind, PeerHealth};
 
 /// The number of recent writes from which latency percentiles are computed.
@@ -118,6 +119,12 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
             "certificate_seconds_left",
             "Time until the node's certificate or its CA expires",
             counts.certificate_seconds_left as f64,
+        ),
+        (
+            "credential_expiry_timestamp_seconds",
+            "Earliest known expiry of a certificate credential, or +Inf if none is known",
+            credential_expiry::earliest(service, wall_clock())
+                .map_or(f64::INFINITY, |at| at.0 as f64 / 1e3),
         ),
     ];
     for (name, help, value) in gauges {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{CredentialId, ObjectId, RequestId};
+use bailiwick_policy::ids::{CredentialId, ObjectId, RequestId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 
 use bailiwick_rpc::api::{ApiError, NodeStatus, SubmitReply, SubmitRequest, encode_command};
@@ -30,6 +30,9 @@ pub struct OperatorRequest {
     /// The hash of its token.
     pub token_hash: [u8; 32],
     pub request_id: RequestId,
+    /// The lifetime of the credential in milliseconds, if it is to expire.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lasts_ms: Option<u64>,
 }
 
 #[async_trait]
@@ -115,7 +118,12 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
             Error::BadRequest("this node has no operator credential in its state".to_owned())
         })?;
     let secret = Secret::TokenHash(request.token_hash);
-    let command = Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };
+    let mut command =
+        Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };
+    if let Some(lasts_ms) = request.lasts_ms {
+        command =
+            command.with_expiry(Tick(request.request_id.made_at().0.saturating_add(lasts_ms)));
+    }
     let request = SubmitRequest {
         request_id: request.request_id,
         command: encode_command(&command)?,

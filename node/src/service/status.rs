@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
 use bailiwick_pdp::Error;
+use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
 
-use super::Inner;
 use super::access::Context;
+use super::{Inner, credential_expiry};
 use crate::cluster::{Alarm, AlarmKind};
 
 /// How long users are served the same cluster status, so that they cannot keep the peers busy.
@@ -63,6 +64,8 @@ pub(super) async fn local(service: &Inner, hashes: bool) -> NodeStatus {
 pub(super) fn alarms(service: &Inner) -> Vec<Alarm> {
     let mut alarms = service.cluster.alarms();
     alarms.extend(AlarmKind::Quota.each(service.pdp.admission().alarm()));
+    alarms
+        .extend(AlarmKind::CredentialExpiry.each(credential_expiry::alarm(service, wall_clock())));
     alarms
 }
 

@@ -335,6 +335,6 @@ pub struct NewCredential {
     pub with_name: Option<CertificateName>,
     /// Time until the credential expires, such as 8h or 90d [default: until the certificate given
     /// by --with-certificate expires, otherwise no expiry]
-    #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
+    #[arg(long, visible_alias = "ttl", value_name = "DURATION", value_parser = parse_lifetime)]
     pub lasts: Option<Duration>,
 }

@@ -81,6 +81,6 @@ pub struct Login {
     #[arg(long)]
     pub label: Option<String>,
     /// Time until the credential expires, such as 8h or 90d [default: no expiry]
-    #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
+    #[arg(long, visible_alias = "ttl", value_name = "DURATION", value_parser = parse_lifetime)]
     pub lasts: Option<Duration>,
 }
