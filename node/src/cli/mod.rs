@@ -4,7 +4,7 @@
 mod backup;
 mod certs;
 pub mod dev;
-mod log_writer;
+mod logging;
 mod operator;
 
 use std::io::Write;
@@ -22,7 +22,7 @@ use crate::error::BoxError;
 use crate::recovery::verify;
 use crate::server;
 use backup::{BackupVerb, Target};
-use log_writer::LogWriter;
+use logging::Log;
 
 /// The exit code for a failure that a restart cannot fix, and that needs an operator. The unit in
 /// `contrib/systemd` relies on this value.
@@ -36,19 +36,8 @@ static LONG_VERSION: LazyLock<String> = LazyLock::new(|| crate::cluster::build()
 pub struct Cli {
     #[command(subcommand)]
     verb: Verb,
-    /// Log filter in `tracing` syntax, such as `debug`; logs are written to standard error
-    // A failed heartbeat is retried ten times a second and would be logged each time. Calls that
-    // time out are for the caller to report.
-    #[arg(
-        long,
-        global = true,
-        env = "BAILIWICK_LOG",
-        value_name = "FILTER",
-        default_value = "info,openraft=warn,openraft::core::heartbeat=error,tarpc=warn,\
-            tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,\
-            rustls=warn"
-    )]
-    log: String,
+    #[command(flatten)]
+    logging: logging::Options,
 }
 
 #[derive(Subcommand)]
@@ -147,20 +136,11 @@ enum AuditVerb {
 pub fn main() -> ExitCode {
     completion::serve_request(Cli::command);
     let cli = Cli::parse();
-    let filter = match tracing_subscriber::EnvFilter::try_new(&cli.log) {
-        Ok(filter) => filter,
-        Err(error) => {
-            eprintln!("bailiwick-node: invalid --log filter `{}`: {error}", cli.log);
-            return ExitCode::from(2);
-        }
-    };
-    let mut log = LogWriter::start(std::io::stderr());
-    let writer = log.clone();
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_writer(move || writer.clone())
-        .with_ansi(false)
-        .init();
+    let mut log = Log::open(&cli.logging);
+    if let Err(error) = log.install(&cli.logging) {
+        log.fatal(&error);
+        return ExitCode::from(2);
+    }
     let is_node = matches!(cli.verb, Verb::Serve { .. });
     let result = match cli.verb {
         Verb::Serve { config, overrides, moved } => Config::load(&config, &overrides)
@@ -182,20 +162,17 @@ pub fn main() -> ExitCode {
             .map_err(BoxError::from),
         Verb::Man { dir } => man::write_pages(Cli::command(), &[], &dir).map_err(BoxError::from),
     };
-    let code = match result {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // `eprintln` would block if nobody reads standard error.
-            drop(log.write_all(format!("bailiwick-node: {error}\n").as_bytes()));
+            log.fatal(&error.to_string());
             if is_node && needs_operator(error) {
                 ExitCode::from(EXIT_NO_RESTART)
             } else {
                 ExitCode::FAILURE
             }
         }
-    };
-    drop(log.flush());
-    code
+    }
 }
 
 /// Whether the node stopped for a permanent fault in its data directory, rather than for a device

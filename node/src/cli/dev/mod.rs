@@ -299,6 +299,7 @@ impl Running {
                 .arg(file)
                 // No load balancer is watching. An older build would reject this as a key in the file.
                 .env("BAILIWICK_SHUTDOWN_DELAY_MS", "0")
+                .envs(crate::cli::logging::child_environment())
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
                 .stderr(log)

@@ -24,6 +24,8 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct LogWriter {
     queue: SyncSender<Vec<u8>>,
     counts: Arc<Counts>,
+    /// Formats the line that reports dropped lines.
+    notice: fn(u64) -> String,
 }
 
 #[derive(Default)]
@@ -53,7 +55,7 @@ impl Counts {
 
 impl LogWriter {
     /// Starts the thread that writes to `output`.
-    pub fn start(mut output: impl Write + Send + 'static) -> Self {
+    pub fn start(mut output: impl Write + Send + 'static, notice: fn(u64) -> String) -> Self {
         let (queue, lines) = sync_channel::<Vec<u8>>(LINES_MAX);
         let counts = Arc::new(Counts::default());
         let shared = counts.clone();
@@ -64,7 +66,7 @@ impl LogWriter {
                 shared.line_done();
             }
         });
-        Self { queue, counts }
+        Self { queue, counts, notice }
     }
 }
 
@@ -75,8 +77,7 @@ impl Write for LogWriter {
         let dropped = self.counts.dropped.swap(0, Ordering::Relaxed);
         let text = match dropped {
             0 => line.to_vec(),
-            _ => [format!("log output blocked, lines dropped: {dropped}\n").as_bytes(), line]
-                .concat(),
+            _ => [(self.notice)(dropped).as_bytes(), line].concat(),
         };
         *self.counts.waiting() += 1;
         if self.queue.try_send(text).is_err() {
@@ -100,6 +101,11 @@ impl Write for LogWriter {
             Ok(())
         }
     }
+}
+
+/// The line that reports dropped lines, as text.
+pub fn dropped_notice(dropped: u64) -> String {
+    format!("log output blocked, lines dropped: {dropped}\n")
 }
 
 #[cfg(test)]
@@ -130,7 +136,7 @@ mod tests {
     #[test]
     fn lines_that_nobody_reads_are_dropped_and_counted() {
         let ((lines, written), (reader, reads)) = (channel(), channel());
-        let mut log = LogWriter::start(Output { lines, reads });
+        let mut log = LogWriter::start(Output { lines, reads }, dropped_notice);
         log.write_all(b"first\n").unwrap();
         assert_eq!(written.recv().unwrap(), "first\n");
         // The writer thread is now blocked.
