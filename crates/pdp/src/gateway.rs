@@ -14,6 +14,7 @@ use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
+use bailiwick_rpc::auth_log;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::token::Token;
 
@@ -105,6 +106,8 @@ pub struct Refusal {
     reason: &'static str,
     message: String,
     retry_after_s: Option<u64>,
+    /// Set if the connection's own client failed to authenticate, rather than a gateway's caller.
+    auth_failure: Option<auth_log::Reason>,
 }
 
 impl Refusal {
@@ -116,6 +119,7 @@ impl Refusal {
     /// The gateway's own credential is missing, invalid, or not an enforcement point's.
     pub fn gateway(message: impl Into<String>) -> Self {
         Self::new(Outcome::Deny, "gateway_refused", message)
+            .of_client(auth_log::Reason::GatewayRefused)
     }
 
     /// The caller's key or token is invalid.
@@ -152,13 +156,23 @@ impl Refusal {
         }
     }
 
+    /// Marks this refusal as a failed authentication of the connection's own client.
+    pub fn of_client(self, reason: auth_log::Reason) -> Self {
+        Self { auth_failure: Some(reason), ..self }
+    }
+
+    /// Why the connection's own client failed to authenticate, if it did.
+    pub fn auth_failure(&self) -> Option<(auth_log::Reason, &str)> {
+        self.auth_failure.map(|reason| (reason, self.message.as_str()))
+    }
+
     /// The call carries nothing that identifies its caller.
     fn caller_unknown(message: impl Into<String>) -> Self {
         Self::new(Outcome::Unauthenticated, "caller_unknown", message)
     }
 
     fn new(outcome: Outcome, reason: &'static str, message: impl Into<String>) -> Self {
-        Self { outcome, reason, message: message.into(), retry_after_s: None }
+        Self { outcome, reason, message: message.into(), retry_after_s: None, auth_failure: None }
     }
 }
 
@@ -172,7 +186,7 @@ impl From<Error> for Refusal {
 }
 
 impl From<Refusal> for Answer {
-    fn from(Refusal { outcome, reason, message, retry_after_s }: Refusal) -> Self {
+    fn from(Refusal { outcome, reason, message, retry_after_s, .. }: Refusal) -> Self {
         let (reason, reply) = (reason.to_owned(), CheckReply::default());
         Self { outcome, reason, message, subject: None, retry_after_s, reply }
     }
@@ -270,9 +284,10 @@ impl Pdp {
                 "this route requires the caller's own Bailiwick key in the `Authorization` header",
             )
         })?;
+        let invalid = |refusal: Refusal| refusal.of_client(auth_log::Reason::InvalidToken);
         let principal = self
-            .authenticate(&key_identity(key)?)
-            .map_err(|error| Refusal::from_error(error, Refusal::credential))?;
+            .authenticate(&key_identity(key).map_err(invalid)?)
+            .map_err(|error| Refusal::from_error(error, |why| invalid(Refusal::credential(why))))?;
         match own_subject(&principal) {
             Ok(_) => Ok(principal),
             Err(refusal) => Err(Refusal::gateway(refusal.message)),

@@ -46,7 +46,7 @@ impl Default for Metrics {
             decisions: Reason::ALL.iter().map(|_| Counter::default()).collect(),
             check_latency: LatencyHistogram::default(),
             gateway_responses: Default::default(),
-            http_listener: Arc::default(),
+            http_listener: Stats::named("http"),
         }
     }
 }
@@ -60,6 +60,11 @@ impl Metrics {
             .filter(|(_, count)| *count > 0)
             .map(|(reason, count)| (reason.as_str().to_owned(), count))
             .collect()
+    }
+
+    /// The counters of the HTTP listener.
+    pub fn http_listener(&self) -> &Arc<Stats> {
+        &self.http_listener
     }
 
     pub(crate) fn count_decision(&self, reason: Reason) {

@@ -13,9 +13,11 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::task::{JoinError, JoinSet};
+use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, warn};
 
+use crate::auth_log::{self, AuthLog};
 use crate::net::{BoxIo, Listener};
 
 /// The pause after `accept` fails, usually because the process has no file descriptors left.
@@ -38,6 +40,15 @@ pub struct Stats {
     pub failed_total: AtomicU64,
     /// Unauthenticated connections evicted since the start.
     pub evicted_total: AtomicU64,
+    /// Failed authentication attempts.
+    pub auth_log: AuthLog,
+}
+
+impl Stats {
+    /// Creates the counters of the listener with this name in logs and metrics.
+    pub fn named(listener: &'static str) -> Arc<Self> {
+        Arc::new(Self { auth_log: AuthLog::new(listener), ..Self::default() })
+    }
 }
 
 /// A new connection.
@@ -63,11 +74,17 @@ pub async fn accept_connections<F>(
 {
     let slots = Arc::<Mutex<Slots>>::default();
     let mut tasks = JoinSet::new();
+    let mut log_windows = tokio::time::interval(auth_log::WINDOW);
+    log_windows.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let accepted = tokio::select! {
             () = stop.cancelled() => break,
             Some(finished) = tasks.join_next() => {
                 log_panic(finished);
+                continue;
+            }
+            _ = log_windows.tick() => {
+                stats.auth_log.end_window();
                 continue;
             }
             accepted = listener.accept() => accepted,
@@ -94,6 +111,7 @@ pub async fn accept_connections<F>(
     while let Some(finished) = tasks.join_next().await {
         log_panic(finished);
     }
+    stats.auth_log.end_window();
 }
 
 /// The slot of a connection that has not authenticated. Dropping it frees the slot.
@@ -183,7 +201,7 @@ fn log_panic(finished: Result<(), JoinError>) {
 }
 
 /// The network of `HOST:PORT`: an IPv4 address, or an IPv6 /64, which every subscriber has.
-fn network(from: &str) -> u64 {
+pub(crate) fn network(from: &str) -> u64 {
     match from.parse::<SocketAddr>().map(|address| address.ip().to_canonical()) {
         Ok(IpAddr::V4(address)) => u64::from(address.to_bits()),
         Ok(IpAddr::V6(address)) => (address.to_bits() >> 64) as u64,

@@ -19,6 +19,7 @@ pub mod tls;
 pub mod token;
 
 pub mod accept;
+pub mod auth_log;
 pub mod compatibility;
 pub mod connect;
 pub mod net;

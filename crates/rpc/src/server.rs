@@ -23,7 +23,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_rustls::{TlsAcceptor, TlsStream};
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, info};
+use tracing::debug;
 
 pub use crate::accept::Stats;
 use crate::accept::{self, GaugeGuard, accept_connections};
@@ -285,6 +285,7 @@ where
     ) -> io::Result<Option<Admission<T::Identity, H::Admitted>>> {
         let late = |what: &str| io::Error::new(io::ErrorKind::TimedOut, what.to_owned());
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(io);
+        let handshake = self.stats.auth_log.observe_handshake(&from, handshake);
         let handshaken = timeout(self.limits.handshake_timeout, handshake)
             .await
             .map_err(|_| late("TLS handshake timed out"))?;
@@ -300,7 +301,14 @@ where
         from: String,
     ) -> io::Result<Option<Admission<T::Identity, H::Admitted>>> {
         let asked = match preface::receive::<ClientHello>(&mut io).await {
-            Ok(hello) => self.judge(&io, &hello).map(|judged| (hello, judged)),
+            Ok(hello) => {
+                let chain = io.get_ref().1.peer_certificates();
+                self.judge(&io, &hello)
+                    .inspect_err(|why| {
+                        self.stats.auth_log.record_refusal(&from, chain, &hello, why)
+                    })
+                    .map(|judged| (hello, judged))
+            }
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                 Err(Refusal::new(RefusalCode::PREFACE, error.to_string()))
             }
@@ -318,12 +326,9 @@ where
             }
             Err(refusal) => {
                 count(&self.stats.refused_total);
-                if refusal.code.is_incompatibility() {
-                    // The peer retries many times a second, so the handler logs this at intervals.
-                    debug!(from, code = %refusal.code, reason = %refusal, "connection refused");
-                } else {
-                    info!(from, code = %refusal.code, reason = %refusal, "connection refused");
-                }
+                // Anyone can cause a refusal, so those that need attention are logged at a limited
+                // rate: by the authentication log, or for an incompatible peer by the handler.
+                debug!(from, code = %refusal.code, reason = refusal.message, "connection refused");
                 preface::send(&mut io, &ServerHello::Refused(refusal)).await?;
                 io.shutdown().await?;
                 Ok(None)

@@ -15,6 +15,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SupportedProtocolVersion};
 
+use crate::auth_log::remember_rejected;
 use crate::identity::{CallerIdentity, PeerIdentity, check_cluster, node_dns_name};
 use crate::preface::{ClientHello, Refusal};
 
@@ -171,7 +172,7 @@ fn peer_configs(material: &Material, cluster: &str, node: u64) -> Result<PeerCon
         .map_err(|e| TlsError::Setup(e.to_string()))?;
     let server = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(PEER_VERSIONS)?
-        .with_client_cert_verifier(verifier)
+        .with_client_cert_verifier(remember_rejected(verifier))
         .with_single_cert(material.chain.clone(), material.key.clone_key())
         .map_err(|e| material.unpaired(&e))?;
     let client = ClientConfig::builder_with_provider(provider())
@@ -236,7 +237,7 @@ pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, Tl
             .map_err(|e| TlsError::Setup(e.to_string()))?;
     let config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(CALLER_VERSIONS)?
-        .with_client_cert_verifier(verifier)
+        .with_client_cert_verifier(remember_rejected(verifier))
         .with_single_cert(material.chain.clone(), material.key.clone_key())
         .map_err(|e| material.unpaired(&e))?;
     Ok(without_resumption(config))

@@ -102,7 +102,7 @@ async fn run(
             .await?;
     let pdp = decision_point(&config, cluster.reader(), pool)?;
     record_first_operator(&pdp, &config.first_operator);
-    let (peer_stats, client_stats) = (Arc::<Stats>::default(), Arc::<Stats>::default());
+    let (peer_stats, client_stats) = (Stats::named("peer"), Stats::named("client"));
     let service = Service::new(Dependencies {
         cluster_name: config.cluster.clone(),
         node: config.node,

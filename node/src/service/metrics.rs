@@ -8,6 +8,7 @@ use bailiwick_pdp::Error;
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::NodeStatus;
+use bailiwick_rpc::auth_log::Reason;
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
@@ -64,6 +65,7 @@ pub(super) async fn render(cx: Context) -> Result<String, Error> {
     register_membership(&mut registry, &status, &peers);
     register_versions(&mut registry, service);
     register_listeners(&mut registry, service);
+    register_auth_failures(&mut registry, service);
     let mut text = String::new();
     prometheus_client::encoding::text::encode(&mut text, &registry)
         .map_err(|error| Error::Unavailable(format!("cannot encode the metrics: {error}")))?;
@@ -256,6 +258,22 @@ fn register_listeners(registry: &mut Registry, service: &Inner) {
         "rpc_connection_attempts",
         "Incoming RPC connections, by listener and result",
         attempts,
+    );
+}
+
+fn register_auth_failures(registry: &mut Registry, service: &Inner) {
+    let failures = Family::<_, Counter>::default();
+    let rpc = service.listeners.iter().map(|(_, stats)| stats);
+    for stats in rpc.chain([service.pdp.metrics().http_listener()]) {
+        for reason in Reason::ALL {
+            let labels = [("listener", stats.auth_log.listener()), ("reason", reason.as_str())];
+            failures.get_or_create(&labels).inc_by(stats.auth_log.total(reason));
+        }
+    }
+    registry.register(
+        "auth_failures",
+        "Failed authentication attempts, by listener and reason",
+        failures,
     );
 }
 

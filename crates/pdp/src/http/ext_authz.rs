@@ -67,7 +67,7 @@ pub async fn check(
     // The body is read only for an authenticated gateway, so that nobody else can fill memory.
     let gateway = match authenticate(&pdp, &connection, &request.headers) {
         Ok(gateway) => gateway,
-        Err(refusal) => return respond(&pdp, &refusal.into(), Vec::new()),
+        Err(refusal) => return respond(&pdp, &connection.refuse(refusal), Vec::new()),
     };
     let attributes = match grpc::read_message::<CheckRequest>(body, REQUEST_BYTES_MAX).await {
         Ok(message) => message.attributes.unwrap_or_default(),
@@ -81,7 +81,7 @@ pub async fn check(
     };
     let http = attributes.request.as_ref().and_then(|request| request.http.as_ref());
     let to_strip = http.map(extra_headers_to_strip).unwrap_or_default();
-    respond(&pdp, &result.unwrap_or_else(Answer::from), to_strip)
+    respond(&pdp, &result.unwrap_or_else(|refusal| connection.refuse(refusal)), to_strip)
 }
 
 fn authenticate(

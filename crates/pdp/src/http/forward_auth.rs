@@ -113,7 +113,7 @@ async fn authorize(
         }
         Err(refusal) => Err(refusal),
     };
-    let answer = result.unwrap_or_else(Answer::from);
+    let answer = result.unwrap_or_else(|refusal| connection.refuse(refusal));
     pdp.metrics().count_gateway_response(Protocol::Http, answer.outcome.status());
     to_response(&answer)
 }

@@ -30,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 use tracing::debug;
 
-use super::Connection;
+use super::{Connection, Origin};
 use crate::Pdp;
 use crate::admission::{CONNECTIONS_MAX, ConnectionSlot};
 
@@ -78,7 +78,9 @@ struct Server {
 
 impl Server {
     async fn serve(self: Arc<Self>, Accepted { io, from, pending }: Accepted) {
-        let io = match timeout(HANDSHAKE_TIMEOUT, self.acceptor().accept(io)).await {
+        let listener = self.pdp.metrics().http_listener.clone();
+        let handshake = listener.auth_log.observe_handshake(&from, self.acceptor().accept(io));
+        let io = match timeout(HANDSHAKE_TIMEOUT, handshake).await {
             Ok(Ok(io)) => io,
             Ok(Err(error)) => return debug!(from, %error, "TLS handshake failed"),
             Err(_) => return debug!(from, "TLS handshake timed out"),
@@ -88,6 +90,7 @@ impl Server {
         let connection = Connection {
             client,
             slot: Arc::new(ConnectionSlot::new(self.slots.clone(), Some(pending))),
+            origin: Arc::new(Origin { listener, from: from.clone() }),
         };
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(connection.clone());

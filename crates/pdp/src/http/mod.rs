@@ -6,6 +6,7 @@
 //! | `/envoy.service.auth.v3.Authorization/Check` | `ext_authz`: Envoy, over gRPC |
 //! | `/livez`, `/readyz` | this module |
 
+mod auth_log;
 pub mod envoy;
 mod ext_authz;
 mod forward_auth;
@@ -22,9 +23,11 @@ use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
+use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::identity::CallerIdentity;
 use tower_http::set_header::SetResponseHeaderLayer;
 
+pub use auth_log::Origin;
 pub use listener::serve;
 
 use crate::admission::ConnectionSlot;
@@ -41,6 +44,8 @@ pub struct Connection {
     pub client: CallerIdentity,
     /// The connection's quota.
     pub slot: Arc<ConnectionSlot>,
+    /// Where the connection comes from.
+    pub origin: Arc<Origin>,
 }
 
 impl Connection {
@@ -55,7 +60,9 @@ impl Connection {
 
     fn identity(&self, key: Option<&str>) -> Result<CallerIdentity, Refusal> {
         match (self.client.certificate_fingerprint, key) {
-            (None, Some(key)) => key_identity(key),
+            (None, Some(key)) => {
+                key_identity(key).map_err(|refusal| refusal.of_client(Reason::GatewayRefused))
+            }
             _ => Ok(self.client.clone()),
         }
     }

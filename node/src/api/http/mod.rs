@@ -27,7 +27,8 @@ async fn metrics(
     Extension(connection): Extension<Connection>,
     headers: HeaderMap,
 ) -> Result<impl IntoResponse, HttpError> {
-    let text = service.metrics(&connection.caller(&headers)?, &connection.slot).await?;
+    let scrape = async { service.metrics(&connection.caller(&headers)?, &connection.slot).await };
+    let text = scrape.await.inspect_err(|error| connection.record_error(&headers, error))?;
     Ok(([(CONTENT_TYPE, OPENMETRICS)], text))
 }
 

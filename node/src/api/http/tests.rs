@@ -18,7 +18,11 @@ use crate::service::testing::{Fixture, Key, QUOTAS};
 
 async fn get(fixture: &Fixture, path: &str, headers: &[(&str, &str)]) -> Response<Body> {
     let slot = Arc::new(ConnectionSlot::new(Arc::new(Semaphore::new(1)), None));
-    let mut request = Request::get(path).extension(Connection { client: Default::default(), slot });
+    let mut request = Request::get(path).extension(Connection {
+        client: Default::default(),
+        slot,
+        origin: Arc::default(),
+    });
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
