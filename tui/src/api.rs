@@ -44,6 +44,10 @@ pub trait Api: Send + Sync + 'static {
         &self,
         request: CheckRequest,
     ) -> impl Future<Output = Result<CheckReply, CallError>> + Send;
+    /// Whether a decision with this staleness is a stale answer from a node's last known policy.
+    fn is_stale(&self, _staleness_ms: u64) -> bool {
+        false
+    }
     fn explain(
         &self,
         request: CheckRequest,

@@ -71,6 +71,10 @@ impl Api for Remote {
         self.client.check(request).await.map_err(call_error)
     }
 
+    fn is_stale(&self, staleness_ms: u64) -> bool {
+        self.client.is_stale(staleness_ms)
+    }
+
     async fn explain(&self, request: CheckRequest) -> Result<ExplainReply, CallError> {
         self.client.explain(request).await.map_err(call_error)
     }

@@ -54,7 +54,7 @@ fn is_decided(reply: &CheckReply) -> bool {
 
 impl Client {
     /// Decides one check. A node that can't tell, perhaps because it is cut off from the others, is passed
-    /// over, as it is for `check_many` and `explain`.
+    /// over, as it is for `check_many` and `explain`. So is a node that gives a [stale answer](Self::is_stale).
     ///
     /// `Ok` is no permit: the decision may also be `deny`, or `indeterminate` if no node can tell. Use
     /// [`CheckReply::permits_fully`] unless you meet obligations.
@@ -62,7 +62,7 @@ impl Client {
         self.read_until::<Checks, _, _, _>(
             self.limits_of_check(&request.at),
             call!(check, request),
-            is_decided,
+            |reply| self.quality(is_decided(reply), reply.staleness_ms),
         )
         .await
     }
@@ -72,15 +72,17 @@ impl Client {
         &self,
         request: CheckManyRequest,
     ) -> Result<CheckManyReply, ClientError> {
-        let is_decided = |reply: &CheckManyReply| {
-            reply.answers.first().is_none_or(|(decision, _)| decision != INDETERMINATE)
+        let quality = |reply: &CheckManyReply| {
+            let is_decided =
+                reply.answers.first().is_none_or(|(decision, _)| decision != INDETERMINATE);
+            self.quality(is_decided, reply.staleness_ms)
         };
         let limits = if request.checks.len() <= FEW_CHECKS {
             self.limits_of_check(&request.at)
         } else {
             self.limits_of_long_check(&request.at)
         };
-        self.read_until::<Checks, _, _, _>(limits, call!(check_many, request), is_decided).await
+        self.read_until::<Checks, _, _, _>(limits, call!(check_many, request), quality).await
     }
 
     /// Decides one check and explains the decision.
@@ -88,7 +90,7 @@ impl Client {
         self.read_until::<Checks, _, _, _>(
             self.limits_of_long_check(&request.at),
             call!(explain, request),
-            |answer| is_decided(&answer.reply),
+            |answer| self.quality(is_decided(&answer.reply), answer.reply.staleness_ms),
         )
         .await
     }

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::future::Future;
 use std::path::Path;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -37,10 +37,12 @@ use crate::pool::{Changes, Dialled, Live, NodeSlots, Service};
 use crate::write::{Heard, Next, NotMade, Write, WriteOutcome, is_passing};
 
 mod round;
+mod stale;
 
 #[expect(deprecated, reason = "this is the alias itself")]
 pub use crate::deprecated::Patience;
 use round::Round;
+pub(crate) use stale::Quality;
 
 /// How long the client waits for an answer beyond the deadline that the node was given.
 const ANSWER_SLACK: Duration = Duration::from_millis(250);
@@ -76,6 +78,8 @@ struct Inner {
     machine: Mutex<Machine>,
     health: watch::Sender<ClusterHealth>,
     failing_over: AtomicUsize,
+    /// When a stale answer may next cause the failed nodes to be probed.
+    probe_at_ms: AtomicU64,
     started: Instant,
     clock: ClusterClock,
     tasks: TaskTracker,
@@ -219,6 +223,7 @@ impl Client {
             machine: Mutex::new(machine),
             health,
             failing_over: AtomicUsize::new(0),
+            probe_at_ms: AtomicU64::new(0),
             started: Instant::now(),
             clock: ClusterClock::default(),
             tasks: TaskTracker::new(),
@@ -286,16 +291,16 @@ impl Client {
         F: Fn(S::Stub, Context) -> Fut,
         Fut: Future<Output = Result<Result<T, ApiError>, RpcError>>,
     {
-        self.read_until::<S, _, _, _>(limits, call, |_| true).await
+        self.read_until::<S, _, _, _>(limits, call, |_| Quality::Final).await
     }
 
-    /// Like `read`, but passes over nodes whose answers don't satisfy, as long as there are others. If nobody's does, returns
-    /// the last such answer.
+    /// Like `read`, but passes over nodes whose answers aren't final, as long as there are others. If nobody's is, returns
+    /// the best answer.
     pub(crate) async fn read_until<S, T, F, Fut>(
         &self,
         limits: TimeLimits,
         call: F,
-        satisfies: impl Fn(&T) -> bool,
+        quality: impl Fn(&T) -> Quality,
     ) -> Result<T, ClientError>
     where
         S: Service,
@@ -306,10 +311,15 @@ impl Client {
         let mut until = Instant::now() + limits.whole;
         let mut round = Round::new(&self.inner);
         let (mut last_no, mut is_unsupported) = (None, false);
-        let (mut last_answer, mut passed_over) = (None, Vec::new());
+        let mut best: Option<(Quality, T)> = None;
+        let mut passed_over = Vec::new();
         loop {
             let left = until.saturating_duration_since(Instant::now());
-            let next = if last_answer.is_some() || is_unsupported {
+            let next = if matches!(best, Some((Quality::Stale(_), _))) {
+                // During an outage, checks must not wait for the failed nodes again and again.
+                self.inner.probe_failed_nodes();
+                round.next_not_down().filter(|_| !left.is_zero())
+            } else if best.is_some() || is_unsupported {
                 round.next_at_once().filter(|_| !left.is_zero())
             } else {
                 round.next(Purpose::Read, left).await
@@ -317,7 +327,8 @@ impl Client {
             let place = match next {
                 Some(place) => place,
                 None => {
-                    return last_answer
+                    return best
+                        .map(|(_, answer)| answer)
                         .ok_or_else(|| last_no.map_or_else(|| round.error(), ClientError::Api));
                 }
             };
@@ -326,7 +337,7 @@ impl Client {
                 .call::<S, _, _, _>(place, TimeLimits { whole: left, ..limits }, &call)
                 .await
             {
-                Ok(Ok(answer)) if satisfies(&answer) => {
+                Ok(Ok(answer)) if quality(&answer) == Quality::Final => {
                     // Others are asked first from now on.
                     passed_over.into_iter().for_each(|place| {
                         self.inner.failed(
@@ -338,9 +349,13 @@ impl Client {
                     return Ok(answer);
                 }
                 Ok(Ok(answer)) => {
-                    if last_answer.replace(answer).is_none() {
+                    if best.is_none() {
                         // The others may be silent, and this answer is true. They may also be far away.
                         until = until.min(Instant::now() + self.inner.config.attempt_timeout);
+                    }
+                    let quality = quality(&answer);
+                    if best.as_ref().is_none_or(|(known, _)| *known <= quality) {
+                        best = Some((quality, answer));
                     }
                     passed_over.push(place);
                 }
@@ -731,6 +746,8 @@ impl Inner {
 
     async fn connection<S: Service>(&self, place: Place) -> Dialled<S> {
         let live = S::slot(self.node(place)).get(|| self.dial::<S>(place)).await?;
+        let stale_after_ms = live.hello.stale_after_ms.unwrap_or(0);
+        self.node(place).stale_after_ms.store(stale_after_ms, Ordering::Relaxed);
         let id = live.hello.node;
         if self.lock().failover.nodes().get(place).is_some_and(|node| node.id != Some(id)) {
             self.note(&Event::Connected { place, id }, None);

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bailiwick_rpc::api::{
     AdminClient, BrowseClient, CheckClient, ClusterClient, ReportsClient, VersionsClient,
@@ -72,6 +72,8 @@ macro_rules! services {
             pub(crate) arrivals: Arc<Arrivals>,
             /// Whether a check has been answered since the last probe.
             pub(crate) answered_check: AtomicBool,
+            /// The staleness above which the node's decisions are stale answers, or 0 if it serves none.
+            pub(crate) stale_after_ms: AtomicU64,
         }
 
         impl NodeSlots {

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::Error;
 use crate::freshness::{Freshness, millis_rounded_up};
+use crate::stale::{StaleAnswers, StaleRefusal};
 
 /// How long a request without a deadline waits for a revision, and the limit for a read barrier.
 const READ_WAIT: Duration = Duration::from_secs(2);
@@ -32,6 +33,12 @@ pub trait StateSource: Send + Sync + 'static {
 
     /// How stale the latest view can be.
     fn freshness(&self) -> &Freshness;
+
+    /// An upper bound for the age of the latest view, which unlike [`Self::freshness`] can be known
+    /// from before a restart. Fails if this copy must not serve stale answers.
+    fn last_known_age(&self) -> Result<Duration, StaleRefusal> {
+        self.freshness().staleness().ok_or(StaleRefusal::AgeUnknown)
+    }
 
     /// Why this copy must not be used at all, if it is known to be wrong.
     fn corruption(&self) -> Option<Arc<String>>;
@@ -122,13 +129,19 @@ pub enum NotReady {
 pub struct Reader {
     source: Arc<dyn StateSource>,
     bound: Duration,
+    stale: Option<Arc<StaleAnswers>>,
     shutdown: CancellationToken,
 }
 
 impl Reader {
-    /// Creates a reader that never returns a view that is staler than `bound`.
+    /// Creates a reader whose reads fail if the view is staler than `bound`.
     pub fn new(source: Arc<dyn StateSource>, bound: Duration) -> Self {
-        Self { source, bound, shutdown: CancellationToken::new() }
+        Self { source, bound, stale: None, shutdown: CancellationToken::new() }
+    }
+
+    /// Lets [`Self::read_stale`] return views up to the given age. `None` disables it.
+    pub fn with_stale_answers(self, age_max: Option<Duration>) -> Self {
+        Self { stale: age_max.map(|age_max| Arc::new(StaleAnswers::new(age_max))), ..self }
     }
 
     /// Cuts short all current and future waits of this reader and its clones.
@@ -156,9 +169,56 @@ impl Reader {
         }
     }
 
-    /// The latest view, however stale.
+    /// The latest view, however stale. While stale answers are served, it is the view that serves
+    /// them, in which credentials expire.
     pub fn latest(&self) -> Arc<PolicyView> {
-        self.source.view()
+        self.stale_view().map_or_else(|| self.source.view(), |read| read.view)
+    }
+
+    /// The last known policy, with the time limits applied that have come due since. Its staleness
+    /// always exceeds the bound, which is how replies are marked as stale.
+    pub fn read_stale(&self) -> Result<ReadView, StaleRefusal> {
+        let stale = self.stale.as_ref().ok_or(StaleRefusal::Disabled)?;
+        if self.source.corruption().is_some() {
+            return Err(StaleRefusal::Diverged);
+        }
+        let beyond_bound = self.bound.saturating_add(Duration::from_millis(1));
+        let staleness = self.source.last_known_age()?.max(beyond_bound);
+        if staleness > stale.age_max {
+            return Err(StaleRefusal::TooOld);
+        }
+        Ok(ReadView { view: stale.view_at(self.source.view(), self.now())?, staleness })
+    }
+
+    /// The view that answers checks, if the node is serving stale answers now.
+    pub(crate) fn stale_view(&self) -> Option<ReadView> {
+        if self.stale.is_none() || self.is_fresh() {
+            return None;
+        }
+        self.read_stale().ok()
+    }
+
+    /// Whether checks are now answered from the last known policy.
+    pub fn is_serving_stale(&self) -> bool {
+        self.stale_view().is_some()
+    }
+
+    /// Frees the memory of the view that served stale answers.
+    pub fn release_stale_view(&self) {
+        if let Some(stale) = &self.stale {
+            stale.release();
+        }
+    }
+
+    /// The staleness in milliseconds above which a decision is a stale answer. `None` if this
+    /// reader serves no stale answers.
+    pub fn stale_after_ms(&self) -> Option<u64> {
+        self.stale.as_ref().map(|_| millis_rounded_up(self.bound))
+    }
+
+    /// Whether a decision with this staleness is a stale answer.
+    pub(crate) fn is_stale(&self, staleness_ms: u64) -> bool {
+        self.stale_after_ms().is_some_and(|bound| staleness_ms > bound)
     }
 
     /// The time by which tokens are validated and previews are planned.
@@ -181,7 +241,7 @@ impl Reader {
         self.is_fresh_within(self.bound)
     }
 
-    /// Succeeds if checks are answered, rather than reported as indeterminate.
+    /// Succeeds if checks are answered within the staleness bound.
     pub fn readiness(&self) -> Result<(), NotReady> {
         if let Some(reason) = self.source.corruption() {
             return Err(NotReady::Corrupt(reason));
@@ -261,7 +321,7 @@ impl Reader {
         // The staleness is read first, so the view is at least as fresh as reported.
         let staleness = self.staleness()?;
         let is_usable = staleness <= bound.min(self.bound) && self.source.corruption().is_none();
-        is_usable.then(|| ReadView { view: self.latest(), staleness })
+        is_usable.then(|| ReadView { view: self.source.view(), staleness })
     }
 
     async fn read_barrier(&self, wait: Duration, failure: Reason) -> Result<ReadView, ReadError> {

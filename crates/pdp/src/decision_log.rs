@@ -32,6 +32,8 @@ const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 /// A sampled decision, with everything needed to format its line.
 struct Sample {
     view: Arc<PolicyView>,
+    /// The age of the view in milliseconds, if this is a stale answer.
+    stale_ms: Option<u64>,
     at: Tick,
     org: String,
     subject: String,
@@ -81,7 +83,7 @@ impl DecisionLog {
     /// permit.
     pub(crate) fn record(
         &self,
-        view: &Arc<PolicyView>,
+        (view, stale_ms): (&Arc<PolicyView>, Option<u64>),
         request: &Request<'_>,
         (action, resource): (&str, &str),
         (decision, refused): (Decision, Option<&'static str>),
@@ -98,6 +100,7 @@ impl DecisionLog {
         if sender
             .try_send(Sample {
                 view: view.clone(),
+                stale_ms,
                 at: wall_clock(),
                 org,
                 subject,
@@ -121,7 +124,7 @@ impl DecisionLog {
 
 impl Sample {
     fn line(&self) -> Value {
-        let Self { view, at, org, subject, action, resource, decision, refused } = self;
+        let Self { view, stale_ms, at, org, subject, action, resource, decision, refused } = self;
         let resource = match Ask::parse(action, resource) {
             Ok(Ask::Endpoint { method, path }) => {
                 let org = view.state.orgs.get(org.as_str());
@@ -150,6 +153,7 @@ impl Sample {
             "obligations": obligations,
             "would_deny": decision.would_deny.map(|reason| reason.as_str()),
             "revision": view.revision,
+            "stale_ms": stale_ms,
         })
     }
 }
@@ -230,6 +234,7 @@ mod tests {
                 ["acme", "till:s1/t1", "GET", "/v2/tasks"].map(str::to_owned);
             let sample = Sample {
                 view: view(),
+                stale_ms: Some(7_000),
                 at: Tick(0),
                 org,
                 subject,
@@ -250,6 +255,7 @@ mod tests {
             line.contains(r#""decision":"deny""#) && line.contains("places_too_many"),
             "a call that was refused despite a permit: {line}"
         );
+        assert!(line.contains(r#""stale_ms":7000"#), "{line}");
     }
 
     #[test]
@@ -262,7 +268,7 @@ mod tests {
             Request::call("acme", Subject::User("ann"), "GET", "/v2/customers/42?name=ann");
         for _ in (0..7).filter(|_| decisions.should_sample()) {
             decisions.record(
-                &view,
+                (&view, None),
                 &request,
                 ("GET", "/v2/customers/42?name=ann"),
                 (Reason::OrgUnknown.into(), None),

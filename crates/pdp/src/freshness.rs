@@ -26,9 +26,9 @@ pub fn millis_rounded_up(duration: Duration) -> u64 {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Timestamp {
     /// Time since boot, including suspensions.
-    boot: Duration,
+    pub boot: Duration,
     /// Wall-clock time since the Unix epoch.
-    wall: Duration,
+    pub wall: Duration,
 }
 
 impl Timestamp {

@@ -60,6 +60,8 @@ pub struct Answer {
     pub subject: Option<String>,
     /// Seconds after which a request that exceeded a quota can be retried.
     pub retry_after_s: Option<u64>,
+    /// The age of the policy in milliseconds, if this is a stale answer.
+    pub stale_ms: Option<u64>,
     /// The result of the check, if one was made.
     pub reply: CheckReply,
 }
@@ -188,7 +190,7 @@ impl From<Error> for Refusal {
 impl From<Refusal> for Answer {
     fn from(Refusal { outcome, reason, message, retry_after_s, .. }: Refusal) -> Self {
         let (reason, reply) = (reason.to_owned(), CheckReply::default());
-        Self { outcome, reason, message, subject: None, retry_after_s, reply }
+        Self { outcome, reason, message, subject: None, retry_after_s, stale_ms: None, reply }
     }
 }
 
@@ -230,12 +232,14 @@ impl Pdp {
             ..CheckRequest::default()
         };
         let reply = self.decide_one(&principal, &request, deadline, Some(veto)).await?;
+        let stale_ms = Some(reply.staleness_ms).filter(|ms| self.reader().is_stale(*ms));
         if let Some(reason) = veto(&reply) {
             // A vetoed call uses no grant, so it has not been counted yet.
             if let Some(org) = principal.org() {
                 self.usage().traffic().count(&self.reader().latest().state, org.as_str(), true);
             }
-            return Err(Refusal::new(Outcome::Deny, reason, explain_veto(&request, &reply)));
+            let refusal = Refusal::new(Outcome::Deny, reason, explain_veto(&request, &reply));
+            return Ok(Answer { stale_ms, ..refusal.into() });
         }
         let outcome = match reply.decision.as_str() {
             "permit" => Outcome::Permit,
@@ -243,7 +247,16 @@ impl Pdp {
             _ => Outcome::Indeterminate,
         };
         let reason = reply.reason.clone();
-        Ok(Answer { outcome, reason, message: String::new(), subject, retry_after_s: None, reply })
+        let stale_ms = stale_ms.filter(|_| outcome != Outcome::Indeterminate);
+        Ok(Answer {
+            outcome,
+            reason,
+            message: String::new(),
+            subject,
+            retry_after_s: None,
+            stale_ms,
+            reply,
+        })
     }
 
     /// Authenticates a gateway, which must be an enforcement point.

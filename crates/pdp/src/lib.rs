@@ -17,6 +17,7 @@ pub mod freshness;
 mod gateway;
 pub mod http;
 pub mod metrics;
+pub mod stale;
 pub mod task;
 pub mod traffic;
 pub mod usage;

@@ -34,6 +34,7 @@ pub(crate) enum Protocol {
 pub struct Metrics {
     /// In the order of [`Reason::ALL`].
     decisions: Vec<Counter>,
+    pub(crate) stale_decisions: Counter,
     check_latency: LatencyHistogram,
     /// By protocol, then in the order of [`GATEWAY_STATUSES`].
     gateway_responses: [[Counter; GATEWAY_STATUSES.len()]; 2],
@@ -44,6 +45,7 @@ impl Default for Metrics {
     fn default() -> Self {
         Self {
             decisions: Reason::ALL.iter().map(|_| Counter::default()).collect(),
+            stale_decisions: Counter::default(),
             check_latency: LatencyHistogram::default(),
             gateway_responses: Default::default(),
             http_listener: Stats::named("http"),
@@ -136,6 +138,11 @@ impl Pdp {
                 u64::from(self.reader().readiness().is_ok()),
             ),
             (
+                "serving_stale",
+                "1 if this node answers checks from its last known policy, otherwise 0",
+                u64::from(self.reader().is_serving_stale()),
+            ),
+            (
                 "gateway_connections",
                 "Open connections on the HTTP listener",
                 listener.open.load(Ordering::Relaxed),
@@ -155,6 +162,11 @@ impl Pdp {
             registry.register(name, help, ConstGauge::new(value as f64));
         }
         let counters = [
+            (
+                "stale_decisions",
+                "Checks answered from the last known policy, beyond the staleness bound",
+                metrics.stale_decisions.get(),
+            ),
             (
                 "gateway_connections_evicted",
                 "Unauthenticated HTTP connections that were closed to admit new ones",

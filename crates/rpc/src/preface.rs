@@ -168,6 +168,9 @@ pub struct Accepted {
     /// As in [`ClientHello`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub versions: Option<PeerVersions>,
+    /// If the node serves stale answers: the staleness in milliseconds above which a decision is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stale_after_ms: Option<u64>,
 }
 
 /// A refusal, with what to do about it.

@@ -95,6 +95,11 @@ pub trait Handler<I>: Send + Sync + 'static {
         None
     }
 
+    /// The value of [`Accepted::stale_after_ms`].
+    fn stale_after_ms(&self) -> Option<u64> {
+        None
+    }
+
     /// Whether this one may use this service, of those there are. Asked once for each connection; what may change
     /// while it stands (a credential that is revoked) is asked again at each request.
     fn admit(&self, hello: &ClientHello, who: &I) -> Result<Self::Admitted, Refusal>;
@@ -365,6 +370,7 @@ where
             magic: MAGIC.to_owned(),
             protocol,
             node: self.us.node,
+            stale_after_ms: self.handler.stale_after_ms(),
             cluster: self.us.cluster.clone(),
             version: self.us.version.clone(),
             in_flight_max: u32::try_from(self.limits.in_flight_max).unwrap_or(u32::MAX),

@@ -14,6 +14,7 @@ pub mod snapshot;
 pub mod types;
 
 mod audit;
+mod confirmation;
 mod content;
 mod disk;
 mod failpoint;
@@ -35,6 +36,7 @@ mod tests;
 
 pub use audit::{AuditPage, AuditReader, ChainVerdict};
 pub use codec::{decode_entry, decode_envelope, encode_entry, encode_envelope};
+pub use confirmation::Confirmation;
 pub use content::content_hash;
 pub use disk::{DiskSpace, Room, disk_free};
 pub use engine::Order;

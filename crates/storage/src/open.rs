@@ -5,6 +5,7 @@
 //! ```text
 //! identity            read before anything else
 //! folders             which folder each node runs on
+//! confirmation        how old the state is
 //! raft/               log, vote, marks
 //! state/current       which generation
 //! state/gen-N/        objects, audit, requests, watermark

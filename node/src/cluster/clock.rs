@@ -33,7 +33,7 @@ const CLOCK_WAIT: Duration = Duration::from_millis(500);
 /// How long a tick waits for its quorum.
 const TICK_WAIT: Duration = Duration::from_secs(5);
 /// How far a timestamp may differ from the majority's time.
-const SKEW_MAX_MS: u64 = 2_000;
+pub const SKEW_MAX_MS: u64 = 2_000;
 /// How far the replicated clock, which evaluates time limits, may be ahead of the majority's time
 /// before an alarm is raised.
 const AHEAD_ALARM_MS: u64 = 60_000;

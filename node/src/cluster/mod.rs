@@ -17,6 +17,7 @@ mod consensus;
 mod disk_space;
 mod divergence;
 mod incoming_snapshots;
+mod last_known;
 mod membership;
 mod network;
 mod past_views;
@@ -70,6 +71,7 @@ use clock::Clock;
 use consensus::Consensus;
 use disk_space::DiskSpaceMonitor;
 use divergence::Divergence;
+use last_known::LastKnown;
 use membership::Membership;
 use past_views::PastViews;
 use peers::Peers;
@@ -147,8 +149,11 @@ impl Cluster {
             divergence: divergence.clone(),
             past: PastViews::new(views.clone(), audit, pool.clone()),
             freshness: Default::default(),
+            // Starting Raft has applied the committed entries of the log.
+            last_known: LastKnown::load(&config.data, &views.load()),
         });
-        let reader = Reader::new(replica.clone(), config.staleness_bound());
+        let reader = Reader::new(replica.clone(), config.staleness_bound())
+            .with_stale_answers(config.serve_stale());
         let disk_watch = Arc::<DiskWatch>::default();
         let disk_space = Arc::new(DiskSpaceMonitor::new(consensus.clone(), storage.clone()));
         let writer = Writer {
@@ -198,6 +203,7 @@ impl Cluster {
             self.task("freshness", async |cluster| {
                 cluster.replica.keep_fresh(&cluster.config).await
             }),
+            self.task("state age", async |cluster| last_known::run(&cluster).await),
             self.task("snapshots", async |cluster| {
                 snapshots::run(&cluster.consensus, &cluster.storage, &cluster.config.raft).await
             }),

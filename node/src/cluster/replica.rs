@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use bailiwick_pdp::StateSource;
 use bailiwick_pdp::consistency::{ReadError, ReadView};
 use bailiwick_pdp::freshness::{Freshness, Timestamp};
+use bailiwick_pdp::stale::StaleRefusal;
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{Revision, Tick};
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 use super::clock::Clock;
 use super::consensus::Consensus;
 use super::divergence::Divergence;
+use super::last_known::LastKnown;
 use super::membership::Membership;
 use super::past_views::PastViews;
 use crate::config::Config;
@@ -34,6 +36,7 @@ pub struct Replica {
     pub divergence: Arc<Divergence>,
     pub past: PastViews,
     pub freshness: Freshness,
+    pub last_known: LastKnown,
 }
 
 impl Replica {
@@ -54,6 +57,22 @@ impl Replica {
             }
         }
     }
+
+    /// An upper bound for the age of the state, also from before a restart.
+    pub fn age(&self) -> Option<Duration> {
+        self.freshness.staleness().or_else(|| self.last_known.age())
+    }
+
+    /// Whether another node has reported that this one is not a member, also before a restart.
+    pub fn is_excluded(&self) -> bool {
+        self.membership.exclusion().is_some()
+            || (self.last_known.was_excluded() && !self.is_confirmed())
+    }
+
+    /// Whether a read barrier has succeeded since the process started.
+    fn is_confirmed(&self) -> bool {
+        self.freshness.staleness().is_some()
+    }
 }
 
 #[async_trait]
@@ -66,12 +85,25 @@ impl StateSource for Replica {
         &self.freshness
     }
 
+    fn last_known_age(&self) -> Result<Duration, StaleRefusal> {
+        let view = self.views.load();
+        let is_listed = view.membership.membership().get_node(&self.consensus.id).is_some();
+        if view.state.cluster.is_none() || !is_listed || self.is_excluded() {
+            return Err(StaleRefusal::NotMember);
+        }
+        if !self.is_confirmed() && !self.last_known.has_waited_for_leader() {
+            return Err(StaleRefusal::Starting);
+        }
+        self.age().ok_or(StaleRefusal::AgeUnknown)
+    }
+
     fn corruption(&self) -> Option<Arc<String>> {
         self.divergence.corruption()
     }
 
     fn now(&self) -> Tick {
-        self.clock.now()
+        let now = self.clock.now();
+        if self.is_confirmed() { now } else { now.max(self.last_known.time()) }
     }
 
     async fn read_barrier(&self) -> Option<ReadView> {
@@ -79,6 +111,9 @@ impl StateSource for Replica {
         let index = self.consensus.read_index().await;
         self.membership.observe_read_index(&index);
         let (index, round_trip) = (index.ok()?, start.elapsed());
+        if !self.is_confirmed() {
+            self.last_known.leader_replied();
+        }
         let mut progress = self.views.subscribe();
         progress.wait_for(|(applied, _)| *applied >= Some(index)).await.ok()?;
         self.freshness.record(start, round_trip);

@@ -102,7 +102,12 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
 pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
     let mut alarms = Vec::new();
     if !cluster.reader.is_fresh() {
-        let message = "the state is older than the staleness bound: checks return indeterminate";
+        let message = if cluster.reader.is_serving_stale() {
+            "the state is older than the staleness bound: checks get stale answers from the last \
+             known policy"
+        } else {
+            "the state is older than the staleness bound: checks return indeterminate"
+        };
         alarms.push(AlarmKind::StaleState.alarm(message));
     }
     let space = cluster.storage.disk_free().ok();

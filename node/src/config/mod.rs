@@ -76,6 +76,11 @@ pub struct Config {
     /// `freshness_interval_ms`.
     #[serde(default = "staleness_bound_ms")]
     pub staleness_bound_ms: u64,
+    /// Keep answering checks from the last known policy, marked as stale, until it is this many
+    /// milliseconds old. Revocations that the node has missed do not apply meanwhile. Must be
+    /// greater than `staleness_bound_ms`. If unset or 0, the node serves no stale answers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub serve_stale_ms: Option<u64>,
     /// Interval at which the node confirms that it is up to date, in milliseconds.
     #[serde(default = "freshness_interval_ms")]
     pub freshness_interval_ms: u64,
@@ -391,6 +396,11 @@ impl Config {
         Duration::from_millis(self.staleness_bound_ms)
     }
 
+    /// The greatest age of a policy that may give stale answers, or `None` if they are disabled.
+    pub fn serve_stale(&self) -> Option<Duration> {
+        self.serve_stale_ms.filter(|ms| *ms > 0).map(Duration::from_millis)
+    }
+
     /// The time between SIGTERM and the closing of the client listeners.
     pub fn shutdown_delay(&self) -> Duration {
         Duration::from_millis(self.shutdown_delay_ms.unwrap_or(SHUTDOWN_DELAY_MS))
@@ -427,6 +437,14 @@ impl Config {
         if let Some(delay) = self.shutdown_delay_ms.filter(|ms| *ms > SHUTDOWN_DELAY_MS_MAX) {
             return Err(format!(
                 "`shutdown_delay_ms` must be at most {SHUTDOWN_DELAY_MS_MAX}, but is {delay}"
+            ));
+        }
+        if let Some(age) = self.serve_stale().filter(|age| *age <= self.staleness_bound()) {
+            return Err(format!(
+                "`serve_stale_ms` must be greater than `staleness_bound_ms` ({}), but is {}: raise \
+                 it, or set it to 0 to serve no stale answers",
+                self.staleness_bound_ms,
+                age.as_millis()
             ));
         }
         if self.freshness_interval_ms == 0

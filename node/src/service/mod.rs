@@ -130,6 +130,11 @@ impl Service {
         Session::open(&self.0.pdp, caller)
     }
 
+    /// The staleness in milliseconds above which a decision is a stale answer, if any are served.
+    pub fn stale_after_ms(&self) -> Option<u64> {
+        self.0.pdp.reader().stale_after_ms()
+    }
+
     /// Decides one request.
     pub async fn check(
         &self,

@@ -471,6 +471,7 @@ impl Cluster {
             initial_members: self.first.clone(),
             initial_version: self.settings.initial_version,
             staleness_bound_ms: self.settings.staleness_bound_ms,
+            serve_stale_ms: None,
             freshness_interval_ms: 50,
             raft: self.settings.raft.clone(),
             shares: self.settings.shares.clone(),

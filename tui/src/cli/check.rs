@@ -26,6 +26,9 @@ pub(crate) enum CheckResult {
 pub(crate) struct DecisionView {
     #[serde(flatten)]
     decision: Decision,
+    /// Whether the node could not confirm that its policy is current.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    stale: bool,
     #[serde(flatten)]
     explanation: Option<ExplanationRecord>,
     /// The current decision, if a past one is explained.
@@ -51,7 +54,14 @@ pub(crate) async fn check<A: Api>(
         return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
     }
     Ok(match context.api.check(request(context, question)?).await {
-        Ok(reply) => CheckResult::Decided(Box::new(DecisionView::new(&reply, question))),
+        Ok(reply) => {
+            let is_decided = exit_code(&reply.decision) != Exit::Indeterminate;
+            let stale = is_decided && context.api.is_stale(reply.staleness_ms);
+            CheckResult::Decided(Box::new(DecisionView {
+                stale,
+                ..DecisionView::new(&reply, question)
+            }))
+        }
         Err(error) => CheckResult::Unavailable(error.try_into()?),
     })
 }
@@ -189,6 +199,7 @@ impl DecisionView {
         let module = module.as_deref().or(resource.as_deref());
         Self {
             decision: reply.into(),
+            stale: false,
             explanation: None,
             now: None,
             now_error: None,
@@ -215,6 +226,9 @@ impl Render for CheckResult {
         } else {
             let Decision { decision: word, reason, .. } = decision;
             text.line(format!("{word}: {reason} ({})", freshness(decision)));
+            if view.stale {
+                text.line("stale: the node cannot confirm that this policy is still current");
+            }
             if let Some(reason) = &decision.would_deny {
                 text.line(format!("would deny: {reason} (the access group is in observe mode)"));
             }

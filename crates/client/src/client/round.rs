@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::Inner;
 use crate::error::ClientError;
-use crate::failover::{Decision, Place, Purpose};
+use crate::failover::{Decision, Health, Place, Purpose};
 
 /// The search of one call for a node that answers: each node is tried once, then there is a pause, then a new round.
 pub(super) struct Round<'a> {
@@ -85,6 +85,14 @@ impl<'a> Round<'a> {
         };
         self.tried.push(place);
         Some(place)
+    }
+
+    /// Like [`Self::next_at_once`], without the nodes whose last call failed.
+    pub fn next_not_down(&mut self) -> Option<Place> {
+        // Failed nodes are picked last, so no other node is left once one of them comes up.
+        let place = self.next_at_once()?;
+        let health = self.inner.lock().failover.nodes().get(place)?.health;
+        (!matches!(health, Health::Down { .. })).then_some(place)
     }
 
     pub fn failing_over(&mut self) {

@@ -102,7 +102,13 @@ impl Pdp {
         let _timer = self.metrics().time_check();
         let action = normalize_action(&request.action);
         let parsed = parse_request(principal, request, &action)?;
-        let read = match self.read_as(principal, &request.at, Some(deadline)).await {
+        // A test of the policy must not pass on an outdated one.
+        let read = if request.is_test {
+            self.read_as(principal, &request.at, Some(deadline)).await
+        } else {
+            self.read_for_check(principal, &request.at, deadline).await
+        };
+        let read = match read {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
@@ -113,7 +119,7 @@ impl Pdp {
         let viewer = self.viewer_at(principal, &request.at, &read.view)?;
         let is_live = !request.is_test && veto.is_none() && !is_historical(&request.at);
         let purpose = if is_live { Purpose::Enforce } else { Purpose::Inspect };
-        let decision = self.decide(&viewer, &parsed, &request.resource, purpose, &read.view);
+        let decision = self.decide(&viewer, &parsed, &request.resource, purpose, &read);
         let reply = build_reply(decision, &read, &parsed);
         if let Some(veto) = veto {
             let vetoed = veto(&reply);
@@ -121,9 +127,37 @@ impl Pdp {
                 // Only now is it certain that the grant was used.
                 self.usage().decide(&read.view, &parsed);
             }
-            self.record(&parsed, &request.resource, &read.view, decision, vetoed);
+            self.record(&parsed, &request.resource, &read, decision, vetoed);
         }
         Ok(reply)
+    }
+
+    /// Returns a view that satisfies `at`. The last known policy does so at the default level, and
+    /// if the caller accepts its age.
+    async fn read_for_check(
+        &self,
+        principal: &Principal,
+        at: &At,
+        deadline: Instant,
+    ) -> Result<ReadView, ReadError> {
+        let accepted = match at {
+            At::MaxStaleness(ms) => {
+                self.reader().stale_view().filter(|read| read.staleness_ms() <= *ms)
+            }
+            At::Local | At::AtLeast(_) | At::Linearizable | At::AtExactly(_) => None,
+        };
+        let stale = match accepted {
+            Some(read) => read,
+            None => match self.read_as(principal, at, Some(deadline)).await {
+                Err(ReadError::Indeterminate(reason)) if matches!(at, At::Local) => {
+                    self.reader().read_stale().map_err(|_| ReadError::Indeterminate(reason))?
+                }
+                result => return result,
+            },
+        };
+        // The credential may have been looked up before its expiry was applied.
+        self.reauthenticate(principal)?;
+        Ok(stale)
     }
 
     fn admit_checks(&self, caller: &CallerIdentity, count: usize) -> Result<Principal, Error> {
@@ -154,7 +188,7 @@ impl Pdp {
                 .map_err(|error| Error::BadRequest(format!("check {index}: {error}")))?;
             batch.push((parsed, resource.as_str()));
         }
-        let read = match self.read_as(principal, &request.at, Some(deadline)).await {
+        let read = match self.read_for_check(principal, &request.at, deadline).await {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
@@ -179,7 +213,7 @@ impl Pdp {
         let mut places_listed = 0;
         for (index, (parsed, resource)) in batch.iter().enumerate() {
             cooperate(index).await;
-            let decision = self.decide(&viewer, parsed, resource, purpose, &read.view);
+            let decision = self.decide(&viewer, parsed, resource, purpose, &read);
             reply.answers.push(batch_answer(decision));
             if let Some(reason) = decision.would_deny {
                 reply.would_deny.push((index as u64, reason.as_str().to_owned()));

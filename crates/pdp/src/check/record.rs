@@ -2,9 +2,8 @@
 //! queue, the deny feed and the decision log.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
-use bailiwick_policy::decide::{PolicyView, decide};
+use bailiwick_policy::decide::decide;
 use bailiwick_policy::decision::{Ask, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::path::query_once;
@@ -12,6 +11,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
 
 use crate::Pdp;
+use crate::consistency::ReadView;
 use crate::deny_feed::DeniedRequest;
 
 /// Whether a decision is about a real call.
@@ -31,8 +31,9 @@ impl Pdp {
         request: &Request<'_>,
         resource: &str,
         purpose: Purpose,
-        view: &Arc<PolicyView>,
+        read: &ReadView,
     ) -> Decision {
+        let view = &read.view;
         let hidden = hidden_reason(viewer, &view.state, request);
         let decision = match (hidden, purpose) {
             (Some(reason), _) => reason.into(),
@@ -40,9 +41,12 @@ impl Pdp {
             (None, Purpose::Inspect) => decide(&view.index, request),
         };
         self.metrics().count_decision(decision.reason);
+        if self.stale_ms(read).is_some() {
+            self.metrics().stale_decisions.inc();
+        }
         // Probing for places outside one's scope is recorded; other hidden subjects are not.
         if purpose == Purpose::Enforce && hidden.is_none_or(|reason| reason == Reason::OutOfScope) {
-            self.record(request, resource, view, decision, None);
+            self.record(request, resource, read, decision, None);
         }
         decision
     }
@@ -53,7 +57,7 @@ impl Pdp {
         &self,
         request: &Request<'_>,
         resource: &str,
-        view: &Arc<PolicyView>,
+        read: &ReadView,
         decision: Decision,
         vetoed: Option<&'static str>,
     ) {
@@ -69,15 +73,22 @@ impl Pdp {
                 method: &action,
                 path: &target,
                 place: request.context.place,
-                revision: view.revision,
+                revision: read.view.revision,
             };
             self.deny_feed().record(denied, (decision, vetoed));
         }
         let log = &self.0.decision_log;
         if log.should_sample() {
             let (action, _) = describe(request, resource);
-            log.record(view, request, (&action, resource), (decision, vetoed));
+            let policy = (&read.view, self.stale_ms(read));
+            log.record(policy, request, (&action, resource), (decision, vetoed));
         }
+    }
+
+    /// The age of the view in milliseconds, if it gives stale answers.
+    fn stale_ms(&self, read: &ReadView) -> Option<u64> {
+        let bound = self.reader().stale_after_ms()?;
+        Some(read.staleness_ms()).filter(|staleness| *staleness > bound)
     }
 }
 

@@ -24,8 +24,10 @@ use crate::metrics::Protocol;
 /// The path of the gRPC method that Envoy calls.
 pub const PATH: &str = "/envoy.service.auth.v3.Authorization/Check";
 
-/// Envoy's default timeout for an authorization request.
+/// The timeout of a request without `grpc-timeout`, which is Envoy's default.
 const ENVOY_TIMEOUT: Duration = Duration::from_millis(200);
+/// The longest that a request waits for the leader or an issuer's keys, whatever its timeout.
+const WAIT_MAX: Duration = Duration::from_secs(5);
 /// The size limit for a request: the headers that Envoy accepts, plus a short body, which is
 /// ignored.
 const REQUEST_BYTES_MAX: usize = 256 * 1_024;
@@ -38,12 +40,13 @@ const AUTHORIZATION: &str = "authorization";
 /// Headers that are stripped from a permitted call. These are the caller's copies of Bailiwick's
 /// headers, unless the response overwrites them, and the headers with which some frameworks
 /// override the method or path that was checked.
-const STRIPPED_HEADERS: [&str; 13] = [
+const STRIPPED_HEADERS: [&str; 14] = [
     headers::REASON,
     headers::REVISION,
     headers::OBLIGATIONS,
     headers::PLACES,
     headers::WOULD_DENY,
+    headers::STALE,
     headers::SUBJECT,
     headers::CERTIFICATE,
     headers::KEY,
@@ -64,6 +67,10 @@ pub async fn check(
         return super::not_found();
     }
     let (request, body) = request.into_parts();
+    let deadline = match grpc::timeout(&request.headers) {
+        Ok(timeout) => Instant::now() + timeout.unwrap_or(ENVOY_TIMEOUT).min(WAIT_MAX),
+        Err(failure) => return grpc::respond(Err::<&CheckResponse, _>(failure)),
+    };
     // The body is read only for an authenticated gateway, so that nobody else can fill memory.
     let gateway = match authenticate(&pdp, &connection, &request.headers) {
         Ok(gateway) => gateway,
@@ -74,9 +81,7 @@ pub async fn check(
         Err(failure) => return grpc::respond(Err::<&CheckResponse, _>(failure)),
     };
     let result = match parse_call(gateway, &attributes) {
-        Ok(call) => {
-            pdp.authorize_call(&call, &connection.slot, Instant::now() + ENVOY_TIMEOUT).await
-        }
+        Ok(call) => pdp.authorize_call(&call, &connection.slot, deadline).await,
         Err(refusal) => Err(refusal),
     };
     let http = attributes.request.as_ref().and_then(|request| request.http.as_ref());
@@ -231,6 +236,7 @@ fn metadata(answer: &Answer) -> Struct {
         ("places".to_owned(), list(&answer.reply.places)),
     ]);
     fields.extend(answer.subject.as_deref().map(|subject| (SUBJECT.to_owned(), text(subject))));
+    fields.extend(answer.stale_ms.map(|ms| ("stale_ms".to_owned(), text(&ms.to_string()))));
     Struct { fields }
 }
 

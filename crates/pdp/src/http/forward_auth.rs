@@ -14,7 +14,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{Extension, Request, State};
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use axum::routing::any;
 use serde_json::json;
@@ -80,6 +80,7 @@ pub(super) fn answer_headers(answer: &Answer) -> Vec<(&'static str, String)> {
         (headers::OBLIGATIONS, list(&reply.obligations)),
         (headers::PLACES, list(&reply.places)),
         (headers::WOULD_DENY, reply.would_deny.clone()),
+        (headers::STALE, answer.stale_ms.map(|ms| ms.to_string())),
         ("retry-after", answer.retry_after_s.map(|seconds| seconds.to_string())),
         (
             "www-authenticate",
@@ -129,7 +130,9 @@ fn parse_call<'a>(
     let (method, path, trust, is_self_check) = match convention {
         Convention::Headers { method, uri } => {
             let trust = Trust::parse(after_prefix(request.uri.path()))?;
-            (required(fields, method)?, required(fields, uri)?, trust, false)
+            let method = headers::single(fields, method)?.ok_or_else(|| missing(method))?;
+            let uri = headers::single_uri(fields, uri)?.ok_or_else(|| missing(uri))?;
+            (method, uri, trust, false)
         }
         Convention::RequestLine { is_self_check } => {
             let target = request.uri.path_and_query().map_or("", |target| target.as_str());
@@ -151,10 +154,8 @@ fn parse_call<'a>(
     })
 }
 
-fn required<'a>(fields: &'a HeaderMap, name: &str) -> Result<&'a str, Refusal> {
-    headers::single(fields, name)?.ok_or_else(|| {
-        Refusal::malformed(format!("header `{name}` is missing: the gateway must set it"))
-    })
+fn missing(name: &str) -> Refusal {
+    Refusal::malformed(format!("header `{name}` is missing: the gateway must set it"))
 }
 
 /// The headers that the gateway always overwrites, so that callers cannot forge them.
@@ -208,7 +209,7 @@ fn to_response(answer: &Answer) -> Response {
     }
     if is_permit {
         // If a header is absent, some gateways forward the caller's own copy (APISIX #13183).
-        for name in [headers::SUBJECT, headers::OBLIGATIONS, headers::PLACES] {
+        for name in [headers::SUBJECT, headers::OBLIGATIONS, headers::PLACES, headers::STALE] {
             fields.entry(HeaderName::from_static(name)).or_insert(HeaderValue::from_static(""));
         }
     }

@@ -1,6 +1,6 @@
 //! The headers that are exchanged with gateways, and their parsers.
 
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, HeaderValue};
 use bailiwick_rpc::identity::fingerprint;
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::CertificateDer;
@@ -24,22 +24,35 @@ pub const OBLIGATIONS: &str = "x-bailiwick-obligations";
 pub const PLACES: &str = "x-bailiwick-places";
 /// Why the call would be denied if its access group were not in observe mode.
 pub const WOULD_DENY: &str = "x-bailiwick-would-deny";
+/// The age of the policy in milliseconds, if the node could not confirm that it is current.
+pub const STALE: &str = "x-bailiwick-stale";
 
 /// Reads a header that may occur at most once: given two, the gateway and the upstream could each
 /// trust a different one. An empty header counts as absent.
 pub fn single<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Refusal> {
+    single_value(headers, name)?.map(HeaderValue::to_str).transpose().map_err(|_| {
+        Refusal::malformed(format!("header `{name}` must contain only visible ASCII characters"))
+    })
+}
+
+/// Like [`single`], for a URI. Gateways pass on characters that the caller did not percent-encode.
+pub fn single_uri<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Refusal> {
+    let text = single_value(headers, name)?.map(|value| std::str::from_utf8(value.as_bytes()));
+    text.transpose().map_err(|_| {
+        Refusal::malformed(format!(
+            "header `{name}` is not valid UTF-8: the caller must percent-encode the URI"
+        ))
+    })
+}
+
+fn single_value<'a>(
+    headers: &'a HeaderMap,
+    name: &str,
+) -> Result<Option<&'a HeaderValue>, Refusal> {
     let mut values = headers.get_all(name).iter();
     match (values.next(), values.next()) {
-        (None, _) => Ok(None),
-        (Some(value), None) => {
-            let text = value.to_str().map_err(|_| {
-                Refusal::malformed(format!(
-                    "header `{name}` must contain only visible ASCII characters"
-                ))
-            })?;
-            Ok(Some(text).filter(|text| !text.is_empty()))
-        }
-        (Some(_), Some(_)) => Err(Refusal::malformed(format!("duplicate header `{name}`"))),
+        (value, None) => Ok(value.filter(|value| !value.is_empty())),
+        (_, Some(_)) => Err(Refusal::malformed(format!("duplicate header `{name}`"))),
     }
 }
 
@@ -86,6 +99,19 @@ mod tests {
         assert_eq!(single(&headers, SUBJECT).ok(), Some(Some("user:ann")));
         headers.append(SUBJECT, "user:bob".parse().expect("a value"));
         assert!(single(&headers, SUBJECT).is_err());
+    }
+
+    #[test]
+    fn only_a_uri_may_contain_utf_8() {
+        let with = |bytes: &[u8]| {
+            let mut headers = HeaderMap::new();
+            headers.append("uri", HeaderValue::from_bytes(bytes).expect("a value"));
+            headers
+        };
+        let utf_8 = with("/a?q=Müller".as_bytes());
+        assert_eq!(single_uri(&utf_8, "uri").ok(), Some(Some("/a?q=Müller")));
+        assert!(single(&utf_8, "uri").is_err());
+        assert!(single_uri(&with(b"/a?q=M\xfcller"), "uri").is_err());
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `/authorize/…` | `forward_auth`: nginx, Traefik, Caddy, APISIX, Kong |
 //! | `/envoy.service.auth.v3.Authorization/Check` | `ext_authz`: Envoy, over gRPC |
-//! | `/livez`, `/readyz` | this module |
+//! | `/livez`, `/readyz`, `/grpc.health.v1.Health/Check` | `health` |
 
 mod auth_log;
 pub mod envoy;
@@ -12,13 +12,13 @@ mod ext_authz;
 mod forward_auth;
 pub mod grpc;
 mod headers;
+pub mod health;
 mod listener;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::extract::State;
 use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -77,8 +77,10 @@ pub fn router(pdp: Pdp, more: Router) -> Router {
     );
     forward_auth::routes()
         .route(ext_authz::PATH, any(ext_authz::check).layer(timeout))
-        .route("/livez", any(livez))
-        .route("/readyz", any(readyz))
+        .route(health::GRPC_PATH, any(health::grpc_check).layer(timeout))
+        .route("/livez", any(health::livez))
+        .route("/readyz", any(health::readyz))
+        .route("/readyz/fresh", any(health::readyz_fresh))
         .with_state(pdp)
         .merge(more)
         .fallback(async || not_found())
@@ -95,20 +97,4 @@ pub fn plain_text(status: StatusCode, text: impl Into<String>) -> Response {
 
 fn not_found() -> Response {
     plain_text(StatusCode::NOT_FOUND, "")
-}
-
-/// Succeeds as long as the process responds. A restart does not help a node that has no leader.
-async fn livez() -> Response {
-    plain_text(StatusCode::OK, "alive\n")
-}
-
-/// Succeeds if checks are answered within the staleness bound, and the node is not shutting down.
-async fn readyz(State(pdp): State<Pdp>) -> Response {
-    if pdp.reader().is_shutting_down() {
-        return plain_text(StatusCode::SERVICE_UNAVAILABLE, "this node is shutting down\n");
-    }
-    match pdp.reader().readiness() {
-        Ok(()) => plain_text(StatusCode::OK, "ready\n"),
-        Err(reason) => plain_text(StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
-    }
 }

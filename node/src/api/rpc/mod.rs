@@ -25,6 +25,10 @@ impl Handler<CallerIdentity> for RpcApi {
         &["check", "admin", "browse", "cluster", REPORTS_SERVICE, VERSIONS_SERVICE]
     }
 
+    fn stale_after_ms(&self) -> Option<u64> {
+        self.0.stale_after_ms()
+    }
+
     fn admit(&self, _: &ClientHello, who: &CallerIdentity) -> Result<Session, Refusal> {
         self.0.open_session(who).map_err(|error| {
             let code = match error {

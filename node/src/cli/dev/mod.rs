@@ -240,6 +240,7 @@ fn new_config(
         initial_members: Vec::new(),
         initial_version: None,
         staleness_bound_ms: 5_000,
+        serve_stale_ms: None,
         shares: Shares::default(),
         freshness_interval_ms: 100,
         raft: RaftTiming::default(),
