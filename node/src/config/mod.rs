@@ -6,18 +6,22 @@
 
 pub mod address;
 mod members;
+mod quotas;
+mod raft;
+#[cfg(test)]
+mod tests;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bailiwick_pdp::admission::Quotas;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
-/// The smallest staleness bound that outlasts a failover with the default election timeouts.
-const DEFAULT_FAILOVER_STALENESS_MS: u64 = 4_000;
+pub use quotas::Shares;
+pub use raft::RaftTiming;
+
 /// The default of `shutdown_delay_ms`.
 const SHUTDOWN_DELAY_MS: u64 = 1_000;
 /// The longest shutdown delay: half of the time that the systemd unit allows for stopping.
@@ -120,88 +124,6 @@ fn one_in() -> u64 {
     100
 }
 
-/// The quotas of each organisation on this node. A credential has half of each quota. Platform
-/// operators are exempt.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Shares {
-    /// Memory for an organisation's in-flight requests, in MiB. Minimum: 32.
-    pub memory_mib: u32,
-    /// Concurrent queries per organisation, such as lists, previews and audit log searches.
-    /// Minimum: 2. `questions` is accepted as an alias.
-    #[serde(rename(deserialize = "queries"), alias = "questions")]
-    pub questions: u32,
-    /// Changes per second per organisation, enforced while this node is the leader. Each 64 KiB of
-    /// a change counts as one additional change. Minimum: 2.
-    pub changes_per_s: u32,
-    /// Requests per second per organisation, excluding checks. Each 64 KiB of a request counts as
-    /// one additional request. Minimum: 2.
-    pub requests_per_s: u32,
-    /// Checks per second per organisation. Each check in a batch counts. Minimum: 2. If unset,
-    /// checks are not rate-limited.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub checks_per_s: Option<u32>,
-    /// Deprecated. The node accepts this key and ignores it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub large_mib_per_s: Option<u32>,
-    /// Deprecated. The node accepts this key and ignores it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub throttled_percent: Option<u32>,
-}
-
-impl Default for Shares {
-    fn default() -> Self {
-        Self {
-            memory_mib: 64,
-            questions: 4,
-            changes_per_s: 200,
-            requests_per_s: 2_000,
-            checks_per_s: None,
-            large_mib_per_s: None,
-            throttled_percent: None,
-        }
-    }
-}
-
-impl Shares {
-    /// The quotas for admission control.
-    pub fn quotas(&self) -> Quotas {
-        Quotas {
-            memory_mib: self.memory_mib,
-            queries: self.questions,
-            writes_per_s: self.changes_per_s,
-            requests_per_s: self.requests_per_s,
-            checks_per_s: self.checks_per_s,
-        }
-    }
-
-    /// The keys that are set but have no effect.
-    pub fn obsolete_keys(&self) -> impl Iterator<Item = &'static str> {
-        let keys = [
-            ("quotas.large_mib_per_s", self.large_mib_per_s),
-            ("quotas.throttled_percent", self.throttled_percent),
-        ];
-        keys.into_iter().filter_map(|(key, value)| value.map(|_| key))
-    }
-
-    fn validate(&self) -> Result<(), String> {
-        // A credential's half must hold the largest request, and allow one request at a time.
-        let minimums = [
-            ("memory_mib", Some(self.memory_mib), 32),
-            ("queries", Some(self.questions), 2),
-            ("changes_per_s", Some(self.changes_per_s), 2),
-            ("requests_per_s", Some(self.requests_per_s), 2),
-            ("checks_per_s", self.checks_per_s, 2),
-        ];
-        for (key, value, minimum) in minimums {
-            if let Some(value) = value.filter(|value| *value < minimum) {
-                return Err(format!("`quotas.{key}` must be at least {minimum}, but is {value}"));
-            }
-        }
-        Ok(())
-    }
-}
-
 /// Paths of the node's TLS files.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -249,74 +171,6 @@ pub struct InitialMember {
     pub peer: String,
     /// Address (`host:port`) at which clients reach the member's client listener.
     pub client: String,
-}
-
-/// Raft timing, snapshot triggers and log retention.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct RaftTiming {
-    /// Heartbeat interval, in milliseconds.
-    pub heartbeat_ms: u64,
-    /// Minimum election timeout, in milliseconds. Must be at least twice `heartbeat_ms`, and should
-    /// exceed the time of two disk syncs. If only `election_ms_max` is set, the default is 200 less,
-    /// between 300 and 1100. If neither is set and `staleness_bound_ms` is below 4000, it is 300.
-    pub election_ms_min: u64,
-    /// Maximum election timeout, in milliseconds. Must be greater than `election_ms_min`. A
-    /// follower also waits this long for a silent leader before its election timeout starts. The
-    /// default is 200 more than `election_ms_min`, and at least 600.
-    pub election_ms_max: u64,
-    /// The node takes a snapshot when the Raft log has grown by this many bytes since the last one.
-    /// The value also caps the size of the entries that `log_keep_entries` retains.
-    pub snapshot_log_bytes: u64,
-    /// The node takes a snapshot when the last one is this many seconds old and the Raft log has
-    /// new entries.
-    pub snapshot_age_s: u64,
-    /// Maximum number of Raft log entries retained from before the second most recent snapshot, so
-    /// that a follower can catch up from the log after a short outage.
-    pub log_keep_entries: u64,
-}
-
-impl Default for RaftTiming {
-    fn default() -> Self {
-        Self {
-            heartbeat_ms: 100,
-            election_ms_min: 1_100,
-            election_ms_max: 1_300,
-            snapshot_log_bytes: 256 * 1024 * 1024,
-            snapshot_age_s: 3_600,
-            log_keep_entries: 10_000,
-        }
-    }
-}
-
-impl RaftTiming {
-    /// Shorter election timeouts, for a faster failover on disks that sync within 100 ms.
-    pub fn fast() -> Self {
-        Self { election_ms_min: 300, election_ms_max: 600, ..Self::default() }
-    }
-
-    /// Fits the election timeouts that the file's `[raft]` table omits to the other settings.
-    fn derive_omitted(&mut self, table: Option<&toml::Value>, staleness_bound_ms: u64) {
-        let is_set = |key: &str| table.is_some_and(|table| table.get(key).is_some());
-        let (fast, default) = (Self::fast(), Self::default());
-        let spread = default.election_ms_max - default.election_ms_min;
-        match (is_set("election_ms_min"), is_set("election_ms_max")) {
-            (true, true) => {}
-            (true, false) => {
-                self.election_ms_max =
-                    self.election_ms_min.saturating_add(spread).max(fast.election_ms_max);
-            }
-            (false, true) => {
-                let min = self.election_ms_max.saturating_sub(spread);
-                self.election_ms_min = min.clamp(fast.election_ms_min, default.election_ms_min);
-            }
-            (false, false) if staleness_bound_ms < DEFAULT_FAILOVER_STALENESS_MS => {
-                self.election_ms_min = fast.election_ms_min;
-                self.election_ms_max = fast.election_ms_max;
-            }
-            (false, false) => {}
-        }
-    }
 }
 
 fn staleness_bound_ms() -> u64 {
@@ -475,141 +329,5 @@ fn reject_duplicate_aliases(file: &toml::Table) -> Result<(), String> {
     match file.get("quotas").or(file.get("shares")).and_then(toml::Value::as_table) {
         Some(quotas) => check(quotas, "queries", "questions"),
         None => Ok(()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const GOOD: &str = r#"
-        cluster = "dev"
-        node = 1
-        data = "/tmp/x"
-        peer_listen = "127.0.0.1:1"
-        client_listen = "127.0.0.1:2"
-        first_operator = "op.pem"
-        initial_members = [{ id = 1, peer = "127.0.0.1:1", client = "127.0.0.1:2" }]
-        [tls]
-        ca = "ca.pem"
-        certificate = "n1.pem"
-        key = "n1.key"
-    "#;
-
-    fn load(text: &str) -> Result<Config, String> {
-        let dir = tempfile::tempdir().expect("a folder");
-        let file = dir.path().join("node.toml");
-        std::fs::write(&file, text).expect("written");
-        Config::load(&file, &Overrides::default()).map_err(|e| e.to_string())
-    }
-
-    #[test]
-    fn defaults_fill_in() {
-        let config = load(GOOD).expect("good");
-        assert_eq!((config.staleness_bound_ms, config.raft.heartbeat_ms), (5_000, 100));
-    }
-
-    #[test]
-    fn a_node_knows_the_command_that_adds_it() {
-        let mut config = load(&GOOD.replace("node = 1", "node = 4"))
-            .expect("good: not every node is among the first");
-        assert_eq!(
-            config.add_command(),
-            "`bailiwick cluster add 4 --peer 127.0.0.1:1 --client 127.0.0.1:2`"
-        );
-        config.peer_listen = "0.0.0.0:7400".to_owned();
-        assert_eq!(
-            config.add_command(),
-            "`bailiwick cluster add 4 --peer HOST:7400 --client 127.0.0.1:2`"
-        );
-    }
-
-    #[test]
-    fn an_unknown_key_is_an_error_that_names_it() {
-        let error = load(&GOOD.replace("node = 1", "node = 1\n nodes = 2")).expect_err("refused");
-        assert!(error.contains("unknown field `nodes`"), "{error}");
-    }
-
-    fn load_with(tables: &str) -> Result<Config, String> {
-        load(&format!("{GOOD}\n{tables}"))
-    }
-
-    #[test]
-    fn omitted_election_timeouts_fit_the_other_settings() {
-        for (settings, expected) in [
-            ("", (1_100, 1_300)),
-            ("raft.heartbeat_ms = 150", (1_100, 1_300)),
-            ("raft = { election_ms_min = 300, election_ms_max = 600 }", (300, 600)),
-            ("raft.election_ms_min = 200", (200, 600)),
-            ("raft.election_ms_min = 2000", (2_000, 2_200)),
-            ("raft = { heartbeat_ms = 150, election_ms_max = 301 }", (300, 301)),
-            ("raft.election_ms_max = 1000", (800, 1_000)),
-            ("raft.election_ms_max = 3000", (1_100, 3_000)),
-            ("staleness_bound_ms = 2000", (300, 600)),
-        ] {
-            let raft = load(&format!("{settings}\n{GOOD}")).expect(settings).raft;
-            assert_eq!((raft.election_ms_min, raft.election_ms_max), expected, "{settings}");
-        }
-    }
-
-    #[test]
-    fn aliases_load_the_same_configuration() {
-        let text = |config: Config| config.to_toml().expect("TOML");
-        let expected = load_with("[quotas]\nqueries = 9\nmemory_mib = 48").expect("valid");
-        assert_eq!((expected.shares.questions, expected.shares.memory_mib), (9, 48));
-        let expected = text(expected);
-        for (table, key) in
-            [("shares", "questions"), ("shares", "queries"), ("quotas", "questions")]
-        {
-            let config = load_with(&format!("[{table}]\n{key} = 9\nmemory_mib = 48"));
-            assert_eq!(text(config.expect("valid")), expected, "{table}.{key}");
-        }
-    }
-
-    #[test]
-    fn a_key_and_its_alias_together_are_an_error() {
-        let tables = "both `quotas` and its alias `shares` are set: keep only `quotas`";
-        let keys = "both `queries` and its alias `questions` are set: keep only `queries`";
-        for (text, expected) in [
-            ("[quotas]\nqueries = 9\n[shares]\nmemory_mib = 48", tables),
-            ("[quotas]\nqueries = 9\nquestions = 9", keys),
-            ("[shares]\nqueries = 9\nquestions = 9", keys),
-        ] {
-            let error = load_with(text).expect_err("rejected");
-            assert!(error.ends_with(expected), "{error}");
-        }
-    }
-
-    #[test]
-    fn a_written_file_uses_the_documented_names() {
-        let config = load_with("[shares]\nquestions = 9").expect("valid");
-        let text = config.to_toml().expect("TOML");
-        assert!(text.contains("[quotas]") && text.contains("queries = 9"), "{text}");
-        assert_eq!(load(&text).expect("valid").shares.questions, 9);
-    }
-
-    #[test]
-    fn obsolete_keys_are_accepted_and_reported() {
-        let shares = "[shares]\nlarge_mib_per_s = 16\nthrottled_percent = 1\n[tls]";
-        let config = load(&GOOD.replace("[tls]", shares)).expect("valid");
-        assert_eq!(config.shares.obsolete_keys().count(), 2);
-        assert_eq!(load(GOOD).expect("valid").shares.obsolete_keys().count(), 0);
-    }
-
-    #[test]
-    fn nonsense_is_refused() {
-        let (no_share, no_time) =
-            ("[shares]\nquestions = 1\n[tls]", "[shares]\nchecks_per_s = 0\n[tls]");
-        for (from, to) in [
-            ("\"dev\"", "\"Dev!\""),
-            ("node = 1", "node = 0"),
-            ("[{ id = 1", "[{ id = 0"),
-            (r#"peer = "127.0.0.1:1""#, r#"peer = "0.0.0.0:1""#),
-            ("[tls]", no_share),
-            ("[tls]", no_time),
-            ("[tls]", "shutdown_delay_ms = 30001\n[tls]"),
-        ] {
-            assert!(load(&GOOD.replace(from, to)).is_err(), "{to}");
-        }
     }
 }

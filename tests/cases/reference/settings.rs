@@ -15,7 +15,9 @@ const PAGE: &str = "settings.md";
 fn node_settings_match_the_code() {
     let _story = Story::begin("reference::settings::node_settings_match_the_code");
     let page = Page::read(PAGE);
-    let code = source::read("node/src/config/mod.rs");
+    let code =
+        source::read_all(&["node/"]).into_iter().filter(|(path, _)| path.contains("/config/"));
+    let code: String = code.map(|(_, text)| text).collect();
     let defaults = defaults(&example(&page, "Node configuration"));
 
     let (mut top_level, mut tables) = (Vec::new(), String::new());
