@@ -52,6 +52,12 @@ pub use self::users::*;
 const AFTER_HELP: &str = "\
 Run without a subcommand to open the interactive console.
 
+Environment (flags take precedence; not used with --dev or --profile):
+  BAILIWICK_NODES, BAILIWICK_CA          like --nodes and --ca
+  BAILIWICK_TOKEN                        the token itself
+  BAILIWICK_TOKEN_FILE                   like --token-file
+  BAILIWICK_CERTIFICATE, BAILIWICK_KEY   like --certificate and --key
+
 Exit codes:
   0  success, or access permitted
   1  error, or change rejected

@@ -55,6 +55,7 @@ mod whoami;
 mod write;
 
 mod dispatch;
+mod environment;
 mod retry_key;
 mod run;
 mod settings;

@@ -1,5 +1,5 @@
-//! Finds out which cluster to call, and with which credential: from flags, the profile, or the development cluster of this
-//! machine.
+//! Determines the cluster and the credential from the flags, the environment, the profile or the
+//! local development cluster.
 
 use std::path::Path;
 use std::time::Duration;
@@ -14,12 +14,13 @@ use bailiwick_rpc::token::Token;
 
 use super::args::Common;
 use super::build;
+use super::environment::Environment;
 use super::exit::CliError;
 
 /// The profile that is used if none is named.
 const DEFAULT_PROFILE: &str = "default";
 
-/// The settings from flags, the profile and `dev.json`.
+/// The settings from flags, variables, the profile and `dev.json`.
 pub struct Settings {
     /// The configuration of the client.
     pub client: ClientConfig,
@@ -37,7 +38,7 @@ impl Settings {
         match self.client.credential {
             Credential::None => Err(CliError::Usage(
                 "no credential specified: run `bailiwick login CODE` with a code from `user \
-                 invite`, or pass --token-file, or --certificate and --key"
+                 invite`, pass --token-file, or --certificate and --key, or set BAILIWICK_TOKEN"
                     .to_owned(),
             )),
             Credential::Certificate(_) | Credential::Token(_) => Ok(self),
@@ -47,6 +48,8 @@ impl Settings {
 
 /// Resolves the settings. Reads only files, and calls no node.
 pub fn resolve(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
+    let environment = Environment::new(common, lookup)?;
+    let common = &environment.complete(common)?;
     let mut settings = base(common, lookup)?;
     if !common.nodes.is_empty() {
         settings.client.nodes = common.nodes.clone();
@@ -54,7 +57,11 @@ pub fn resolve(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError
     if let Some(ca) = &common.ca {
         settings.client.ca = ca.clone();
     }
-    if let Some(credential) = credential(common)? {
+    let credential = match credential(common)? {
+        None => environment.credential()?,
+        from_flags => from_flags,
+    };
+    if let Some(credential) = credential {
         settings.client.credential = credential;
         // The profile names the org of its own credential.
         settings.org = None;
@@ -63,7 +70,9 @@ pub fn resolve(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError
         return Err(CliError::NoCluster);
     }
     if settings.client.ca.as_os_str().is_empty() {
-        return Err(CliError::Usage("no CA certificate specified: pass --ca FILE".to_owned()));
+        return Err(CliError::Usage(
+            "no CA certificate specified: pass --ca FILE, or set BAILIWICK_CA".to_owned(),
+        ));
     }
     settings.client.name = concat!("bailiwick ", env!("CARGO_PKG_VERSION")).to_owned();
     if let Some(deadline) = common.deadline {
@@ -129,7 +138,7 @@ fn credential(common: &Common) -> Result<Option<Credential>, CliError> {
             certificate: certificate.clone(),
             key: key.clone(),
         }))),
-        (None, None, Some(file)) => token(file).map(|token| Some(Credential::Token(token))),
+        (None, None, Some(file)) => read_token(file).map(|token| Some(Credential::Token(token))),
         (Some(_), Some(_), Some(_)) => Err(CliError::Usage(
             "--certificate cannot be combined with --token-file: pass only one credential"
                 .to_owned(),
@@ -139,7 +148,7 @@ fn credential(common: &Common) -> Result<Option<Credential>, CliError> {
     }
 }
 
-fn token(file: &Path) -> Result<Token, CliError> {
+pub(super) fn read_token(file: &Path) -> Result<Token, CliError> {
     let text = std::fs::read_to_string(file)
         .map_err(|error| CliError::Local(format!("{}: {error}", file.display())))?;
     Token::parse(&text).map_err(|error| CliError::Local(format!("{}: {error}", file.display())))
@@ -191,7 +200,10 @@ mod tests {
              credential such as --token-file"
         );
         let nodes = Common { nodes: vec!["n1:7001".to_owned()], ..Common::default() };
-        assert_eq!(told(nodes.clone()), "no CA certificate specified: pass --ca FILE");
+        assert_eq!(
+            told(nodes.clone()),
+            "no CA certificate specified: pass --ca FILE, or set BAILIWICK_CA"
+        );
         let stranger = resolve(&Common { ca: Some("ca.pem".into()), ..nodes.clone() }, &nowhere)
             .and_then(Settings::signed_in);
         assert!(
