@@ -46,9 +46,9 @@ Then start all nodes. The other nodes must have empty data directories.")]
 /// The first node of a restored or re-formed cluster.
 #[derive(Args)]
 pub struct Target {
-    /// Configuration file of the node (TOML)
+    /// Configuration file of the node (TOML); environment variables override it, as for `serve`
     #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
-    config: PathBuf,
+    config: Option<PathBuf>,
     /// Data directory [default: `data` in the configuration file]
     #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
     data: Option<PathBuf>,
@@ -60,8 +60,8 @@ pub struct Target {
 
 impl Target {
     fn config(&self) -> Result<Config, BoxError> {
-        Ok(Config::load(
-            &self.config,
+        Ok(Config::of_process(
+            self.config.as_deref(),
             &Overrides { data: self.data.clone(), ..Overrides::default() },
         )?)
     }

@@ -8,16 +8,17 @@ mod logging;
 mod operator;
 
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use bailiwick_help::completion::{self, Shell};
 use bailiwick_help::man;
 use bailiwick_storage::Fault;
+use clap::builder::BoolishValueParser;
 use clap::{CommandFactory, Parser, Subcommand};
 
-use crate::config::{Config, Overrides};
+use crate::config::{Config, NamesVariable, Overrides, Variables};
 use crate::error::BoxError;
 use crate::recovery::verify;
 use crate::server;
@@ -42,17 +43,27 @@ pub struct Cli {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// Run a node from a configuration file
-    #[command(after_help = "Example:\n  bailiwick-node serve --config /etc/bailiwick/node.toml")]
+    /// Run a node, configured by a file, environment variables or both
+    #[command(after_help = "\
+Every setting has an environment variable: BAILIWICK_ followed by the key in upper case, such as
+BAILIWICK_TLS_CA for `tls.ca`. Flags override variables, which override the file.
+
+Examples:
+  bailiwick-node serve --config /etc/bailiwick/node.toml
+  bailiwick-node serve --config /etc/bailiwick/node.toml --plain-listen 127.0.0.1:7430")]
     Serve {
-        /// Configuration file (TOML)
+        /// Configuration file (TOML); optional if variables provide all required settings
         #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
-        config: PathBuf,
+        config: Option<PathBuf>,
         #[command(flatten)]
         overrides: Overrides,
         /// Confirm that the data directory was moved in full after the node stopped. Do not use an
         /// older copy: it lacks changes that the node acknowledged, and the other nodes reject it
-        #[arg(long)]
+        #[arg(
+            long,
+            env = "BAILIWICK_MOVED",
+            value_parser = NamesVariable(BoolishValueParser::new(), "`true` or `false`")
+        )]
         moved: bool,
     },
     /// Run a three-node development cluster on loopback, with generated certificates and a demo
@@ -143,9 +154,7 @@ pub fn main() -> ExitCode {
     }
     let is_node = matches!(cli.verb, Verb::Serve { .. });
     let result = match cli.verb {
-        Verb::Serve { config, overrides, moved } => Config::load(&config, &overrides)
-            .map_err(BoxError::from)
-            .and_then(|config| server::serve(config, moved)),
+        Verb::Serve { config, overrides, moved } => serve(config.as_deref(), &overrides, moved),
         Verb::Dev(options) => dev::run(options),
         Verb::Certs(options) => certs::run(&options),
         Verb::Operator(options) => operator::run(&options).map(|token| println!("{token}")),
@@ -173,6 +182,20 @@ pub fn main() -> ExitCode {
             }
         }
     }
+}
+
+fn serve(file: Option<&Path>, overrides: &Overrides, moved: bool) -> Result<(), BoxError> {
+    let variables = Variables::of_process();
+    for variable in variables.unrecognised(&flag_variables(&Cli::command())) {
+        tracing::warn!(variable, "ignoring an unrecognised environment variable");
+    }
+    server::serve(Config::resolve(file, &variables, overrides)?, moved)
+}
+
+/// The variables of the flags of a command and its subcommands.
+fn flag_variables(command: &clap::Command) -> Vec<String> {
+    let own = command.get_arguments().filter_map(|arg| Some(arg.get_env()?.display().to_string()));
+    own.chain(command.get_subcommands().flat_map(flag_variables)).collect()
 }
 
 /// Whether the node stopped for a permanent fault in its data directory, rather than for a device

@@ -33,9 +33,10 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
 pub struct Options {
     /// ID of the new credential
     id: String,
-    /// Configuration file of the node running on this host
+    /// Configuration file of the node running on this host; environment variables override it, as
+    /// for `serve`
     #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
-    config: PathBuf,
+    config: Option<PathBuf>,
     /// Write the token to this new file (mode 0600) instead of printing it
     #[arg(long, value_name = "FILE")]
     token_out: Option<PathBuf>,
@@ -49,7 +50,7 @@ pub struct Options {
 /// Requests a credential from the local node. Returns the new token, or a message that names its
 /// file.
 pub fn run(options: &Options) -> Result<String, BoxError> {
-    let config = Config::load(&options.config, &options.overrides)?;
+    let config = Config::of_process(options.config.as_deref(), &options.overrides)?;
     // The file is created first, because a token that cannot be saved is useless.
     let token_file = options.token_out.as_ref().map(|path| {
         let opened = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);

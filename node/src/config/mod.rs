@@ -1,31 +1,53 @@
 //! A node's configuration. Flags override environment variables, which override the file, which
-//! overrides the defaults. An unknown key is an error.
+//! overrides the defaults. An unknown key is an error. A new field of [`Config`] gets its variable
+//! automatically.
 //!
 //! No setting is read while applying a log entry: everything that the replicas must agree on is in
 //! the replicated state.
 
 pub mod address;
+mod flags;
+mod keys;
+mod load;
 mod members;
 mod quotas;
 mod raft;
 #[cfg(test)]
 mod tests;
+mod variables;
 
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
+pub use flags::{NamesVariable, Overrides};
+pub use keys::Setting;
+pub use load::ConfigError;
 pub use quotas::Shares;
 pub use raft::RaftTiming;
+pub use variables::Variables;
 
 /// The default of `shutdown_delay_ms`.
 const SHUTDOWN_DELAY_MS: u64 = 1_000;
 /// The longest shutdown delay: half of the time that the systemd unit allows for stopping.
 const SHUTDOWN_DELAY_MS_MAX: u64 = 30_000;
+
+/// The renamed keys. A table comes before its keys.
+const ALIASES: [Alias; 2] = [
+    Alias { table: &[], name: "quotas", alias: "shares" },
+    Alias { table: &["quotas"], name: "queries", alias: "questions" },
+];
+
+/// A second name under which the file may set a key. It has no variable.
+struct Alias {
+    table: &'static [&'static str],
+    name: &'static str,
+    alias: &'static str,
+}
 
 /// The contents of the configuration file. The doc comments of the fields are the settings
 /// reference.
@@ -57,6 +79,11 @@ pub struct Config {
     /// monitoring. If unset, the HTTP listener is disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_listen: Option<String>,
+    /// Address (`host:port`) of the plain HTTP listener, which serves `/livez`, `/readyz` and
+    /// `/metrics` without authentication, and checks to loopback clients only. If unset, the plain
+    /// HTTP listener is disabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plain_listen: Option<String>,
     /// CA certificates (PEM) used to verify the TLS certificates of identity providers. If unset,
     /// the node uses the system's trust store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -181,58 +208,7 @@ fn freshness_interval_ms() -> u64 {
     100
 }
 
-/// An unreadable or invalid configuration file.
-#[derive(Debug, thiserror::Error)]
-#[error("configuration file `{}`: {why}", .file.display())]
-pub struct ConfigError {
-    file: PathBuf,
-    why: String,
-}
-
-/// Flags and environment variables that override the configuration file.
-#[derive(Clone, Debug, Default, clap::Args)]
-pub struct Overrides {
-    /// Data directory for the Raft log, state and snapshots
-    #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
-    pub data: Option<PathBuf>,
-    /// Address of the peer listener, for other nodes
-    #[arg(long, env = "BAILIWICK_PEER_LISTEN", value_name = "HOST:PORT")]
-    pub peer_listen: Option<String>,
-    /// Address of the client listener, for the CLI, the console and the client library
-    #[arg(long, env = "BAILIWICK_CLIENT_LISTEN", value_name = "HOST:PORT")]
-    pub client_listen: Option<String>,
-    /// Address of the HTTP listener, for gateways and monitoring
-    #[arg(long, env = "BAILIWICK_WEB_LISTEN", value_name = "HOST:PORT")]
-    pub web_listen: Option<String>,
-    /// Maximum staleness in milliseconds, above which checks return `indeterminate`
-    #[arg(long, env = "BAILIWICK_STALENESS_BOUND_MS", value_name = "MS")]
-    pub staleness_bound_ms: Option<u64>,
-    /// Milliseconds for which checks are still answered after SIGTERM, while `/readyz` fails
-    #[arg(long, env = "BAILIWICK_SHUTDOWN_DELAY_MS", value_name = "MS")]
-    pub shutdown_delay_ms: Option<u64>,
-}
-
 impl Config {
-    /// Reads the file, applies the overrides and validates the result.
-    pub fn load(file: &Path, overrides: &Overrides) -> Result<Self, ConfigError> {
-        let fail = |why: String| ConfigError { file: file.to_owned(), why };
-        let text =
-            std::fs::read_to_string(file).map_err(|e| fail(format!("cannot be read: {e}")))?;
-        let table: toml::Table = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
-        reject_duplicate_aliases(&table).map_err(fail)?;
-        let mut config: Self = toml::from_str(&text).map_err(|e| fail(e.to_string()))?;
-        let o = overrides.clone();
-        config.data = o.data.unwrap_or(config.data);
-        config.peer_listen = o.peer_listen.unwrap_or(config.peer_listen);
-        config.client_listen = o.client_listen.unwrap_or(config.client_listen);
-        config.web_listen = o.web_listen.or(config.web_listen);
-        config.staleness_bound_ms = o.staleness_bound_ms.unwrap_or(config.staleness_bound_ms);
-        config.shutdown_delay_ms = o.shutdown_delay_ms.or(config.shutdown_delay_ms);
-        config.raft.derive_omitted(table.get("raft"), config.staleness_bound_ms);
-        config.check().map_err(fail)?;
-        Ok(config)
-    }
-
     /// Formats the configuration as a file, using the documented name of each key.
     pub fn to_toml(&self) -> Result<String, toml::ser::Error> {
         let mut table = toml::Table::try_from(self)?;
@@ -260,6 +236,8 @@ impl Config {
         Duration::from_millis(self.shutdown_delay_ms.unwrap_or(SHUTDOWN_DELAY_MS))
     }
 
+    /// Validates the settings. A message names the keys involved in backticks, such as `tls.ca`,
+    /// and the loader adds where they were set.
     fn check(&self) -> Result<(), String> {
         let word = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         if self.cluster.is_empty() || self.cluster.len() > 40 || !self.cluster.chars().all(word) {
@@ -279,12 +257,12 @@ impl Config {
         self.check_members()?;
         let r = &self.raft;
         if r.heartbeat_ms == 0
-            || r.election_ms_min < 2 * r.heartbeat_ms
+            || r.election_ms_min < r.heartbeat_ms.saturating_mul(2)
             || r.election_ms_max <= r.election_ms_min
         {
-            return Err("invalid `[raft]` timing: `heartbeat_ms` must be greater than 0, \
-                `election_ms_min` at least twice `heartbeat_ms`, and `election_ms_max` greater \
-                than `election_ms_min`"
+            return Err("invalid Raft timing: `raft.heartbeat_ms` must be greater than 0, \
+                `raft.election_ms_min` at least twice that, and `raft.election_ms_max` greater \
+                than the minimum"
                 .to_owned());
         }
         self.shares.validate()?;
@@ -311,23 +289,5 @@ impl Config {
             );
         }
         Ok(())
-    }
-}
-
-/// Rejects a file that sets a key under both its name and its alias. serde would only report a
-/// duplicate field, which is confusing when the file contains each name once.
-fn reject_duplicate_aliases(file: &toml::Table) -> Result<(), String> {
-    let check = |table: &toml::Table, name: &str, alias: &str| {
-        if table.contains_key(name) && table.contains_key(alias) {
-            return Err(format!(
-                "both `{name}` and its alias `{alias}` are set: keep only `{name}`"
-            ));
-        }
-        Ok(())
-    };
-    check(file, "quotas", "shares")?;
-    match file.get("quotas").or(file.get("shares")).and_then(toml::Value::as_table) {
-        Some(quotas) => check(quotas, "queries", "questions"),
-        None => Ok(()),
     }
 }

@@ -49,7 +49,7 @@ impl RaftTiming {
         Self { election_ms_min: 300, election_ms_max: 600, ..Self::default() }
     }
 
-    /// Fits the election timeouts that the file's `[raft]` table omits to the other settings.
+    /// Fits the election timeouts that the `[raft]` table omits to the other settings.
     pub(super) fn derive_omitted(&mut self, table: Option<&toml::Value>, staleness_bound_ms: u64) {
         let is_set = |key: &str| table.is_some_and(|table| table.get(key).is_some());
         let (fast, default) = (Self::fast(), Self::default());

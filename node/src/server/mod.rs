@@ -13,6 +13,7 @@ use bailiwick_pdp::authn::jwks::KeySets;
 use bailiwick_pdp::consistency::Reader;
 use bailiwick_pdp::decision_log::DecisionLog;
 use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_pdp::http;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::net::{Listener, Net, Tcp};
@@ -50,6 +51,12 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
     process::raise_open_file_limit();
     for key in config.shares.obsolete_keys() {
         warn!(key, "this setting has no effect and can be removed");
+    }
+    if moved {
+        warn!(
+            "`--moved` or `BAILIWICK_MOVED` is set, so a copied data directory is accepted: remove \
+             it after this start"
+        );
     }
     let runtime = |name: &str, threads: usize| {
         let mut builder = Builder::new_multi_thread();
@@ -153,22 +160,25 @@ async fn run(
     );
     client_listeners.spawn("client listener", requests, serving);
 
+    let http_server = http::Server::new(pdp.clone(), stop_clients.clone());
     if let Some(listener) = listeners.http {
-        let router = bailiwick_pdp::http::router(pdp.clone(), api::http::routes(service.clone()));
-        let serving = bailiwick_pdp::http::serve(
-            listener,
-            tls.callers().clone(),
-            pdp,
-            router,
-            stop_clients.clone(),
-        );
+        let router = http::router(pdp.clone(), api::http::routes(service.clone()));
+        let serving = http_server.clone().serve_tls(listener, tls.callers().clone(), router);
         client_listeners.spawn("HTTP listener", requests, serving);
+    }
+    if let Some(listener) = listeners.plain {
+        let routes = api::http::plain_routes(service.clone());
+        let local = http::router(pdp.clone(), routes.clone());
+        let remote = http::router_without_checks(pdp, routes);
+        let serving = http_server.serve_plain(listener, local, remote);
+        client_listeners.spawn("plain HTTP listener", requests, serving);
     }
     info!(
         node = config.node,
         peers = config.peer_listen,
         callers = config.client_listen,
         web = config.web_listen,
+        plain = config.plain_listen,
         "serving"
     );
 
@@ -215,6 +225,7 @@ struct Listeners {
     peer: Box<dyn Listener>,
     client: Box<dyn Listener>,
     http: Option<Box<dyn Listener>>,
+    plain: Option<Box<dyn Listener>>,
 }
 
 impl Listeners {
@@ -229,6 +240,10 @@ impl Listeners {
             client: bind("client_listen", &config.client_listen).await?,
             http: match &config.web_listen {
                 Some(address) => Some(bind("web_listen", address).await?),
+                None => None,
+            },
+            plain: match &config.plain_listen {
+                Some(address) => Some(bind("plain_listen", address).await?),
                 None => None,
             },
         })

@@ -55,7 +55,10 @@ impl WriteStats {
 }
 
 pub(super) async fn render(cx: Context) -> Result<String, Error> {
-    let service = &cx.service;
+    encode(&cx.service).await
+}
+
+pub(super) async fn encode(service: &Inner) -> Result<String, Error> {
     let peers = service.peer_cache.get_or(service.cluster.peer_health()).await;
     let status = status::without_alarms(service, false).await;
     let mut registry = Registry::with_prefix("bailiwick");

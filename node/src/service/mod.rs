@@ -405,6 +405,12 @@ impl Service {
         cx.remote(metrics::render).await
     }
 
+    /// The same metrics for `plain_listen`, by which the operator publishes them. This is the only
+    /// operation without a caller, so metrics must never identify an organisation.
+    pub async fn anonymous_metrics(&self) -> Result<String, Error> {
+        metrics::encode(&self.0).await
+    }
+
     /// Changes the cluster's members. The change continues if the caller disconnects.
     pub async fn change_members(
         &self,

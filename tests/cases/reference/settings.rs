@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bailiwick_client::profile::{ConsoleSettings, Profile, Profiles, ThemeName};
-use bailiwick_node::config::{Config, Overrides};
+use bailiwick_node::config::{Config, Overrides, Setting};
 use bailiwick_tests::harness::Story;
 
 use super::page::{Page, code_blocks, first_column, table};
@@ -24,19 +24,26 @@ fn node_settings_match_the_code() {
     for field in source::fields(&source::body(&code, "struct Config")) {
         let inner = field.definition.trim_end_matches('>').rsplit('<').next().expect("a type");
         let Some((before, _)) = code.split_once(&format!("pub struct {inner} {{")) else {
-            top_level.push(row(&field, false, Some(&defaults)));
+            top_level.push(row(&field, Some(""), false, Some(&defaults)));
             continue;
         };
         let all_optional = before.lines().last().is_some_and(|line| line.contains("default"));
         let fields = source::fields(&source::body(&code, &format!("struct {inner}")));
         let key = field.key();
-        let rows = fields.iter().map(|field| row(field, all_optional, defaults.get(key)));
-        let (heading, kind) = match field.definition.starts_with("Vec<") {
+        let is_array = field.definition.starts_with("Vec<");
+        let prefix = format!("{key}.");
+        let prefix = (!is_array).then_some(prefix.as_str());
+        let rows = fields.iter().map(|field| row(field, prefix, all_optional, defaults.get(key)));
+        let (heading, kind) = match is_array {
             true => (format!("[[{key}]]"), "array of tables"),
             false => (format!("[{key}]"), "table"),
         };
         let need = if field.attributes.contains("default") { "optional" } else { "required" };
-        let introduction = wrap(&format!("{} This {kind} is {need}.", field.summary));
+        let mut introduction = format!("{} This {kind} is {need}.", field.summary);
+        if is_array {
+            introduction += &format!(" The variable {} sets the whole array.", variable(key));
+        }
+        let introduction = wrap(&introduction);
         tables += &format!("### `{heading}`\n\n{introduction}\n\n{}\n", to_table(rows));
     }
     let text = format!("### Top-level keys\n\n{}\n{tables}", to_table(top_level));
@@ -44,6 +51,9 @@ fn node_settings_match_the_code() {
     let keys = first_column(&text);
     for key in accepted_names::<Config>() {
         assert!(keys.contains(*key) || text.contains(&format!("[{key}]")), "`{key}` is missing");
+    }
+    for setting in Setting::all() {
+        assert!(text.contains(&variable(&setting.key())), "`{}` is missing", setting.key());
     }
     page.assert_blocks(&[("node", text)]);
 }
@@ -69,8 +79,13 @@ fn environment_variables_are_listed() {
     for (_, text) in source::read_all(&["node/", "tui/", "crates/client/"]) {
         variables.extend(source::literals(&text).into_iter().filter(|name| {
             let has_prefix = name.starts_with("BAILIWICK_") || name.starts_with("XDG_");
-            (has_prefix && !name.contains(' ')) || standard.contains(&name.as_str())
+            (has_prefix && !name.contains(' ') && !name.ends_with('_'))
+                || standard.contains(&name.as_str())
         }));
+    }
+    // The generated tables list these.
+    for setting in Setting::all() {
+        variables.remove(&setting.variable());
     }
     Page::read(PAGE).assert_lists("Environment variables", variables);
 }
@@ -90,7 +105,19 @@ fn defaults(example: &str) -> toml::Value {
     toml::Value::Table(toml::from_str(&config.to_toml().expect("TOML")).expect("TOML"))
 }
 
-fn row(field: &Item, is_optional: bool, defaults: Option<&toml::Value>) -> [String; 3] {
+/// The variable of a dotted key, in backticks.
+fn variable(key: &str) -> String {
+    let setting = Setting::all().into_iter().find(|setting| setting.key() == key);
+    format!("`{}`", setting.unwrap_or_else(|| panic!("`{key}` has no variable")).variable())
+}
+
+/// `prefix` precedes the field's key in a dotted key. The fields of an array's elements have none.
+fn row(
+    field: &Item,
+    prefix: Option<&str>,
+    is_optional: bool,
+    defaults: Option<&toml::Value>,
+) -> [String; 4] {
     let key = field.key();
     assert!(!field.summary.is_empty(), "`{key}` has no doc comment");
     if let Some((_, rest)) = field.attributes.split_once("alias = \"") {
@@ -98,15 +125,20 @@ fn row(field: &Item, is_optional: bool, defaults: Option<&toml::Value>) -> [Stri
         assert!(field.summary.contains(alias), "the doc comment of `{key}` omits its alias");
     }
     let default = match defaults.and_then(|table| table.get(key)) {
-        _ if field.definition.starts_with("Option<") => "unset".to_owned(),
+        _ if field.definition.starts_with("Option<")
+            || field.attributes.contains("skip_serializing_if") =>
+        {
+            "unset".to_owned()
+        }
         Some(value) if is_optional || field.attributes.contains("default") => format!("`{value}`"),
         _ => "required".to_owned(),
     };
-    [format!("`{key}`"), default, field.summary.clone()]
+    let variable = prefix.map_or("–".to_owned(), |prefix| variable(&format!("{prefix}{key}")));
+    [format!("`{key}`"), variable, default, field.summary.clone()]
 }
 
-fn to_table(rows: impl IntoIterator<Item = [String; 3]>) -> String {
-    table(["Key", "Default", "Description"], rows)
+fn to_table(rows: impl IntoIterator<Item = [String; 4]>) -> String {
+    table(["Key", "Variable", "Default", "Description"], rows)
 }
 
 /// Wraps a paragraph at 100 columns.

@@ -465,6 +465,7 @@ impl Cluster {
             peer_listen: own.peer.clone(),
             client_listen: own.client.clone(),
             web_listen: Some(self.web[&id].clone()),
+            plain_listen: None,
             issuer_ca: self.settings.issuer_ca.clone(),
             tls: Tls { ca: self.ca(), certificate, key, ..Tls::default() },
             first_operator: self.operator.certificate.clone(),

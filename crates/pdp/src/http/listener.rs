@@ -1,9 +1,10 @@
-//! Serves a router over TLS, with HTTP/1.1 and HTTP/2 on one port.
+//! Serves a router over TLS or plain TCP, with HTTP/1.1 and HTTP/2 on one port.
 //!
 //! Anyone can connect. Until a request is admitted, a connection takes one of a limited number of
 //! slots and can be evicted. From then on it counts against its credential's connection quota.
 
 use std::io;
+use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -12,8 +13,7 @@ use std::time::Duration;
 use axum::Router;
 use bailiwick_rpc::accept::{Accepted, accept_connections};
 use bailiwick_rpc::identity::CallerIdentity;
-use bailiwick_rpc::net::{BoxIo, Listener};
-
+use bailiwick_rpc::net::{Io, Listener};
 use bailiwick_rpc::tls::{CallerTls, ServerTls};
 use hyper::Request;
 use hyper::body::Incoming;
@@ -25,7 +25,6 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 use tracing::debug;
@@ -36,6 +35,8 @@ use crate::admission::{CONNECTIONS_MAX, ConnectionSlot};
 
 /// Connections that have not authenticated.
 const PENDING_MAX: usize = 1_024;
+/// The same limit for the plain listener, whose connections need no time for a handshake.
+const PLAIN_PENDING_MAX: usize = 512;
 /// The longest TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a connection may be idle, or take to send a request's headers. Gateways keep idle
@@ -51,35 +52,71 @@ const PENDING_RESETS_MAX: usize = 1_024;
 /// How long requests in flight may take once their connection is being closed.
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
 
-/// Serves `router` until `stop` is cancelled and all connections have closed.
-pub async fn serve(
-    listener: Box<dyn Listener>,
-    tls: Arc<CallerTls>,
+/// What the HTTP listeners of a node share: the limit on connections, and the signal to stop.
+pub struct Server {
     pdp: Pdp,
-    router: Router,
-    stop: CancellationToken,
-) {
-    let stats = pdp.metrics().http_listener.clone();
-    let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let server = Arc::new(Server { tls, pdp, router, slots, stop: stop.clone() });
-    accept_connections(listener, PENDING_MAX, stats, stop, |accepted| {
-        server.clone().serve(accepted)
-    })
-    .await;
-}
-
-struct Server {
-    tls: Arc<CallerTls>,
-    pdp: Pdp,
-    router: Router,
     slots: Arc<Semaphore>,
     stop: CancellationToken,
 }
 
 impl Server {
-    async fn serve(self: Arc<Self>, Accepted { io, from, pending }: Accepted) {
+    /// Creates a server whose listeners run until `stop` is cancelled and all of their connections
+    /// have closed.
+    pub fn new(pdp: Pdp, stop: CancellationToken) -> Arc<Self> {
+        Arc::new(Self { pdp, slots: Arc::new(Semaphore::new(CONNECTIONS_MAX)), stop })
+    }
+
+    /// Serves `router` over TLS.
+    pub async fn serve_tls(
+        self: Arc<Self>,
+        listener: Box<dyn Listener>,
+        tls: Arc<CallerTls>,
+        router: Router,
+    ) {
+        let stats = self.pdp.metrics().http_listener.clone();
+        accept_connections(listener, PENDING_MAX, stats, self.stop.clone(), |accepted| {
+            self.clone().accept_tls(accepted, tls.clone(), router.clone())
+        })
+        .await;
+    }
+
+    /// Serves `local` to loopback clients and `remote` to all others, without TLS.
+    pub async fn serve_plain(
+        self: Arc<Self>,
+        listener: Box<dyn Listener>,
+        local: Router,
+        remote: Router,
+    ) {
+        let stats = self.pdp.metrics().http_listener.clone();
+        accept_connections(listener, PLAIN_PENDING_MAX, stats, self.stop.clone(), |accepted| {
+            let router = if is_loopback(&accepted.from) { &local } else { &remote };
+            self.clone().accept_plain(accepted, router.clone())
+        })
+        .await;
+    }
+
+    async fn accept_plain(
+        self: Arc<Self>,
+        Accepted { io, from, pending }: Accepted,
+        router: Router,
+    ) {
         let listener = self.pdp.metrics().http_listener.clone();
-        let handshake = listener.auth_log.observe_handshake(&from, self.acceptor().accept(io));
+        let connection = Connection {
+            client: CallerIdentity::default(),
+            slot: Arc::new(ConnectionSlot::new(self.slots.clone(), Some(pending))),
+            origin: Arc::new(Origin { listener, from: from.clone() }),
+        };
+        self.serve(io, from, connection, None, router).await;
+    }
+
+    async fn accept_tls(
+        self: Arc<Self>,
+        Accepted { io, from, pending }: Accepted,
+        tls: Arc<CallerTls>,
+        router: Router,
+    ) {
+        let listener = self.pdp.metrics().http_listener.clone();
+        let handshake = listener.auth_log.observe_handshake(&from, acceptor(&tls).accept(io));
         let io = match timeout(HANDSHAKE_TIMEOUT, handshake).await {
             Ok(Ok(io)) => io,
             Ok(Err(error)) => return debug!(from, %error, "TLS handshake failed"),
@@ -92,9 +129,22 @@ impl Server {
             slot: Arc::new(ConnectionSlot::new(self.slots.clone(), Some(pending))),
             origin: Arc::new(Origin { listener, from: from.clone() }),
         };
+        self.serve(io, from, connection, expiry, router).await;
+    }
+
+    /// Serves one connection. `expiry` is that of the client certificate, in seconds since the
+    /// Unix epoch.
+    async fn serve(
+        &self,
+        io: impl Io,
+        from: String,
+        connection: Connection,
+        expiry: Option<u64>,
+        router: Router,
+    ) {
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(connection.clone());
-            self.router.clone().oneshot(request)
+            router.clone().oneshot(request)
         });
         let builder = connection_builder();
         let mut serving = pin!(builder.serve_connection(TokioIo::new(Unvectored(io)), service));
@@ -115,13 +165,18 @@ impl Server {
             debug!(from, %error, "HTTP connection failed");
         }
     }
+}
 
-    /// The current TLS configuration of the client listener, with ALPN added.
-    fn acceptor(&self) -> TlsAcceptor {
-        let mut config = ServerConfig::clone(&self.tls.server_config());
-        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        TlsAcceptor::from(Arc::new(config))
-    }
+/// The current TLS configuration of the client listener, with ALPN added.
+fn acceptor(tls: &CallerTls) -> TlsAcceptor {
+    let mut config = ServerConfig::clone(&tls.server_config());
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    TlsAcceptor::from(Arc::new(config))
+}
+
+/// A listener on `[::]` reports IPv4 clients as `[::ffff:127.0.0.1]`, hence the canonical form.
+fn is_loopback(address: &str) -> bool {
+    address.parse::<SocketAddr>().is_ok_and(|address| address.ip().to_canonical().is_loopback())
 }
 
 fn connection_builder() -> Builder<TokioExecutor> {
@@ -143,9 +198,9 @@ fn connection_builder() -> Builder<TokioExecutor> {
 
 /// Hides vectored writes. HTTP/2 then sends a short gRPC response and its trailers in one write
 /// instead of two.
-struct Unvectored(TlsStream<BoxIo>);
+struct Unvectored<T>(T);
 
-impl AsyncRead for Unvectored {
+impl<T: Io> AsyncRead for Unvectored<T> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -155,7 +210,7 @@ impl AsyncRead for Unvectored {
     }
 }
 
-impl AsyncWrite for Unvectored {
+impl<T: Io> AsyncWrite for Unvectored<T> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -170,5 +225,20 @@ impl AsyncWrite for Unvectored {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_loopback_addresses_are_local() {
+        for local in ["127.0.0.1:1", "127.8.0.2:1", "[::1]:1", "[::ffff:127.0.0.1]:1"] {
+            assert!(is_loopback(local), "{local}");
+        }
+        for remote in ["10.0.0.1:1", "[fd00::1]:1", "[::ffff:10.0.0.1]:1", "localhost:1", ""] {
+            assert!(!is_loopback(remote), "{remote}");
+        }
     }
 }

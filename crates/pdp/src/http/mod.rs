@@ -1,4 +1,4 @@
-//! The HTTP routes for gateways and health probes, and the TLS listener that serves a router.
+//! The HTTP routes for gateways and health probes, and the listeners that serve a router.
 //!
 //! | Route | Module |
 //! |---|---|
@@ -26,9 +26,10 @@ use axum::routing::any;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::identity::CallerIdentity;
 use tower_http::set_header::SetResponseHeaderLayer;
+use tower_http::timeout::TimeoutLayer;
 
 pub use auth_log::Origin;
-pub use listener::serve;
+pub use listener::Server;
 
 use crate::admission::ConnectionSlot;
 use crate::gateway::{Refusal, bearer_token, key_identity};
@@ -68,16 +69,26 @@ impl Connection {
     }
 }
 
-/// Returns the check and health routes, merged with `more`. No response may be cached: a gateway
-/// would give one caller's permit to the next.
+/// Returns the check and health routes, merged with `more`.
 pub fn router(pdp: Pdp, more: Router) -> Router {
-    let timeout = tower_http::timeout::TimeoutLayer::with_status_code(
-        StatusCode::REQUEST_TIMEOUT,
-        GRPC_REQUEST_TIMEOUT,
-    );
-    forward_auth::routes()
-        .route(ext_authz::PATH, any(ext_authz::check).layer(timeout))
-        .route(health::GRPC_PATH, any(health::grpc_check).layer(timeout))
+    let checks =
+        forward_auth::routes().route(ext_authz::PATH, any(ext_authz::check).layer(grpc_timeout()));
+    with_health_routes(checks, pdp, more)
+}
+
+/// Returns the health routes, merged with `more`, for clients whose keys would cross a network
+/// unencrypted. The check routes refuse every request.
+pub fn router_without_checks(pdp: Pdp, more: Router) -> Router {
+    let refusals = Router::new()
+        .route("/authorize/{*rest}", any(refuse_remote_check))
+        .route(ext_authz::PATH, any(refuse_remote_check));
+    with_health_routes(refusals, pdp, more)
+}
+
+/// No response may be cached: a gateway would give one caller's permit to the next.
+fn with_health_routes(checks: Router<Pdp>, pdp: Pdp, more: Router) -> Router {
+    checks
+        .route(health::GRPC_PATH, any(health::grpc_check).layer(grpc_timeout()))
         .route("/livez", any(health::livez))
         .route("/readyz", any(health::readyz))
         .route("/readyz/fresh", any(health::readyz_fresh))
@@ -88,6 +99,17 @@ pub fn router(pdp: Pdp, more: Router) -> Router {
             CACHE_CONTROL,
             HeaderValue::from_static("no-store"),
         ))
+}
+
+fn grpc_timeout() -> TimeoutLayer {
+    TimeoutLayer::with_status_code(StatusCode::REQUEST_TIMEOUT, GRPC_REQUEST_TIMEOUT)
+}
+
+async fn refuse_remote_check() -> Response {
+    plain_text(
+        StatusCode::FORBIDDEN,
+        "plain HTTP serves checks only to loopback clients: connect to `web_listen` with HTTPS\n",
+    )
 }
 
 /// A response with a plain-text body.

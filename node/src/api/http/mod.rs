@@ -3,15 +3,18 @@
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
+
 use axum::Router;
 use axum::extract::{Extension, State};
-use axum::http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::Limit;
 use bailiwick_pdp::http::{Connection, plain_text};
+use tokio::sync::Mutex;
 
 use crate::service::Service;
 
@@ -20,6 +23,27 @@ const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=
 /// The routes that need the service layer.
 pub fn routes(service: Service) -> Router {
     Router::new().route("/metrics", any(metrics)).with_state(service)
+}
+
+/// The routes of the plain listener. `/metrics` takes no key there, since it would be sent
+/// unencrypted. Anonymous requests have no quota, so they are served one at a time.
+pub fn plain_routes(service: Service) -> Router {
+    let turn = Arc::new(Mutex::new(()));
+    Router::new().route("/metrics", any(anonymous_metrics)).with_state((service, turn))
+}
+
+async fn anonymous_metrics(
+    State((service, turn)): State<(Service, Arc<Mutex<()>>)>,
+    headers: HeaderMap,
+) -> Result<impl IntoResponse, HttpError> {
+    // If this request succeeded, nobody would notice that the scraper exposes its key.
+    if headers.contains_key(AUTHORIZATION) {
+        let message = "plain HTTP takes no key: remove the `Authorization` header, or use HTTPS";
+        return Err(Error::BadRequest(message.to_owned()).into());
+    }
+    let _turn = turn.lock().await;
+    let text = service.anonymous_metrics().await?;
+    Ok(([(CONTENT_TYPE, OPENMETRICS)], text))
 }
 
 async fn metrics(

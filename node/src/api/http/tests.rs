@@ -77,6 +77,40 @@ async fn metrics_tell_an_invalid_key_from_a_node_that_cannot_serve() {
 }
 
 #[tokio::test]
+async fn remote_plain_clients_get_probes_and_anonymous_metrics_but_no_checks() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let gateway = fixture.gateway().await;
+    let routes = super::plain_routes(fixture.service.clone());
+    let router = bailiwick_pdp::http::router_without_checks(fixture.pdp.clone(), routes);
+    let get = async |path: &str| {
+        let request = Request::get(path).body(Body::empty()).unwrap();
+        let response = router.clone().oneshot(request).await.unwrap();
+        let status = response.status().as_u16();
+        let text = axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap();
+        (status, String::from_utf8_lossy(&text).into_owned())
+    };
+    for path in [
+        "/authorize/original",
+        "/authorize/forwarded/trust=subject",
+        "/authorize/request/orders",
+        "/authorize/self/",
+        "/envoy.service.auth.v3.Authorization/Check",
+    ] {
+        let (status, text) = get(path).await;
+        assert!(status == 403 && text.contains("only to loopback clients"), "{path}: {text}");
+    }
+    assert_eq!((get("/livez").await.0, get("/readyz").await.0, get("/").await.0), (200, 200, 404));
+
+    authorize(&fixture, &gateway, ANN).await;
+    let (status, text) = get("/metrics").await;
+    assert!(status == 200 && text.contains("\nbailiwick_decisions_total{"), "{text}");
+    assert!(!text.contains("acme"), "anonymous metrics must not name an organisation: {text}");
+    let with_key = Request::get("/metrics").header("authorization", "Bearer bw_1");
+    let response = router.clone().oneshot(with_key.body(Body::empty()).unwrap()).await.unwrap();
+    assert_eq!(response.status(), 400);
+}
+
+#[tokio::test]
 async fn a_call_beyond_the_connection_quota_is_not_decided() {
     let fixture = Fixture::new(QUOTAS).await;
     let gateway = fixture.gateway().await;

@@ -234,6 +234,7 @@ fn new_config(
         peer_listen: String::new(),
         client_listen: String::new(),
         web_listen: None,
+        plain_listen: None,
         issuer_ca: None,
         tls: Tls { ca: home.join("ca.pem"), certificate, key, ..Tls::default() },
         first_operator: operator.certificate.clone(),

@@ -1,5 +1,7 @@
 //! Loading and validating a configuration file.
 
+mod variables;
+
 use super::*;
 
 const GOOD: &str = r#"
