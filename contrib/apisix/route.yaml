@@ -8,6 +8,9 @@ routes:
   - uri: /*
     plugins:
       forward-auth:
+        # `forward-auth` makes one attempt, and has no health checks. This name must lead to a load
+        # balancer that uses only nodes whose `/readyz` succeeds, such as a Kubernetes Service.
+        # With the nodes' own addresses, a share of the requests fails while one node is down.
         uri: https://bailiwick.example:7420/authorize/forwarded
         ssl_verify: true
         request_method: GET
@@ -19,7 +22,7 @@ routes:
           # By default APISIX sends the decoded path, so `/orders/42%3F/payment` would be checked as
           # `/orders/42`.
           X-Forwarded-Uri: $real_request_uri
-        upstream_headers: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places]
+        upstream_headers: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places, X-Bailiwick-Stale]
         client_headers: [X-Bailiwick-Reason, WWW-Authenticate]
       proxy-rewrite:
         # Passes the API exactly the URI that was checked, instead of decoding and re-encoding it.

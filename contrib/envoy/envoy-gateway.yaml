@@ -27,6 +27,9 @@ spec:
     name: eg
   extAuth:
     failOpen: false
+    # If no node responds, the defaults would be 403 after ten seconds.
+    statusOnError: 503
+    timeout: 1s
     grpc:
       backendRefs:
       - name: bailiwick
@@ -56,7 +59,13 @@ spec:
     earlyRequestHeaders:
       remove: [X-Forwarded-For, X-Real-IP, Forwarded]
 ---
-# This Service must resolve to the nodes' HTTP listeners (`web_listen`).
+# This Service must resolve to the nodes' HTTP listeners (`web_listen`). A node that cannot decide
+# says so in a successful gRPC reply, which Envoy does not retry. The pods therefore need this probe,
+# and the Service must not set `publishNotReadyAddresses`:
+#   readinessProbe:
+#     httpGet: { path: /readyz, port: 7420, scheme: HTTPS }
+#     periodSeconds: 1
+#     failureThreshold: 1
 apiVersion: v1
 kind: Service
 metadata:

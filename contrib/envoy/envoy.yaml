@@ -84,7 +84,7 @@ static_resources:
         - endpoint: { address: { socket_address: { address: 127.0.0.1, port_value: 7421 } } }
         - endpoint: { address: { socket_address: { address: 127.0.0.1, port_value: 7422 } } }
         - endpoint: { address: { socket_address: { address: 127.0.0.1, port_value: 7423 } } }
-    # A node that is too stale fails `/readyz` and is taken out of rotation.
+    # A node that cannot decide fails `/readyz` and is taken out of rotation.
     health_checks:
     - timeout: 0.5s
       interval: 1s

@@ -1,9 +1,13 @@
 # Kong Gateway in DB-less mode. The free edition has no forward-auth plugin, so the bundled
 # `pre-function` plugin calls Bailiwick. Add these settings to Kong's configuration:
-#   untrusted_lua_sandbox_requires = resty.http
+#   untrusted_lua = lax
 #   lua_ssl_trusted_certificate = /etc/kong/bailiwick-ca.pem
 #   nginx_proxy_underscores_in_headers = off
-# The last is needed because some servers read `X_Bailiwick_Subject` as `X-Bailiwick-Subject`.
+# The default mode of Kong 3.14, `strict`, has neither sockets nor `kong.vault`, so every request
+# would fail. If your Kong has no `lax` mode, as in 3.9, keep its default and set
+# `untrusted_lua_sandbox_requires = resty.http` instead.
+# The last setting is needed because some servers read `X_Bailiwick_Subject` as
+# `X-Bailiwick-Subject`.
 _format_version: "3.0"
 services:
 - name: api
@@ -29,11 +33,12 @@ services:
           return kong.response.exit(503, { code = 4001, reason = "gateway_without_key" })
         end
         local answer
-        -- Kong rotates through a name's addresses, so each attempt goes to another node.
+        -- Kong rotates through a name's addresses, so each attempt goes to another node. A node
+        -- that cannot decide responds with 503.
         for _ = 1, 3 do
           local http = require("resty.http").new()
           http:set_timeouts(200, 1000, 1000)
-          answer = http:request_uri("https://bailiwick.example:7420/authorize/forwarded", {
+          local response = http:request_uri("https://bailiwick.example:7420/authorize/forwarded", {
             headers = {
               ["X-Bailiwick-Key"] = key,
               ["X-Forwarded-Method"] = kong.request.get_method(),
@@ -41,7 +46,8 @@ services:
               ["Authorization"] = kong.request.get_header("Authorization"),
             },
           })
-          if answer then
+          answer = response or answer
+          if answer and answer.status ~= 503 then
             break
           end
         end
@@ -51,8 +57,8 @@ services:
         if answer.status ~= 200 then
           return kong.response.exit(answer.status, answer.body, { ["Content-Type"] = "application/json" })
         end
-        for _, name in ipairs({ "X-Bailiwick-Subject", "X-Bailiwick-Obligations", "X-Bailiwick-Places" }) do
-          if answer.headers[name] then
+        for _, name in ipairs({ "X-Bailiwick-Subject", "X-Bailiwick-Obligations", "X-Bailiwick-Places", "X-Bailiwick-Stale" }) do
+          if (answer.headers[name] or "") ~= "" then
             kong.service.request.set_header(name, answer.headers[name])
           else
             kong.service.request.clear_header(name)

@@ -41,7 +41,7 @@ http:
         # Keep this false, or callers could choose which path is authorized.
         trustForwardHeader: false
         authRequestHeaders: [Authorization]
-        authResponseHeaders: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places]
+        authResponseHeaders: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places, X-Bailiwick-Stale]
         maxResponseBodySize: 65536
     bailiwick-key:
       headers:
@@ -58,7 +58,7 @@ http:
       loadBalancer:
         servers: [{ url: https://127.0.0.1:7421 }, { url: https://127.0.0.1:7422 }, { url: https://127.0.0.1:7423 }]
         serversTransport: bailiwick
-        # A node that is too stale fails `/readyz` and is taken out of rotation.
+        # A node that cannot decide fails `/readyz` and is taken out of rotation.
         healthCheck: { path: /readyz, interval: 1s, timeout: 500ms }
   serversTransports:
     bailiwick:

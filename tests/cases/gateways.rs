@@ -27,6 +27,7 @@ use serde_json::{Value, json};
 use crate::support::settings;
 
 mod flood;
+mod protocols;
 mod proxies;
 mod publisher;
 

@@ -46,6 +46,10 @@ fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
         .zip(free.iter().map(u16::to_string))
         .collect();
     instead.push(("/etc/caddy/".to_owned(), String::new()));
+    if name == "caddy" && !caddy_has_trust_pools() {
+        // The replacement that the Caddyfile describes for older versions.
+        instead.push(("tls_trust_pool file".to_owned(), "tls_trusted_ca_certs".to_owned()));
+    }
     instead.extend(nodes.zip(cluster.nodes().iter().map(|node| node.web_addr.clone())));
     instead.extend(ports.zip(
         cluster.nodes().iter().map(|node| node.web_addr.replace("127.0.0.1:", "port_value: ")),
@@ -61,6 +65,11 @@ fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
     }
     std::fs::copy(cluster.ca(), folder.path().join("bailiwick-ca.pem")).expect("copied");
     (folder, [free[0], free[1]])
+}
+
+fn caddy_has_trust_pools() -> bool {
+    let modules = Program::new("caddy").arg("list-modules").output().expect("Caddy runs");
+    String::from_utf8_lossy(&modules.stdout).contains("tls.ca_pool.source.file")
 }
 
 /// What operators set for their own sites, beside Bailiwick's files. None of it may decide whether a call is let through.
@@ -265,6 +274,7 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         ("X-Bailiwick-Key", "made-up"),
         ("X-Bailiwick-Reason", "made-up"),
         ("X-Bailiwick-Would-Deny", "made-up"),
+        ("X-Bailiwick-Stale", "made-up"),
         ("X_Bailiwick_Subject", "user:ada"),
         ("X.Bailiwick.Subject", "user:ada"),
         ("X-Bailiwick_Obligations", "made-up"),
@@ -391,6 +401,16 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
     answers(503).await;
     cluster.node(leader).process.kill();
     answers(503).await;
+
+    story.phase("a node returns with `serve_stale_ms`: the API learns the age of the policy");
+    cluster.node(leader).process.set_env("BAILIWICK_SERVE_STALE_MS", Some("3600000"));
+    cluster.start_node(leader).await;
+    answers(200).await;
+    let forged = [token, ("X-Bailiwick-Stale", "0")];
+    let (_, body) = gateway.call("GET", CUSTOMER, &forged).await.expect("an answer");
+    let ages = body.lines().filter_map(|line| line.strip_prefix("x-bailiwick-stale: "));
+    let ages: Vec<u64> = ages.map(|age| age.parse().expect("milliseconds")).collect();
+    assert!(matches!(ages[..], [age] if age > 5_000), "{body}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,0 +1,50 @@
+-- Runs the function of contrib/kong/kong.yaml, read from standard input, against stand-ins for
+-- Kong's plugin API and `resty.http`.
+--
+-- Each argument is the response to one attempt: a status, `stale` for a stale permit, or `down`.
+-- Prints the number of attempts, the outcome, and the `X-Bailiwick-Stale` header for the API.
+
+local attempts, outcome = 0, "forwarded"
+local upstream = { ["X-Bailiwick-Stale"] = "forged" }
+
+local function request_uri()
+  attempts = attempts + 1
+  local response = assert(arg[attempts], "too many attempts")
+  if response == "down" then
+    return nil, "connection refused"
+  end
+  local is_stale = response == "stale"
+  return {
+    status = is_stale and 200 or tonumber(response),
+    body = "from a node",
+    headers = { ["X-Bailiwick-Stale"] = is_stale and "7000" or "" },
+  }
+end
+
+package.loaded["resty.http"] = {
+  new = function()
+    return { set_timeouts = function() end, request_uri = request_uri }
+  end,
+}
+ngx = { var = { request_uri = "/orders", remote_addr = "127.0.0.1" } }
+kong = {
+  vault = { get = function() return "bw_key" end },
+  request = { get_method = function() return "GET" end, get_header = function() end },
+  response = {
+    exit = function(status, body)
+      outcome = status .. " " .. (type(body) == "table" and body.reason or body)
+    end,
+  },
+  service = {
+    request = {
+      set_header = function(name, value) upstream[name] = value end,
+      clear_header = function(name) upstream[name] = nil end,
+    },
+  },
+}
+
+assert(loadstring(io.read("*a")))()
+if outcome == "forwarded" then
+  outcome = "forwarded, stale: " .. (upstream["X-Bailiwick-Stale"] or "no")
+end
+io.write(attempts, ": ", outcome)
