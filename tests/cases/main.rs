@@ -46,6 +46,7 @@ mod restart_all;
 mod scenarios;
 mod shutdown;
 mod slow_disks;
+mod stale;
 mod tidy;
 mod usage;
 mod versions;

@@ -153,8 +153,9 @@ impl Web {
             if self.tls.is_some() { format!("https://{address}{path}") } else { path.to_owned() };
         let request = Request::builder().method(method).uri(uri);
         let request = if self.tls.is_some() { request } else { request.header(HOST, address) };
-        let request =
-            headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        let request = headers
+            .iter()
+            .fold(request, |request, (name, value)| request.header(*name, value.as_bytes()));
         let request = request.body(Full::new(body.into())).map_err(|why| why.to_string())?;
         let whole = async {
             let (head, body) = self.sent(request).await?.into_parts();

@@ -43,6 +43,8 @@ pub enum Mood {
     SwallowsWrites,
     /// Can't decide checks, as if it were cut off from the others. Answers other requests.
     CutOff,
+    /// Decides checks from a policy that is ten seconds old for each unit of its ID.
+    Stale,
     /// Lacks the revision of every receipt: waits until shortly before a check's deadline, and then can't decide it. Answers
     /// other requests.
     Behind,
@@ -238,6 +240,10 @@ impl Handler<CallerIdentity> for Mind {
         &SERVICES
     }
 
+    fn stale_after_ms(&self) -> Option<u64> {
+        Some(5_000)
+    }
+
     fn admit(&self, _: &ClientHello, who: &CallerIdentity) -> Result<(), Refusal> {
         let good = Token::parse("bw_good").map(|token| token.hash()).ok();
         match who.token_hash == good {
@@ -279,6 +285,7 @@ impl Mind {
             Mood::Overloaded => Err(ApiError::new(ApiError::OVERLOADED, "too many changes")),
             Mood::Well
             | Mood::CutOff
+            | Mood::Stale
             | Mood::Behind
             | Mood::HidesStatus
             | Mood::AppliesMutely
@@ -306,6 +313,7 @@ impl Check for Mind {
         Ok(CheckReply {
             decision: decision.into(),
             revision: Revision(self.id),
+            staleness_ms: if mood == Mood::Stale { 10_000 * self.id } else { 0 },
             ..CheckReply::default()
         })
     }
@@ -334,6 +342,7 @@ impl Admin for Mind {
             Mood::SwallowsWrites => std::future::pending().await,
             Mood::Well
             | Mood::CutOff
+            | Mood::Stale
             | Mood::Behind
             | Mood::HidesStatus
             | Mood::Slow

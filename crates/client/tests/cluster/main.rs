@@ -11,4 +11,5 @@
 mod failing_over;
 mod fake;
 mod sessions;
+mod stale;
 mod writing;
