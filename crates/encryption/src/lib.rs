@@ -1,0 +1,16 @@
+//! Streaming encryption of backups in the [age](https://age-encryption.org/v1) format, shared by
+//! both programs.
+//!
+//! [`Recipients::writer`] encrypts, and [`reader`] decrypts. Both pass the data through unchanged
+//! if the backup is not encrypted.
+
+#![expect(deprecated, reason = "X25519 keys are the only kind that Debian 12's `age` supports")]
+
+mod decrypt;
+mod encrypt;
+
+pub use decrypt::{DecryptError, reader};
+pub use encrypt::{RecipientError, Recipients, Writer};
+
+#[cfg(test)]
+mod tests;
