@@ -7,16 +7,16 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, BackupReply,
-    BackupRequest, CheckReply, CheckRequest, ClusterStatus, DecisionHistoryReply,
-    DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, DiffReply,
-    ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply, HoldingsRequest,
-    LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest,
-    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
-    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
-    SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply, UpgradeRequest, UsageReply,
-    UsageRequest, VersionReport, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI,
-    WhoCanReply, WhoCanRequest,
+    AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditFeedReply, AuditFeedRequest, AuditQuery,
+    AuditReply, BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus,
+    DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply,
+    DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply,
+    HoldingsRequest, LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply,
+    MemberChangeRequest, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply,
+    PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest, RowFault,
+    ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply,
+    UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply, WatchRequest,
+    WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use tokio::sync::watch;
 
@@ -84,6 +84,11 @@ pub trait Api: Send + Sync + 'static {
         &self,
         query: AuditQuery,
     ) -> impl Future<Output = Result<AuditReply, CallError>> + Send;
+    /// The audit log entries after a position.
+    fn audit_feed(
+        &self,
+        request: AuditFeedRequest,
+    ) -> impl Future<Output = Result<AuditFeedReply, CallError>> + Send;
     fn audit_entry(
         &self,
         revision: Revision,

@@ -9,16 +9,16 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    AbilitiesReply, AbilitiesRequest, ApiError, At, AuditEntry, AuditQuery, AuditReply,
-    BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus, DecisionHistoryReply,
-    DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply, DeniesRequest, DiffReply,
-    ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply, HoldingsRequest,
-    LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest,
-    OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
-    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
-    SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply, UpgradeRequest, UsageReply,
-    UsageRequest, VersionReport, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI,
-    WhoCanReply, WhoCanRequest, decode_command,
+    AbilitiesReply, AbilitiesRequest, ApiError, At, AuditEntry, AuditFeedReply, AuditFeedRequest,
+    AuditQuery, AuditReply, BackupReply, BackupRequest, CheckReply, CheckRequest, ClusterStatus,
+    DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply,
+    DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply,
+    HoldingsRequest, LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply,
+    MemberChangeRequest, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply,
+    PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest, RowFault,
+    ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply,
+    UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply, WatchRequest,
+    WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
 };
 use tokio::sync::watch;
 
@@ -133,6 +133,10 @@ impl Api for Remote {
 
     async fn audit(&self, query: AuditQuery) -> Result<AuditReply, CallError> {
         self.client.audit(query).await.map_err(call_error)
+    }
+
+    async fn audit_feed(&self, request: AuditFeedRequest) -> Result<AuditFeedReply, CallError> {
+        self.client.audit_feed(request).await.map_err(call_error)
     }
 
     async fn audit_entry(&self, revision: Revision) -> Result<AuditEntry, CallError> {

@@ -2,6 +2,7 @@
 //! state, and fails on demand.
 
 mod abilities;
+mod audit_feed;
 mod denials;
 mod history;
 mod holders;
@@ -713,6 +714,10 @@ impl Api for Fake {
             revision: self.revision(),
             in_force,
         })
+    }
+
+    async fn audit_feed(&self, request: AuditFeedRequest) -> Result<AuditFeedReply, CallError> {
+        audit_feed::answer(self, request).await
     }
 
     async fn audit_entry(&self, revision: Revision) -> Result<AuditEntry, CallError> {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::ids::{EndpointId, ResourceId, Revision};
 use bailiwick_policy::name::{Name, fold};
-use bailiwick_rpc::api::{At, Receipt};
+use bailiwick_rpc::api::{At, FeedStart, Receipt};
 use encoding_rs::Encoding;
 
 pub use self::domain::*;
@@ -46,6 +46,16 @@ pub fn parse_at(text: &str) -> Result<At, ParseError> {
             Err(_) => Err(ParseError::Revision(revision.to_owned())),
         },
         _ => Err(ParseError::Consistency),
+    }
+}
+
+/// Parses a position in the audit log: a receipt, or `oldest`.
+pub fn parse_feed_start(text: &str) -> Result<FeedStart, ParseError> {
+    let receipt = Receipt(text.to_owned());
+    match receipt.parts() {
+        Some(_) => Ok(FeedStart::After(receipt)),
+        None if text == "oldest" => Ok(FeedStart::Oldest),
+        None => Err(ParseError::FeedStart(receipt.0)),
     }
 }
 

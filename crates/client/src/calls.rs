@@ -6,16 +6,17 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::{
-    AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditQuery, AuditReply, BackupReply,
-    BackupRequest, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest, ClusterStatus,
-    DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply,
-    DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply,
-    HoldingsRequest, LONG_POLL_SLACK_MS, LintReply, ListReply, MatrixReply, MatrixRequest,
-    MemberChangeReply, MemberChangeRequest, NodeStatus, OutcomeReply, OverviewReply,
-    OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply,
-    RightsRequest, RowFault, ScopesReply, ScopesRequest, SuggestReply, SuggestRequest,
-    UpgradeReply, UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply,
-    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, encode_command,
+    AbilitiesReply, AbilitiesRequest, At, AuditEntry, AuditFeedReply, AuditFeedRequest, AuditQuery,
+    AuditReply, BackupReply, BackupRequest, CheckManyReply, CheckManyRequest, CheckReply,
+    CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,
+    DenialsRequest, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply,
+    HoldersRequest, HoldingsReply, HoldingsRequest, LONG_POLL_SLACK_MS, LintReply, ListReply,
+    MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest, NodeStatus, OutcomeReply,
+    OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
+    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
+    SuggestReply, SuggestRequest, UpgradeReply, UpgradeRequest, UsageReply, UsageRequest,
+    VersionReport, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
+    WhoCanRequest, encode_command,
 };
 use serde_bytes::ByteBuf;
 
@@ -171,6 +172,19 @@ impl Client {
     /// A page of the audit.
     pub async fn audit(&self, query: AuditQuery) -> Result<AuditReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(audit, query)).await
+    }
+
+    /// Returns the audit log entries after a position. A node that no longer retains them is passed
+    /// over. Fails with `unsupported` if all reachable nodes predate this call.
+    pub async fn audit_feed(
+        &self,
+        request: AuditFeedRequest,
+    ) -> Result<AuditFeedReply, ClientError> {
+        let (slow, wait) = (self.slow(), Duration::from_millis(request.wait_ms));
+        let (whole, attempt) = (slow.whole.saturating_add(wait), slow.attempt.saturating_add(wait));
+        let limits = TimeLimits { whole, attempt, ..slow };
+        let is_retained = |reply: &AuditFeedReply| reply.next.is_some();
+        self.read_until::<Reporting, _, _, _>(limits, call!(audit_feed, request), is_retained).await
     }
 
     /// One entry of the audit.

@@ -14,6 +14,7 @@ use serde::de::{IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 mod abilities;
+mod audit_feed;
 mod backup;
 mod change;
 mod check;
@@ -28,6 +29,7 @@ mod usage;
 mod versions;
 
 pub use abilities::*;
+pub use audit_feed::*;
 pub use backup::*;
 pub use change::*;
 pub use check::*;

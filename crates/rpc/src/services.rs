@@ -102,6 +102,10 @@ pub trait Reports {
     ) -> Result<api::AbilitiesReply, api::ApiError>;
     /// An organisation's key figures.
     async fn overview(request: api::OverviewRequest) -> Result<api::OverviewReply, api::ApiError>;
+    /// The audit log entries after a receipt, also across a restore. Waits if there is none yet.
+    async fn audit_feed(
+        request: api::AuditFeedRequest,
+    ) -> Result<api::AuditFeedReply, api::ApiError>;
 }
 
 /// The cluster.

@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
+use bailiwick_encryption::Recipients;
 use clap::{Args, Subcommand};
 
 use crate::config::{Config, Overrides};
 use crate::error::BoxError;
-use crate::recovery::{files, restore, survivor};
+use crate::recovery::{Input, files, restore, survivor};
 
 /// Subcommands of `backup`.
 #[derive(Subcommand)]
@@ -16,17 +17,27 @@ pub enum BackupVerb {
     #[command(after_help = "Example:\n  bailiwick-node backup create prod.backup --data \
             /var/lib/bailiwick")]
     Create {
-        /// Backup file to create; must not exist
+        /// Backup file to create, which must not exist, or `-` for standard output
         file: PathBuf,
         /// Data directory of a stopped node
         #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
         data: PathBuf,
+        /// Encrypt the backup to this age public key; can be repeated
+        #[arg(long, value_name = "RECIPIENT")]
+        encrypt_to: Vec<String>,
+        /// Encrypt the backup to the age public keys in this file, one per line; can be repeated
+        #[arg(long, value_name = "FILE")]
+        recipients_file: Vec<PathBuf>,
     },
     /// Verify a backup and summarise its contents; exit with code 1 if it cannot be restored
-    #[command(after_help = "Example:\n  bailiwick-node backup verify prod.backup")]
+    #[command(after_help = "\
+Examples:
+  bailiwick-node backup verify prod.backup
+  bailiwick-node backup verify prod.backup.age --identity backup.key")]
     Verify {
-        /// Backup file
-        file: PathBuf,
+        /// The backup.
+        #[command(flatten)]
+        source: Source,
     },
     /// Restore a backup onto the first node of a new cluster; the other nodes start empty
     #[command(after_help = "\
@@ -35,12 +46,29 @@ Example, on the node with the lowest ID in `initial_members`:
 
 Then start all nodes. The other nodes must have empty data directories.")]
     Restore {
-        /// Backup file
-        file: PathBuf,
+        /// The backup.
+        #[command(flatten)]
+        source: Source,
         /// The first node of the new cluster.
         #[command(flatten)]
         target: Target,
     },
+}
+
+/// A backup to read.
+#[derive(Args)]
+pub struct Source {
+    /// Backup file, or `-` for standard input
+    file: PathBuf,
+    /// File with the age private key of an encrypted backup; can be repeated
+    #[arg(long, value_name = "FILE")]
+    identity: Vec<PathBuf>,
+}
+
+impl Source {
+    fn open(&self) -> Result<Input, BoxError> {
+        Input::open(&self.file, &self.identity)
+    }
 }
 
 /// The first node of a restored or re-formed cluster.
@@ -67,15 +95,26 @@ impl Target {
     }
 }
 
-/// Runs the subcommand and returns the text to print.
-pub fn run(verb: &BackupVerb) -> Result<String, BoxError> {
-    match verb {
-        BackupVerb::Create { file, data } => block_on(files::create(file, data)),
-        BackupVerb::Verify { file } => files::verify(file),
-        BackupVerb::Restore { file, target } => {
-            block_on(restore::restore(file, &target.config()?, target.operator.as_deref()))
+/// Runs the subcommand and prints its summary.
+pub fn run(verb: &BackupVerb) -> Result<(), BoxError> {
+    let summary = match verb {
+        BackupVerb::Create { file, data, encrypt_to, recipients_file } => {
+            let recipients = Recipients::load(encrypt_to, recipients_file)?;
+            let summary = block_on(files::create(file, data, &recipients))?;
+            if file.as_os_str() == "-" {
+                eprintln!("{summary}");
+                return Ok(());
+            }
+            summary
         }
-    }
+        BackupVerb::Verify { source } => files::verify(source.open()?)?,
+        BackupVerb::Restore { source, target } => {
+            let config = target.config()?;
+            block_on(restore::restore(source.open()?, &config, target.operator.as_deref()))?
+        }
+    };
+    println!("{summary}");
+    Ok(())
 }
 
 /// Forms a single-node cluster. Unless `confirm` is the cluster's name, only describes what would

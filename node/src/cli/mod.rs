@@ -158,7 +158,7 @@ pub fn main() -> ExitCode {
         Verb::Dev(options) => dev::run(options),
         Verb::Certs(options) => certs::run(&options),
         Verb::Operator(options) => operator::run(&options).map(|token| println!("{token}")),
-        Verb::Backup(verb) => backup::run(&verb).map(|output| println!("{output}")),
+        Verb::Backup(verb) => backup::run(&verb),
         Verb::ForceNewCluster { target, confirm } => {
             backup::force_new_cluster(&target, confirm.as_deref())
                 .map(|output| println!("{output}"))

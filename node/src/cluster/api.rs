@@ -87,8 +87,12 @@ pub trait ClusterApi: Send + Sync + 'static {
         request: UpgradeRequest,
     ) -> Result<UpgradeReply, ApiError>;
 
-    /// Starts a backup, or reads its next chunk.
-    async fn backup(&self, request: BackupRequest) -> Result<BackupReply, ApiError>;
+    /// Starts a backup for a credential, reads its next chunk, or confirms it.
+    async fn backup(
+        &self,
+        credential: &CredentialId,
+        request: BackupRequest,
+    ) -> Result<BackupReply, ApiError>;
 }
 
 /// The requests from other members that the service layer answers.
@@ -151,6 +155,8 @@ pub struct Counters {
     /// How long a sync takes while the disk is slow, and otherwise 0.
     pub slow_sync_ms: u64,
     pub data_directory: String,
+    /// When a backup last succeeded, in seconds since the Unix epoch, or 0.
+    pub last_backup_seconds: u64,
     pub disk_size_bytes: u64,
     /// Until the node's certificate or its CA expires, whichever is first.
     pub certificate_seconds_left: u64,
@@ -231,6 +237,7 @@ impl ClusterApi for Cluster {
             log_syncs,
             log_sync_us,
             slow_sync_ms: self.disk_watch.slow_sync_ms().unwrap_or(0),
+            last_backup_seconds: self.backups.last_success(),
             data_directory: self.config.data.display().to_string(),
             disk_size_bytes: self.storage.disk_free().map_or(0, |space| space.total_bytes),
             certificate_seconds_left: expiries
@@ -262,7 +269,11 @@ impl ClusterApi for Cluster {
         Upgrader::new(self).submit(credential.clone(), request).await
     }
 
-    async fn backup(&self, request: BackupRequest) -> Result<BackupReply, ApiError> {
-        self.backups.read(&request).await
+    async fn backup(
+        &self,
+        credential: &CredentialId,
+        request: BackupRequest,
+    ) -> Result<BackupReply, ApiError> {
+        self.backups.read(credential, &request).await
     }
 }

@@ -1,23 +1,35 @@
 //! Backups of a running cluster. A backup is a snapshot of this node's state that contains every
 //! change acknowledged before the request. The client requests each chunk separately, so a slow
-//! client blocks nothing.
+//! client blocks nothing. A backup has succeeded once its client confirms that it has stored it.
+
+mod downloads;
+mod last_success;
 
 use std::io::{self, Read};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::Reader;
+use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_pdp::task::ticker;
-use bailiwick_policy::ids::Revision;
+use bailiwick_policy::ids::{CredentialId, Revision};
 use bailiwick_rpc::api::{ApiError, At, BackupReply, BackupRequest};
 use bailiwick_storage::{DiskSpace, SnapshotFile, Storage, Views, snapshot};
+use bytes::Bytes;
 use parking_lot::Mutex;
 use serde_bytes::ByteBuf;
 use sha2::{Digest, Sha256};
 
 use super::consensus::Consensus;
+use downloads::{Downloads, Full};
+use last_success::LastSuccess;
 
+/// The topic on which a node tells the other members that a backup has succeeded.
+pub const TOPIC: &str = "backup-succeeded";
+/// How long a confirmation waits for the other members.
+const ANNOUNCE_WAIT: Duration = Duration::from_secs(2);
 /// How long a request waits for the snapshot before the client is told to retry.
 const WRITE_WAIT: Duration = Duration::from_secs(10);
 /// How long to wait for a snapshot before triggering another, since the one in progress may have
@@ -25,10 +37,6 @@ const WRITE_WAIT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The size of a chunk.
 const CHUNK_BYTES: usize = 4 * 1024 * 1024;
-/// The most backups that stay open. Each can pin a superseded snapshot file on disk.
-const OPEN_BACKUPS_MAX: usize = 2;
-/// How long an unread backup stays open.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A backup that is being read.
 #[derive(Clone)]
@@ -37,7 +45,15 @@ struct OpenBackup {
     id: String,
     file: SnapshotFile,
     revision: Revision,
-    read_at: Instant,
+}
+
+/// The result of a request for a new backup.
+enum Started {
+    Open(Box<OpenBackup>),
+    /// The snapshot that covers this log index is still being written.
+    Pending {
+        index: u64,
+    },
 }
 
 /// Serves backups of this node's state.
@@ -47,12 +63,21 @@ pub struct Backups {
     views: Views,
     reader: Reader,
     /// The backups that clients are reading.
-    open: Mutex<Vec<OpenBackup>>,
+    downloads: Mutex<Downloads<OpenBackup>>,
+    last_success: Arc<LastSuccess>,
 }
 
 impl Backups {
-    pub fn new(consensus: Consensus, storage: Arc<Storage>, views: Views, reader: Reader) -> Self {
-        Self { consensus, storage, views, reader, open: Mutex::default() }
+    pub fn new(
+        consensus: Consensus,
+        storage: Arc<Storage>,
+        views: Views,
+        reader: Reader,
+        data: &Path,
+    ) -> Self {
+        let downloads = Mutex::new(Downloads::new());
+        let last_success = Arc::new(LastSuccess::load(data));
+        Self { consensus, storage, views, reader, downloads, last_success }
     }
 
     /// Closes the backups that their clients have abandoned. Never returns.
@@ -60,40 +85,68 @@ impl Backups {
         let mut ticks = ticker(POLL_INTERVAL);
         loop {
             ticks.tick().await;
-            self.open.lock().retain(|backup| backup.read_at.elapsed() < IDLE_TIMEOUT);
+            self.downloads.lock().expire_idle();
         }
     }
 
-    fn insert(&self, new: OpenBackup) {
-        let mut open = self.open.lock();
-        open.retain(|backup| backup.id != new.id);
-        open.sort_by_key(|backup| backup.read_at);
-        let excess = (open.len() + 1).saturating_sub(OPEN_BACKUPS_MAX);
-        open.drain(..excess);
-        open.push(new);
+    /// When a backup from any member last succeeded, in seconds since the Unix epoch, or 0.
+    pub fn last_success(&self) -> u64 {
+        self.last_success.get()
     }
 
-    fn find(&self, id: &str) -> Option<OpenBackup> {
-        let mut open = self.open.lock();
-        let backup = open.iter_mut().find(|backup| backup.id == id)?;
-        backup.read_at = Instant::now();
-        Some(backup.clone())
-    }
-
-    /// Starts a backup, or reads its next chunk.
-    pub async fn read(&self, request: &BackupRequest) -> Result<BackupReply, ApiError> {
-        if !request.id.is_empty() {
-            let gone = || {
-                ApiError::new(
-                    ApiError::BACKUP_GONE,
-                    format!(
-                        "node {} no longer has this backup: start a new backup",
-                        self.consensus.id
-                    ),
-                )
-            };
-            return self.read_chunk(self.find(&request.id).ok_or_else(gone)?, request.offset).await;
+    /// Records that a backup has just succeeded.
+    pub async fn record_success(&self) {
+        let (last_success, now) = (self.last_success.clone(), wall_clock().0 / 1_000);
+        if let Err(error) = tokio::task::spawn_blocking(move || last_success.set(now)).await {
+            tracing::warn!(%error, "cannot save the last backup time");
         }
+    }
+
+    /// Starts a backup, reads its next chunk, or confirms it.
+    pub async fn read(
+        &self,
+        credential: &CredentialId,
+        request: &BackupRequest,
+    ) -> Result<BackupReply, ApiError> {
+        let backup = if request.id.is_empty() {
+            match self.start(credential, request).await? {
+                Started::Open(backup) => *backup,
+                Started::Pending { index } => {
+                    return Ok(BackupReply {
+                        node: self.consensus.id,
+                        index,
+                        ..BackupReply::default()
+                    });
+                }
+            }
+        } else {
+            let backup = self.downloads.lock().get(credential, &request.id);
+            backup.ok_or_else(|| {
+                let node = self.consensus.id;
+                let message = format!("node {node} no longer has this backup: start a new backup");
+                ApiError::new(ApiError::BACKUP_GONE, message)
+            })?
+        };
+        let reply = self.read_chunk(backup, request.offset).await?;
+        let length = reply.data.len() as u64;
+        self.downloads.lock().record_sent(credential, &reply.id, request.offset, length);
+        let is_confirmed = request.offset == reply.bytes
+            && self.downloads.lock().confirm(credential, &reply.id, reply.bytes);
+        if is_confirmed {
+            let (revision, bytes) = (reply.revision.0, reply.bytes);
+            tracing::info!(%credential, revision, bytes, "backup delivered");
+            // Every member reports the time, so that the metric outlives this node.
+            let announce = self.consensus.ask_members(TOPIC, Bytes::new(), ANNOUNCE_WAIT);
+            tokio::join!(self.record_success(), announce);
+        }
+        Ok(reply)
+    }
+
+    async fn start(
+        &self,
+        credential: &CredentialId,
+        request: &BackupRequest,
+    ) -> Result<Started, ApiError> {
         let index = match request.index {
             Some(index) => index,
             None => {
@@ -102,12 +155,16 @@ impl Backups {
             }
         };
         let Some(file) = self.ensure_snapshot(index).await? else {
-            return Ok(BackupReply { node: self.consensus.id, index, ..BackupReply::default() });
+            return Ok(Started::Pending { index });
         };
         let backup =
             tokio::task::spawn_blocking(move || validate(file)).await.map_err(unavailable)??;
-        self.insert(backup.clone());
-        self.read_chunk(backup, request.offset).await
+        self.downloads.lock().open(credential, &backup.id, backup.clone()).map_err(|Full| {
+            let node = self.consensus.id;
+            let message = format!("node {node} is serving too many backups: try again later");
+            ApiError::new(ApiError::OVERLOADED, message)
+        })?;
+        Ok(Started::Open(Box::new(backup)))
     }
 
     /// Returns a snapshot that covers the log up to `index`, or `None` if none is written in time.
@@ -150,7 +207,7 @@ impl Backups {
     }
 
     async fn read_chunk(&self, backup: OpenBackup, offset: u64) -> Result<BackupReply, ApiError> {
-        let OpenBackup { id, file, revision, .. } = backup;
+        let OpenBackup { id, file, revision } = backup;
         let (bytes, index) = (file.len(), file.meta().last_log_id.map_or(0, |last| last.index));
         let read = tokio::task::spawn_blocking(move || file.read_at(offset, CHUNK_BYTES));
         let data = ByteBuf::from(read.await.map_err(unavailable)?.map_err(unavailable)?.to_vec());
@@ -183,7 +240,7 @@ fn validate(file: SnapshotFile) -> Result<OpenBackup, ApiError> {
     let revision = snapshot::revision_of(&file.path().display().to_string(), &mut source)
         .map_err(unavailable)?;
     let id = hex::encode(source.hash.finalize());
-    Ok(OpenBackup { id, file, revision, read_at: Instant::now() })
+    Ok(OpenBackup { id, file, revision })
 }
 
 /// Describes the free space or inodes if they are insufficient for a snapshot. A node exits if its

@@ -164,8 +164,13 @@ impl Cluster {
             disk_space: disk_space.clone(),
             pool,
         };
-        let backups =
-            Backups::new(consensus.clone(), storage.clone(), views.clone(), reader.clone());
+        let backups = Backups::new(
+            consensus.clone(),
+            storage.clone(),
+            views.clone(),
+            reader.clone(),
+            &config.data,
+        );
         let cluster = Self {
             config,
             views,

@@ -333,6 +333,11 @@ impl Peer for PeerConnection {
                 self.ensure_member()?;
                 Upgrader::new(&self.cluster).answer(&request).await
             }
+            super::backup::TOPIC => {
+                self.ensure_member()?;
+                self.cluster.backups.record_success().await;
+                Ok(Bytes::new())
+            }
             clock::TOPIC => wire::encode(&wall_clock()).map_err(malformed),
             disk_space::TOPIC => wire::encode(&self.cluster.disk_space.local()).map_err(malformed),
             divergence::TOPIC => {

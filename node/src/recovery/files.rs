@@ -1,52 +1,22 @@
 //! Creates backup files from a stopped node's data, and verifies them.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, BufReader, Read, Write};
+use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use bailiwick_encryption::Recipients;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::state::State;
-use bailiwick_storage::{SnapshotFile, TypeConfig, content_hash, snapshot};
+use bailiwick_storage::{SnapshotFile, TypeConfig, content_hash};
 use openraft::storage::{RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine};
-use sha2::{Digest, Sha256};
 
 use super::verify::open_stopped;
-use super::{at, renew};
+use super::{Input, at, renew};
 use crate::error::BoxError;
 
-/// The buffer size for reading and copying.
+/// The buffer size for copying.
 const COPY_BYTES: usize = 4 * 1024 * 1024;
-
-/// A reader that hashes everything read through it.
-struct HashingReader<R> {
-    source: R,
-    hash: Sha256,
-}
-
-impl<R: Read> Read for HashingReader<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = self.source.read(buffer)?;
-        self.hash.update(buffer.get(..read).unwrap_or_default());
-        Ok(read)
-    }
-}
-
-/// Reads and validates a whole backup. Returns its state and the SHA-256 of the file.
-pub(super) fn read(file: &Path) -> Result<(State, String), BoxError> {
-    let source =
-        BufReader::with_capacity(COPY_BYTES, File::open(file).map_err(|error| at(file, error))?);
-    let mut source = HashingReader { source, hash: Sha256::new() };
-    let state = snapshot::state_of("", &mut source).map_err(|fault| {
-        let message = format!(
-            "cannot read the backup ({}): the file is corrupt, is not a backup, or was written by \
-             a newer version and must be verified with that version",
-            fault.cause
-        );
-        at(file, message)
-    })?;
-    Ok((state, hex::encode(source.hash.finalize())))
-}
 
 /// Describes a state in one line.
 pub(super) fn describe(state: &State) -> String {
@@ -57,14 +27,25 @@ pub(super) fn describe(state: &State) -> String {
 }
 
 /// Validates a whole backup and returns a summary of its contents.
-pub fn verify(file: &Path) -> Result<String, BoxError> {
-    let (state, sha256) = read(file)?;
-    Ok(format!("{}: the backup is valid\nsha256 {sha256}", describe(&state)))
+pub fn verify(mut input: Input) -> Result<String, BoxError> {
+    let (state, sha256) = input.read(|_| Ok(()))?;
+    let encryption = if input.is_encrypted() { " and encrypted" } else { "" };
+    Ok(format!("{}: the backup is valid{encryption}\nsha256 {sha256}", describe(&state)))
 }
 
-/// Writes a backup from a stopped node's data.
-pub async fn create(file: &Path, data: &Path) -> Result<String, BoxError> {
-    if file.exists() {
+/// Writes a backup from a stopped node's data to a file, or to standard output for `-`.
+pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result<String, BoxError> {
+    let is_stdout = file.as_os_str() == "-";
+    if is_stdout && io::stdout().is_terminal() {
+        return Err(
+            "cannot write a backup to a terminal: redirect standard output, or specify a file"
+                .into(),
+        );
+    }
+    if file.is_dir() {
+        return Err(at(file, "this is a directory: specify a file name"));
+    }
+    if !is_stdout && file.exists() {
         return Err(at(
             file,
             "the file already exists, and backups are never overwritten: choose another file name",
@@ -76,18 +57,24 @@ pub async fn create(file: &Path, data: &Path) -> Result<String, BoxError> {
     let mut builder =
         RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
     let written = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await?.snapshot;
-    copy(&written, file)?;
+    let target = if is_stdout {
+        copy(&written, recipients, io::stdout().lock(), file)?;
+        "standard output".to_owned()
+    } else {
+        copy_to_file(&written, recipients, file)?;
+        format!("`{}`", file.display())
+    };
+    let size = if recipients.is_empty() { "bytes" } else { "bytes before encryption" };
     let last = renew::log(&mut opened).get_log_state().await?.last_log_id.map(|last| last.index);
     let view = opened.views.load();
     let unapplied = last.unwrap_or(0).saturating_sub(view.applied_index().unwrap_or(0));
     let revision: Revision = view.revision;
     opened.storage.close();
     let summary = format!(
-        "node {} of cluster `{}`, revision {revision}: {} bytes in `{}`",
+        "node {} of cluster `{}`, revision {revision}: {} {size} in {target}",
         identity.node,
         identity.cluster,
-        written.len(),
-        file.display()
+        written.len()
     );
     Ok(match unapplied {
         0 => summary,
@@ -102,7 +89,7 @@ pub async fn create(file: &Path, data: &Path) -> Result<String, BoxError> {
 
 /// Copies a snapshot to a temporary file, and renames that file once it is synced. Only the owner
 /// may read it, because it contains hashes of secrets.
-fn copy(from: &SnapshotFile, to: &Path) -> Result<(), BoxError> {
+fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Result<(), BoxError> {
     let mut part = to.as_os_str().to_owned();
     part.push(".part");
     let part = Path::new(&part);
@@ -114,14 +101,30 @@ fn copy(from: &SnapshotFile, to: &Path) -> Result<(), BoxError> {
         .mode(0o600)
         .open(part)
         .map_err(fail)?;
-    let mut offset = 0;
-    while offset < from.len() {
-        let bytes = from.read_at(offset, COPY_BYTES)?;
-        target.write_all(&bytes).map_err(fail)?;
-        offset += bytes.len() as u64;
+    if let Err(error) = copy(from, recipients, &mut target, part) {
+        // The failure to write is the error to report.
+        drop(std::fs::remove_file(part));
+        return Err(error);
     }
     target.sync_all().and_then(|()| std::fs::rename(part, to)).map_err(fail)?;
     // Sync the directory to make the rename durable.
     let dir = to.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| at(dir, error))
+}
+
+fn copy(
+    from: &SnapshotFile,
+    recipients: &Recipients,
+    output: impl Write,
+    name: &Path,
+) -> Result<(), BoxError> {
+    let fail = |error: io::Error| at(name, format!("cannot write the backup: {error}"));
+    let mut writer = recipients.writer(output).map_err(fail)?;
+    let mut offset = 0;
+    while offset < from.len() {
+        let bytes = from.read_at(offset, COPY_BYTES)?;
+        writer.write_all(&bytes).map_err(fail)?;
+        offset += bytes.len() as u64;
+    }
+    writer.finish().map_err(fail)
 }

@@ -6,6 +6,7 @@
 //! the nodes of the old one.
 
 pub mod files;
+mod input;
 mod ownership;
 mod renew;
 pub mod restore;
@@ -18,6 +19,7 @@ use bailiwick_rpc::identity::fingerprint;
 use bailiwick_rpc::tls::read_certificates;
 use bailiwick_storage::Folders;
 
+pub use input::Input;
 pub use ownership::ensure_same_owner;
 pub use renew::replace_log;
 pub use restore::refuse_unfinished;

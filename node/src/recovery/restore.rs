@@ -3,18 +3,18 @@
 //! has a single origin, and two nodes cannot form different clusters.
 
 use std::fs;
-use std::io::{Read, Seek, SeekFrom};
-
 use std::path::{Path, PathBuf};
 
+use bailiwick_policy::ids::Revision;
 use bailiwick_policy::object::Secret;
+use bailiwick_policy::state::State;
 use bailiwick_storage::engine::Engine;
 use bailiwick_storage::{IdentityExpectation, Opened, PeerNode, Receiving, Storage, TypeConfig};
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
 
 use super::ensure_same_owner;
 use super::renew::{Renewal, renew};
-use super::{at, files};
+use super::{Input, at, files};
 use crate::config::{Config, InitialMember};
 use crate::error::BoxError;
 
@@ -24,8 +24,6 @@ const STAGING_DIR: &str = "restoring";
 const PARTS: [&str; 4] = ["raft", "state", "snapshots", "identity"];
 /// The parts that a node adds while it runs.
 const RUNTIME_PARTS: [&str; 2] = ["folders", "usage"];
-/// The size of one read.
-const COPY_BYTES: usize = 4 * 1024 * 1024;
 
 /// Rejects a data directory that holds an incomplete restore.
 pub fn refuse_unfinished(data: &Path) -> Result<(), BoxError> {
@@ -54,7 +52,7 @@ fn ensure_no_node_data(data: &Path) -> Result<(), BoxError> {
 
 /// Restores a backup, and returns a summary with the next steps.
 pub async fn restore(
-    file: &Path,
+    mut input: Input,
     config: &Config,
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
@@ -63,34 +61,22 @@ pub async fn restore(
         operator.map(super::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
     let data = &config.data;
     ensure_same_owner(data)?;
-    let (state, _) = files::read(file)?;
-    match &state.cluster {
-        Some(cluster) if *cluster.id == *config.cluster => {}
-        Some(cluster) => {
-            return Err(at(
-                file,
-                format!(
-                    "this is a backup of cluster `{}`, but the configuration is for cluster `{}`",
-                    cluster.id, config.cluster
-                ),
-            ));
-        }
-        None => {
-            return Err(at(
-                file,
-                "nothing to restore: the backup was taken before the cluster was initialised",
-            ));
-        }
-    }
-    let backup = files::describe(&state);
-    let reason = format!("restored from a backup of revision {}", state.revision);
-    drop(state);
     prepare_directory(data)?;
 
     let staging = data.join(STAGING_DIR);
     let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
     let mut opened = Storage::open(&staging, &expected)?;
-    install(&mut opened, file).await?;
+    let (backup, revision) = match install(&mut opened, &mut input, &config.cluster).await {
+        Ok(installed) => installed,
+        Err(error) => {
+            opened.storage.close();
+            drop(opened);
+            // If this fails too, the next restore removes the directory.
+            drop(remove(&staging));
+            return Err(error);
+        }
+    };
+    let reason = format!("restored from a backup of revision {revision}");
     let voters = config
         .initial_ids()
         .map(|(id, m)| (id, PeerNode { peer: m.peer.clone(), client: m.client.clone() }))
@@ -170,31 +156,37 @@ fn remove(path: &PathBuf) -> std::io::Result<()> {
     }
 }
 
-/// Installs a backup into fresh storage, as if it were a snapshot from another node.
-async fn install<E: Engine>(opened: &mut Opened<E>, file: &Path) -> Result<(), BoxError> {
-    let mut source = fs::File::open(file).map_err(|error| at(file, error))?;
+/// Installs a backup into fresh storage, as if it were a snapshot from another node. Returns its
+/// description and its revision.
+async fn install<E: Engine>(
+    opened: &mut Opened<E>,
+    input: &mut Input,
+    cluster: &str,
+) -> Result<(String, Revision), BoxError> {
     let mut receiving = Receiving::create(opened.storage.snapshot_folder())?;
-    let mut chunk = Vec::new();
-    loop {
-        source.seek(SeekFrom::Start(receiving.len())).map_err(|error| at(file, error))?;
-        chunk.clear();
-        source
-            .by_ref()
-            .take(COPY_BYTES as u64)
-            .read_to_end(&mut chunk)
-            .map_err(|error| at(file, error))?;
-        if chunk.is_empty() {
-            break;
-        }
-        receiving.write_chunk(receiving.len(), &chunk)?;
-    }
+    let (state, _) = input.read(|chunk| receiving.write_chunk(receiving.len(), chunk))?;
+    ensure_cluster(&state, cluster).map_err(|reason| format!("{}: {reason}", input.name()))?;
+    let installed = (files::describe(&state), state.revision);
+    drop(state);
     let snapshot = receiving.finish()?;
     let meta = snapshot.meta().clone();
     RaftStateMachine::<TypeConfig>::install_snapshot(&mut opened.machine, &meta, snapshot).await?;
     if let Some(last) = meta.last_log_id {
         RaftLogStorage::<TypeConfig>::purge(&mut opened.log, last).await?;
     }
-    Ok(())
+    Ok(installed)
+}
+
+fn ensure_cluster(state: &State, expected: &str) -> Result<(), String> {
+    match &state.cluster {
+        Some(cluster) if *cluster.id == *expected => Ok(()),
+        Some(cluster) => Err(format!(
+            "this is a backup of cluster `{}`, but the configuration is for cluster `{expected}`",
+            cluster.id
+        )),
+        None => Err("nothing to restore: the backup was taken before the cluster was initialised"
+            .to_owned()),
+    }
 }
 
 /// Moves the parts out of the staging directory. The restore counts as incomplete until the last

@@ -121,6 +121,11 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
         ("resident_memory_bytes", "Resident memory of the process", status.resident_bytes as f64),
         ("uptime_seconds", "Time since the process started", status.uptime_s as f64),
         (
+            "backup_last_success_timestamp_seconds",
+            "When a client last confirmed that it had stored a complete backup, or 0",
+            counts.last_backup_seconds as f64,
+        ),
+        (
             "certificate_seconds_left",
             "Time until the node's certificate or its CA expires",
             counts.certificate_seconds_left as f64,

@@ -421,13 +421,13 @@ impl Service {
         Ok(self.0.cluster.change_members(&cx.viewer().credential, request).await?)
     }
 
-    /// Starts a backup, or reads its next chunk.
+    /// Starts a backup, reads its next chunk, or confirms it.
     pub async fn backup(
         &self,
         caller: &CallerIdentity,
         request: BackupRequest,
     ) -> Result<BackupReply, Error> {
-        let _cx = self.admit(caller, Access::Backup, 0).await?;
-        Ok(self.0.cluster.backup(request).await?)
+        let cx = self.admit(caller, Access::Backup, 0).await?;
+        Ok(self.0.cluster.backup(&cx.viewer().credential, request).await?)
     }
 }

@@ -291,7 +291,7 @@ impl ClusterApi for MemoryCluster {
         Ok(UpgradeReply::default())
     }
 
-    async fn backup(&self, _: BackupRequest) -> Result<BackupReply, ApiError> {
+    async fn backup(&self, _: &CredentialId, _: BackupRequest) -> Result<BackupReply, ApiError> {
         Ok(BackupReply::default())
     }
 }

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 21] = [
+const BROWSE: [&str; 22] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -21,6 +21,7 @@ const BROWSE: [&str; 21] = [
     "watch",
     "audit",
     "audit_entry",
+    "audit_feed",
     "diff",
     "denies",
     "suggest",
@@ -125,6 +126,7 @@ async fn call_all(
         ("watch", service.watch(caller, WatchRequest::default()).await.err()),
         ("audit", service.audit(caller, AuditQuery::default()).await.err()),
         ("audit_entry", service.audit_entry(caller, Revision(3)).await.err()),
+        ("audit_feed", service.audit_feed(caller, AuditFeedRequest::default()).await.err()),
         ("diff", service.diff(caller, org.clone(), Revision(2), Revision(3)).await.err()),
         ("denies", service.denies(caller, DeniesRequest::default()).await.err()),
         ("suggest", service.suggest(caller, SuggestRequest::default()).await.err()),
@@ -224,7 +226,7 @@ async fn each_kind_of_credential_may_call_only_its_operations() {
     ]
     .concat();
     assert_eq!(allowed(&fixture.owner("ann").await.identity).await, user);
-    assert_eq!(allowed(&fixture.operator).await.len(), user.len() + 4);
+    assert_eq!(allowed(&fixture.operator).await.len(), user.len() + 5);
 }
 
 #[tokio::test]

@@ -8,7 +8,8 @@ use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_rpc::api::MemberChange;
 use futures::future::LocalBoxFuture;
 
-use super::args::{Apply, Approve, AuditFilter, Denies, Export, Import, Sure, Watch};
+use super::args::{Apply, Approve, AuditFilter, BackupArgs, Denies, Export, Import, Sure, Watch};
+use super::audit;
 use super::exit::CliError;
 use super::render::Report;
 use super::secret::NewSecret;
@@ -59,14 +60,14 @@ pub(crate) struct Plan {
 pub(crate) enum Download<'a> {
     Export(Export),
     Audit { file: &'a Path, filter: &'a AuditFilter },
-    Backup(&'a Path),
+    Backup(&'a BackupArgs),
 }
 
 /// An unbounded stream of results.
 pub(crate) enum Follow<'a> {
     Changes(&'a Watch),
     Denies(&'a Denies),
-    Audit { filter: &'a AuditFilter, limit: Option<usize> },
+    Audit(audit::Stream<'a>),
 }
 
 impl<'a> Action<'a> {

@@ -1,7 +1,8 @@
 //! The `audit`, `diff` and `undo` commands.
 
-use std::path::Path;
-use std::time::Duration;
+mod feed;
+mod legacy_feed;
+mod stream;
 
 use bailiwick_admin::results::audit::{AuditPage, AuditRecord, RevisionDiff};
 use bailiwick_policy::command::Command;
@@ -9,21 +10,19 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::query::{Anchor, List, ListQuery};
 use bailiwick_rpc::api::{
-    AUDIT_PAGE_MAX, At, AuditEntry, AuditQuery, AuditReply, Proposed, WATCH_WAIT_MS_MAX,
-    WatchRequest,
+    AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, AuditReply, FeedStart, Proposed,
 };
 use serde::Serialize;
 
+pub(crate) use stream::{Stream, export, stream};
+
 use super::action::{Action, Download, Follow};
 use super::args::{AuditFilter, AuditVerb, Diff};
+use super::build;
 use super::commands::bundle;
 use super::context::Context;
-use super::escape::safe_json;
-use super::exit::{CliError, Exit};
-use super::new_file::{self, NewFile};
-use super::out::Out;
-use super::render::{Render, Report, Text};
-use super::{build, watch};
+use super::exit::CliError;
+use super::render::{Render, Text};
 use crate::api::{Api, CallError};
 use crate::show;
 use crate::time::moment;
@@ -32,21 +31,17 @@ use crate::time::moment;
 const LISTED: usize = 50;
 /// Number of objects that the line of an entry names.
 const OBJECTS_SHOWN: usize = 3;
-/// How long following goes on without an answer, unless `--deadline` says otherwise.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a AuditVerb) -> Action<'a> {
     match verb {
-        AuditVerb::List { filter, limit, follow: true, .. } => {
-            Action::Follow(Follow::Audit { filter, limit: *limit })
+        AuditVerb::List { filter, limit, follow, from, .. } if *follow || from.is_some() => {
+            let args = Stream { filter, from: from.as_ref(), limit: *limit, follow: *follow };
+            Action::Follow(Follow::Audit(args))
         }
-        AuditVerb::List { filter, text, limit, oldest_first, follow: false } => {
-            Action::query(async {
-                let query = query(context, filter, *oldest_first).await?;
-                list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED))
-                    .await
-            })
-        }
+        AuditVerb::List { filter, text, limit, oldest_first, .. } => Action::query(async {
+            let query = query(context, filter, *oldest_first).await?;
+            list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED)).await
+        }),
         AuditVerb::Show { revision } => Action::query(async {
             Ok(AuditRecord::from(&context.api.audit_entry(Revision(*revision)).await?))
         }),
@@ -77,7 +72,7 @@ async fn query<A: Api>(
     // For an operator who names no org, the entries of all orgs and the cluster's own are shown.
     let org = context.explicit_org();
     if let Some(org) = &org {
-        context.sees_org(org).await?;
+        ensure_org_exists(context, org).await?;
     }
     Ok(AuditQuery {
         org,
@@ -93,6 +88,25 @@ async fn query<A: Api>(
         at: context.at(),
         ..AuditQuery::default()
     })
+}
+
+/// Fails for an unknown organisation, whose audit log would only look empty.
+async fn ensure_org_exists<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+) -> Result<(), CliError> {
+    match context.sees_org(org).await {
+        // An audit credential cannot read the organisation, but the feed rejects an unknown one.
+        Err(CliError::Call(error)) if error.code() == ApiError::FORBIDDEN => {
+            let query = AuditQuery { org: Some(org.clone()), max: 1, ..AuditQuery::default() };
+            let request = AuditFeedRequest { query, start: FeedStart::Now, wait_ms: 0 };
+            match context.api.audit_feed(request).await {
+                Err(other) if other.code() == ApiError::UNSUPPORTED => Err(error.into()),
+                result => Ok(result.map(drop)?),
+            }
+        }
+        result => result.map(drop),
+    }
 }
 
 async fn object_id<A: Api>(context: &Context<'_, A>, text: &str) -> Result<ObjectId, CliError> {
@@ -180,10 +194,6 @@ fn retention_note(floor: Revision) -> Option<String> {
         .then(|| format!("the node that responded does not retain entries before revision {floor}"))
 }
 
-fn note_floor(floor: Revision, out: &mut Out<'_>) -> Result<(), CliError> {
-    retention_note(floor).map_or(Ok(()), |note| out.note(&note))
-}
-
 const COLUMNS: [&str; 8] =
     ["revision", "time", "org", "by", "credential", "command", "changed", "reason"];
 
@@ -213,81 +223,6 @@ fn command_of(entry: &AuditRecord) -> String {
         None => entry.command.clone(),
     };
     entry.undone_by.map_or(command.clone(), |by| format!("{command} (undone by {by})"))
-}
-
-/// Prints entries as they are committed, using a watch to wait for new ones.
-pub(crate) async fn follow<A: Api>(
-    context: &Context<'_, A>,
-    filter: &AuditFilter,
-    limit: Option<usize>,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let mut query = query(context, filter, true).await?;
-    let mut left = limit.unwrap_or(usize::MAX);
-    let mut patience = watch::Patience::new(context.common.deadline.unwrap_or(SILENCE_MAX));
-    // The first watch returns at once. Its receipt lets later ones detect a restored backup.
-    let (mut receipt, mut wait_ms) = (None, 0);
-    if query.since.is_none() {
-        query.cursor = Some(current_revision(context).await?);
-    }
-    'pages: while left > 0 {
-        query.max = left.min(AUDIT_PAGE_MAX);
-        let Some(reply) = patience.hear(context.api.audit(query.clone()).await).await? else {
-            continue;
-        };
-        if reply.floor.0 > query.cursor.unwrap_or_default().0.saturating_add(1) {
-            note_floor(reply.floor, out)?;
-        }
-        for entry in reply.entries {
-            let revision = entry.revision;
-            if out.json {
-                let Some(entry) = patience
-                    .hear(with_all_changes(context, query.org.as_ref(), entry).await)
-                    .await?
-                else {
-                    continue 'pages;
-                };
-                note_missing(&entry, out)?;
-                out.report(&AuditRecord::from(&entry))?;
-            } else {
-                out.line(cells(&(&entry).into()).join("  ").trim_end())?;
-            }
-            query.cursor = Some(revision);
-            left -= 1;
-        }
-        out.flush()?;
-        if reply.next.is_some() {
-            query.cursor = reply.next;
-            continue;
-        }
-        let from = reply.revision.max(query.cursor.unwrap_or_default());
-        query.cursor = Some(from);
-        if left > 0 {
-            let request = WatchRequest {
-                org: query.org.clone(),
-                from: Some(from),
-                receipt: receipt.clone(),
-                max: 1,
-                wait_ms,
-            };
-            if let Some(watched) =
-                patience.hear(watch::while_read(context.api.watch(request)).await?).await?
-            {
-                if let Some(floor) = watched.compacted {
-                    out.note(&format!(
-                        "changes before revision {floor} are no longer retained, or a backup was \
-                         restored: continuing from that revision"
-                    ))?;
-                    // A cluster that was restored from a backup may be behind what was seen.
-                    query.cursor = Some(from.min(watched.next));
-                }
-                (receipt, wait_ms) = (watched.receipt, WATCH_WAIT_MS_MAX);
-            }
-            // The next node may be behind the one that reported the change.
-            query.at = At::Local;
-        }
-    }
-    Ok(Exit::Done)
 }
 
 impl Render for AuditRecord {
@@ -328,123 +263,18 @@ pub(crate) fn proposed(proposed: &Proposed) -> String {
     format!("{} by {} at {}{reason}", proposed.command, proposed.by, moment(proposed.at))
 }
 
-/// Completes an entry, because a page omits long lists of changes, and limits it to the changes
-/// that concern `org`.
-async fn with_all_changes<A: Api>(
-    context: &Context<'_, A>,
-    org: Option<&OrgCode>,
-    entry: AuditEntry,
-) -> Result<AuditEntry, CallError> {
-    let is_whole = entry.changes.len() as u64 == entry.changes_total;
-    let mut entry = if is_whole { entry } else { context.api.audit_entry(entry.revision).await? };
-    if let (None, Some(org)) = (&entry.org, org) {
-        // An expiry, for example, can change several organisations at once.
-        let all = entry.changes.len();
-        entry
-            .changes
-            .retain(|change| change.org() == Some(org) || change.id() == Some(ObjectId::Platform));
-        entry.changes_total =
-            entry.changes_total.saturating_sub((all - entry.changes.len()) as u64);
-    }
-    Ok(entry)
-}
-
-/// Prints a note if an entry is still incomplete, and returns whether it is.
-fn note_missing(entry: &AuditEntry, out: &mut Out<'_>) -> Result<bool, CliError> {
-    let (revision, total) = (entry.revision, entry.changes_total);
-    let missing = total.saturating_sub(entry.changes.len() as u64);
-    if missing > 0 {
-        out.note(&format!(
-            "entry {revision} exceeds the response size limit: {missing} of its {total} changes \
-             are omitted"
-        ))?;
-    }
-    Ok(missing > 0)
-}
-
-/// Writes all entries with all their changes. An existing file is never replaced, because a new
-/// node may have fewer entries than an earlier export.
-pub(crate) async fn export<A: Api>(
-    context: &Context<'_, A>,
-    filter: &AuditFilter,
-    file: &Path,
-    out: &mut Out<'_>,
-) -> Result<Exit, CliError> {
-    let mut query = query(context, filter, true).await?;
-    let mut to = match new_file::named(Some(file)) {
-        Some(file) if file.is_file() => {
-            return Err(CliError::Local(format!(
-                "file {} already exists: choose another name",
-                file.display()
-            )));
-        }
-        file => file.map(NewFile::create).transpose()?,
-    };
-    let (mut count, mut exit) = (0u64, Exit::Done);
-    loop {
-        let reply = context.api.audit(query.clone()).await?;
-        match query.cursor {
-            None => note_floor(reply.floor, out)?,
-            Some(cursor) if reply.floor.0 > cursor.0.saturating_add(1) => {
-                let why = format!(
-                    "the node that is now responding retains no entries before revision {}; run \
-                     the export again",
-                    reply.floor
-                );
-                return Err(CliError::Local(format!(
-                    "entries after revision {cursor} are missing: {why}"
-                )));
-            }
-            Some(_) => {}
-        }
-        for entry in reply.entries {
-            let entry = with_all_changes(context, query.org.as_ref(), entry).await?;
-            if note_missing(&entry, out)? {
-                exit = Exit::Failed;
-            }
-            let line = safe_json(&AuditRecord::from(&entry).to_json()?);
-            match &mut to {
-                Some(to) => to.write(format!("{line}\n").as_bytes())?,
-                None => out.raw(format!("{line}\n").as_bytes())?,
-            }
-            count += 1;
-        }
-        query.cursor = reply.next;
-        if query.cursor.is_none() {
-            break;
-        }
-    }
-    if let Some(to) = to {
-        to.finish()?;
-        out.note(&format!(
-            "wrote {count} {} to {}",
-            if count == 1 { "entry" } else { "entries" },
-            file.display()
-        ))?;
-    }
-    if context.sees_a_part().await {
-        out.note(
-            "the export contains only what you are permitted to see: ask an owner for a complete \
-             export",
-        )?;
-    }
-    Ok(exit)
-}
-
 /// The newest revision or, without a leader, that of the answering node.
-async fn current_revision<A: Api>(context: &Context<'_, A>) -> Result<Revision, CliError> {
-    match context.newest().await {
-        Revision(0) => {
-            let query = ListQuery {
-                org: None,
-                list: List::Orgs,
-                text: String::new(),
-                anchor: Anchor::Start,
-                limit: 1,
-            };
-            Ok(context.api.list(query, At::Local).await?.revision)
-        }
-        newest => Ok(newest),
+async fn current_revision(api: &impl Api) -> Result<Revision, CallError> {
+    let query = ListQuery {
+        org: None,
+        list: List::Orgs,
+        text: String::new(),
+        anchor: Anchor::Start,
+        limit: 1,
+    };
+    match api.list(query.clone(), At::Linearizable).await {
+        Ok(reply) => Ok(reply.revision),
+        Err(_) => Ok(api.list(query, At::Local).await?.revision),
     }
 }
 
@@ -455,7 +285,7 @@ pub(crate) async fn diff<A: Api>(
 ) -> Result<RevisionDiff, CliError> {
     let to = match args.to {
         Some(to) => Revision(to),
-        None => current_revision(context).await?,
+        None => current_revision(context.api).await?,
     };
     let reply = context.api.diff(Some(context.org().await?), Revision(args.from), to).await?;
     Ok((&reply).into())

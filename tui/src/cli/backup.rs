@@ -1,114 +1,213 @@
-//! `cluster backup`: writes a backup of the whole cluster to one file. The file gets its name only when it is complete and
-//! its hash is right.
+//! `cluster backup`: downloads a backup of the whole cluster to a file, a directory or standard
+//! output, and optionally encrypts it on the way.
 
+mod directory;
+
+use std::io::{self, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bailiwick_admin::results::cluster::Backup;
+use bailiwick_encryption::Recipients;
 use bailiwick_rpc::api::{BackupReply, BackupRequest};
 use sha2::{Digest, Sha256};
 
+use super::args::BackupArgs;
 use super::context::Context;
-use super::exit::CliError;
+use super::exit::{CliError, Exit};
 use super::new_file::NewFile;
 use super::out::Out;
-use super::render::{Render, Text};
+use super::render::{Render, Report, Text};
 use crate::api::Api;
+use directory::Series;
 
-/// How often a backup is tried, since the node that takes it may fail in the middle.
-const TRIES: usize = 3;
+/// How often a backup to a file is attempted, since its node may fail during the download.
+const ATTEMPTS: usize = 3;
 /// How long a node may take to write its state to disk.
-const WRITTEN_WITHIN: Duration = Duration::from_secs(30 * 60);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
-/// Takes a backup and writes it to a file. Retries are reported to `out`.
+/// Takes a backup, and prints its summary.
 pub(crate) async fn backup<A: Api>(
     context: &Context<'_, A>,
-    file: &Path,
+    args: &BackupArgs,
     out: &mut Out<'_>,
-) -> Result<Backup, CliError> {
-    let shown = file.display();
-    if file.as_os_str() == "-" {
-        return Err(CliError::Usage(
-            "cannot write a backup to standard output, because it must be verified as complete: \
-             specify a file"
-                .to_owned(),
-        ));
-    }
-    if file.exists() {
-        return Err(CliError::Local(format!(
-            "`{shown}` already exists, and backups are never overwritten: choose another name"
+) -> Result<Exit, CliError> {
+    let (api, target) = (context.api, args.file.as_path());
+    let is_directory = !args.is_stdout() && target.is_dir();
+    if !is_directory && (args.keep.is_some() || target.to_string_lossy().ends_with('/')) {
+        return Err(CliError::Usage(format!(
+            "`{}` is not a directory: create it, or specify a file without --keep",
+            target.display()
         )));
     }
-    let BackupReply { node, id, bytes, revision, .. } =
-        fetch_with_retries(context, file, out).await?;
-    Ok(Backup { file: shown.to_string(), revision, bytes, sha256: id, node })
+    let recipients = Recipients::load(&args.encrypt_to, &args.recipients_file)
+        .map_err(|error| CliError::Usage(error.to_string()))?;
+    if args.is_stdout() {
+        return to_stdout(context, &recipients, out).await;
+    }
+    if !is_directory {
+        let backup = to_file(api, target, &recipients, out).await?;
+        return out.report(&backup);
+    }
+    let caller = api.whoami().await?;
+    let series = Series::new(target, &caller.cluster)?;
+    let now = caller.now.unwrap_or_else(directory::local_time);
+    let mut backup =
+        to_file(api, &series.path(now, !recipients.is_empty()), &recipients, out).await?;
+    if let Some(keep) = args.keep {
+        backup.deleted = series.prune(now, keep).map_err(|error| {
+            CliError::Local(format!("the backup `{}` is complete, but {error}", backup.file))
+        })?;
+    }
+    out.report(&backup)
 }
 
 impl Render for Backup {
     fn render(&self, text: &mut Text) {
-        let Self { file, revision, bytes, sha256, node } = self;
-        text.line(format!(
-            "backed up revision {revision} to `{file}` ({bytes} bytes, from node {node})"
-        ));
-        text.line(format!("sha256 {sha256}"));
+        text.lines(summary_lines(self));
     }
 }
 
-async fn fetch_with_retries<A: Api>(
+fn summary_lines(backup: &Backup) -> Vec<String> {
+    let Backup { file, revision, bytes, sha256, node, encrypted, deleted } = backup;
+    let target = if file == "-" { "standard output".to_owned() } else { format!("`{file}`") };
+    let size = if *encrypted { "bytes before encryption" } else { "bytes" };
+    let mut lines = vec![
+        format!("backed up revision {revision} to {target} ({bytes} {size}, from node {node})"),
+        format!("sha256 {sha256}"),
+    ];
+    lines.extend(deleted.iter().map(|file| format!("deleted `{file}`")));
+    lines
+}
+
+/// Streams a backup. It cannot be restarted, because its first part has already been read.
+async fn to_stdout<A: Api>(
     context: &Context<'_, A>,
-    path: &Path,
+    recipients: &Recipients,
     out: &mut Out<'_>,
-) -> Result<BackupReply, CliError> {
-    for _again in 1..TRIES {
-        let mut request = BackupRequest::default();
-        match fetch(context, path, &mut request).await {
-            // The backup had begun, and its node has gone or has dropped it.
-            Err(CliError::Call(fault)) if !request.id.is_empty() => {
-                out.note(&format!("{fault}; restarting the backup on any available node"))?
-            }
-            ended => return ended,
-        }
+) -> Result<Exit, CliError> {
+    if out.columns.is_some() {
+        return Err(CliError::Usage(
+            "cannot write a backup to a terminal: redirect standard output, or specify a file"
+                .to_owned(),
+        ));
     }
-    fetch(context, path, &mut BackupRequest::default()).await
+    let (mut request, stdout) = (BackupRequest::default(), Path::new("-"));
+    let reply = download(context.api, &mut request, recipients, &mut *out.stdout, stdout).await?;
+    confirm(context.api, request, out).await?;
+    let backup = describe(stdout, reply, recipients);
+    let lines = if context.common.json {
+        vec![backup.to_json()?.to_string()]
+    } else {
+        summary_lines(&backup)
+    };
+    lines.iter().try_for_each(|line| out.note(line))?;
+    Ok(Exit::Done)
 }
 
-async fn fetch<A: Api>(
-    context: &Context<'_, A>,
+/// Writes a file, which gets its name only when it is complete and synced.
+async fn to_file(
+    api: &impl Api,
     path: &Path,
-    request: &mut BackupRequest,
-) -> Result<BackupReply, CliError> {
-    // The backup contains hashes of secrets, so nobody else may read it.
-    let mut file = NewFile::with_mode(path, 0o600)?;
-    let (mut hash, began) = (Sha256::new(), Instant::now());
+    recipients: &Recipients,
+    out: &mut Out<'_>,
+) -> Result<Backup, CliError> {
+    if path.exists() {
+        return Err(CliError::Local(format!(
+            "`{}` already exists, and backups are never overwritten: choose another name",
+            path.display()
+        )));
+    }
+    let mut attempt = 1;
     loop {
-        let reply = context.api.backup(request.clone()).await?;
-        (request.node, request.index) = (Some(reply.node), Some(reply.index));
-        if reply.id.is_empty() {
-            if began.elapsed() > WRITTEN_WITHIN {
-                return Err(CliError::Local(format!(
-                    "timed out: node {} has not finished writing the backup after {} minutes; \
-                     check its log",
-                    reply.node,
-                    WRITTEN_WITHIN.as_secs() / 60
-                )));
+        // The backup contains hashes of secrets, so nobody else may read it.
+        let mut file = NewFile::with_mode(path, 0o600)?;
+        let mut request = BackupRequest::default();
+        match download(api, &mut request, recipients, file.writer(), path).await {
+            Ok(reply) => {
+                file.finish()?;
+                confirm(api, request, out).await?;
+                return Ok(describe(path, reply, recipients));
             }
-            continue;
+            // The backup had begun, and its node has gone or has dropped it.
+            Err(CliError::Call(error)) if request.node.is_some() && attempt < ATTEMPTS => {
+                out.note(&format!("{error}; restarting the backup on any available node"))?;
+            }
+            Err(error) => return Err(error),
         }
-        file.write(&reply.data)?;
+        attempt += 1;
+    }
+}
+
+/// Copies a backup to `output`, and returns the last reply. The last chunk is written only if the
+/// checksum matches, so that a stream is never both complete and wrong.
+async fn download(
+    api: &impl Api,
+    request: &mut BackupRequest,
+    recipients: &Recipients,
+    output: impl Write,
+    name: &Path,
+) -> Result<BackupReply, CliError> {
+    // A closed pipe is a failure too, unlike in other commands.
+    let write_failed = |error: io::Error| {
+        CliError::Local(format!("cannot write the backup to `{}`: {error}", name.display()))
+    };
+    let mut reply = first_chunk(api, request).await?;
+    let mut writer = recipients.writer(output).map_err(write_failed)?;
+    let mut hash = Sha256::new();
+    request.id.clone_from(&reply.id);
+    loop {
         hash.update(&reply.data);
-        request.id.clone_from(&reply.id);
         request.offset += reply.data.len() as u64;
-        if request.offset < reply.bytes && !reply.data.is_empty() {
-            continue;
+        if request.offset >= reply.bytes || reply.data.is_empty() {
+            break;
         }
-        let sha256: String = hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect();
-        if sha256 != reply.id {
+        writer.write_all(&reply.data).map_err(write_failed)?;
+        reply = api.backup(request.clone()).await?;
+    }
+    let sha256: String = hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect();
+    if sha256 != request.id {
+        return Err(CliError::Local(format!(
+            "checksum mismatch in the backup received from node {}: run the backup again",
+            reply.node
+        )));
+    }
+    writer.write_all(&reply.data).and_then(|()| writer.finish()).map_err(write_failed)?;
+    Ok(reply)
+}
+
+/// Starts a backup, and waits until its node has written it.
+async fn first_chunk(api: &impl Api, request: &mut BackupRequest) -> Result<BackupReply, CliError> {
+    let started = Instant::now();
+    loop {
+        let reply = api.backup(request.clone()).await?;
+        (request.node, request.index) = (Some(reply.node), Some(reply.index));
+        if !reply.id.is_empty() {
+            return Ok(reply);
+        }
+        if started.elapsed() > SNAPSHOT_TIMEOUT {
             return Err(CliError::Local(format!(
-                "checksum mismatch in the backup received from node {}: run the backup again",
-                reply.node
+                "timed out: node {} has not finished writing the backup after {} minutes; check \
+                 its log",
+                reply.node,
+                SNAPSHOT_TIMEOUT.as_secs() / 60
             )));
         }
-        file.finish()?;
-        return Ok(reply);
     }
+}
+
+/// Tells the node that the backup is stored, by requesting the offset of its end.
+async fn confirm(api: &impl Api, end: BackupRequest, out: &mut Out<'_>) -> Result<(), CliError> {
+    match api.backup(end).await {
+        Ok(_) => Ok(()),
+        Err(error) => out.note(&format!(
+            "warning: the backup is complete, but the cluster's metrics may not count it: {error}"
+        )),
+    }
+}
+
+fn describe(path: &Path, reply: BackupReply, recipients: &Recipients) -> Backup {
+    let BackupReply { node, id, bytes, revision, .. } = reply;
+    let (file, encrypted) = (path.display().to_string(), !recipients.is_empty());
+    Backup { file, revision, bytes, sha256: id, node, encrypted, deleted: Vec::new() }
 }

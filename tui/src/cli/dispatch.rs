@@ -133,7 +133,7 @@ pub(crate) async fn plan_of<A: Api>(
 fn cluster_action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ClusterVerb) -> Action<'a> {
     match verb {
         ClusterVerb::Status { hashes } => Action::query(cluster::status(context, *hashes)),
-        ClusterVerb::Backup { file } => Action::Download(Download::Backup(file)),
+        ClusterVerb::Backup(args) => Action::Download(Download::Backup(args)),
         ClusterVerb::Add { id, peer, client, sure } => Action::Membership(
             MemberChange::Add { id: *id, peer: peer.clone(), client: client.clone() },
             *sure,

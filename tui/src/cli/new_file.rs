@@ -63,6 +63,11 @@ impl NewFile {
         self.to.write_all(bytes).map_err(|error| failed(&self.path, &error))
     }
 
+    /// The file as a writer, whose errors do not name it.
+    pub(crate) fn writer(&mut self) -> &mut impl Write {
+        &mut self.to
+    }
+
     /// Gives the file its name.
     pub(crate) fn finish(mut self) -> Result<(), CliError> {
         let mut done = self.to.flush();

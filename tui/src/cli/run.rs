@@ -50,9 +50,7 @@ pub(crate) async fn subcommand<A: Api>(
         Action::Download(what) => download(context, what, out).await,
         Action::Follow(Follow::Changes(args)) => watch::watch(context, args, out).await,
         Action::Follow(Follow::Denies(args)) => denies::follow(context, args, out).await,
-        Action::Follow(Follow::Audit { filter, limit }) => {
-            audit::follow(context, filter, limit, out).await
-        }
+        Action::Follow(Follow::Audit(args)) => audit::stream(context, args, out).await,
         Action::Login => Err(nested_login()),
     }
 }
@@ -131,10 +129,7 @@ pub(crate) async fn download<A: Api>(
     match what {
         Download::Export(what) => export::export(context, &what, out.json).await?.print(out),
         Download::Audit { file, filter } => audit::export(context, filter, file, out).await,
-        Download::Backup(file) => {
-            let backup = backup::backup(context, file, out).await?;
-            out.report(&backup)
-        }
+        Download::Backup(args) => backup::backup(context, args, out).await,
     }
 }
 

@@ -17,7 +17,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use tokio::runtime::{Builder, Runtime};
 
-use super::args::{Cli, Lint, Login, Subcommand, Verb};
+use super::args::{Cli, ClusterVerb, Lint, Login, Subcommand, Verb};
 use super::context::{Context, ReadLine};
 use super::escape::safe;
 use super::exit::{CliError, Exit};
@@ -52,7 +52,7 @@ pub fn main() -> ExitCode {
     let mut out = Out {
         stdout: &mut stdout,
         stderr: &mut stderr,
-        json: cli.common.json,
+        json: cli.common.json && !streams_backup(&cli),
         bars,
         columns,
         again: cli.common.target_flags(),
@@ -80,6 +80,14 @@ pub fn main() -> ExitCode {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => exit.into(),
         Err(_) => Exit::Failed.into(),
     }
+}
+
+/// Whether standard output carries a backup, so that no error may be printed there as JSON.
+fn streams_backup(cli: &Cli) -> bool {
+    matches!(
+        &cli.verb,
+        Some(Verb::Subcommand(Subcommand::Cluster(ClusterVerb::Backup(args)))) if args.is_stdout()
+    )
 }
 
 /// The width of a terminal that reports this size. Some report 0.

@@ -14,6 +14,11 @@ pub enum ParseError {
         "invalid receipt `{0}`: expected `CLUSTER.INCARNATION.REVISION`, as printed after a change"
     )]
     Receipt(String),
+    #[error(
+        "invalid position `{0}`: expected `oldest`, or the `receipt` of an audit log entry \
+         (`CLUSTER.INCARNATION.REVISION`)"
+    )]
+    FeedStart(String),
     #[error("invalid revision `{0}`: expected a whole number")]
     Revision(String),
     #[error("invalid value `{0}`: expected a revision number or a receipt")]
@@ -79,7 +84,7 @@ impl ParseError {
     pub fn code(&self) -> &'static str {
         match self {
             Self::Consistency => "invalid_consistency",
-            Self::Receipt(_) => "invalid_receipt",
+            Self::Receipt(_) | Self::FeedStart(_) => "invalid_receipt",
             Self::Revision(_) | Self::RevisionOrReceipt(_) => "invalid_revision",
             Self::Duration(_) | Self::Lifetime(_) | Self::Seconds(_) => "invalid_duration",
             Self::MissingUnit(_) => "missing_unit",

@@ -40,6 +40,17 @@ pub struct AuditRecord {
     pub changes_total: u64,
 }
 
+/// A line of an export or a stream of the audit log.
+#[derive(Clone, Debug, Serialize)]
+pub struct AuditLine {
+    #[serde(flatten)]
+    pub record: AuditRecord,
+    /// Identifies the entry, and resumes a stream after it. `None` if the nodes predate this field.
+    pub receipt: Option<Receipt>,
+    /// The head of the hash chain after the entry, if the caller may see all of the entry.
+    pub hash: Option<String>,
+}
+
 impl From<&AuditEntry> for AuditRecord {
     fn from(entry: &AuditEntry) -> Self {
         let changes = entry.changes.iter().map(Into::into).collect();

@@ -9,10 +9,15 @@ use serde::Serialize;
 pub struct Backup {
     pub file: String,
     pub revision: Revision,
+    /// The size before encryption.
     pub bytes: u64,
+    /// The hash before encryption.
     pub sha256: String,
     /// The node that took it.
     pub node: u64,
+    pub encrypted: bool,
+    /// The older files that `--keep` deleted.
+    pub deleted: Vec<String>,
 }
 
 /// The outcome of a membership change.

@@ -14,7 +14,8 @@ pub struct BackupRequest {
     pub index: Option<u64>,
     /// Which backup, as the reply named it; empty before there is one.
     pub id: String,
-    /// The first byte that is wanted.
+    /// The first byte that is wanted. A request for the offset of the end confirms that the caller
+    /// has stored the whole backup.
     pub offset: u64,
 }
 

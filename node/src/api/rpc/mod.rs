@@ -217,6 +217,14 @@ impl Browse for Adapter {
 }
 
 impl Reports for Adapter {
+    async fn audit_feed(
+        self,
+        _: Context,
+        request: AuditFeedRequest,
+    ) -> Result<AuditFeedReply, ApiError> {
+        Ok(self.service.audit_feed(&self.caller, request).await?)
+    }
+
     async fn matrix(self, _: Context, request: MatrixRequest) -> Result<MatrixReply, ApiError> {
         Ok(self.service.matrix(&self.caller, request).await?)
     }

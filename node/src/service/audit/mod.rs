@@ -3,6 +3,8 @@
 
 mod diff;
 mod entry;
+mod feed;
+mod lineage;
 mod search;
 
 use std::sync::Arc;

@@ -14,7 +14,7 @@ use bailiwick_rpc::api::*;
 use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 
 use super::entry::find_undo;
-use super::{REPLY_BYTES_MAX, encoded_size, restrict_to_org, subjects_of, weight};
+use super::{REPLY_BYTES_MAX, encoded_size, restrict_to_org, subjects_of, take_fitting, weight};
 use crate::service::access::Context;
 use crate::service::redact;
 
@@ -34,7 +34,7 @@ pub(in crate::service) async fn search(
 }
 
 /// A parsed audit query.
-struct Search {
+pub(super) struct Search {
     org: Option<OrgCode>,
     /// Matches the entries made by any of these credentials.
     actors: Option<Vec<Actor>>,
@@ -46,10 +46,12 @@ struct Search {
     cursor: Option<Revision>,
     order: Order,
     max: usize,
+    /// Whether entries have all their changes, instead of the first few.
+    is_feed: bool,
 }
 
 impl Search {
-    fn parse(viewer: &Viewer, state: &State, query: AuditQuery) -> Result<Self, Error> {
+    pub fn parse(viewer: &Viewer, state: &State, query: AuditQuery) -> Result<Self, Error> {
         let org = viewer.org().cloned().or(query.org);
         let actors = query
             .actor
@@ -66,7 +68,13 @@ impl Search {
             cursor: query.cursor,
             order: if query.oldest_first { Order::Up } else { Order::Down },
             max,
+            is_feed: false,
         })
+    }
+
+    /// Turns the search into one for complete entries after a revision, oldest first.
+    pub fn feed_after(self, position: Revision) -> Self {
+        Self { cursor: Some(position), order: Order::Up, is_feed: true, ..self }
     }
 
     /// The keys of the most selective index. An empty list selects all rows.
@@ -117,7 +125,7 @@ impl Search {
         Ok((low, high, in_force))
     }
 
-    fn run(
+    pub fn run(
         &self,
         audit: &AuditReader,
         viewer: &Viewer,
@@ -132,6 +140,8 @@ impl Search {
             return Ok(reply);
         }
         let (mut scanned, mut bytes) = (0, 0);
+        // The last entry of a feed's page can add `REPLY_BYTES_MAX` by itself.
+        let bytes_max = if self.is_feed { REPLY_BYTES_MAX / 4 } else { REPLY_BYTES_MAX };
         let from = match self.order {
             Order::Up => low,
             Order::Down => high,
@@ -152,7 +162,7 @@ impl Search {
                 bytes += entry.changes.iter().map(encoded_size).sum::<usize>();
                 reply.entries.push(entry);
             }
-            if reply.entries.len() >= self.max || scanned >= SCAN_MAX || bytes >= REPLY_BYTES_MAX {
+            if reply.entries.len() >= self.max || scanned >= SCAN_MAX || bytes >= bytes_max {
                 let end = match self.order {
                     Order::Up => high,
                     Order::Down => low,
@@ -167,6 +177,10 @@ impl Search {
     /// Builds the entry for a page, with its first few changes. If the query names an object, only
     /// changes to that object are listed.
     fn build_entry(&self, row: &AuditRow, state: &State) -> AuditEntry {
+        if self.is_feed {
+            let changes = take_fitting(row.changes.iter().cloned());
+            return AuditEntry { changes, ..AuditEntry::of(row, state) };
+        }
         let is_relevant = |change: &&Change| self.object.is_none() || change.id() == self.object;
         let changes = row
             .changes

@@ -1,5 +1,6 @@
 //! Arguments for changes and policy files.
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -159,6 +160,35 @@ pub struct Watch {
     pub count: Option<u64>,
 }
 
+/// Arguments of `cluster backup`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct BackupArgs {
+    /// File to create, which must not exist; a directory, in which a file is named after the
+    /// cluster and the time; or `-` for standard output
+    pub file: PathBuf,
+    /// Encrypt the backup to this age public key; can be repeated
+    #[arg(long, value_name = "RECIPIENT")]
+    pub encrypt_to: Vec<String>,
+    /// Encrypt the backup to the age public keys in this file, one per line; can be repeated
+    #[arg(long, value_name = "FILE")]
+    pub recipients_file: Vec<PathBuf>,
+    /// After a successful backup to a directory, delete all but the newest N backups of this
+    /// cluster in it
+    #[arg(long, value_name = "N", value_parser = parse_keep)]
+    pub keep: Option<NonZeroUsize>,
+}
+
+impl BackupArgs {
+    /// Whether the backup is written to standard output.
+    pub fn is_stdout(&self) -> bool {
+        self.file.as_os_str() == "-"
+    }
+}
+
+fn parse_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
+    text.parse().map_err(|_| "expected a number of at least 1, which includes the new backup")
+}
+
 /// Subcommands of `cluster`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ClusterVerb {
@@ -170,13 +200,12 @@ pub enum ClusterVerb {
         #[arg(long)]
         hashes: bool,
     },
-    /// Back up the cluster to a file, including every acknowledged change; restore it with
+    /// Back up the cluster, including every acknowledged change; restore it with
     /// `bailiwick-node backup restore`
-    #[command(after_help = "Example:\n  bailiwick --dev cluster backup prod-monday.backup")]
-    Backup {
-        /// Backup file to create; must not exist
-        file: PathBuf,
-    },
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev cluster backup prod-monday.backup\n  bailiwick --dev cluster backup /var/backups/bailiwick --keep 14 --recipients-file recipients.txt"
+    )]
+    Backup(BackupArgs),
     /// Add a running, empty node as a learner, which replicates the log and serves checks but does
     /// not vote
     #[command(

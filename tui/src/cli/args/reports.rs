@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
+use bailiwick_rpc::api::FeedStart;
 use clap::{Args, Subcommand};
 
 use super::LayoutFlags;
+use crate::parse::parse_feed_start;
 use crate::time::{Moment, parse_past, parse_past_until};
 
 /// Filters for audit log entries.
@@ -35,7 +37,7 @@ pub struct AuditFilter {
 pub enum AuditVerb {
     /// List audit log entries, newest first
     #[command(
-        after_help = "Examples:\n  bailiwick --dev audit list --object store:north-7 --since 7d\n  bailiwick --dev audit list --by ada\n  bailiwick --dev audit list --follow --json"
+        after_help = "Examples:\n  bailiwick --dev audit list --object store:north-7 --since 7d\n  bailiwick --dev audit list --by ada\n  bailiwick --dev audit list --follow --json\n  bailiwick --dev audit list --follow --json --from dev.1.41"
     )]
     List {
         /// The filter.
@@ -47,18 +49,22 @@ pub enum AuditVerb {
             value_name = "TEXT",
             default_value = "",
             hide_default_value = true,
-            conflicts_with = "follow"
+            conflicts_with_all = ["follow", "from"]
         )]
         text: String,
-        /// Maximum number of entries [default: 50, or unlimited with --follow]
+        /// Maximum number of entries [default: 50, or unlimited with --follow or --from]
         #[arg(long, value_name = "N")]
         limit: Option<usize>,
         /// List the oldest entries first
         #[arg(long)]
         oldest_first: bool,
-        /// Stream entries, starting at --since or now, until interrupted or --limit is reached
+        /// Stream entries, starting at --from, --since or now, until interrupted or --limit is reached
         #[arg(long, conflicts_with_all = ["oldest_first", "until"])]
         follow: bool,
+        /// Print one line for each entry after this receipt, oldest first, also across a restore;
+        /// `oldest` starts with the oldest retained entry
+        #[arg(long, value_name = "RECEIPT", value_parser = parse_feed_start, conflicts_with = "since")]
+        from: Option<FeedStart>,
     },
     /// Show an audit log entry with all of its changes
     #[command(after_help = "Example:\n  bailiwick --dev audit show 41")]

@@ -31,8 +31,73 @@ fn all_pieces_are_in_the_file_and_its_hash_is_told() {
 }
 
 #[test]
-fn standard_output_is_refused() {
-    assert_eq!(shelled(&Fake::empty(), "cluster backup -").exit, Exit::Usage);
+fn standard_output_carries_only_the_backup_and_is_never_restarted() {
+    let fake = Fake::empty();
+    for line in ["cluster backup -", "cluster backup - --json"] {
+        let seen = shelled(&fake, line);
+        assert_eq!((seen.exit, seen.stdout.as_bytes()), (Exit::Done, BACKUP));
+        assert!(seen.stderr.contains("sha256"), "{seen:?}");
+    }
+    fake.breaks.set(1);
+    let broken = shelled(&fake, "cluster backup -");
+    assert_eq!((broken.exit, broken.stdout.as_bytes()), (Exit::Failed, &BACKUP[..10]));
+}
+
+#[test]
+fn retention_deletes_only_older_backups_of_the_cluster_and_only_after_a_success() {
+    let (fake, folder) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let deleted = [
+        "test-20200101T000000.000Z.backup",
+        "test-20200102T000000.000Z.backup.age",
+        "test-20200104T000000.000Z.backup.part",
+    ];
+    let mut kept = vec![
+        "test-20200103T000000.000Z.backup.age",
+        "test-20200105T000000.000Z.backup.part",
+        "test-20990101T000000.000Z.backup",
+        "test-eu-20200101T000000.000Z.backup",
+        "test-20200101T000000.000Z.backup.keep",
+        "test-2020-01-01.backup",
+        "other-20200101T000000.000Z.backup",
+    ];
+    for name in deleted.iter().chain(&kept) {
+        std::fs::write(folder.path().join(name), "old").unwrap();
+    }
+    let running = std::fs::File::open(folder.path().join(kept[1])).unwrap();
+    running.lock().unwrap();
+    kept.push("test-20190101T000000.000Z.backup");
+    std::fs::create_dir(folder.path().join(kept[7])).unwrap();
+    let line = format!("cluster backup '{}' --keep 2", folder.path().display());
+
+    let before = names(folder.path());
+    fake.breaks.set(usize::MAX);
+    assert_eq!(shelled(&fake, &line).exit, Exit::Failed);
+    assert_eq!(names(folder.path()), before);
+
+    fake.breaks.set(0);
+    let seen = shelled(&fake, &format!("{line} --json"));
+    assert_eq!(seen.json()["deleted"].as_array().map(Vec::len), Some(deleted.len()), "{seen:?}");
+    kept.push("test-20231114T221320.000Z.backup");
+    kept.sort_unstable();
+    assert_eq!(names(folder.path()), kept);
+}
+
+#[test]
+fn unusable_options_are_rejected_before_anything_is_written() {
+    let (fake, folder) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let path = folder.path().display();
+    for arguments in [
+        format!("'{path}' --keep 0"),
+        format!("'{path}/file' --keep 2"),
+        format!("'{path}/missing/'"),
+        format!("'{path}' --encrypt-to ''"),
+        format!("'{path}' --recipients-file /dev/null"),
+        "- --keep 2".to_owned(),
+    ] {
+        let seen = shelled(&fake, &format!("cluster backup {arguments}"));
+        assert_eq!((seen.exit, seen.stdout.as_str()), (Exit::Usage, ""), "{arguments}");
+    }
+    assert!(names(folder.path()).is_empty());
 }
 
 #[test]

@@ -69,6 +69,7 @@ fn a_text_is_looked_for_in_all_entries_and_all_that_they_changed() {
 #[test]
 fn following_the_audit_goes_on_after_a_restore() {
     let fake = Fake::acme();
+    fake.old_builds.borrow_mut().extend([1, 2, 3]);
     let restored = Revision(fake.revision().0 - 2);
     let receipt = Some(Receipt::new("test", 1, fake.revision()));
     let told = [
@@ -93,7 +94,8 @@ fn following_the_audit_goes_on_after_a_restore() {
 #[test]
 fn following_the_audit_prints_what_comes_and_ends_at_its_limit() {
     let fake = Fake::acme();
-    fake.faults.borrow_mut().push_back(CallError::NoNode("no node answered in time".to_owned()));
+    let timeout = CallError::NoNode("no node answered in time".to_owned());
+    fake.faults.borrow_mut().extend([timeout.clone(), timeout]);
     let seen = done(&fake, "audit list --follow --since 2023-01-01 --limit 8");
     let revisions: Vec<&str> =
         seen.stdout.lines().filter_map(|line| line.split_whitespace().next()).collect();
@@ -125,6 +127,53 @@ fn following_the_audit_as_json_leaves_out_no_change() {
         );
     }
     assert!(lines[1]["changes_total"].as_u64() > Some(3), "the org has its groups: {}", lines[1]);
+}
+
+#[test]
+fn the_audit_is_read_from_a_receipt_to_its_end() {
+    let fake = Fake::acme();
+    let receipts = |line: &str| -> Vec<String> {
+        let parse = |line| serde_json::from_str::<serde_json::Value>(line).expect("JSON");
+        let seen = done(&fake, line);
+        let lines = seen.stdout.lines().map(parse);
+        lines.map(|line| line["receipt"].as_str().expect("a receipt").to_owned()).collect()
+    };
+    let all: Vec<String> = (1..=fake.revision().0).map(|at| format!("test.1.{at}")).collect();
+    assert_eq!(receipts("audit list --json --from oldest"), all);
+    assert_eq!(receipts("audit export -"), all);
+    assert_eq!(receipts("audit list --json --from test.1.2"), all[2..]);
+    assert_eq!(receipts("audit list --json --from test.1.2 --follow --limit 7"), all[2..9]);
+    for flags in ["--from 7", "--from=", "--from oldest --since 1h", "--from oldest --text a"] {
+        assert_eq!(bailiwick(&fake, &format!("audit list {flags}")).exit, Exit::Usage, "{flags}");
+    }
+    let filtered = done(&fake, "--org acme audit list --from oldest");
+    assert!(filtered.stderr.contains("--org acme omits the cluster's own"), "{filtered:?}");
+
+    fake.floor.set(Revision(4));
+    assert_eq!(receipts("audit list --json --from test.1.3"), all[3..]);
+    let gap = bailiwick(&fake, "audit list --json --follow --from test.1.2");
+    assert_eq!((gap.exit, gap.field("code").as_str()), (Exit::Failed, "compacted"));
+}
+
+#[test]
+fn nodes_without_the_feed_export_complete_entries_but_cannot_resume() {
+    let fake = Fake::acme();
+    let without_identity = |seen: super::Seen| -> Vec<serde_json::Value> {
+        let parse = |line: &str| {
+            let mut line: serde_json::Value = serde_json::from_str(line).expect("JSON");
+            line["receipt"].take();
+            line["hash"].take();
+            line
+        };
+        seen.stdout.lines().map(parse).collect()
+    };
+    let expected = without_identity(done(&fake, "audit export -"));
+    fake.old_builds.borrow_mut().extend([1, 2, 3]);
+    assert_eq!(without_identity(done(&fake, "audit export -")), expected);
+    assert_eq!(bailiwick(&fake, "audit list --json --from test.1.2").field("code"), "unsupported");
+    fake.floors.borrow_mut().extend([Revision(1), Revision(9)]);
+    let gap = bailiwick(&fake, "audit export -");
+    assert!(gap.exit == Exit::Failed && gap.stderr.contains("are missing"), "{gap:?}");
 }
 
 #[test]
@@ -183,10 +232,7 @@ fn what_an_export_of_the_audit_lacks_is_told() {
     let late = export("late.jsonl");
     let gap = bailiwick(&fake, &late);
     assert!(
-        gap.exit == Exit::Failed
-            && gap.stderr.contains(
-                "are missing: the node that is now responding retains no entries before revision 9"
-            ),
+        gap.exit == Exit::Failed && gap.stderr.contains("after `test.1.5` are no longer retained"),
         "{gap:?}"
     );
     for line in [late.as_str(), "audit list"] {

@@ -1,0 +1,132 @@
+//! Reads complete audit log entries page by page, oldest first, and keeps the position in between.
+
+use bailiwick_policy::ids::Revision;
+use bailiwick_rpc::api::{
+    AUDIT_PAGE_MAX, ApiError, At, AuditEntry, AuditFeedReply, AuditFeedRequest, AuditQuery,
+    FeedStart, Receipt, WATCH_WAIT_MS_MAX,
+};
+
+use super::legacy_feed::LegacyFeed;
+use super::retention_note;
+use crate::api::{Api, CallError};
+
+/// An entry, with its receipt and hash if the nodes report them.
+pub(super) struct Line {
+    pub entry: AuditEntry,
+    pub receipt: Option<Receipt>,
+    pub hash: Option<String>,
+}
+
+/// The result of one request.
+#[derive(Default)]
+pub(super) struct Page {
+    pub lines: Vec<Line>,
+    /// Messages for standard error.
+    pub notes: Vec<String>,
+    /// Whether the next page is available without waiting.
+    pub has_more: bool,
+}
+
+/// A position in the audit log. A request that fails does not move it.
+pub(super) struct Feed {
+    query: AuditQuery,
+    start: FeedStart,
+    /// Whether the first page has been read.
+    has_started: bool,
+    /// Set if no node offers the feed.
+    legacy: Option<LegacyFeed>,
+}
+
+impl Feed {
+    pub fn new(query: AuditQuery, start: FeedStart) -> Self {
+        Self { query, start, has_started: false, legacy: None }
+    }
+
+    /// Reads at most `max` entries. With `should_wait`, waits a while if there is none.
+    pub async fn next_page(
+        &mut self,
+        api: &impl Api,
+        max: usize,
+        should_wait: bool,
+    ) -> Result<Page, CallError> {
+        self.query.max = max.min(AUDIT_PAGE_MAX);
+        if should_wait {
+            // The requested consistency level applies to the entries that existed at the start.
+            self.query.at = At::Local;
+        }
+        if let Some(legacy) = &mut self.legacy {
+            return legacy.next_page(api, &self.query, should_wait).await;
+        }
+        let request = AuditFeedRequest {
+            query: self.query.clone(),
+            start: self.start.clone(),
+            wait_ms: if should_wait { WATCH_WAIT_MS_MAX } else { 0 },
+        };
+        match api.audit_feed(request).await {
+            Ok(reply) => self.advance(reply),
+            Err(error) if error.code() == ApiError::UNSUPPORTED => self.fall_back(),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn advance(&mut self, reply: AuditFeedReply) -> Result<Page, CallError> {
+        let Some(next) = reply.next else { return Err(self.compacted(reply.floor)) };
+        let mut notes = Vec::new();
+        match &self.start {
+            FeedStart::Oldest => notes.extend(retention_note(reply.floor)),
+            FeedStart::After(receipt) if reply.is_incarnation_discarded => notes.push(format!(
+                "warning: a later restore has discarded the incarnation of `{receipt}`: continuing \
+                 with that restore; if it used a newer backup than the restore before it, read \
+                 the entries in between with --from and your last receipt of an earlier \
+                 incarnation"
+            )),
+            FeedStart::After(_) | FeedStart::Now => {}
+        }
+        notes.extend(reply.restores.iter().map(|receipt| {
+            format!("the cluster was restored at `{receipt}`: revision numbers may repeat")
+        }));
+        if !reply.entries.is_empty() {
+            // Later entries are wanted even if a wrong clock has stamped them.
+            self.query.since = None;
+        }
+        (self.start, self.has_started) = (FeedStart::After(next), true);
+        let lines = reply.entries.into_iter().map(|found| Line {
+            entry: found.entry,
+            receipt: Some(found.receipt),
+            hash: found.hash,
+        });
+        Ok(Page { lines: lines.collect(), notes, has_more: reply.has_more })
+    }
+
+    fn compacted(&self, floor: Revision) -> CallError {
+        match &self.start {
+            FeedStart::After(receipt) => CallError::new(
+                ApiError::COMPACTED,
+                format!(
+                    "the entries after `{receipt}` are no longer retained (the oldest is revision \
+                     {floor}): restore an older backup to a separate cluster to read them, or \
+                     accept the gap with `audit list --from oldest`"
+                ),
+            ),
+            FeedStart::Oldest | FeedStart::Now => CallError::new(
+                ApiError::UNAVAILABLE,
+                "the node installed a snapshot during the request: try again",
+            ),
+        }
+    }
+
+    /// Switches to the calls of release 4a0de200, unless that would lose a position.
+    fn fall_back(&mut self) -> Result<Page, CallError> {
+        if self.has_started {
+            let message = "only nodes of an older version are reachable";
+            return Err(CallError::new(ApiError::UNAVAILABLE, message));
+        }
+        if let FeedStart::After(_) = self.start {
+            let message = "the nodes' version cannot resume from a receipt: upgrade them";
+            return Err(CallError::new(ApiError::UNSUPPORTED, message));
+        }
+        self.legacy = Some(LegacyFeed::new(self.start == FeedStart::Now));
+        let note = "the nodes' version reports no receipts or hashes: upgrade them".to_owned();
+        Ok(Page { notes: vec![note], has_more: true, ..Page::default() })
+    }
+}
