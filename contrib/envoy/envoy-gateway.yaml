@@ -7,13 +7,12 @@
 #
 # The gateway authenticates with a client certificate from the cluster's CA:
 #   bailiwick-node certs --dir certs --operator envoy-gateway
-#   bailiwick credential create enforcement-point envoy-gateway \
-#     --with-certificate certs/envoy-gateway.pem
+#   bailiwick credential create enforcement-point envoy-gateway --with-name CN:envoy-gateway
 #   kubectl create secret tls bailiwick-client \
 #     --cert=certs/envoy-gateway.pem --key=certs/envoy-gateway.key
 #   kubectl create configmap bailiwick-ca --from-file=ca.crt=certs/ca.pem
-# Register each renewed certificate before you update the Secret, or all requests are rejected; see
-# docs/operations/certificates.md.
+# To renew the certificate, update the Secret with one that has the same name; see
+# docs/operations/credentials.md.
 #
 # The GatewayClass or the Gateway must refer to the EnvoyProxy resource below.
 apiVersion: gateway.envoyproxy.io/v1alpha1
@@ -66,6 +65,7 @@ spec:
 #     httpGet: { path: /readyz, port: 7420, scheme: HTTPS }
 #     periodSeconds: 1
 #     failureThreshold: 1
+# With the Helm chart, delete this Service and refer to the chart's instead.
 apiVersion: v1
 kind: Service
 metadata:
