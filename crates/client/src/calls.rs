@@ -20,7 +20,7 @@ use bailiwick_rpc::api::{
 };
 use serde_bytes::ByteBuf;
 
-use crate::client::{Client, TimeLimits};
+use crate::client::{Client, Quality, TimeLimits};
 use crate::error::ClientError;
 use crate::pool::{Browsing, Changes, Checks, Members, Reporting, Versioning};
 
@@ -183,8 +183,11 @@ impl Client {
         let (slow, wait) = (self.slow(), Duration::from_millis(request.wait_ms));
         let (whole, attempt) = (slow.whole.saturating_add(wait), slow.attempt.saturating_add(wait));
         let limits = TimeLimits { whole, attempt, ..slow };
-        let is_retained = |reply: &AuditFeedReply| reply.next.is_some();
-        self.read_until::<Reporting, _, _, _>(limits, call!(audit_feed, request), is_retained).await
+        let quality = |reply: &AuditFeedReply| match reply.next {
+            Some(_) => Quality::Final,
+            None => Quality::Undecided,
+        };
+        self.read_until::<Reporting, _, _, _>(limits, call!(audit_feed, request), quality).await
     }
 
     /// One entry of the audit.

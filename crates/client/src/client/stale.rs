@@ -13,7 +13,7 @@ const PROBE_INTERVAL_MS: u64 = 1_000;
 /// How good an answer is, from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Quality {
-    /// The node could not decide.
+    /// The node could not decide, or lacks what was asked for.
     Undecided,
     /// The node decided from a policy of this age, in milliseconds.
     Stale(Reverse<u64>),
