@@ -49,7 +49,7 @@ install_packages() {
     # Debian starts servers on installation and at boot. The tests need only the binaries.
     local package
     for package in "$@"; do
-        case "$package" in nginx | caddy | etcd-server) [ ! -d /run/systemd/system ] || "${as_root[@]}" systemctl disable --now --quiet "${package%-server}" || true ;; esac
+        case "$package" in nginx | caddy | etcd-server | prometheus) [ ! -d /run/systemd/system ] || "${as_root[@]}" systemctl disable --now --quiet "${package%-server}" || true ;; esac
     done
 }
 
@@ -311,6 +311,13 @@ need_test_tools() {
     [ ${#missing[@]} = 0 ] || install_packages "${missing[@]}"
     need_caddy || missing_gateway Caddy
     need_gateways || missing_gateway "Envoy or Traefik"
+    need_prometheus
+}
+
+# Installs Prometheus and promtool, without the node exporter that the package recommends.
+need_prometheus() {
+    if command -v prometheus >/dev/null && command -v promtool >/dev/null; then return 0; fi
+    install_packages --no-install-recommends prometheus
 }
 
 # Installs a current Caddy from conda-forge, or else the distribution's older one.
