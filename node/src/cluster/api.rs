@@ -149,6 +149,7 @@ pub enum WriteResult {
 /// Figures of the cluster layer for the metrics.
 #[derive(Debug, Default)]
 pub struct Counters {
+    pub has_leader: bool,
     pub leader_changes: u64,
     pub log_syncs: u64,
     pub log_sync_us: u64,
@@ -233,6 +234,7 @@ impl ClusterApi for Cluster {
         let (tls, now) = (self.consensus.peers.tls(), SystemTime::now());
         let expiries = tls.authority_expiry().into_iter().chain([tls.expiry()]);
         Counters {
+            has_leader: status::has_leader(self),
             leader_changes: self.consensus.leader_changes(),
             log_syncs,
             log_sync_us,

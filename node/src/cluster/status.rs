@@ -98,16 +98,25 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
     }
 }
 
+/// Whether this node knows a leader that has recently confirmed its quorum. Raft keeps naming the
+/// last leader until another is elected, which never happens without a quorum.
+pub(super) fn has_leader(cluster: &Cluster) -> bool {
+    let Config { freshness_interval_ms, raft, .. } = &*cluster.config;
+    let silence_max = Duration::from_millis(*freshness_interval_ms)
+        + 2 * Duration::from_millis(raft.election_ms_max);
+    cluster.consensus.leader().is_some() && cluster.reader.is_fresh_within(silence_max)
+}
+
 /// The active alarms of the cluster layer.
 pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
     let mut alarms = Vec::new();
-    if !cluster.reader.is_fresh() {
-        let message = if cluster.reader.is_serving_stale() {
+    if cluster.reader.is_serving_stale() {
+        alarms.push(AlarmKind::ServingStale.alarm(
             "the state is older than the staleness bound: checks get stale answers from the last \
-             known policy"
-        } else {
-            "the state is older than the staleness bound: checks return indeterminate"
-        };
+             known policy",
+        ));
+    } else if !cluster.reader.is_fresh() {
+        let message = "the state is older than the staleness bound: checks return indeterminate";
         alarms.push(AlarmKind::StaleState.alarm(message));
     }
     let space = cluster.storage.disk_free().ok();

@@ -96,6 +96,11 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
             "1 if this node considers itself the leader, even without a quorum, otherwise 0",
             f64::from(status.leader == Some(status.id)),
         ),
+        (
+            "raft_has_leader",
+            "1 if this node knows a leader that has recently confirmed its quorum, otherwise 0",
+            f64::from(counts.has_leader),
+        ),
         ("raft_last_log_index", "Index of the last log entry", status.last_log as f64),
         ("raft_applied_index", "Index of the last applied log entry", status.applied as f64),
         (
@@ -185,13 +190,8 @@ fn register_alarms(registry: &mut Registry, alarms: &[Alarm]) {
 
 fn register_membership(registry: &mut Registry, status: &NodeStatus, peers: &[PeerHealth]) {
     registry.register("node_id", "Raft ID of this node", ConstGauge::new(status.id));
-    let flags = [
-        ("raft_voter", "1 if this node is a voter, otherwise 0", status.role == "voter"),
-        ("raft_has_leader", "1 if this node knows a leader, otherwise 0", status.leader.is_some()),
-    ];
-    for (name, help, is_set) in flags {
-        registry.register(name, help, ConstGauge::new(i64::from(is_set)));
-    }
+    let is_voter = ConstGauge::new(i64::from(status.role == "voter"));
+    registry.register("raft_voter", "1 if this node is a voter, otherwise 0", is_voter);
     let members = Family::<_, Gauge>::default();
     for role in ["voter", "learner"] {
         let count = status.members.iter().filter(|member| member.role == role).count();
