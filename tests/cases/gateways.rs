@@ -19,7 +19,6 @@ use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{
     Answered, Asked, BOUND, Cluster, Gateway, Identity, Story, check_of, code, seed, until,
 };
-use bailiwick_tests::tidy;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
@@ -864,26 +863,8 @@ async fn what_the_dashboard_shows_is_counted() {
         Asked { method: "GET", path: CUSTOMER, subject: Some("till:s1/t1"), ..Asked::default() };
     asked(&gateway, call).await;
 
-    story.phase("every metric of the dashboard is there");
-    let dashboard = std::fs::read_to_string(tidy::root().join("contrib/grafana/bailiwick.json"))
-        .expect("the dashboard");
-    let panels: Value = serde_json::from_str(&dashboard).expect("JSON");
-    let mut shown: Vec<String> = Vec::new();
-    for target in panels["panels"]
-        .as_array()
-        .expect("panels")
-        .iter()
-        .flat_map(|panel| panel["targets"].as_array().expect("targets"))
-    {
-        let expression = target["expr"].as_str().expect("an expression");
-        let words = expression.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        shown.extend(words.filter(|word| word.starts_with("bailiwick_")).map(str::to_owned));
-    }
-    shown.sort();
-    shown.dedup();
     let (status, before) = get("/metrics", Some(&key)).await;
     assert_eq!(status, 200);
-    assert!(shown.len() > 20, "{shown:?}");
     let value = |text: &str, name: &str| -> Option<f64> {
         let lines = text.lines().filter(|line| {
             line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']))
@@ -892,11 +873,8 @@ async fn what_the_dashboard_shows_is_counted() {
             lines.filter_map(|line| line.rsplit_once(' ')?.1.parse().ok()).collect();
         (!values.is_empty()).then(|| values.iter().sum())
     };
-    let missing: Vec<&String> =
-        shown.iter().filter(|name| value(&before, name).is_none()).collect();
-    assert!(missing.is_empty(), "{missing:?} are not among:\n{before}");
 
-    story.phase("and moves");
+    story.phase("the metrics move");
     asked(&gateway, call).await;
     changed(&cluster, &seed::default(ORG, Some("Admin"))).await;
     let (_, after) = get("/metrics", Some(&key)).await;

@@ -32,6 +32,7 @@ mod kill_leader;
 mod majority_stopped;
 mod manual;
 mod moments;
+mod monitoring;
 mod namespaces;
 mod owners;
 mod ownership;

@@ -122,7 +122,7 @@ fn the_paths_of_the_architecture_are_in_the_code() {
 }
 
 /// The anchor of a heading, as links name it.
-fn anchor(heading: &str) -> String {
+pub fn anchor(heading: &str) -> String {
     let kept = |c: char| c.is_alphanumeric() || "-_ ".contains(c);
     heading
         .trim()

@@ -66,6 +66,8 @@ const NODE: &Limits = &[
     ("crates/pdp/src/admission/mod.rs", "WRITES_MAX", "Maximum number of concurrent small changes per organisation. A large change counts as several."),
     ("crates/pdp/src/admission/mod.rs", "REMOTE_CALLS_MAX", "Maximum number of concurrent requests per organisation that involve other nodes."),
     ("crates/pdp/src/authn/mod.rs", "CONNECTION_RECHECK_INTERVAL", "Interval at which a node verifies the credential of an open connection. Every request verifies it too."),
+    ("crates/rpc/src/auth_log.rs", "SOURCE_LINES_MAX", "Maximum number of failed authentication attempts that a listener logs per minute for one source and reason."),
+    ("crates/rpc/src/auth_log.rs", "LINES_MAX", "Maximum number of failed authentication attempts that a listener logs per minute in total."),
     ("node/src/process.rs", "OPEN_FILES_NEEDED", "Open file limit that a node needs. A lower limit raises an alarm."),
     ("crates/storage/src/disk.rs", "NEAR_FULL_BYTES", "Free disk space below which the cluster refuses changes that add data. On a disk of up to 1 GiB, the threshold is 5%."),
     ("crates/storage/src/views.rs", "VIEWS_KEPT_MAX", "Maximum number of past revisions that a node keeps in memory. Older ones are rebuilt from the audit log."),

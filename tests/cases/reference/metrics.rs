@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{Asked, Cluster, Gateway, Story, seed};
 
-use super::page::{Page, first_column, table};
+use super::page::{Page, code_spans, rows, table};
 use super::source;
 use crate::support::settings;
 
@@ -15,7 +15,8 @@ const PAGE: &str = "metrics.md";
 async fn metrics_match_a_scrape() {
     let _story = Story::begin("reference::metrics::metrics_match_a_scrape");
     let cluster = Cluster::start(settings()).await;
-    let node = cluster.node(1);
+    // Only the leader reports the lag of its peers.
+    let node = cluster.node(cluster.leader().await);
     seed::retailer(&node.caller, "acme", 1).await;
     let (key, revision) = Gateway::credential(&node.caller, "acme").await;
     cluster.reached(revision).await;
@@ -33,13 +34,16 @@ async fn metrics_match_a_scrape() {
     assert!(rows.len() > 20, "{scrape}");
     let page = Page::read(PAGE);
     page.assert_lists("Labels", scrape.lines().flat_map(labels));
+    let kinds = scrape.lines().filter_map(|line| line.strip_prefix("bailiwick_alarm{kind=\""));
+    page.assert_lists("Alarms", kinds.filter_map(|rest| rest.split('"').next()));
     page.assert_blocks(&[("metrics", table(["Metric", "Type", "Labels", "Description"], rows))]);
 }
 
 #[test]
 fn every_alarm_is_listed() {
     let _story = Story::begin("reference::metrics::every_alarm_is_listed");
-    let fragments = first_column(&Page::read(PAGE).section("Alarms"));
+    let section = Page::read(PAGE).section("Alarms");
+    let fragments: Vec<&str> = rows(&section).flat_map(|row| code_spans(row[1])).collect();
     let files = source::read_all(&["node/", "crates/pdp/", "crates/storage/"]);
 
     let literals: Vec<String> = files.iter().flat_map(|(_, text)| source::literals(text)).collect();
@@ -49,6 +53,7 @@ fn every_alarm_is_listed() {
 
     let builds_alarms = |line: &str| {
         let name = line.split_once("fn ").and_then(|(_, rest)| rest.split('(').next());
+        let name = name.filter(|name| *name != "register_alarms");
         name.is_some_and(|name| name.contains("alarm") || name == "expiry_warnings")
     };
     let bodies: Vec<String> =
@@ -59,12 +64,6 @@ fn every_alarm_is_listed() {
         let is_listed = fragments.iter().any(|fragment| message.contains(fragment));
         assert!(is_listed, "{PAGE} does not list the alarm `{message}`");
     }
-
-    // Some alarms take their text from elsewhere, so the places that raise one are counted too.
-    let count =
-        |call: &str| files.iter().map(|(_, text)| text.matches(call).count()).sum::<usize>();
-    let raised = count("alarms.push(") + count("alarms.extend(");
-    assert_eq!(raised, 15, "an alarm was added or removed: update {PAGE}, then this count");
 }
 
 /// Converts one metric family of a scrape, from after `# HELP `.
