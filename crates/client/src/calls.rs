@@ -11,12 +11,12 @@ use bailiwick_rpc::api::{
     CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,
     DenialsRequest, DeniesReply, DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply,
     HoldersRequest, HoldingsReply, HoldingsRequest, LONG_POLL_SLACK_MS, LintReply, ListReply,
-    MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest, NodeStatus, OutcomeReply,
-    OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, RevisionAtReply,
-    RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply, ScopesRequest,
-    SuggestReply, SuggestRequest, UpgradeReply, UpgradeRequest, UsageReply, UsageRequest,
-    VersionReport, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply,
-    WhoCanRequest, encode_command,
+    MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest, MemberDetails, MemberRef,
+    NodeStatus, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply, PreviewRequest,
+    RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest, RowFault, ScopesReply,
+    ScopesRequest, SuggestReply, SuggestRequest, UpgradeReply, UpgradeRequest, UsageReply,
+    UsageRequest, VersionReport, WatchReply, WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI,
+    WhoCanReply, WhoCanRequest, encode_command,
 };
 use serde_bytes::ByteBuf;
 
@@ -305,6 +305,12 @@ impl Client {
     /// reachable nodes predate cluster versions.
     pub async fn version_report(&self) -> Result<VersionReport, ClientError> {
         self.read::<Versioning, _, _, _>(self.unmeasured(), call!(report)).await
+    }
+
+    /// Looks up a member by its name or ID. Fails with `unsupported` if all reachable nodes predate
+    /// member names.
+    pub async fn member(&self, member: MemberRef) -> Result<MemberDetails, ClientError> {
+        self.read::<Versioning, _, _, _>(self.unmeasured(), call!(member, member)).await
     }
 
     /// Raises the cluster version, through any node. Repeating the request is safe, and happens if

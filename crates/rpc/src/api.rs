@@ -194,6 +194,8 @@ impl ApiError {
     pub const VERSION_UNSUPPORTED: &'static str = "version_unsupported";
     /// An upgrade needs the confirmation of a member that did not respond.
     pub const NODE_UNREACHABLE: &'static str = "node_unreachable";
+    /// The member to replace is running.
+    pub const NODE_RUNNING: &'static str = "node_running";
 
     /// Makes one.
     pub fn new(code: &str, message: impl Into<String>) -> Self {

@@ -19,7 +19,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::identity::{check_cluster, node_dns_name};
+use crate::identity::{check_cluster, node_dns_name, shared_dns_name};
 
 pub use crate::identity::fingerprint;
 
@@ -194,8 +194,21 @@ impl Authority {
         hosts: &[&str],
         term: (SystemTime, SystemTime),
     ) -> Result<Issued, CertError> {
-        let name = node_dns_name(node, &self.cluster);
-        let mut names = vec![SanType::DnsName(ia5(&name)?)];
+        self.issue_server(&node_dns_name(node, &self.cluster), hosts, term)
+    }
+
+    /// A certificate that all nodes share, which is also valid for `hosts`.
+    pub fn issue_shared(&self, hosts: &[&str]) -> Result<Issued, CertError> {
+        self.issue_server(&shared_dns_name(&self.cluster), hosts, lasting(NODE_VALID_FOR))
+    }
+
+    fn issue_server(
+        &self,
+        name: &str,
+        hosts: &[&str],
+        term: (SystemTime, SystemTime),
+    ) -> Result<Issued, CertError> {
+        let mut names = vec![SanType::DnsName(ia5(name)?)];
         for host in hosts {
             names.push(match host.parse::<IpAddr>() {
                 Ok(ip) => SanType::IpAddress(ip),
@@ -203,7 +216,7 @@ impl Authority {
             });
         }
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        self.issue(&name, names, usages, term)
+        self.issue(name, names, usages, term)
     }
 
     /// A certificate of an operator, named by the URI `bailiwick://<cluster>/operator/<name>`.

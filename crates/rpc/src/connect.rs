@@ -17,7 +17,11 @@ use tokio_util::codec::Framed;
 use crate::codec::{ClientCodec, frames};
 use crate::limits::{CONNECT_TIMEOUT, HANDSHAKE_TIMEOUT, PREFACE_TIMEOUT};
 use crate::net::Net;
-use crate::preface::{self, Accepted, ClientHello, MAGIC, PROTOCOLS, Refusal, ServerHello};
+use crate::peer_names::Certified;
+use crate::preface::{
+    self, Accepted, ClientHello, MAGIC, NodeClaim, PROTOCOLS, Refusal, RefusalCode, ServerHello,
+};
+use crate::tls::PeerTls;
 use crate::transport::SecureIo;
 
 /// A client's half of a connection, as tarpc wants it.
@@ -143,6 +147,33 @@ pub async fn connect(
             Err(ConnectError::Refused { addr: addr.to_owned(), refusal })
         }
     }
+}
+
+/// Opens a connection from one node to another. If `node` is given, fails unless that node
+/// responds; otherwise any node of the cluster may.
+pub async fn connect_to_peer(
+    net: &dyn Net,
+    addr: &str,
+    tls: &PeerTls,
+    node: Option<u64>,
+    hello: &ClientHello,
+) -> Result<Connected, ConnectError> {
+    let names = tls.names();
+    let name = names
+        .server_name(node.map_or(Certified::AnyNode, Certified::Node))
+        .map_err(|error| ConnectError::Tls { addr: addr.to_owned(), cause: error.to_string() })?;
+    let claim = Some(NodeClaim { cluster: names.cluster.clone(), node: tls.node() });
+    let hello = ClientHello { claim, ..hello.clone() };
+    let connected = connect(net, addr, tls.client_config(), name, &hello).await?;
+    // A shared certificate proves neither of these.
+    let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
+    let Accepted { node: found, cluster, .. } = &connected.hello;
+    names.ensure_same_cluster("the responding node belongs to", cluster).map_err(refused)?;
+    if let Some(expected) = node.filter(|expected| expected != found) {
+        let message = format!("node {found} is running at this address, not node {expected}");
+        return Err(refused(Refusal::new(RefusalCode::CLUSTER, message)));
+    }
+    Ok(connected)
 }
 
 /// Tells mistrust from a lost connection. In TLS 1.3 a node's word on our certificate comes with its first bytes,

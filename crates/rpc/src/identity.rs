@@ -18,7 +18,7 @@ const NODE_SUFFIX: &str = ".bailiwick.internal";
 /// The longest cluster name: it is a label of a DNS name.
 const CLUSTER_BYTES_MAX: usize = 63;
 
-/// A node, as its certificate names it.
+/// A node, as its certificate or its preface identifies it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PeerIdentity {
     /// Its id.
@@ -92,26 +92,6 @@ impl PeerIdentity {
             )),
         }
     }
-
-    /// From what TLS has verified; of our cluster, or refused.
-    pub(crate) fn new(
-        certificates: Option<&[CertificateDer<'_>]>,
-        cluster: &str,
-    ) -> Result<Self, Refusal> {
-        let der = certificates.and_then(<[_]>::first).ok_or_else(|| {
-            Refusal::new(RefusalCode::CLUSTER, "the peer listener requires a node certificate")
-        })?;
-        let peer = Self::of_certificate(der)?;
-        if !peer.cluster.eq_ignore_ascii_case(cluster) {
-            let told = format!(
-                "cluster mismatch: this node belongs to `{cluster}`, but the certificate is for \
-                 `{}`",
-                peer.cluster
-            );
-            return Err(Refusal::new(RefusalCode::CLUSTER, told));
-        }
-        Ok(peer)
-    }
 }
 
 /// The name that stands for a certificate in the state: SHA-256 of its DER.
@@ -122,6 +102,11 @@ pub fn fingerprint(der: &[u8]) -> [u8; 32] {
 /// `n3.<cluster>.bailiwick.internal`.
 pub fn node_dns_name(node: u64, cluster: &str) -> String {
     format!("n{node}.{cluster}{NODE_SUFFIX}")
+}
+
+/// The default name of a certificate that all nodes of a cluster share.
+pub fn shared_dns_name(cluster: &str) -> String {
+    format!("node.{cluster}{NODE_SUFFIX}")
 }
 
 /// Why a text is no name for a cluster.
@@ -145,7 +130,7 @@ pub fn check_cluster(cluster: &str) -> Result<(), BadCluster> {
     Ok(())
 }
 
-fn parse_node_name(name: &str) -> Option<PeerIdentity> {
+pub(crate) fn parse_node_name(name: &str) -> Option<PeerIdentity> {
     let name = name.to_ascii_lowercase();
     let (node, cluster) = name.strip_suffix(NODE_SUFFIX)?.strip_prefix('n')?.split_once('.')?;
     check_cluster(cluster).ok()?;
@@ -173,7 +158,7 @@ pub fn hosts_of(der: &[u8]) -> Vec<String> {
     names.value.general_names.iter().filter_map(host).collect()
 }
 
-fn dns_names(der: &[u8]) -> Result<Vec<String>, ()> {
+pub(crate) fn dns_names(der: &[u8]) -> Result<Vec<String>, ()> {
     let (_, certificate) = X509Certificate::from_der(der).map_err(|_| ())?;
     let Some(names) = certificate.subject_alternative_name().map_err(|_| ())? else {
         return Ok(Vec::new());

@@ -3,7 +3,7 @@
 //!
 //! Read in this order: `limits`; `codec` and `transport` are bytes; `token`, `identity`, `certs`, `tls` and `renewal` are who;
 //! `preface`, `compatibility`, `net`, `connect`, `accept` and `server` are how two come together; `api`, `reports` and `services` are
-//! what callers say, `peer` is what nodes say to each other.
+//! what callers say, `peer` and `discovery` are what nodes say to each other.
 
 pub mod limits;
 
@@ -14,6 +14,7 @@ pub mod transport;
 pub mod certs;
 pub mod client_certificate;
 pub mod identity;
+mod peer_names;
 pub mod renewal;
 pub mod tls;
 pub mod token;
@@ -28,6 +29,7 @@ pub mod preface;
 pub mod server;
 
 pub mod api;
+pub mod discovery;
 pub mod peer;
 pub mod reports;
 pub mod services;

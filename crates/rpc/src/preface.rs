@@ -51,6 +51,19 @@ pub struct ClientHello {
     /// Its cluster versions, if it is a node that is newer than release 4a0de200.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub versions: Option<PeerVersions>,
+    /// Which node it is, if it is a node that is newer than release 4a0de200.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub claim: Option<NodeClaim>,
+}
+
+/// What a connecting node states about itself. A shared certificate does not contain this.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NodeClaim {
+    /// The name of its cluster.
+    pub cluster: String,
+    /// Its node ID, or [`NO_ID`](crate::discovery::NO_ID).
+    pub node: u64,
 }
 
 impl ClientHello {
@@ -68,6 +81,7 @@ impl ClientHello {
             incarnation: 0,
             reads_compressed: false,
             versions: (service == PEER_SERVICE).then(|| PeerVersions::of_state(None)),
+            claim: None,
         }
     }
 
@@ -237,6 +251,8 @@ impl RefusalCode {
     pub const BUSY: Self = Self(std::borrow::Cow::Borrowed("busy"));
     /// The node can't serve: it is starting, stopping, or its disk is damaged.
     pub const UNAVAILABLE: Self = Self(std::borrow::Cow::Borrowed("unavailable"));
+    /// The node has an empty data directory, and is waiting for a node ID.
+    pub const WAITING: Self = Self(std::borrow::Cow::Borrowed("waiting"));
 
     /// The code itself.
     pub fn as_str(&self) -> &str {
@@ -250,7 +266,7 @@ impl RefusalCode {
 
     /// Whether another node, or the same one later, may well say yes.
     pub fn is_passing(&self) -> bool {
-        *self == Self::BUSY || *self == Self::UNAVAILABLE
+        *self == Self::BUSY || *self == Self::UNAVAILABLE || *self == Self::WAITING
     }
 }
 

@@ -10,16 +10,16 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::ServerCertVerifier;
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::server::WebPkiClientVerifier;
+use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{CertificateError, RootCertStore};
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
+use crate::peer_names::PeerNames;
 use crate::tls::{
-    CallerTls, Material, NodeFiles, PeerTls, TlsError, caller_config, provider, read_certificates,
-    roots_of,
+    CallerTls, Material, NodeSettings, PeerTls, TlsError, caller_config, provider,
+    read_certificates, roots_of,
 };
 
 /// How long before its end a certificate is spoken of.
@@ -27,7 +27,7 @@ pub const NOTICE: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// The certificate of a running node, on both its doors and towards other nodes.
 pub struct NodeTls {
-    files: NodeFiles,
+    settings: NodeSettings,
     peers: Arc<PeerTls>,
     callers: Arc<CallerTls>,
     in_use: ArcSwap<InUse>,
@@ -35,53 +35,79 @@ pub struct NodeTls {
 }
 
 struct InUse {
-    material: Material,
+    peers: Material,
+    callers: Material,
+    /// Of the certificate that expires first.
     own: Expiry,
     authority: Option<Expiry>,
 }
 
 impl InUse {
-    fn of(files: &NodeFiles, material: Material, peers: &PeerTls) -> Result<Self, TlsError> {
-        let own = Expiry::of(&files.own.certificate, &material.chain)?;
-        // A certificate that has ended is judged as of before its end, so that its authority is found.
-        let before_end =
-            UnixTime::since_unix_epoch(Duration::from_secs(own.at_s.saturating_sub(1)));
-        let has_signed = |ca: &&CertificateDer<'static>| {
-            let roots = roots_of(&files.ca, vec![(*ca).clone()]);
-            roots
-                .and_then(|roots| verify(&material, roots, peers, peers.node(), before_end))
-                .is_ok_and(|verified| verified.is_ok())
-        };
-        let expiries = material
-            .ca
-            .iter()
-            .filter(has_signed)
-            .filter_map(|ca| Expiry::of(&files.ca, slice::from_ref(ca)).ok());
-        // A renewed authority may have both its certificates in the file: the later end counts.
-        let authority = expiries.max_by_key(|expiry| expiry.at_s);
-        Ok(Self { material, own, authority })
+    fn read(settings: &NodeSettings) -> Result<Self, TlsError> {
+        let peers = Material::read(&settings.peers)?;
+        let callers = Material::read(&settings.callers)?;
+        let own_expiry = |of: &Material| Expiry::of(&of.files.own.certificate, &of.chain);
+        let (of_peers, of_callers) = (own_expiry(&peers)?, own_expiry(&callers)?);
+        let authorities =
+            [authority_expiry(&peers, &of_peers), authority_expiry(&callers, &of_callers)];
+        let authority = authorities.into_iter().flatten().min_by_key(|expiry| expiry.at_s);
+        let own = std::cmp::min_by_key(of_peers, of_callers, |expiry| expiry.at_s);
+        Ok(Self { peers, callers, own, authority })
     }
+
+    /// Judges the certificates as the other nodes and the clients do.
+    fn judge(&self, at: UnixTime) -> Result<(), Unfit> {
+        judge(&self.peers, at)?;
+        match judge(&self.callers, at) {
+            // The clients may trust a CA that this node does not know.
+            Ok(()) | Err(Unfit::Always(_)) => Ok(()),
+            Err(unfit @ Unfit::Time(_)) => Err(unfit),
+        }
+    }
+}
+
+/// When the CA expires that signed a certificate, if it is in the certificate's CA file.
+fn authority_expiry(material: &Material, own: &Expiry) -> Option<Expiry> {
+    // An expired certificate is verified as of before its expiry, so that its CA is found.
+    let at = UnixTime::since_unix_epoch(Duration::from_secs(own.at_s.saturating_sub(1)));
+    let (file, certificate) = (&material.files.ca, material.own().ok()?);
+    let has_signed = |ca: &&CertificateDer<'static>| {
+        roots_of(file, vec![(*ca).clone()])
+            .is_ok_and(|roots| verify_as_server(certificate, material, &roots, at).is_ok())
+    };
+    let signers = material.ca.iter().filter(has_signed);
+    // The file may have both certificates of a renewed CA, and then the later expiry counts.
+    signers
+        .filter_map(|ca| Expiry::of(file, slice::from_ref(ca)).ok())
+        .max_by_key(|expiry| expiry.at_s)
 }
 
 impl fmt::Debug for NodeTls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NodeTls").field("files", &self.files).finish_non_exhaustive()
+        f.debug_struct("NodeTls").field("settings", &self.settings).finish_non_exhaustive()
     }
 }
 
 impl NodeTls {
-    /// Reads the files. The certificate must name this node in this cluster, and an authority that the node believes
-    /// must have signed it. One that has ended is taken: the node then waits for another.
-    pub fn load(files: NodeFiles, cluster: &str, node: u64) -> Result<Self, TlsError> {
-        let material = Material::read(&files)?;
-        let peers = PeerTls::of(&material, cluster, node)?;
-        match judge(&material, &peers, node, UnixTime::now()) {
+    /// Reads the files. The certificate for peers must be valid for this node of this cluster, and
+    /// signed by a CA that verifies peers. An expired one is accepted: the node then waits for
+    /// another.
+    pub fn load(
+        settings: impl Into<NodeSettings>,
+        cluster: &str,
+        node: u64,
+    ) -> Result<Self, TlsError> {
+        let settings = settings.into();
+        let names = PeerNames::new(cluster, settings.peer_name.as_deref())?;
+        let in_use = InUse::read(&settings)?;
+        let peers = Arc::new(PeerTls::of(&in_use.peers, names, node)?);
+        match in_use.judge(UnixTime::now()) {
             Err(Unfit::Time(_)) | Ok(()) => {}
             Err(Unfit::Always(error)) => return Err(error),
         }
-        let callers = Arc::new(CallerTls::of(&material)?);
-        let in_use = ArcSwap::from_pointee(InUse::of(&files, material, &peers)?);
-        Ok(Self { files, peers: Arc::new(peers), callers, in_use, fault: ArcSwapOption::empty() })
+        let callers = Arc::new(CallerTls::of(&in_use.callers)?);
+        let in_use = ArcSwap::from_pointee(in_use);
+        Ok(Self { settings, peers, callers, in_use, fault: ArcSwapOption::empty() })
     }
 
     /// TLS between nodes.
@@ -102,14 +128,13 @@ impl NodeTls {
     }
 
     fn take_new(&self) -> Result<bool, TlsError> {
-        let material = Material::read(&self.files)?;
-        if material == self.in_use.load().material {
+        let (in_use, old) = (InUse::read(&self.settings)?, self.in_use.load());
+        if in_use.peers == old.peers && in_use.callers == old.callers {
             return Ok(false);
         }
-        let (configs, node) = (self.peers.configs(&material)?, self.peers.node());
-        judge(&material, &self.peers, node, UnixTime::now()).map_err(Unfit::into_error)?;
-        let (caller, in_use) =
-            (caller_config(&material)?, InUse::of(&self.files, material, &self.peers)?);
+        let configs = self.peers.configs(&in_use.peers)?;
+        in_use.judge(UnixTime::now()).map_err(Unfit::into_error)?;
+        let caller = caller_config(&in_use.callers)?;
         self.peers.replace(configs);
         self.callers.replace(caller);
         self.in_use.store(Arc::new(in_use));
@@ -149,11 +174,9 @@ impl Unfit {
 }
 
 /// Judges a node's certificate as the others do, both when they call it and when it calls them.
-fn judge(material: &Material, peers: &PeerTls, node: u64, at: UnixTime) -> Result<(), Unfit> {
-    let verified = material
-        .roots()
-        .and_then(|roots| verify(material, roots, peers, node, at))
-        .map_err(Unfit::Always)?;
+fn judge(material: &Material, at: UnixTime) -> Result<(), Unfit> {
+    let verified =
+        material.roots().and_then(|roots| verify(material, roots, at)).map_err(Unfit::Always)?;
     verified.map_err(|error| {
         use CertificateError::{
             BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer,
@@ -182,22 +205,31 @@ fn judge(material: &Material, peers: &PeerTls, node: u64, at: UnixTime) -> Resul
 fn verify(
     material: &Material,
     roots: RootCertStore,
-    peers: &PeerTls,
-    node: u64,
     at: UnixTime,
 ) -> Result<Result<(), rustls::Error>, TlsError> {
-    let (roots, own, name) = (Arc::new(roots), material.own()?, peers.server_name(node)?);
-    let between = material.chain.get(1..).unwrap_or_default();
-    let setup = |error: rustls::server::VerifierBuilderError| TlsError::Setup(error.to_string());
-    let called = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider())
+    let (roots, own) = (Arc::new(roots), material.own()?);
+    let calling = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
         .build()
-        .map_err(setup)?;
-    let calling =
-        WebPkiClientVerifier::builder_with_provider(roots, provider()).build().map_err(setup)?;
-    Ok(called
-        .verify_server_cert(own, between, &name, &[], at)
-        .and_then(|_| calling.verify_client_cert(own, between, at))
+        .map_err(|error| TlsError::Setup(error.to_string()))?;
+    Ok(verify_as_server(own, material, &roots, at)
+        .and_then(|()| calling.verify_client_cert(own, intermediates(material), at))
         .map(drop))
+}
+
+/// Verifies a certificate's chain, but not its names.
+fn verify_as_server(
+    own: &CertificateDer<'_>,
+    material: &Material,
+    roots: &RootCertStore,
+    at: UnixTime,
+) -> Result<(), rustls::Error> {
+    let (own, between) = (ParsedCertificate::try_from(own)?, intermediates(material));
+    let algorithms = provider().signature_verification_algorithms.all;
+    verify_server_cert_signed_by_trust_anchor(&own, roots, between, at, algorithms)
+}
+
+fn intermediates(material: &Material) -> &[CertificateDer<'static>] {
+    material.chain.get(1..).unwrap_or_default()
 }
 
 /// When a certificate ends, in seconds since 1970; none if it can't be read.

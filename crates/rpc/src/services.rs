@@ -123,12 +123,14 @@ pub trait Cluster {
     async fn backup(request: api::BackupRequest) -> Result<api::BackupReply, api::ApiError>;
 }
 
-/// The cluster version. This is a service of its own because the requests of [`Cluster`] are a
-/// released enum, which cannot gain variants.
+/// The cluster version and member names. This is a service of its own because the requests of
+/// [`Cluster`] are a released enum, which cannot gain variants.
 #[tarpc::service]
 pub trait Versions {
     /// The build and the cluster version of every member.
     async fn report() -> Result<api::VersionReport, api::ApiError>;
     /// Raises the cluster version. The upgrade continues if the caller disconnects.
     async fn upgrade(request: api::UpgradeRequest) -> Result<api::UpgradeReply, api::ApiError>;
+    /// Looks up a member by its name or ID. This needs a quorum, so that the result is current.
+    async fn member(member: api::MemberRef) -> Result<api::MemberDetails, api::ApiError>;
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use rustls::client::Resumption;
+use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -16,7 +16,9 @@ use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SupportedProtocolVersion};
 
 use crate::auth_log::remember_rejected;
-use crate::identity::{CallerIdentity, PeerIdentity, check_cluster, node_dns_name};
+use crate::discovery::NO_ID;
+use crate::identity::{CallerIdentity, PeerIdentity, node_dns_name};
+use crate::peer_names::{Certified, PeerNames, PeerVerifier};
 use crate::preface::{ClientHello, Refusal};
 
 /// Nodes are upgraded together, so they need nothing older.
@@ -42,6 +44,23 @@ pub struct NodeFiles {
     pub ca: PathBuf,
     /// The node's own.
     pub own: KeyFiles,
+}
+
+/// The TLS settings of a node, which may differ between its clients and its peers.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NodeSettings {
+    /// The files for the client and HTTP listeners.
+    pub callers: NodeFiles,
+    /// The files for connections between nodes.
+    pub peers: NodeFiles,
+    /// The DNS name of a certificate that all nodes share, if it is not the default one.
+    pub peer_name: Option<String>,
+}
+
+impl From<NodeFiles> for NodeSettings {
+    fn from(files: NodeFiles) -> Self {
+        Self { callers: files.clone(), peers: files, peer_name: None }
+    }
 }
 
 /// Why TLS could not be set up. Nothing has changed when this is returned.
@@ -84,7 +103,7 @@ pub trait ServerTls: Send + Sync + 'static {
 
 /// TLS between nodes, both ways.
 pub struct PeerTls {
-    cluster: String,
+    names: PeerNames,
     node: u64,
     now: ArcSwap<PeerConfigs>,
 }
@@ -92,30 +111,39 @@ pub struct PeerTls {
 pub(crate) struct PeerConfigs {
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
+    is_shared: bool,
 }
 
 impl fmt::Debug for PeerTls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "PeerTls(n{} of {})", self.node, self.cluster)
+        write!(f, "PeerTls(n{} of {})", self.node, self.names.cluster)
     }
 }
 
 impl PeerTls {
-    /// Reads the files. The certificate must name this node in this cluster, so that a mistake shows here rather than
-    /// in the refusals of all others.
+    /// Reads the files. The certificate must be valid for this node of this cluster, so that a
+    /// mistake shows here rather than in the refusals of all others.
     pub fn load(files: &NodeFiles, cluster: &str, node: u64) -> Result<Self, TlsError> {
-        Self::of(&Material::read(files)?, cluster, node)
+        Self::of(&Material::read(files)?, PeerNames::new(cluster, None)?, node)
     }
 
-    pub(crate) fn of(material: &Material, cluster: &str, node: u64) -> Result<Self, TlsError> {
-        check_cluster(cluster).map_err(|e| TlsError::Setup(e.to_string()))?;
-        let now = ArcSwap::from_pointee(peer_configs(material, cluster, node)?);
-        Ok(Self { cluster: cluster.to_owned(), node, now })
+    pub(crate) fn of(material: &Material, names: PeerNames, node: u64) -> Result<Self, TlsError> {
+        let now = ArcSwap::from_pointee(peer_configs(material, &names, node)?);
+        Ok(Self { names, node, now })
     }
 
     /// The same node with other files, for [`PeerTls::replace`].
     pub(crate) fn configs(&self, material: &Material) -> Result<PeerConfigs, TlsError> {
-        peer_configs(material, &self.cluster, self.node)
+        peer_configs(material, &self.names, self.node)
+    }
+
+    pub(crate) fn names(&self) -> &PeerNames {
+        &self.names
+    }
+
+    /// Whether the certificate in use is valid for any node of the cluster.
+    pub fn is_shared(&self) -> bool {
+        self.now.load().is_shared
     }
 
     /// Connections from here on use these.
@@ -133,10 +161,10 @@ impl PeerTls {
         self.now.load().client.clone()
     }
 
-    /// The name that a node's certificate must bear when that node is addressed.
+    /// The name under which a node is addressed. A shared certificate is accepted for any node, so
+    /// only [`connect_to_peer`](crate::connect::connect_to_peer) verifies who responds.
     pub fn server_name(&self, node: u64) -> Result<ServerName<'static>, TlsError> {
-        ServerName::try_from(node_dns_name(node, &self.cluster))
-            .map_err(|e| TlsError::Setup(e.to_string()))
+        self.names.server_name(Certified::Node(node))
     }
 }
 
@@ -150,21 +178,35 @@ impl ServerTls for PeerTls {
     fn identify(
         &self,
         certificates: Option<&[CertificateDer<'_>]>,
-        _: &ClientHello,
+        hello: &ClientHello,
     ) -> Result<PeerIdentity, Refusal> {
-        PeerIdentity::new(certificates, &self.cluster)
+        self.names.identify(certificates, hello)
     }
 }
 
-fn peer_configs(material: &Material, cluster: &str, node: u64) -> Result<PeerConfigs, TlsError> {
-    let named = PeerIdentity::of_certificate(material.own()?)
-        .map_err(|refusal| material.unfit(refusal.message))?;
-    if named.node != node || named.cluster != cluster {
-        return Err(material.unfit(format!(
-            "the certificate is for `{}`, but this node is `{}`",
-            named.dns_name(),
-            node_dns_name(node, cluster)
-        )));
+fn peer_configs(
+    material: &Material,
+    names: &PeerNames,
+    node: u64,
+) -> Result<PeerConfigs, TlsError> {
+    let certified =
+        names.certified(material.own()?).map_err(|refusal| material.unfit(refusal.message))?;
+    match certified {
+        Certified::Node(id) if node == NO_ID => {
+            return Err(material.unfit(format!(
+                "the certificate is only for node {id}, but a node that has a `name` and no data \
+                 may get any ID: use a certificate from `bailiwick-node certs --shared`, or set \
+                 `node = {id}` instead of `name`"
+            )));
+        }
+        Certified::Node(id) if id != node => {
+            return Err(material.unfit(format!(
+                "the certificate is for `{}`, but this node is `{}`",
+                node_dns_name(id, &names.cluster),
+                node_dns_name(node, &names.cluster)
+            )));
+        }
+        Certified::Node(_) | Certified::AnyNode => {}
     }
     let roots = Arc::new(material.roots()?);
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
@@ -175,14 +217,19 @@ fn peer_configs(material: &Material, cluster: &str, node: u64) -> Result<PeerCon
         .with_client_cert_verifier(remember_rejected(verifier))
         .with_single_cert(material.chain.clone(), material.key.clone_key())
         .map_err(|e| material.unpaired(&e))?;
+    let inner = WebPkiServerVerifier::builder_with_provider(roots, provider())
+        .build()
+        .map_err(|e| TlsError::Setup(e.to_string()))?;
     let client = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(PEER_VERSIONS)?
-        .with_root_certificates(roots)
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(PeerVerifier { names: names.clone(), inner }))
         .with_client_auth_cert(material.chain.clone(), material.key.clone_key())
         .map_err(|e| material.unpaired(&e))?;
     Ok(PeerConfigs {
         server: without_resumption(server),
         client: client_without_resumption(client),
+        is_shared: certified == Certified::AnyNode,
     })
 }
 
@@ -306,10 +353,10 @@ fn client_without_resumption(mut config: ClientConfig) -> Arc<ClientConfig> {
     Arc::new(config)
 }
 
-/// What the files of a node say, read once: both doors and the calls to other nodes go by the same.
+/// The contents of a CA file, a certificate file and a key file.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Material {
-    files: NodeFiles,
+    pub(crate) files: NodeFiles,
     pub(crate) ca: Vec<CertificateDer<'static>>,
     pub(crate) chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,

@@ -225,6 +225,12 @@ impl Folders {
             .inspect_err(|_| self.is_dirty.store(true, Ordering::Release))
     }
 
+    /// The nodes whose data directory this node has seen. `own` is its incarnation.
+    pub fn known_nodes(&self, own: u64) -> Vec<u64> {
+        let record = self.record.lock();
+        record.others.keys().copied().filter(|node| record.known(*node, own).is_some()).collect()
+    }
+
     /// Whether another node says that it has started again since it was met, on the folder that it had. A copy of its disk says the same.
     /// `own` is the incarnation that this node is in.
     pub fn has_started_again(&self, node: u64, told: &str, own: u64) -> bool {

@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use bailiwick_rpc::certs::{Authority, CertError};
-use bailiwick_rpc::identity::{hosts_of, node_dns_name};
+use bailiwick_rpc::identity::{hosts_of, node_dns_name, shared_dns_name};
 use bailiwick_rpc::tls::read_certificates;
 
 use crate::error::BoxError;
@@ -27,10 +27,16 @@ pub struct Options {
     /// `ID=HOST[,HOST]…` (repeatable)
     #[arg(long = "node", value_name = "ID=HOSTS", value_parser = parse_node)]
     nodes: Vec<NodeSpec>,
+    /// Issue one certificate for all nodes (`node.pem`, `node.key`), for the host names and IP
+    /// addresses that clients connect to; a host name may start with `*.`
+    #[arg(long, value_name = "HOSTS", num_args = 0..=1, default_missing_value = "")]
+    #[arg(value_parser = parse_shared)]
+    shared: Option<SharedSpec>,
     /// Issue a certificate for this platform operator [default: `operator`, when creating the CA]
     #[arg(long, value_name = "NAME")]
     operator: Option<String>,
-    /// Replace the certificates of the given nodes, keeping their hosts unless new ones are given
+    /// Replace the certificates given by --node or --shared, keeping their hosts unless new ones are
+    /// given
     #[arg(long, conflicts_with = "operator")]
     renew: bool,
     /// Renew the CA certificate. Certificates that it signed remain valid; copy the new ca.pem to
@@ -47,11 +53,31 @@ struct NodeSpec {
     hosts: Vec<String>,
 }
 
+/// The hosts for the certificate that all nodes share.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct SharedSpec(Vec<String>);
+
+/// The file name of the shared certificate and its key, without the extension.
+const SHARED_STEM: &str = "node";
+
+fn parse_shared(hosts: &str) -> Result<SharedSpec, String> {
+    let hosts = parse_hosts(hosts)?;
+    // A node's own name would turn the certificate into one for that node.
+    match hosts.iter().find(|host| host.to_ascii_lowercase().ends_with(".bailiwick.internal")) {
+        Some(host) => Err(format!("invalid host `{host}`: `bailiwick.internal` is reserved")),
+        None => Ok(SharedSpec(hosts)),
+    }
+}
+
 fn parse_node(text: &str) -> Result<NodeSpec, String> {
     let (id, hosts) = text.split_once('=').unwrap_or((text, ""));
     let id = id.parse().ok().filter(|id| *id > 0).ok_or(
         "expected ID=HOST[,HOST]… with an ID of at least 1, such as 4=10.0.0.4,db4.example",
     )?;
+    Ok(NodeSpec { id, hosts: parse_hosts(hosts)? })
+}
+
+fn parse_hosts(hosts: &str) -> Result<Vec<String>, String> {
     let hosts: Vec<String> = hosts
         .split(',')
         .map(str::trim)
@@ -66,7 +92,14 @@ fn parse_node(text: &str) -> Result<NodeSpec, String> {
             "invalid host `{invalid}`: expected a host name or IP address without a port"
         ));
     }
-    Ok(NodeSpec { id, hosts })
+    let misplaces_wildcard = |host: &&String| host.strip_prefix("*.").unwrap_or(host).contains('*');
+    if let Some(invalid) = hosts.iter().find(misplaces_wildcard) {
+        return Err(format!(
+            "invalid host `{invalid}`: a wildcard must be the whole first label, as in \
+             `*.bailiwick.example`"
+        ));
+    }
+    Ok(hosts)
 }
 
 /// Issues the certificates and prints their paths.
@@ -88,10 +121,27 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
         .iter()
         .filter(|_| !options.renew)
         .map(|node| format!("n{}", node.id))
+        .chain(options.shared.iter().filter(|_| !options.renew).map(|_| SHARED_STEM.to_owned()))
         .chain(options.operator.clone());
     for stem in stems {
         ensure_unused(dir, &stem)?;
     }
+    if options.shared.is_some() && options.operator.as_deref() == Some(SHARED_STEM) {
+        return Err("--shared writes `node.pem`: choose another name for the operator".into());
+    }
+    if options.renew && options.nodes.is_empty() && options.shared.is_none() {
+        return Err("no certificates to renew: specify --node ID or --shared".into());
+    }
+    let shared = match &options.shared {
+        Some(SharedSpec(hosts)) if options.renew => Some(renewed_hosts(dir, SHARED_STEM, hosts)?),
+        Some(SharedSpec(hosts)) if hosts.is_empty() => {
+            return Err("--shared needs the hosts that clients connect to, such as --shared \
+                10.0.0.1,10.0.0.2,10.0.0.3"
+                .into());
+        }
+        Some(SharedSpec(hosts)) => Some(hosts.clone()),
+        None => None,
+    };
     let nodes =
         if options.renew { resolve_renewals(dir, &options.nodes)? } else { options.nodes.clone() };
     let (mut ca, is_new) = load_or_create_ca(dir, options.cluster.as_deref())?;
@@ -131,8 +181,16 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
             .join(", ");
         lines.push(format!("node {}: {} and its key, for {names}", node.id, certificate.display()));
     }
+    if let Some(hosts) = &shared {
+        let own_name = shared_dns_name(ca.cluster());
+        let hosts: Vec<&str> =
+            hosts.iter().map(String::as_str).filter(|host| *host != own_name).collect();
+        let (certificate, _) = ca.issue_shared(&hosts)?.write(dir, SHARED_STEM)?;
+        let (path, hosts) = (certificate.display(), hosts.join(", "));
+        lines.push(format!("all nodes: {path} and its key, for {own_name}, {hosts}"));
+    }
     if lines.is_empty() {
-        return Err("no certificates to issue: specify --node or --operator".into());
+        return Err("no certificates to issue: specify --node, --shared or --operator".into());
     }
     Ok(lines)
 }
@@ -140,20 +198,20 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
 /// Fills in the hosts from the current certificate for each node that was given without hosts.
 fn resolve_renewals(dir: &Path, nodes: &[NodeSpec]) -> Result<Vec<NodeSpec>, BoxError> {
     let resolve = |node: &NodeSpec| {
-        let path = dir.join(format!("n{}.pem", node.id));
-        let current = read_certificates(&path).map_err(|error| {
-            format!("{error}: omit --renew to issue a node's first certificate")
-        })?;
-        let current_hosts = current.first().map(|der| hosts_of(der)).unwrap_or_default();
-        Ok(NodeSpec {
-            id: node.id,
-            hosts: if node.hosts.is_empty() { current_hosts } else { node.hosts.clone() },
-        })
+        let hosts = renewed_hosts(dir, &format!("n{}", node.id), &node.hosts)?;
+        Ok(NodeSpec { id: node.id, hosts })
     };
-    match nodes {
-        [] => Err("no certificates to renew: specify the nodes with --node ID".into()),
-        nodes => nodes.iter().map(resolve).collect(),
+    nodes.iter().map(resolve).collect()
+}
+
+/// The given hosts, or else those of the current certificate, which must exist in either case.
+fn renewed_hosts(dir: &Path, stem: &str, given: &[String]) -> Result<Vec<String>, BoxError> {
+    let current = read_certificates(&dir.join(format!("{stem}.pem")))
+        .map_err(|error| format!("{error}: omit --renew to issue a node's first certificate"))?;
+    if !given.is_empty() {
+        return Ok(given.to_vec());
     }
+    Ok(current.first().map(|der| hosts_of(der)).unwrap_or_default())
 }
 
 fn ensure_unused(dir: &Path, stem: &str) -> Result<(), BoxError> {
@@ -208,6 +266,7 @@ mod tests {
             dir: dir.to_owned(),
             cluster: cluster.map(str::to_owned),
             nodes: nodes.iter().map(|text| parse_node(text).expect("a node")).collect(),
+            shared: None,
             operator: operator.map(str::to_owned),
             renew: false,
             renew_authority: false,
@@ -272,6 +331,29 @@ mod tests {
         );
         for invalid in ["", "0", "x=1.2.3.4", "1=10.0.0.1:7400", "1=a b"] {
             assert!(parse_node(invalid).is_err(), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn a_shared_certificate_serves_every_node_and_keeps_its_hosts() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let dir = temp.path();
+        let shared = |hosts: &str, renew| {
+            let shared = Some(parse_shared(hosts).expect("valid"));
+            issue(&Options { shared, renew, ..options(dir, Some("shop"), &[], None) })
+        };
+        assert!(shared("", false).expect_err("no hosts").to_string().contains("needs the hosts"));
+        shared("*.shop.example,10.0.0.1", false).expect("issued");
+        assert!(shared("other", false).expect_err("exists").to_string().contains("--renew"));
+        let lines = shared("", true).expect("renewed");
+        let names = "for node.shop.bailiwick.internal, *.shop.example, 10.0.0.1";
+        assert!(matches!(&lines[..], [line] if line.ends_with(names)), "{lines:?}");
+        for node in [1, 7] {
+            let own = KeyFiles { certificate: dir.join("node.pem"), key: dir.join("node.key") };
+            NodeTls::load(NodeFiles { ca: dir.join("ca.pem"), own }, "shop", node).expect("valid");
+        }
+        for invalid in ["*", "a.*.example", "db*.example", "n1.shop.bailiwick.internal", "a:1"] {
+            assert!(parse_shared(invalid).is_err(), "{invalid}");
         }
     }
 

@@ -78,6 +78,9 @@ Examples:
   bailiwick-node certs --dir certs --cluster shop \\
     --node 1=10.0.0.1 --node 2=10.0.0.2 --node 3=10.0.0.3
 
+  # Or create one certificate that all nodes share
+  bailiwick-node certs --dir certs --cluster shop --shared '*.bailiwick.example'
+
   # Issue a certificate for a new node from the same CA
   bailiwick-node certs --dir certs --node 4=10.0.0.4,db4.example
 

@@ -13,12 +13,13 @@ use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::moment::length_ms;
 use bailiwick_rpc::api::{ApiError, SubmitReply};
 use bailiwick_rpc::codec::context_within;
-use bailiwick_rpc::connect::connect;
+use bailiwick_rpc::connect::connect_to_peer;
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient};
 use bailiwick_rpc::preface::ClientHello;
-use bailiwick_rpc::tls::PeerTls;
+use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::token::Token;
+use bailiwick_storage::Identity;
 
 use crate::cluster::wire;
 use crate::config::{Config, Overrides};
@@ -86,15 +87,15 @@ fn parse_lifetime_ms(text: &str) -> Result<u64, &'static str> {
 }
 
 async fn request_token(config: &Config, options: &Options) -> Result<String, BoxError> {
-    let tls = PeerTls::load(&config.tls.files(), &config.cluster, config.node)?;
+    let node = node_id(config)?;
+    let tls = NodeTls::load(config.tls.settings(), &config.cluster, node)?;
     // A node that listens on all addresses is reachable on loopback.
     let addr = config.peer_listen.replace("0.0.0.0:", "127.0.0.1:").replace("[::]:", "[::1]:");
     let hello = ClientHello::new(
         PEER_SERVICE,
         concat!("bailiwick-node operator ", env!("CARGO_PKG_VERSION")),
     );
-    let connected =
-        connect(&Tcp, &addr, tls.client_config(), tls.server_name(config.node)?, &hello).await?;
+    let connected = connect_to_peer(&Tcp, &addr, tls.peers(), Some(node), &hello).await?;
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();
     let token = Token::generate();
     let request = OperatorRequest {
@@ -117,4 +118,16 @@ async fn request_token(config: &Config, options: &Options) -> Result<String, Box
         )
         .into()),
     }
+}
+
+/// The ID of the running node. If it has a name, only its data directory has the ID.
+fn node_id(config: &Config) -> Result<u64, BoxError> {
+    let Some(name) = &config.name else { return Ok(config.node) };
+    let identity = Identity::read(&config.data)?.ok_or_else(|| {
+        format!(
+            "member `{name}` has no data in `{}`: run this command on a member that is ready",
+            config.data.display()
+        )
+    })?;
+    Ok(identity.node)
 }

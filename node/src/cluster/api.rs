@@ -10,7 +10,8 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{
     ApiError, BackupReply, BackupRequest, ClusterStatus, MemberChangeReply, MemberChangeRequest,
-    NodeStatus, SubmitReply, SubmitRequest, UpgradeReply, UpgradeRequest, VersionReport,
+    MemberDetails, MemberRef, NodeStatus, SubmitReply, SubmitRequest, UpgradeReply, UpgradeRequest,
+    VersionReport,
 };
 use bailiwick_rpc::peer::PeerFault;
 use bytes::Bytes;
@@ -77,7 +78,10 @@ pub trait ClusterApi: Send + Sync + 'static {
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, ApiError>;
 
-    /// The build and the cluster version of every member.
+    /// Looks up a member by its name or ID, as of the latest committed membership.
+    async fn member(&self, member: &MemberRef) -> Result<MemberDetails, ApiError>;
+
+    /// The name, the build and the cluster version of every member.
     async fn version_report(&self) -> VersionReport;
 
     /// Raises the cluster version, through the leader. It continues if the caller is cancelled.
@@ -258,8 +262,19 @@ impl ClusterApi for Cluster {
         self.membership.clone().submit(credential.clone(), request).await
     }
 
+    async fn member(&self, member: &MemberRef) -> Result<MemberDetails, ApiError> {
+        self.ensure_member()?;
+        super::membership::look_up(self, member).await
+    }
+
     async fn version_report(&self) -> VersionReport {
-        versions::report(&self.consensus, &self.views).await
+        let mut report = versions::report(&self.consensus, &self.views).await;
+        for node in &mut report.nodes {
+            let logged = self.consensus.member(node.id);
+            let entry = logged.and_then(|logged| self.config.listed_member(node.id, &logged.peer));
+            node.name = entry.and_then(|entry| entry.name.clone());
+        }
+        report
     }
 
     async fn upgrade(

@@ -14,8 +14,8 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
-use super::Cluster;
 use super::propose::Proposed;
+use super::{Cluster, discovery};
 
 /// How long another initial member has to report whether the cluster already exists.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
@@ -70,6 +70,12 @@ async fn initialize(cluster: &Cluster) {
                 config.add_command()
             );
         }
+        return;
+    }
+    // A node with a name can be given the lowest listed ID as a new member of an existing cluster.
+    if config.name.is_some()
+        && discovery::cluster_exists(config, cluster.consensus.peers.tls().peers()).await
+    {
         return;
     }
     if let Some(other) = existing {

@@ -62,12 +62,16 @@ pub fn alarms(tls: &NodeTls) -> impl Iterator<Item = Alarm> {
 
 /// A warning with a suggested fix for each certificate that expires soon.
 fn expiry_warnings(tls: &NodeTls, now: SystemTime) -> impl Iterator<Item = String> {
-    let (node, soon) =
-        (tls.peers().node(), |expiry: Expiry| expiry.notice(now).filter(|_| expiry.is_late(now)));
+    let soon = |expiry: Expiry| expiry.notice(now).filter(|_| expiry.is_late(now));
+    let which = if tls.peers().is_shared() {
+        "--shared".to_owned()
+    } else {
+        format!("--node {}", tls.peers().node())
+    };
     let own = soon(tls.expiry()).map(|notice| {
         format!(
             "the certificate {notice}: renew it with `bailiwick-node certs --dir DIR --renew \
-             --node {node}` and replace the file; the node reloads it without a restart"
+             {which}` and replace the file; the node reloads it without a restart"
         )
     });
     let authority = tls.authority_expiry().and_then(soon).map(|notice| {

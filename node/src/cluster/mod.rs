@@ -14,6 +14,7 @@ mod clock;
 mod command_log;
 mod commits;
 mod consensus;
+mod discovery;
 mod disk_space;
 mod divergence;
 mod incoming_snapshots;
@@ -57,6 +58,8 @@ pub(crate) use alarm::{Alarm, AlarmKind};
 #[cfg(test)]
 pub(crate) use api::Counters;
 pub(crate) use api::{ClusterApi, Leader, PeerRequests, Write, WriteResult};
+pub(crate) use certificates::reload as reload_certificates;
+pub(crate) use discovery::WaitingNode;
 pub(crate) use peer_api::PeerApi;
 pub(crate) use peer_health::PeerHealth;
 pub(crate) use planner::preview_digest;

@@ -9,6 +9,7 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_rpc::api::{NodeStatus, VersionRange};
 use bailiwick_rpc::compatibility::PeerVersions;
+use bailiwick_rpc::discovery::{DISCOVERY_SERVICE, Discovery};
 use bailiwick_rpc::identity::PeerIdentity;
 use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_rpc::peer::*;
@@ -23,6 +24,7 @@ use tarpc::context::Context;
 use tokio::time::Instant;
 use tracing::error;
 
+use super::discovery::RunningNode;
 use super::incoming_snapshots::IncomingSnapshots;
 use super::membership::{self, ChangeResult, ForwardedChange, Operation};
 use super::new_request_id;
@@ -62,7 +64,7 @@ impl Handler<PeerIdentity> for PeerApi {
     type Admitted = VersionRange;
 
     fn services(&self) -> &[&'static str] {
-        &[PEER_SERVICE]
+        &[PEER_SERVICE, DISCOVERY_SERVICE]
     }
 
     fn versions(&self) -> Option<PeerVersions> {
@@ -73,6 +75,10 @@ impl Handler<PeerIdentity> for PeerApi {
     /// to the same incarnation, supports the cluster version and has the same data directory as
     /// before.
     fn admit(&self, hello: &ClientHello, who: &PeerIdentity) -> Result<VersionRange, Refusal> {
+        if hello.service == DISCOVERY_SERVICE {
+            // The caller has no data that could conflict, and only reads.
+            return Ok(VersionRange::SUPPORTED);
+        }
         let (own, peers) = (incarnation(&self.cluster.views.load()), &self.cluster.consensus.peers);
         ensure_same_incarnation(own, who.node, hello.incarnation)?;
         let supports =
@@ -105,6 +111,10 @@ impl Handler<PeerIdentity> for PeerApi {
         connection: Connection<PeerIdentity>,
         supports: VersionRange,
     ) -> BoxFuture<'static, ()> {
+        if connection.hello.service == DISCOVERY_SERVICE {
+            let node = RunningNode(self.cluster.clone());
+            return Box::pin(async move { connection.run(Discovery::serve(node)).await });
+        }
         let peer = PeerConnection {
             cluster: self.cluster.clone(),
             service: self.service.clone(),

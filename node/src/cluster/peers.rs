@@ -13,7 +13,7 @@ use bailiwick_policy::plan::RULES;
 use bailiwick_rpc::api::VersionRange;
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::compatibility::PeerVersions;
-use bailiwick_rpc::connect::{ConnectError, connect};
+use bailiwick_rpc::connect::{ConnectError, connect_to_peer};
 use bailiwick_rpc::net::Net;
 use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient, PeerFault};
 use bailiwick_rpc::pool::{Link, Slot};
@@ -72,6 +72,13 @@ impl PeerError {
         let Self::Connect(error) = self else { return None };
         let ConnectError::Refused { refusal, .. } = &**error else { return None };
         refusal.code.is_incompatibility().then_some(refusal)
+    }
+
+    /// Whether the address belongs to an empty node that is waiting for an ID.
+    pub fn is_waiting_for_id(&self) -> bool {
+        let Self::Connect(error) = self else { return false };
+        let ConnectError::Refused { refusal, .. } = &**error else { return false };
+        refusal.code == RefusalCode::WAITING
     }
 
     /// Whether it is certain that the peer proposed nothing.
@@ -333,8 +340,8 @@ impl Peers {
         dialled.ok().map(|link| link.directory)
     }
 
-    /// Connects to `addr` and, if it differs, to the configured address concurrently. The
-    /// certificate proves which node responded.
+    /// Connects to `addr` and, if it differs, to the configured address concurrently. Only
+    /// the requested node is accepted at either.
     async fn dial(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
         match self.0.configured.get(&node).filter(|other| *other != addr) {
             None => self.dial_at(node, addr).await,
@@ -348,10 +355,6 @@ impl Peers {
 
     async fn dial_at(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
         let Inner { net, tls, folders, views, admission, outdated, .. } = &*self.0;
-        let tls = tls.peers();
-        let name = tls
-            .server_name(node)
-            .map_err(|e| ConnectError::Tls { addr: addr.to_owned(), cause: e.to_string() })?;
         let versions = self.versions();
         let hello =
             ClientHello::new(PEER_SERVICE, concat!("bailiwick-node ", env!("CARGO_PKG_VERSION")))
@@ -359,7 +362,7 @@ impl Peers {
                 .of_incarnation(incarnation(&views.load()))
                 .with_versions(versions);
         let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
-        let connected = match connect(&**net, addr, tls.client_config(), name, &hello).await {
+        let connected = match connect_to_peer(&**net, addr, tls.peers(), Some(node), &hello).await {
             Err(ConnectError::Refused { mut refusal, .. }) => {
                 if refusal.code == RefusalCode::FORGOT {
                     outdated.send_replace(Some(refusal.message.clone()));

@@ -44,7 +44,7 @@ pub fn version_of(view: &View) -> Option<ClusterVersion> {
 /// What this node reports about itself.
 pub fn local(id: u64, views: &Views) -> MemberVersion {
     let cluster_version = version_of(&views.load());
-    MemberVersion { id, build: Some(build()), cluster_version, error: None }
+    MemberVersion { id, name: None, build: Some(build()), cluster_version, error: None }
 }
 
 /// Asks every member, including learners, for its build. The report always includes this node.
@@ -102,6 +102,7 @@ fn interpret(id: u64, reply: Result<Bytes, PeerError>) -> MemberVersion {
         Ok(Err(error)) => failed(error.to_string()),
         Err(error) if is_unknown_topic(&error) => MemberVersion {
             id,
+            name: None,
             build: Some(Build::UNVERSIONED),
             cluster_version: Some(ClusterVersion::V1),
             error: None,

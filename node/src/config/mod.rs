@@ -14,6 +14,7 @@ mod quotas;
 mod raft;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod variables;
 
 use std::num::NonZeroUsize;
@@ -21,7 +22,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
-use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
 pub use flags::{NamesVariable, Overrides};
@@ -176,14 +176,6 @@ pub struct Tls {
     pub peer_name: Option<String>,
 }
 
-impl Tls {
-    /// The files from which the node loads its certificates.
-    pub fn files(&self) -> NodeFiles {
-        let own = KeyFiles { certificate: self.certificate.clone(), key: self.key.clone() };
-        NodeFiles { ca: self.ca.clone(), own }
-    }
-}
-
 /// An entry of `initial_members`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -255,6 +247,7 @@ impl Config {
             ));
         }
         self.check_members()?;
+        self.tls.check()?;
         let r = &self.raft;
         if r.heartbeat_ms == 0
             || r.election_ms_min < r.heartbeat_ms.saturating_mul(2)

@@ -1,5 +1,7 @@
 //! Runs one node: builds its layers in dependency order, supervises them, and stops them in reverse.
 
+mod node_id;
+mod signals;
 mod supervisor;
 
 use std::num::NonZeroUsize;
@@ -35,6 +37,7 @@ use crate::error::BoxError;
 use crate::process;
 use crate::recovery;
 use crate::service::{Dependencies, Service};
+use signals::{StopSignal, StopSignals};
 use supervisor::Supervisor;
 
 /// Threads for Raft and the peers. They are separate so that requests cannot delay heartbeats.
@@ -69,7 +72,7 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
         .max_blocking_threads(BackgroundPool::THREADS)
         .build()?;
     let pool = BackgroundPool::new(background.handle().clone());
-    let result = raft.block_on(run(Arc::new(config), moved, requests.handle(), pool));
+    let result = raft.block_on(run(config, moved, requests.handle(), pool));
     background.shutdown_background();
     requests.shutdown_timeout(Duration::from_secs(1));
     raft.shutdown_timeout(Duration::from_secs(2));
@@ -77,14 +80,17 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
 }
 
 async fn run(
-    config: Arc<Config>,
+    config: Config,
     moved: bool,
     requests: &Handle,
     pool: BackgroundPool,
 ) -> Result<(), BoxError> {
     // First of all, because SIGHUP terminates a process that has no handler.
     let hangup = signal(SignalKind::hangup())?;
-    let tls = Arc::new(NodeTls::load(config.tls.files(), &config.cluster, config.node)?);
+    let mut signals = StopSignals::default();
+    let Some(node) = node_id::resolve(&config, &mut signals).await? else { return Ok(()) };
+    let config = Arc::new(Config { node, ..config });
+    let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
     recovery::refuse_unfinished(&config.data)?;
     // Before the storage is opened, so that a port in use does not cost a recovery.
     let listeners = Listeners::bind(&config).await?;
@@ -196,7 +202,7 @@ async fn run(
         stopped
     };
     let result = tokio::select! {
-        () = shutdown_requested(&service, config.shutdown_delay()) => Ok(()),
+        () = shutdown_requested(signals, &service, config.shutdown_delay()) => Ok(()),
         error = cluster.failed() => Err(error),
         stopped = task_stopped => {
             error!(%stopped, "a background task has stopped: exiting");
@@ -325,24 +331,18 @@ fn request_threads(config: &Config) -> usize {
 /// Returns when the listeners should close. After SIGTERM, the node reports that it is not ready
 /// but keeps serving for `delay`, so that load balancers can stop sending it requests first. SIGINT
 /// or a second signal skips the delay.
-async fn shutdown_requested(service: &Service, delay: Duration) {
-    let (mut terminate, mut interrupt) =
-        match (signal(SignalKind::terminate()), signal(SignalKind::interrupt())) {
-            (Ok(terminate), Ok(interrupt)) => (terminate, interrupt),
-            (Err(error), _) | (_, Err(error)) => {
-                error!(%error, "cannot handle signals: stop this node with SIGKILL");
-                return std::future::pending().await;
-            }
-        };
-    let delay = tokio::select! {
-        _ = terminate.recv() => delay,
-        _ = interrupt.recv() => Duration::ZERO,
+async fn shutdown_requested(mut signals: StopSignals, service: &Service, delay: Duration) {
+    if let Err(error) = signals.listen() {
+        error!(%error, "cannot handle signals: stop this node with SIGKILL");
+    }
+    let delay = match signals.received().await {
+        StopSignal::Terminate => delay,
+        StopSignal::Interrupt => Duration::ZERO,
     };
     info!(?delay, "stopping");
     service.begin_shutdown();
     tokio::select! {
         () = tokio::time::sleep(delay) => {}
-        _ = terminate.recv() => {}
-        _ = interrupt.recv() => {}
+        _ = signals.received() => {}
     }
 }

@@ -283,6 +283,10 @@ impl ClusterApi for MemoryCluster {
         Err(ApiError::new(ApiError::LAST_VOTER, "the only node"))
     }
 
+    async fn member(&self, _: &MemberRef) -> Result<MemberDetails, ApiError> {
+        Ok(MemberDetails::default())
+    }
+
     async fn version_report(&self) -> VersionReport {
         VersionReport::default()
     }

@@ -153,6 +153,7 @@ async fn call_all(
         ("hashes", service.node_status(caller, true).await.err()),
         ("metrics", service.metrics(caller, &connection).await.err()),
         ("change_members", service.change_members(caller, transfer).await.err()),
+        ("member", service.member(caller, "1".into()).await.err()),
         ("upgrade", service.upgrade(caller, UpgradeRequest::default()).await.err()),
         ("backup", service.backup(caller, BackupRequest::default()).await.err()),
     ]

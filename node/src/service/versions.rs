@@ -1,8 +1,8 @@
-//! The builds of the members, and upgrades of the cluster version.
+//! The names and builds of the members, and upgrades of the cluster version.
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::name::check_text;
-use bailiwick_rpc::api::{UpgradeReply, UpgradeRequest, VersionReport};
+use bailiwick_rpc::api::{MemberDetails, MemberRef, UpgradeReply, UpgradeRequest, VersionReport};
 use bailiwick_rpc::identity::CallerIdentity;
 
 use super::access::{Access, Context};
@@ -12,6 +12,16 @@ impl Service {
     /// The build and the cluster version of every member.
     pub async fn version_report(&self, caller: &CallerIdentity) -> Result<VersionReport, Error> {
         self.admit(caller, Access::Status { hashes: false }, 0).await?.remote(report).await
+    }
+
+    /// Looks up a member by its name or ID, to prepare a membership change.
+    pub async fn member(
+        &self,
+        caller: &CallerIdentity,
+        member: MemberRef,
+    ) -> Result<MemberDetails, Error> {
+        let _cx = self.admit(caller, Access::Operator("change the cluster membership"), 0).await?;
+        Ok(self.0.cluster.member(&member).await?)
     }
 
     /// Raises the cluster version. The upgrade continues if the caller disconnects.

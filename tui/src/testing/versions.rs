@@ -19,7 +19,7 @@ pub(super) fn report(fake: &Fake) -> Result<VersionReport, CallError> {
         }
         let build = if old.contains(&id) { Build::UNVERSIONED } else { Build::current("5e1f07c3") };
         let cluster_version = Some(fake.cluster_version.get());
-        MemberVersion { id, build: Some(build), cluster_version, error: None }
+        MemberVersion { id, name: None, build: Some(build), cluster_version, error: None }
     };
     Ok(VersionReport { nodes: (1..=3).map(member).collect() })
 }

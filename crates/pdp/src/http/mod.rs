@@ -14,6 +14,7 @@ pub mod grpc;
 mod headers;
 pub mod health;
 mod listener;
+pub mod starting;
 
 use std::sync::Arc;
 use std::time::Duration;

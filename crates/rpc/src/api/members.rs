@@ -200,3 +200,51 @@ pub struct MemberChangeReply {
     #[serde(default)]
     pub lines: Vec<String>,
 }
+
+/// How a command refers to a member.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MemberRef {
+    /// By its node ID.
+    Id(u64),
+    /// By its name in `initial_members`.
+    Name(String),
+}
+
+impl From<&str> for MemberRef {
+    /// A name never consists only of digits.
+    fn from(text: &str) -> Self {
+        text.parse().map_or_else(|_| Self::Name(text.to_owned()), Self::Id)
+    }
+}
+
+impl std::fmt::Display for MemberRef {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Id(id) => id.fmt(f),
+            Self::Name(name) => name.fmt(f),
+        }
+    }
+}
+
+/// A member, or an entry of `initial_members` that currently has no member.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct MemberDetails {
+    /// Its name, if it has one.
+    pub name: Option<String>,
+    /// Its node ID, if it is a member.
+    pub id: Option<u64>,
+    /// The address for other nodes.
+    pub peer: String,
+    /// The address for clients.
+    pub client: String,
+    /// Why the member does not respond, unless it does.
+    pub error: Option<String>,
+    /// Whether the ID can never return: its data is known to be lost, or its removal has begun.
+    pub is_lost: bool,
+    /// The ID to give to a new node at these addresses.
+    pub unused_id: u64,
+    /// The current members of the cluster.
+    pub members: MemberSets,
+}

@@ -46,12 +46,14 @@ impl Build {
     }
 }
 
-/// What one member reports. A member that did not respond has only `id` and `error`.
+/// What one member reports. A member that did not respond has only `id`, `name` and `error`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct MemberVersion {
     /// The node ID.
     pub id: u64,
+    /// The member's name in `initial_members` of the node that made the report.
+    pub name: Option<String>,
     /// The binary that the node runs.
     pub build: Option<Build>,
     /// The cluster version of the node's state, if it has a state.
@@ -94,6 +96,11 @@ impl VersionReport {
     /// The build of a member, if it responded.
     pub fn build_of(&self, id: u64) -> Option<&Build> {
         self.nodes.iter().find(|node| node.id == id)?.build.as_ref()
+    }
+
+    /// The name of a member, if it has one.
+    pub fn name_of(&self, id: u64) -> Option<&str> {
+        self.nodes.iter().find(|node| node.id == id)?.name.as_deref()
     }
 
     fn maxima(&self) -> impl Iterator<Item = ClusterVersion> {

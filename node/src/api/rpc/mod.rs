@@ -301,6 +301,10 @@ impl Versions for Adapter {
         Ok(self.service.version_report(&self.caller).await?)
     }
 
+    async fn member(self, _: Context, member: MemberRef) -> Result<MemberDetails, ApiError> {
+        Ok(self.service.member(&self.caller, member).await?)
+    }
+
     async fn upgrade(self, _: Context, request: UpgradeRequest) -> Result<UpgradeReply, ApiError> {
         Ok(self.service.upgrade(&self.caller, request).await?)
     }

@@ -1,9 +1,10 @@
 //! The members of the cluster: who may join, leave, vote and lead.
 //!
 //! `plan` holds the rules as pure functions, `execute` and `steps` carry a plan out on the leader,
-//! and `own_membership` tracks this node's own role.
+//! `lookup` finds a member by name, and `own_membership` tracks this node's own role.
 
 mod execute;
+mod lookup;
 mod own_membership;
 mod plan;
 mod quorum_text;
@@ -20,7 +21,9 @@ use bailiwick_storage::{PeerNode, Views};
 use tokio::time::Instant;
 
 pub use execute::{ChangeResult, ForwardedChange, Operation, TOPIC};
+pub use lookup::look_up;
 pub use own_membership::Role;
+pub use plan::retired;
 pub use quorum_text::{quorum_alarm, quorum_line};
 
 use super::clock::Clock;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
 
-use super::Membership;
 use super::plan::retired;
+use super::{Membership, current_address};
 use crate::cluster::peers::{PeerError, Purpose};
 
 /// How long a peer has to report whether this node is a member.
@@ -70,7 +70,7 @@ impl Membership {
     /// An alarm if this node's role needs an operator's attention.
     pub fn role_alarm(&self) -> Option<String> {
         match self.role() {
-            Role::Voter | Role::Learner => None,
+            Role::Voter | Role::Learner => self.address_alarm(),
             // A leader is replicating to this node, so it has been added.
             Role::Waiting
                 if self.exclusion.load().is_none()
@@ -88,6 +88,21 @@ impl Membership {
                     .to_owned(),
             ),
         }
+    }
+
+    /// An alarm if this node's name and its data belong to different members.
+    fn address_alarm(&self) -> Option<String> {
+        let (config, id) = (&self.config, self.config.node);
+        let (name, (_, entry)) = (config.name.as_ref()?, config.own_member()?);
+        let known = current_address(&config.initial_members, id, &self.consensus.member(id)?).peer;
+        (known != entry.peer).then(|| {
+            format!(
+                "this node has the data of node {id} at {known}, but `{name}` is listed at {}: \
+                 start it on its own data directory, or, if it has moved, add `id = {id}` to its \
+                 entry in `initial_members` on every node",
+                entry.peer
+            )
+        })
     }
 
     /// The error for a request from a non-member. Returns `None` if the node is a member, or if

@@ -121,7 +121,7 @@ impl MembershipState {
             .min_by_key(|id| (Reverse(self.newest_version.get(id)), lag(id)))
     }
 
-    fn sets(&self) -> MemberSets {
+    pub(super) fn sets(&self) -> MemberSets {
         sets_of(&self.voters, self.nodes.keys().copied())
     }
 
@@ -187,7 +187,7 @@ impl MembershipState {
             .collect()
     }
 
-    fn not_a_member(&self, id: u64) -> ApiError {
+    pub(super) fn not_a_member(&self, id: u64) -> ApiError {
         if self.retired.contains(&id) {
             let message = format!(
                 "node {id} was removed, and node IDs cannot be reused: give the new node a \
@@ -204,7 +204,7 @@ impl MembershipState {
 }
 
 /// The IDs of removed nodes.
-pub(super) fn retired(state: &State) -> BTreeSet<u64> {
+pub fn retired(state: &State) -> BTreeSet<u64> {
     state
         .cluster
         .as_ref()

@@ -185,6 +185,7 @@ impl Membership {
                 );
                 Err(reject(ApiError::NODE_NOT_EMPTY, message))
             }
+            Err(error) if error.is_waiting_for_id() => Ok(None),
             Err(error) => match error.incompatibility() {
                 Some(refusal) => Err(reject(ApiError::VERSION_UNSUPPORTED, &refusal.message)),
                 None => Ok(Some(format!(

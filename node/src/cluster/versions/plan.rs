@@ -72,7 +72,13 @@ mod tests {
             }
             let supports = VersionRange { min: ClusterVersion::V1, max: ClusterVersion(*max) };
             let build = Some(Build { supports, ..Build::UNVERSIONED });
-            MemberVersion { id, build, cluster_version: Some(ClusterVersion(version)), error: None }
+            MemberVersion {
+                id,
+                name: None,
+                build,
+                cluster_version: Some(ClusterVersion(version)),
+                error: None,
+            }
         };
         VersionReport { nodes: (1..).zip(maxima).map(member).collect() }
     }

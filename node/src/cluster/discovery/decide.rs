@@ -1,0 +1,129 @@
+//! Decides which node ID an empty node may take. No I/O.
+//!
+//! A node that took the ID of lost data would vote and acknowledge as if it still had that data. An
+//! ID therefore counts as unused only if every node that could have seen its data denies that.
+
+use bailiwick_rpc::api::Member;
+use bailiwick_rpc::discovery::NodeDescription;
+
+use crate::cluster::membership::Role;
+
+/// What another entry of `initial_members` has answered.
+pub(super) struct Answer {
+    /// The entry's node ID in a new cluster.
+    pub initial_id: u64,
+    pub peer: String,
+    pub result: Result<NodeDescription, String>,
+}
+
+/// Why an empty node cannot take an ID yet.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Obstacle {
+    /// These nodes must respond first. Each item is an error that names the address.
+    Unreachable(Vec<String>),
+    /// The member at this node's address has lost its data.
+    Lost { id: u64, has_leader: bool },
+    /// The cluster has no member at this node's address.
+    NotMember,
+    /// Only the leader can confirm that a learner is new.
+    NoLeader,
+    /// Another member has lost its data, and with it the record of whether this ID was used.
+    WitnessLost,
+    /// No node knows of a cluster, but some have data from an earlier one.
+    Leftovers,
+}
+
+/// The ID for the empty node that has this initial ID and peer address.
+pub(super) fn decide(initial_id: u64, peer: &str, answers: &[Answer]) -> Result<u64, Obstacle> {
+    let informed = descriptions(answers).filter(|node| !node.members.is_empty());
+    let Some(view) = informed.max_by_key(|node| node.is_leader) else {
+        return decide_without_cluster(initial_id, answers);
+    };
+    let own = view.members.iter().find(|member| member.peer == peer).ok_or(Obstacle::NotMember)?;
+    // Only an initial member becomes a voter without having responded.
+    if is_used(own.id, answers) || (is_voter(own) && own.id != initial_id) {
+        return Err(Obstacle::Lost { id: own.id, has_leader: view.is_leader });
+    }
+    if !is_voter(own) {
+        return if view.is_leader { Ok(own.id) } else { Err(Obstacle::NoLeader) };
+    }
+    // The cluster has just been formed or restored, unless another voter has seen this one's data.
+    let mut errors = Vec::new();
+    for voter in view.members.iter().filter(|member| is_voter(member) && member.id != own.id) {
+        match answers.iter().find(|answer| answer.peer == voter.peer).map(|answer| &answer.result) {
+            None => errors.push(format!("`{}` is not in `initial_members`", voter.peer)),
+            Some(Err(error)) => errors.push(error.clone()),
+            Some(Ok(node)) if node.node != Some(voter.id) && is_used(voter.id, answers) => {
+                return Err(Obstacle::WitnessLost);
+            }
+            Some(Ok(_)) => {}
+        }
+    }
+    if errors.is_empty() { Ok(own.id) } else { Err(Obstacle::Unreachable(errors)) }
+}
+
+/// A majority is not enough to rule out a cluster: the silent member may be the only one with data.
+fn decide_without_cluster(initial_id: u64, answers: &[Answer]) -> Result<u64, Obstacle> {
+    let errors: Vec<String> =
+        answers.iter().filter_map(|answer| answer.result.as_ref().err().cloned()).collect();
+    if !errors.is_empty() {
+        return Err(Obstacle::Unreachable(errors));
+    }
+    let has_later_id = |answer: &Answer| {
+        answer.result.as_ref().is_ok_and(|node| node.node.is_some_and(|id| id != answer.initial_id))
+    };
+    if is_used(initial_id, answers) || answers.iter().any(has_later_id) {
+        return Err(Obstacle::Leftovers);
+    }
+    Ok(initial_id)
+}
+
+fn descriptions(answers: &[Answer]) -> impl Iterator<Item = &NodeDescription> {
+    answers.iter().filter_map(|answer| answer.result.as_ref().ok())
+}
+
+fn is_used(id: u64, answers: &[Answer]) -> bool {
+    descriptions(answers).any(|node| node.node == Some(id) || node.used.contains(&id))
+}
+
+fn is_voter(member: &Member) -> bool {
+    member.role == Role::Voter.as_str()
+}
+
+impl Obstacle {
+    /// What is wrong with the member `name`, and what to do.
+    pub fn message(&self, name: &str) -> String {
+        let replace = format!("`bailiwick cluster replace {name}`");
+        match self {
+            Self::Unreachable(errors) => format!(
+                "member `{name}` has no data, and waits for the other members to tell whether it \
+                 is new ({}): start them, or run {replace} if the cluster is running",
+                errors.join("; ")
+            ),
+            Self::Lost { id, has_leader: true } => {
+                format!("member `{name}` has lost the data of node {id}: run {replace}")
+            }
+            Self::Lost { id, has_leader: false } => format!(
+                "member `{name}` has lost the data of node {id}: run {replace} once the cluster \
+                 has a leader. If most members have lost their data, restore a backup, or run \
+                 `bailiwick-node force-new-cluster` on a member that has data"
+            ),
+            Self::NotMember => format!(
+                "`{name}` is not a member of the cluster: run `bailiwick cluster add {name}`, or \
+                 {replace} to finish a replacement"
+            ),
+            Self::NoLeader => {
+                format!("member `{name}` has been added, and joins once the cluster has a leader")
+            }
+            Self::WitnessLost => format!(
+                "member `{name}` has no data, and cannot tell whether it is new, because another \
+                 member has lost its data: see `bailiwick cluster status`"
+            ),
+            Self::Leftovers => format!(
+                "member `{name}` has no data and no member knows of a cluster, but some have \
+                 belonged to one: stop all members and empty their data directories, then start \
+                 them or restore a backup"
+            ),
+        }
+    }
+}
