@@ -12,11 +12,11 @@ use bailiwick_rpc::api::{
     DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply,
     DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply,
     HoldingsRequest, LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply,
-    MemberChangeRequest, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply,
-    PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest, RowFault,
-    ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply,
-    UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply, WatchRequest,
-    WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    MemberChangeRequest, MemberDetails, MemberRef, OutcomeReply, OverviewReply, OverviewRequest,
+    PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
+    RowFault, ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest,
+    UpgradeReply, UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply,
+    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use tokio::sync::watch;
 
@@ -179,6 +179,11 @@ pub trait Api: Send + Sync + 'static {
         &self,
         request: MemberChangeRequest,
     ) -> impl Future<Output = Result<MemberChangeReply, CallError>> + Send;
+    /// Looks up a member by its name or ID.
+    fn member(
+        &self,
+        member: MemberRef,
+    ) -> impl Future<Output = Result<MemberDetails, CallError>> + Send;
     /// The build and the cluster version of every member.
     fn version_report(&self) -> impl Future<Output = Result<VersionReport, CallError>> + Send;
     /// Raises the cluster version.

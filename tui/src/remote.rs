@@ -14,11 +14,11 @@ use bailiwick_rpc::api::{
     DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest, DeniesReply,
     DeniesRequest, DiffReply, ExplainReply, GetReply, HoldersReply, HoldersRequest, HoldingsReply,
     HoldingsRequest, LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply,
-    MemberChangeRequest, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply,
-    PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest, RowFault,
-    ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply,
-    UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply, WatchRequest,
-    WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
+    MemberChangeRequest, MemberDetails, MemberRef, OutcomeReply, OverviewReply, OverviewRequest,
+    PreviewReply, PreviewRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
+    RowFault, ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest,
+    UpgradeReply, UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply,
+    WatchRequest, WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
 };
 use tokio::sync::watch;
 
@@ -228,6 +228,10 @@ impl Api for Remote {
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, CallError> {
         self.client.change_members(request).await.map_err(call_error)
+    }
+
+    async fn member(&self, member: MemberRef) -> Result<MemberDetails, CallError> {
+        self.client.member(member).await.map_err(call_error)
     }
 
     async fn version_report(&self) -> Result<VersionReport, CallError> {

@@ -1016,6 +1016,34 @@ impl Api for Fake {
         })
     }
 
+    /// Member `pod-N` starts as node N, and is replaced by whichever node is added at `hN:7400`.
+    async fn member(&self, member: MemberRef) -> Result<MemberDetails, CallError> {
+        self.answers().await?;
+        let name = member.to_string();
+        let first: u64 = name.trim_start_matches("pod-").parse().expect("a listed member");
+        let (peer, client) = (format!("h{first}:7400"), format!("h{first}:7410"));
+        let mut members = MemberSets { voters: vec![1, 2, 3], learners: Vec::new() };
+        let (mut id, mut highest) = (first, 3);
+        for made in self.members.borrow().iter().filter(|made| !made.dry_run) {
+            change_sets(&mut members, &made.change);
+            if let MemberChange::Add { id: added, peer: at, .. } = &made.change {
+                highest = *added;
+                id = if *at == peer { *added } else { id };
+            }
+        }
+        let is_member = members.voters.contains(&id) || members.learners.contains(&id);
+        Ok(MemberDetails {
+            name: Some(format!("pod-{first}")),
+            id: is_member.then_some(id),
+            peer,
+            client,
+            error: self.dead.borrow().contains(&id).then(|| "no answer".to_owned()),
+            is_lost: false,
+            unused_id: highest + 1,
+            members,
+        })
+    }
+
     async fn version_report(&self) -> Result<VersionReport, CallError> {
         self.answers().await?;
         versions::report(self)

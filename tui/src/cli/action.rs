@@ -8,7 +8,9 @@ use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_rpc::api::MemberChange;
 use futures::future::LocalBoxFuture;
 
-use super::args::{Apply, Approve, AuditFilter, BackupArgs, Denies, Export, Import, Sure, Watch};
+use super::args::{
+    Apply, Approve, AuditFilter, BackupArgs, Denies, Export, Import, Replace, Sure, Watch,
+};
 use super::audit;
 use super::exit::CliError;
 use super::render::Report;
@@ -26,7 +28,9 @@ pub(crate) enum Action<'a> {
     /// Imports a file in batches.
     Import(&'a Import),
     /// Changes the cluster's membership.
-    Membership(MemberChange, Sure),
+    Membership(Task<'a, MemberChange>, Sure),
+    /// Replaces a member that has lost its data.
+    Replace(&'a Replace),
     /// Raises the cluster version.
     Upgrade(Sure),
     /// Writes a file, or its content to standard output.

@@ -21,7 +21,7 @@ use super::import::{self, Tried};
 use super::invocation::Invocation;
 use super::out::{Out, to_lines};
 use super::render::Report;
-use super::{as_of, build, dispatch, members, run, versions};
+use super::{as_of, build, dispatch, members, replace, run, versions};
 use crate::api::{Api, CallError};
 use crate::sentence::{self, Names};
 use crate::show;
@@ -87,7 +87,10 @@ pub(crate) async fn run_confirmed<A: Api>(
     let result: Box<dyn Report> = match dispatch::action(&context, &request.command.subcommand) {
         Action::Import(args) => Box::new(import::import(&context, args, false, &mut out).await?.0),
         Action::Membership(change, sure) => {
-            Box::new(members::change(&context, change, sure, &mut out).await?)
+            Box::new(members::change(&context, change.await?, sure, &mut out).await?)
+        }
+        Action::Replace(args) => {
+            Box::new(replace::replace(&context, args, args.sure.dry_run, &mut out).await?)
         }
         Action::Upgrade(sure) => Box::new(versions::upgrade(&context, sure, &mut out).await?),
         _ => {
@@ -142,9 +145,17 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
             }
         }
         Action::Membership(change, sure) if sure.dry_run => {
-            (render(&members::change(&context, change, sure, &mut out).await?)?, None)
+            (render(&members::change(&context, change.await?, sure, &mut out).await?)?, None)
         }
-        Action::Membership(change, _) => return try_membership(&context, change).await,
+        Action::Membership(change, _) => return try_membership(&context, change.await?).await,
+        Action::Replace(args) if args.sure.dry_run => {
+            (render(&replace::replace(&context, args, true, &mut out).await?)?, None)
+        }
+        Action::Replace(args) => {
+            let lines = replace::plan(&context, &args.member).await?.lines;
+            let tried = Tried { typed: Some(args.member.to_string()), ..Tried::default() };
+            return Ok(Answer::Tried(lines, Exit::Done, tried));
+        }
         Action::Upgrade(sure) => match versions::send(&context, versions::dry_run(&context)).await?
         {
             UpgradeOutcome::DryRun(preview) if !sure.dry_run => {

@@ -82,6 +82,8 @@ struct StatusRecord {
 
 #[derive(Serialize)]
 struct NodeRecord {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
     #[serde(flatten)]
     status: NodeStatus,
     #[serde(flatten)]
@@ -99,7 +101,8 @@ impl From<StatusView> for StatusRecord {
             if build.build.is_none() && !status.version.is_empty() {
                 build.build = Some(status.version.clone());
             }
-            NodeRecord { status, build }
+            let name = report.ok().and_then(|report| report.name_of(status.id)).map(str::to_owned);
+            NodeRecord { name, status, build }
         };
         let nodes = nodes.into_iter().map(record).collect();
         Self { answered_by, cluster_version: versions::cluster_version(report), nodes, quorum }
@@ -137,7 +140,14 @@ const COLUMNS: [&str; 10] = [
 
 impl Render for StatusView {
     fn render(&self, text: &mut Text) {
-        text.table(&COLUMNS, self.status.nodes.iter().map(row));
+        let name =
+            |node: &NodeStatus| Some(self.versions.as_ref().ok()?.name_of(node.id)?.to_owned());
+        let has_names = self.status.nodes.iter().any(|node| name(node).is_some());
+        let columns: Vec<&str> = has_names.then_some("name").into_iter().chain(COLUMNS).collect();
+        let named_row = |node: &NodeStatus| -> Vec<String> {
+            has_names.then(|| name(node).unwrap_or_default()).into_iter().chain(row(node)).collect()
+        };
+        text.table(&columns, self.status.nodes.iter().map(named_row));
         text.lines(lines(&self.status, self.show_hashes));
         text.lines(versions::status_lines(self.versions.as_ref()));
         text.line(format!("answered by node {}", self.status.answered_by));

@@ -120,6 +120,46 @@ pub(crate) async fn ask<A: Api>(
     }
 }
 
+/// The confirmation of a cluster operation. Unlike a policy change, such an operation never runs
+/// unconfirmed: the user types a value from its preview, or passes `--yes`.
+pub(crate) struct TypedConfirmation(ReadLine);
+
+impl TypedConfirmation {
+    /// Returns `None` with `--yes`. Fails if the operation cannot be run or confirmed.
+    pub fn required<A: Api>(
+        context: &Context<'_, A>,
+        operation: &str,
+    ) -> Result<Option<Self>, CliError> {
+        context.writable()?;
+        if context.common.yes {
+            return Ok(None);
+        }
+        let read_line = context.terminal.ok_or_else(|| {
+            CliError::Usage(format!(
+                "{operation} requires confirmation, but no terminal is available: pass --yes, or \
+                 --dry-run to preview it"
+            ))
+        })?;
+        Ok(Some(Self(read_line)))
+    }
+
+    /// Shows the preview, asks the user to type `what`, and fails unless the answer is `expected`.
+    pub fn ask(
+        self,
+        preview: &[String],
+        what: &str,
+        expected: &str,
+        out: &mut Out<'_>,
+    ) -> Result<(), CliError> {
+        preview.iter().try_for_each(|line| out.note(line))?;
+        out.note(&format!("Type {what} to confirm, or anything else to cancel:"))?;
+        if (self.0)()?.trim() != expected {
+            return Err(CliError::Local("cancelled: nothing was changed".to_owned()));
+        }
+        Ok(())
+    }
+}
+
 /// Whether a user can be prompted.
 pub(crate) fn is_interactive<A>(context: &Context<'_, A>) -> bool {
     prompt_reader(context).is_some()

@@ -4,6 +4,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::query::List;
 use bailiwick_rpc::api::{MemberChange, encode_command};
+use futures::TryFutureExt;
 
 use super::action::{Action, Change, Download, Follow, Plan};
 use super::args::{Cli, ClusterVerb, Lint, ProposalVerb, Question, Subcommand, Verb};
@@ -17,7 +18,7 @@ use super::exit::CliError;
 use super::secret::NewSecret;
 use super::{
     allocate, audit, check, cluster, compare, credential, denies, files, holders, jobs, lint,
-    matrix, policy_tests, proposals, read, suggest, suspend, usage, who_can, whoami,
+    matrix, members, policy_tests, proposals, read, suggest, suspend, usage, who_can, whoami,
 };
 use crate::api::{Api, CallError};
 
@@ -134,18 +135,21 @@ fn cluster_action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ClusterVerb
     match verb {
         ClusterVerb::Status { hashes } => Action::query(cluster::status(context, *hashes)),
         ClusterVerb::Backup(args) => Action::Download(Download::Backup(args)),
-        ClusterVerb::Add { id, peer, client, sure } => Action::Membership(
-            MemberChange::Add { id: *id, peer: peer.clone(), client: client.clone() },
-            *sure,
-        ),
+        ClusterVerb::Add { id, peer, client, sure } => {
+            let change = members::add(context, id, peer.as_deref(), client.as_deref());
+            Action::Membership(Box::pin(change), *sure)
+        }
         ClusterVerb::Promote { id, sure } => {
-            Action::Membership(MemberChange::Promote { id: *id }, *sure)
+            let change = members::node_id(context, id).map_ok(|id| MemberChange::Promote { id });
+            Action::Membership(Box::pin(change), *sure)
         }
         ClusterVerb::Remove { id, sure } => {
-            Action::Membership(MemberChange::Remove { id: *id }, *sure)
+            let change = members::node_id(context, id).map_ok(|id| MemberChange::Remove { id });
+            Action::Membership(Box::pin(change), *sure)
         }
+        ClusterVerb::Replace(args) => Action::Replace(args),
         ClusterVerb::Transfer { to, sure } => {
-            Action::Membership(MemberChange::Transfer { to: *to }, *sure)
+            Action::Membership(Box::pin(members::transfer(context, to.as_ref())), *sure)
         }
         ClusterVerb::Upgrade { sure } => Action::Upgrade(*sure),
     }

@@ -2,9 +2,10 @@
 //! Repeating a change is not an error, so that a script can retry.
 
 use bailiwick_admin::results::cluster::MembershipOutcome;
-use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeRequest};
+use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeRequest, MemberRef};
 
 use super::args::Sure;
+use super::confirm::TypedConfirmation;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
@@ -24,23 +25,11 @@ pub(crate) async fn change<A: Api>(
     if sure.dry_run {
         return send(context, request).await;
     }
-    context.writable()?;
-    if !context.common.yes {
-        let Some(read_line) = context.terminal else {
-            return Err(CliError::Usage(
-                "membership changes require confirmation, but no terminal is available: pass \
-                 --yes, or --dry-run to preview the change"
-                    .to_owned(),
-            ));
-        };
+    if let Some(confirmation) = TypedConfirmation::required(context, "a membership change")? {
         let outcome = send(context, request.clone()).await?;
         let Some(preview) = outcome.reply() else { return Ok(outcome) };
         if preview.changed {
-            preview.lines.iter().try_for_each(|line| out.note(line))?;
-            out.note("Type the node ID to confirm, or anything else to cancel:")?;
-            if read_line()?.trim() != preview.node.to_string() {
-                return Err(CliError::Local("cancelled: nothing was changed".to_owned()));
-            }
+            confirmation.ask(&preview.lines, "the node ID", &preview.node.to_string(), out)?;
             // The cluster must not pick another node than the one that was confirmed.
             if let MemberChange::Transfer { to } = &mut request.change {
                 *to = Some(preview.node);
@@ -48,6 +37,63 @@ pub(crate) async fn change<A: Api>(
         }
     }
     send(context, MemberChangeRequest { dry_run: false, ..request }).await
+}
+
+/// The change that adds a member. A name gets its addresses from `initial_members`.
+pub(super) async fn add<A: Api>(
+    context: &Context<'_, A>,
+    member: &MemberRef,
+    peer: Option<&str>,
+    client: Option<&str>,
+) -> Result<MemberChange, CliError> {
+    match (member, peer, client) {
+        (MemberRef::Id(id), Some(peer), Some(client)) => {
+            Ok(MemberChange::Add { id: *id, peer: peer.to_owned(), client: client.to_owned() })
+        }
+        (MemberRef::Id(id), ..) => Err(CliError::Usage(format!(
+            "adding node {id} requires --peer HOST:PORT and --client HOST:PORT"
+        ))),
+        (MemberRef::Name(name), None, None) => {
+            let found = context.api.member(member.clone()).await?;
+            if let Some(id) = found.id.filter(|id| found.members.voters.contains(id)) {
+                let message = format!(
+                    "`{name}` is already a voter, as node {id}: if it has lost its data, run \
+                     `bailiwick cluster replace {name}`"
+                );
+                return Err(CallError::new(ApiError::NODE_KNOWN, message).into());
+            }
+            let id = found.id.unwrap_or(found.unused_id);
+            Ok(MemberChange::Add { id, peer: found.peer, client: found.client })
+        }
+        (MemberRef::Name(_), ..) => Err(CliError::Usage(
+            "--peer and --client require a numeric node ID: a named member has its addresses in \
+             `initial_members`"
+                .to_owned(),
+        )),
+    }
+}
+
+/// The change that transfers leadership.
+pub(super) async fn transfer<A: Api>(
+    context: &Context<'_, A>,
+    to: Option<&MemberRef>,
+) -> Result<MemberChange, CliError> {
+    let Some(member) = to else { return Ok(MemberChange::Transfer { to: None }) };
+    Ok(MemberChange::Transfer { to: Some(node_id(context, member).await?) })
+}
+
+/// A member's current node ID. Only a name needs a lookup, which older nodes do not offer.
+pub(super) async fn node_id<A: Api>(
+    context: &Context<'_, A>,
+    member: &MemberRef,
+) -> Result<u64, CliError> {
+    if let MemberRef::Id(id) = member {
+        return Ok(*id);
+    }
+    context.api.member(member.clone()).await?.id.ok_or_else(|| {
+        let message = format!("`{member}` is not a member: it was removed, or has not been added");
+        CallError::new(ApiError::NODE_UNKNOWN, message).into()
+    })
 }
 
 async fn send<A: Api>(

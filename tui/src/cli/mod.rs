@@ -44,6 +44,7 @@ mod policy_tests;
 mod proposals;
 mod proposing;
 mod read;
+mod replace;
 mod secret;
 mod suggest;
 mod suspend;

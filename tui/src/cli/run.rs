@@ -9,8 +9,8 @@ use super::out::Out;
 use super::retry_key::retry_key;
 use super::write::{self, WriteOptions};
 use super::{
-    as_of, audit, backup, denies, dispatch, export, files, import, members, proposals, secret,
-    versions, watch,
+    as_of, audit, backup, denies, dispatch, export, files, import, members, proposals, replace,
+    secret, versions, watch,
 };
 use crate::api::Api;
 
@@ -40,7 +40,11 @@ pub(crate) async fn subcommand<A: Api>(
             out.report(&result)
         }
         Action::Membership(change, sure) => {
-            let outcome = members::change(context, change, sure, out).await?;
+            let outcome = members::change(context, change.await?, sure, out).await?;
+            out.report(&outcome)
+        }
+        Action::Replace(args) => {
+            let outcome = replace::replace(context, args, args.sure.dry_run, out).await?;
             out.report(&outcome)
         }
         Action::Upgrade(sure) => {
@@ -73,7 +77,12 @@ pub(crate) async fn preview<A: Api>(
             out.report(&result)
         }
         Action::Membership(change, _) => {
-            let outcome = members::change(context, change, Sure { dry_run: true }, out).await?;
+            let outcome =
+                members::change(context, change.await?, Sure { dry_run: true }, out).await?;
+            out.report(&outcome)
+        }
+        Action::Replace(args) => {
+            let outcome = replace::replace(context, args, true, out).await?;
             out.report(&outcome)
         }
         Action::Upgrade(_) => {

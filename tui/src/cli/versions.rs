@@ -7,6 +7,7 @@ use bailiwick_rpc::api::{
 };
 
 use super::args::Sure;
+use super::confirm::TypedConfirmation;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::out::Out;
@@ -98,24 +99,13 @@ pub(crate) async fn upgrade<A: Api>(
     if sure.dry_run {
         return send(context, request).await;
     }
-    context.writable()?;
-    if !context.common.yes {
-        let Some(read_line) = context.terminal else {
-            return Err(CliError::Usage(
-                "an upgrade requires confirmation, but no terminal is available: pass --yes, or \
-                 --dry-run to preview it"
-                    .to_owned(),
-            ));
-        };
+    if let Some(confirmation) = TypedConfirmation::required(context, "an upgrade")? {
         let preview = match send(context, request.clone()).await? {
             UpgradeOutcome::DryRun(preview) => preview,
             nothing_to_confirm => return Ok(nothing_to_confirm),
         };
-        preview_lines(&preview).iter().try_for_each(|line| out.note(line))?;
-        out.note(&format!("Type {} to confirm, or anything else to cancel:", preview.to))?;
-        if read_line()?.trim() != preview.to.to_string() {
-            return Err(CliError::Local("cancelled: nothing was changed".to_owned()));
-        }
+        let version = preview.to.to_string();
+        confirmation.ask(&preview_lines(&preview), &version, &version, out)?;
         request.up_to = Some(preview.to);
     }
     send(context, UpgradeRequest { dry_run: false, ..request }).await

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use bailiwick_policy::credential::CertificateName;
 use bailiwick_policy::ids::Revision;
-use bailiwick_rpc::api::Receipt;
+use bailiwick_rpc::api::{MemberRef, Receipt};
 use clap::{Args, Subcommand};
 
 use super::Listing;
-use crate::parse::{parse_lifetime, parse_start};
+use crate::parse::{parse_duration, parse_lifetime, parse_start};
 
 /// Arguments of `allocate`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
@@ -208,18 +208,20 @@ pub enum ClusterVerb {
     Backup(BackupArgs),
     /// Add a running, empty node as a learner, which replicates the log and serves checks but does
     /// not vote
-    #[command(
-        after_help = "Example:\n  bailiwick --dev cluster add 4 --peer 10.0.0.4:7400 --client 10.0.0.4:7410 --dry-run"
-    )]
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev cluster add 4 --peer 10.0.0.4:7400 --client 10.0.0.4:7410 --dry-run
+  bailiwick --dev cluster add bailiwick-3 --dry-run")]
     Add {
-        /// Node ID; must never have been used in this cluster
-        id: u64,
-        /// Address at which other nodes reach the node
+        /// Name in `initial_members`, or a node ID that has never been used in this cluster
+        #[arg(value_name = "MEMBER")]
+        id: MemberRef,
+        /// Address at which other nodes reach the node; required with a node ID
         #[arg(long, value_name = "HOST:PORT")]
-        peer: String,
-        /// Address at which clients reach the node
+        peer: Option<String>,
+        /// Address at which clients reach the node; required with a node ID
         #[arg(long, value_name = "HOST:PORT")]
-        client: String,
+        client: Option<String>,
         /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
@@ -227,8 +229,9 @@ pub enum ClusterVerb {
     /// Promote a learner to voter once it has caught up
     #[command(after_help = "Example:\n  bailiwick --dev cluster promote 4 --dry-run")]
     Promote {
-        /// Node ID
-        id: u64,
+        /// Member name or node ID
+        #[arg(value_name = "MEMBER")]
+        id: MemberRef,
         /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
@@ -236,18 +239,26 @@ pub enum ClusterVerb {
     /// Remove a node permanently; its ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev cluster remove 3 --reason 'disk failed'")]
     Remove {
-        /// Node ID
-        id: u64,
+        /// Member name or node ID
+        #[arg(value_name = "MEMBER")]
+        id: MemberRef,
         /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
     },
+    /// Replace a member that has lost its data: remove its node ID, add a new ID at the same
+    /// addresses, and promote it once it has caught up; repeat the command if it is interrupted
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev cluster replace bailiwick-1 --dry-run
+  bailiwick --dev cluster replace bailiwick-1 --reason 'volume lost'")]
+    Replace(Replace),
     /// Transfer leadership to another voter; changes pause briefly, but checks do not
     #[command(after_help = "Example:\n  bailiwick --dev cluster transfer --to 2 --yes")]
     Transfer {
-        /// Node ID of the new leader [default: the most up-to-date voter]
-        #[arg(long, value_name = "ID")]
-        to: Option<u64>,
+        /// Member name or node ID of the new leader [default: the most up-to-date voter]
+        #[arg(long, value_name = "MEMBER")]
+        to: Option<MemberRef>,
         /// The dry run flag.
         #[command(flatten)]
         sure: Sure,
@@ -264,6 +275,19 @@ Examples:
         #[command(flatten)]
         sure: Sure,
     },
+}
+
+/// Arguments of `cluster replace`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct Replace {
+    /// Member name or node ID
+    pub member: MemberRef,
+    /// How long to wait for the new node to catch up
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = parse_duration)]
+    pub wait: Duration,
+    /// The dry run flag.
+    #[command(flatten)]
+    pub sure: Sure,
 }
 
 /// The dry run flag of membership changes and upgrades.

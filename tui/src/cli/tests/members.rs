@@ -100,3 +100,64 @@ fn a_refusal_has_its_code_and_what_is_not_known_its_own_exit() {
     let unknown = bailiwick(&fake, "cluster remove 2 --yes");
     assert_eq!((unknown.exit, unknown.stderr.as_str()), (Exit::Unknown, "outcome unknown: why\n"));
 }
+
+fn made(fake: &Fake) -> Vec<MemberChange> {
+    asked(fake).into_iter().filter(|(_, dry_run)| !dry_run).map(|(change, _)| change).collect()
+}
+
+fn without_node_2() -> Fake {
+    let fake = Fake::empty();
+    fake.dead.borrow_mut().extend([2]);
+    fake
+}
+
+#[test]
+fn a_replacement_makes_the_same_changes_wherever_it_was_interrupted() {
+    let steps = ["cluster remove pod-2 --yes", "cluster add pod-2 --yes"];
+    for interrupted_after in 0..=steps.len() {
+        let fake = without_node_2();
+        for step in &steps[..interrupted_after] {
+            assert_eq!(bailiwick(&fake, step).exit, Exit::Done, "{step}");
+        }
+        let seen = bailiwick(&fake, "cluster replace pod-2 --yes");
+        assert_eq!(
+            (seen.exit, seen.stdout.as_str()),
+            (Exit::Done, "`pod-2` is now a voter with node ID 4\nmembers: voters 1, 3, 4\n")
+        );
+        let again = bailiwick(&fake, "cluster replace pod-2 --yes --json");
+        assert_eq!((again.exit, again.field("code").as_str()), (Exit::Failed, "node_running"));
+        let add = MemberChange::Add { id: 4, peer: "h2:7400".into(), client: "h2:7410".into() };
+        assert_eq!(
+            made(&fake),
+            [MemberChange::Remove { id: 2 }, add, MemberChange::Promote { id: 4 }]
+        );
+    }
+}
+
+#[test]
+fn a_replacement_is_previewed_and_confirmed() {
+    let fake = without_node_2();
+    for line in ["cluster replace pod-2 --dry-run", "preview cluster replace 2"] {
+        let seen = bailiwick(&fake, line);
+        assert!(seen.stdout.contains("if its data is intact, start it instead"), "{seen:?}");
+        assert!(seen.stdout.ends_with("voters 1, 3, 4\nnothing was changed\n"), "{seen:?}");
+    }
+    assert_eq!(bailiwick(&fake, "cluster replace pod-2").exit, Exit::Usage);
+    assert_eq!(bailiwick(&fake, "--read-only cluster replace pod-2 --yes").exit, Exit::Failed);
+    let wrong = bailiwick_typing(&fake, "cluster replace pod-2", || Ok("pod-1\n".to_owned()));
+    assert_eq!((wrong.exit, made(&fake)), (Exit::Failed, Vec::new()));
+    let right = bailiwick_typing(&fake, "cluster replace pod-2", || Ok("pod-2\n".to_owned()));
+    assert_eq!((right.exit, made(&fake).len()), (Exit::Done, 3), "{right:?}");
+}
+
+#[test]
+fn addresses_go_with_an_id_and_not_with_a_name() {
+    let fake = Fake::empty();
+    for arguments in ["4", "4 --peer h4:7400", "pod-4 --peer h4:7400 --client h4:7410"] {
+        let seen = bailiwick(&fake, &format!("cluster add {arguments} --yes"));
+        assert!(seen.exit == Exit::Usage && seen.stderr.contains("--peer"), "{seen:?}");
+    }
+    let voter = bailiwick(&fake, "cluster add pod-1 --yes");
+    assert!(voter.stderr.contains("cluster replace pod-1"), "{voter:?}");
+    assert_eq!(asked(&fake), []);
+}

@@ -5,7 +5,7 @@ mod node;
 
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_rpc::api::{
-    At, Build, ClusterStatus, ClusterVersion, NodeStatus, OverviewPart, OverviewRequest,
+    At, Build, ClusterStatus, ClusterVersion, MemberRef, NodeStatus, OverviewPart, OverviewRequest,
     VersionReport,
 };
 
@@ -168,9 +168,9 @@ fn add_node(model: &mut Model) {
     let lines = [("id", ""), ("--peer", ""), ("--client", "")];
     let build = |[id, peer, client]: [FormEntry; 3]| {
         Ok(Subcommand::Cluster(ClusterVerb::Add {
-            id: id.parse_required(str::parse)?,
-            peer: peer.required()?,
-            client: client.required()?,
+            id: MemberRef::Id(id.parse_required(str::parse)?),
+            peer: Some(peer.required()?),
+            client: Some(client.required()?),
             sure: Sure::default(),
         }))
     };
@@ -178,9 +178,10 @@ fn add_node(model: &mut Model) {
 }
 
 /// Previews a membership change for the node under the cursor.
-fn ask(model: &mut Model, words: &[&str], verb: fn(u64, Sure) -> ClusterVerb) {
+fn ask(model: &mut Model, words: &[&str], verb: fn(MemberRef, Sure) -> ClusterVerb) {
     let Some(id) = current(model).map(|node| node.id) else { return };
-    let mut command = Invocation::shown_as(Subcommand::Cluster(verb(id, Sure::default())), words);
+    let verb = verb(MemberRef::Id(id), Sure::default());
+    let mut command = Invocation::shown_as(Subcommand::Cluster(verb), words);
     command.words.push(id.to_string());
     command_line::ask(model, command, None, None);
 }
