@@ -3,6 +3,7 @@
 //! replaced by a snapshot, so other nodes only ever receive the new membership.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bailiwick_policy::command::{Actor, Command, Envelope};
 
@@ -108,7 +109,11 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
                 .into(),
         );
     }
-    replace_log(opened).await
+    replace_log(opened).await?;
+    // Another restore within the same second would get the same incarnation, and the same receipts.
+    let rest_of_second = (incarnation + 1).saturating_mul(1_000).saturating_sub(wall_clock().0);
+    tokio::time::sleep(Duration::from_millis(rest_of_second.min(1_000))).await;
+    Ok(())
 }
 
 /// The state after the last entry of the log. The entries are applied to a copy, because they become
