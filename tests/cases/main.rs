@@ -8,6 +8,8 @@ mod support;
 
 mod abilities;
 mod apart;
+mod audit_feed;
+mod backup_jobs;
 mod backups;
 mod catch_up;
 mod certificates;
