@@ -35,6 +35,7 @@ mod majority_stopped;
 mod manual;
 mod moments;
 mod monitoring;
+mod named_members;
 mod namespaces;
 mod owners;
 mod ownership;

@@ -10,4 +10,5 @@ mod load;
 mod peers;
 mod renewal;
 mod rude;
+mod shared;
 mod toy;
