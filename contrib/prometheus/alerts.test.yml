@@ -273,15 +273,13 @@ tests:
               summary: The history of n2 differs from that of other nodes
               runbook: docs/operations/failures.md#a-node-has-diverged
 
-  - name: one backup is taken, from a node that is then lost
+  - name: only one backup is taken, and one node misses it
     interval: 5m
     input_series:
-      - series: 'bailiwick_build_info{job="bailiwick", instance="n1"}'
-        values: 1x340
       - series: 'bailiwick_backup_last_success_timestamp_seconds{job="bailiwick", instance="n1"}'
         values: 0x340
       - series: 'bailiwick_backup_last_success_timestamp_seconds{job="bailiwick", instance="n2"}'
-        values: 0x17 5400x6
+        values: 0x17 5400x322
     alert_rule_test:
       - alertname: BailiwickBackupMissing
         eval_time: 1h
@@ -356,7 +354,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: bailiwick }
             exp_annotations:
-              summary: A certificate credential of bailiwick expires within 3 days, or has expired
+              summary: A certificate credential of bailiwick has less than 3 days left
               runbook: docs/operations/credentials.md#expiry
 
   - name: occasional failures to authenticate, and then constant ones
@@ -381,7 +379,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: bailiwick, listener: client, reason: invalid_token }
             exp_annotations:
-              summary: Clients of bailiwick repeatedly fail to authenticate (invalid_token)
+              summary: Clients of bailiwick fail to authenticate (invalid_token)
               runbook: docs/operations/monitoring.md#failed-authentication
 
   - name: the share of errors grows from 0.5% to 5%

@@ -136,21 +136,17 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow"
           runbook: docs/operations/failures.md#a-disk-is-slow-or-hangs
 
-      # Only the node that served a backup reports it. The range outlasts the loss of that node.
       - alert: BailiwickBackupTooOld
         expr: |
-          time() - max by (job) (
-            max_over_time(bailiwick_backup_last_success_timestamp_seconds[7d]) > 0
-          ) > 26 * 3600
+          time() - max by (job) (bailiwick_backup_last_success_timestamp_seconds > 0)
+          > 26 * 3600
         labels: { severity: warning }
         annotations:
           summary: "The last backup of {{ $labels.job }} is more than 26 hours old"
           runbook: docs/operations/backup.md#take-a-backup
 
       - alert: BailiwickBackupMissing
-        expr: |
-          count by (job) (bailiwick_build_info)
-          unless on (job) max_over_time(bailiwick_backup_last_success_timestamp_seconds[7d]) > 0
+        expr: max by (job) (bailiwick_backup_last_success_timestamp_seconds) == 0
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -195,7 +191,7 @@ groups:
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "A certificate credential of {{ $labels.job }} expires within 3 days, or has expired"
+          summary: "A certificate credential of {{ $labels.job }} has less than 3 days left"
           runbook: docs/operations/credentials.md#expiry
 
       - alert: BailiwickAuthenticationFailures
@@ -206,7 +202,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Clients of {{ $labels.job }} repeatedly fail to authenticate ({{ $labels.reason }})"
+          summary: "Clients of {{ $labels.job }} fail to authenticate ({{ $labels.reason }})"
           runbook: docs/operations/monitoring.md#failed-authentication
 
   - name: bailiwick-requests
