@@ -1019,8 +1019,9 @@ impl Api for Fake {
     /// Member `pod-N` starts as node N, and is replaced by whichever node is added at `hN:7400`.
     async fn member(&self, member: MemberRef) -> Result<MemberDetails, CallError> {
         self.answers().await?;
-        let name = member.to_string();
-        let first: u64 = name.trim_start_matches("pod-").parse().expect("a listed member");
+        let text = member.to_string();
+        let number = text.trim_end_matches(":7400").trim_start_matches(|c: char| !c.is_numeric());
+        let first: u64 = number.parse().expect("a listed member");
         let (peer, client) = (format!("h{first}:7400"), format!("h{first}:7410"));
         let mut members = MemberSets { voters: vec![1, 2, 3], learners: Vec::new() };
         let (mut id, mut highest) = (first, 3);

@@ -36,11 +36,12 @@ pub(super) async fn resolve(
     // A mistake here must show before this node takes part in forming a cluster.
     recovery::fingerprint_of(&config.first_operator)?;
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, NO_ID)?);
-    let node = WaitingNode::new(name);
+    let (initial_id, member) = config.own_member().ok_or_else(|| config.unknown_name(name))?;
+    let node = WaitingNode::new(initial_id, member);
     signals.listen()?;
     let serving = select_all(tasks(config, &tls, &node).await?);
     tokio::select! {
-        id = node.wait_for_id(config, tls.peers()) => id.map(Some),
+        id = node.wait_for_id(config, tls.peers()) => Ok(Some(id)),
         _ = signals.received() => Ok(None),
         _ = serving => Err("a listener has stopped".into()),
     }

@@ -60,13 +60,17 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
 
     story.phase("the list grows, and the new position is a retired ID");
     pods.list(4);
+    pods.pod(3).process.start();
+    pods.waits(3, "run `bailiwick cluster add pod-3 ").await;
+    let log = pods.pod(3).process.log_text();
+    let logged = log.split('`').find_map(|span| span.strip_prefix("bailiwick cluster add "));
+    pods.succeed(&format!("cluster add {} --yes", logged.expect("a command"))).await;
+    pods.ready(3).await;
     for index in 0..3 {
         assert!(pods.pod(index).process.stop(BOUND).success());
     }
-    pods.pod(3).process.start();
     pods.start(&[0, 1, 2]).await;
-    pods.waits(3, "run `bailiwick cluster add pod-3`").await;
-    for verb in ["add", "promote", "transfer --to"] {
+    for verb in ["promote", "transfer --to"] {
         pods.succeed(&format!("cluster {verb} pod-3 --yes")).await;
     }
     pods.verify(&[("pod-1", 2), ("pod-0", 6), ("pod-2", 7), ("pod-3", 8)]).await;

@@ -2,7 +2,7 @@
 //! Repeating a change is not an error, so that a script can retry.
 
 use bailiwick_admin::results::cluster::MembershipOutcome;
-use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeRequest, MemberRef};
+use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeRequest, MemberDetails, MemberRef};
 
 use super::args::Sure;
 use super::confirm::TypedConfirmation;
@@ -39,38 +39,45 @@ pub(crate) async fn change<A: Api>(
     send(context, MemberChangeRequest { dry_run: false, ..request }).await
 }
 
-/// The change that adds a member. A name gets its addresses from `initial_members`.
+/// The change that adds a member. A name gets an unused ID, and by default the addresses in
+/// `initial_members`.
 pub(super) async fn add<A: Api>(
     context: &Context<'_, A>,
     member: &MemberRef,
     peer: Option<&str>,
     client: Option<&str>,
 ) -> Result<MemberChange, CliError> {
-    match (member, peer, client) {
+    let found = match (member, peer, client) {
         (MemberRef::Id(id), Some(peer), Some(client)) => {
-            Ok(MemberChange::Add { id: *id, peer: peer.to_owned(), client: client.to_owned() })
+            let (peer, client) = (peer.to_owned(), client.to_owned());
+            return Ok(MemberChange::Add { id: *id, peer, client });
         }
-        (MemberRef::Id(id), ..) => Err(CliError::Usage(format!(
-            "adding node {id} requires --peer HOST:PORT and --client HOST:PORT"
-        ))),
-        (MemberRef::Name(name), None, None) => {
-            let found = context.api.member(member.clone()).await?;
-            if let Some(id) = found.id.filter(|id| found.members.voters.contains(id)) {
-                let message = format!(
-                    "`{name}` is already a voter, as node {id}: if it has lost its data, run \
-                     `bailiwick cluster replace {name}`"
-                );
-                return Err(CallError::new(ApiError::NODE_KNOWN, message).into());
-            }
-            let id = found.id.unwrap_or(found.unused_id);
-            Ok(MemberChange::Add { id, peer: found.peer, client: found.client })
+        (MemberRef::Id(_), ..) | (_, Some(_), None) | (_, None, Some(_)) => {
+            return Err(CliError::Usage(
+                "pass both --peer HOST:PORT and --client HOST:PORT, or only a name that the \
+                 nodes have in `initial_members`"
+                    .to_owned(),
+            ));
         }
-        (MemberRef::Name(_), ..) => Err(CliError::Usage(
-            "--peer and --client require a numeric node ID: a named member has its addresses in \
-             `initial_members`"
-                .to_owned(),
-        )),
+        (_, None, None) => context.api.member(member.clone()).await?,
+        (_, Some(peer), Some(client)) => {
+            let found = context.api.member(MemberRef::Peer(peer.to_owned())).await?;
+            MemberDetails { client: client.to_owned(), ..found }
+        }
+    };
+    let MemberDetails { name, id, peer, client, unused_id, members, .. } = found;
+    if let Some(other) = name.filter(|name| *name != member.to_string()) {
+        let message = format!("`initial_members` lists `{other}` at {peer}, not `{member}`");
+        return Err(CallError::new(ApiError::ADDRESS_TAKEN, message).into());
     }
+    if let Some(id) = id.filter(|id| members.voters.contains(id)) {
+        let message = format!(
+            "node {id} is already a voter at {peer}: if it has lost its data, run `bailiwick \
+             cluster replace {member}`"
+        );
+        return Err(CallError::new(ApiError::NODE_KNOWN, message).into());
+    }
+    Ok(MemberChange::Add { id: id.unwrap_or(unused_id), peer, client })
 }
 
 /// The change that transfers leadership.

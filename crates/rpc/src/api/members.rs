@@ -209,6 +209,8 @@ pub enum MemberRef {
     Id(u64),
     /// By its name in `initial_members`.
     Name(String),
+    /// By its peer address, which need not be listed or have a member.
+    Peer(String),
 }
 
 impl From<&str> for MemberRef {
@@ -222,12 +224,12 @@ impl std::fmt::Display for MemberRef {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Id(id) => id.fmt(f),
-            Self::Name(name) => name.fmt(f),
+            Self::Name(text) | Self::Peer(text) => text.fmt(f),
         }
     }
 }
 
-/// A member, or an entry of `initial_members` that currently has no member.
+/// A member, or a peer address that currently has no member.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct MemberDetails {
@@ -237,7 +239,7 @@ pub struct MemberDetails {
     pub id: Option<u64>,
     /// The address for other nodes.
     pub peer: String,
-    /// The address for clients.
+    /// The address for clients. Empty if the peer address is unknown to the cluster.
     pub client: String,
     /// Why the member does not respond, unless it does.
     pub error: Option<String>,

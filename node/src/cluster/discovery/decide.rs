@@ -7,6 +7,7 @@ use bailiwick_rpc::api::Member;
 use bailiwick_rpc::discovery::NodeDescription;
 
 use crate::cluster::membership::Role;
+use crate::config::InitialMember;
 
 /// What another entry of `initial_members` has answered.
 pub(super) struct Answer {
@@ -91,8 +92,10 @@ fn is_voter(member: &Member) -> bool {
 }
 
 impl Obstacle {
-    /// What is wrong with the member `name`, and what to do.
-    pub fn message(&self, name: &str) -> String {
+    /// What is wrong with a member, and what to do.
+    pub fn message(&self, member: &InitialMember) -> String {
+        let (name, InitialMember { peer, client, .. }) =
+            (member.name.as_deref().unwrap_or_default(), member);
         let replace = format!("`bailiwick cluster replace {name}`");
         match self {
             Self::Unreachable(errors) => format!(
@@ -108,9 +111,10 @@ impl Obstacle {
                  has a leader. If most members have lost their data, restore a backup, or run \
                  `bailiwick-node force-new-cluster` on a member that has data"
             ),
+            // The other nodes know a new member's addresses only once they have been restarted.
             Self::NotMember => format!(
-                "`{name}` is not a member of the cluster: run `bailiwick cluster add {name}`, or \
-                 {replace} to finish a replacement"
+                "`{name}` is not a member of the cluster: run `bailiwick cluster add {name} --peer \
+                 {peer} --client {client}`, or {replace} to finish a replacement"
             ),
             Self::NoLeader => {
                 format!("member `{name}` has been added, and joins once the cluster has a leader")

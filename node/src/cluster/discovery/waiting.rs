@@ -17,8 +17,7 @@ use tracing::{error, info, warn};
 
 use super::decide::{Obstacle, decide};
 use super::{ASK_INTERVAL, ask_listed};
-use crate::config::Config;
-use crate::error::BoxError;
+use crate::config::{Config, InitialMember};
 
 /// How often an unchanged obstacle is logged again.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
@@ -26,46 +25,46 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 /// The state of a waiting node, and the handler of its peer listener. Clones share the state.
 #[derive(Clone)]
 pub(crate) struct WaitingNode {
-    name: Arc<str>,
+    initial_id: u64,
+    member: Arc<InitialMember>,
     obstacle: Arc<ArcSwap<Option<Obstacle>>>,
 }
 
 impl WaitingNode {
-    pub fn new(name: &str) -> Self {
-        Self { name: name.into(), obstacle: Arc::new(ArcSwap::from_pointee(None)) }
+    pub fn new(initial_id: u64, member: &InitialMember) -> Self {
+        let obstacle = Arc::new(ArcSwap::from_pointee(None));
+        Self { initial_id, member: Arc::new(member.clone()), obstacle }
     }
 
     /// Asks the other members until an ID is safe to take, and returns it.
-    pub async fn wait_for_id(&self, config: &Config, tls: &PeerTls) -> Result<u64, BoxError> {
-        let name = &*self.name;
-        let (initial_id, own) = config.own_member().ok_or_else(|| config.unknown_name(name))?;
+    pub async fn wait_for_id(&self, config: &Config, tls: &PeerTls) -> u64 {
         let mut logged_at = Instant::now();
         loop {
             let answers = ask_listed(config, tls).await;
-            let obstacle = match decide(initial_id, &own.peer, &answers) {
+            let obstacle = match decide(self.initial_id, &self.member.peer, &answers) {
                 Ok(node) => {
-                    info!(name, node, "node ID assigned");
-                    return Ok(node);
+                    info!(node, "node ID assigned");
+                    return node;
                 }
                 Err(obstacle) => obstacle,
             };
             let previous = self.obstacle.swap(Arc::new(Some(obstacle.clone())));
             if (*previous).as_ref() != Some(&obstacle) || logged_at.elapsed() >= REMINDER_INTERVAL {
                 logged_at = Instant::now();
-                log(&obstacle, name);
+                log(&obstacle, &self.member);
             }
             sleep(ASK_INTERVAL).await;
         }
     }
 }
 
-fn log(obstacle: &Obstacle, name: &str) {
-    let message = obstacle.message(name);
+fn log(obstacle: &Obstacle, member: &InitialMember) {
+    let message = obstacle.message(member);
     match obstacle {
-        Obstacle::Lost { .. } | Obstacle::Leftovers => error!(name, "{message}"),
-        Obstacle::WitnessLost => warn!(name, "{message}"),
+        Obstacle::Lost { .. } | Obstacle::Leftovers => error!("{message}"),
+        Obstacle::WitnessLost => warn!("{message}"),
         Obstacle::Unreachable(_) | Obstacle::NotMember | Obstacle::NoLeader => {
-            info!(name, "{message}");
+            info!("{message}");
         }
     }
 }
@@ -83,8 +82,8 @@ impl Handler<PeerIdentity> for WaitingNode {
             return Ok(());
         }
         let message = match &*self.obstacle.load_full() {
-            Some(obstacle) => obstacle.message(&self.name),
-            None => format!("member `{}` has no data, and is starting", self.name),
+            Some(obstacle) => obstacle.message(&self.member),
+            None => "the node has no data, and is starting".to_owned(),
         };
         Err(Refusal::new(RefusalCode::WAITING, message))
     }

@@ -79,6 +79,16 @@ fn find(
                 Err(ApiError::new(ApiError::NODE_UNKNOWN, message))
             }
         },
+        MemberRef::Peer(peer) => {
+            let entry = config.initial_members.iter().find(|entry| entry.peer == *peer);
+            let unlisted = || match state.nodes.iter().find(|(_, node)| node.peer == *peer) {
+                Some((id, node)) => describe(Some(*id), node.clone(), None),
+                None => {
+                    describe(None, PeerNode { peer: peer.clone(), client: String::new() }, None)
+                }
+            };
+            Ok(entry.map_or_else(unlisted, of_entry))
+        }
         MemberRef::Id(id) => match state.nodes.get(id) {
             Some(node) => {
                 Ok(describe(Some(*id), node.clone(), config.listed_member(*id, &node.peer)))

@@ -213,13 +213,13 @@ Examples:
   bailiwick --dev cluster add 4 --peer 10.0.0.4:7400 --client 10.0.0.4:7410 --dry-run
   bailiwick --dev cluster add bailiwick-3 --dry-run")]
     Add {
-        /// Name in `initial_members`, or a node ID that has never been used in this cluster
+        /// Member name, or a node ID that has never been used in this cluster
         #[arg(value_name = "MEMBER")]
         id: MemberRef,
-        /// Address at which other nodes reach the node; required with a node ID
+        /// Address at which other nodes reach the node [default for a name: from `initial_members`]
         #[arg(long, value_name = "HOST:PORT")]
         peer: Option<String>,
-        /// Address at which clients reach the node; required with a node ID
+        /// Address at which clients reach the node [default for a name: from `initial_members`]
         #[arg(long, value_name = "HOST:PORT")]
         client: Option<String>,
         /// The dry run flag.

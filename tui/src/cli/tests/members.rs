@@ -151,12 +151,14 @@ fn a_replacement_is_previewed_and_confirmed() {
 }
 
 #[test]
-fn addresses_go_with_an_id_and_not_with_a_name() {
+fn an_addition_needs_consistent_addresses() {
     let fake = Fake::empty();
-    for arguments in ["4", "4 --peer h4:7400", "pod-4 --peer h4:7400 --client h4:7410"] {
+    for arguments in ["4", "4 --peer h4:7400", "pod-4 --client h4:7410"] {
         let seen = bailiwick(&fake, &format!("cluster add {arguments} --yes"));
         assert!(seen.exit == Exit::Usage && seen.stderr.contains("--peer"), "{seen:?}");
     }
+    let taken = bailiwick(&fake, "cluster add pod-4 --peer h2:7400 --client h4:7410 --yes");
+    assert!(taken.stderr.contains("lists `pod-2` at h2:7400"), "{taken:?}");
     let voter = bailiwick(&fake, "cluster add pod-1 --yes");
     assert!(voter.stderr.contains("cluster replace pod-1"), "{voter:?}");
     assert_eq!(asked(&fake), []);
