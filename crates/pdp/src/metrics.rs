@@ -218,7 +218,7 @@ impl EncodeMetric for LatencyHistogram {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> fmt::Result {
         let bounds = LATENCY_BOUNDS_US.iter().map(|us| Duration::from_micros(*us).as_secs_f64());
         let counts = self.buckets.iter().map(Counter::get);
-        let buckets: Vec<(f64, u64)> = bounds.chain([f64::MAX]).zip(counts).collect();
+        let buckets: Vec<(f64, u64)> = bounds.chain([f64::INFINITY]).zip(counts).collect();
         let count = buckets.iter().map(|(_, count)| count).sum();
         let sum = Duration::from_nanos(self.sum_ns.get()).as_secs_f64();
         encoder.encode_histogram::<NoLabelSet>(sum, count, &buckets, None)
@@ -258,6 +258,8 @@ mod tests {
             .filter_map(|line| line.split(' ').nth(1))
             .collect();
         assert_eq!(counts, [&["1"][..], &["3"; 11], &["4"]].concat(), "{text}");
+        // Without this bucket, Prometheus computes no quantile.
+        assert!(text.contains("check_bucket{le=\"+Inf\"} 4"), "{text}");
         assert!(text.contains("check_count 4") && text.contains("check_sum 2.0000035"), "{text}");
     }
 }
