@@ -88,6 +88,10 @@ async fn run(
     // First of all, because SIGHUP terminates a process that has no handler.
     let hangup = signal(SignalKind::hangup())?;
     let mut signals = StopSignals::default();
+    // The kernel discards an unhandled signal to PID 1, so a container would miss it during recovery.
+    if std::process::id() == 1 {
+        signals.listen()?;
+    }
     let Some(node) = node_id::resolve(&config, &mut signals).await? else { return Ok(()) };
     let config = Arc::new(Config { node, ..config });
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
