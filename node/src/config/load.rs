@@ -35,6 +35,44 @@ impl Config {
         variables: &Variables,
         flags: &Overrides,
     ) -> Result<Self, ConfigError> {
+        Self::resolve_with(file, variables, flags, Self::check)
+    }
+
+    /// Like [`Self::resolve`], and also verifies that the TLS files exist and may be read.
+    pub fn resolve_for_serving(
+        file: Option<&Path>,
+        variables: &Variables,
+        flags: &Overrides,
+    ) -> Result<Self, ConfigError> {
+        Self::resolve_with(file, variables, flags, |config| {
+            config.check()?;
+            config.check_tls_files()
+        })
+    }
+
+    fn check_tls_files(&self) -> Result<(), String> {
+        let files = [
+            ("ca", Some(&self.tls.ca)),
+            ("certificate", Some(&self.tls.certificate)),
+            ("key", Some(&self.tls.key)),
+            ("peer_ca", self.tls.peer_ca.as_ref()),
+            ("peer_certificate", self.tls.peer_certificate.as_ref()),
+            ("peer_key", self.tls.peer_key.as_ref()),
+        ];
+        for (key, path) in files.into_iter().filter_map(|(key, path)| Some((key, path?))) {
+            if let Err(error) = std::fs::File::open(path) {
+                return Err(format!("cannot read `tls.{key}` {path:?}: {error}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn resolve_with(
+        file: Option<&Path>,
+        variables: &Variables,
+        flags: &Overrides,
+        check: fn(&Self) -> Result<(), String>,
+    ) -> Result<Self, ConfigError> {
         let mut sources = Sources { file, ..Sources::default() };
         sources.read_file()?;
         sources.apply(variables, flags)?;
@@ -42,7 +80,7 @@ impl Config {
             serde_path_to_error::deserialize(Value::Table(sources.merged.clone()))
                 .map_err(|error| sources.explain(&error))?;
         config.raft.derive_omitted(sources.merged.get("raft"), config.staleness_bound_ms);
-        config.check().map_err(|reason| {
+        check(&config).map_err(|reason| {
             let keys = reason.split('`').skip(1).step_by(2);
             let paths: Vec<Vec<&str>> = keys.map(|key| key.split('.').collect()).collect();
             ConfigError { place: sources.locate_all(&paths), reason: reason.clone() }

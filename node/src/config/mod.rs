@@ -228,6 +228,26 @@ impl Config {
         Duration::from_millis(self.shutdown_delay_ms.unwrap_or(SHUTDOWN_DELAY_MS))
     }
 
+    fn check_listeners(&self) -> Result<(), String> {
+        let listeners = [
+            ("peer_listen", Some(&self.peer_listen)),
+            ("client_listen", Some(&self.client_listen)),
+            ("web_listen", self.web_listen.as_ref()),
+            ("plain_listen", self.plain_listen.as_ref()),
+        ];
+        let has_port = |address: &str| {
+            address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
+        };
+        for (key, address) in listeners {
+            if let Some(address) = address.filter(|address| !has_port(address)) {
+                return Err(format!(
+                    "invalid `{key}` {address:?}: expected HOST:PORT, such as 0.0.0.0:7400"
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Validates the settings. A message names the keys involved in backticks, such as `tls.ca`,
     /// and the loader adds where they were set.
     fn check(&self) -> Result<(), String> {
@@ -238,6 +258,7 @@ impl Config {
                 self.cluster
             ));
         }
+        self.check_listeners()?;
         let supported = VersionRange::SUPPORTED;
         if let Some(version) = self.initial_version
             && !supported.contains(ClusterVersion(version))

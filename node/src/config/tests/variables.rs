@@ -164,6 +164,7 @@ fn an_error_names_its_variable() {
         ("BAILIWICK_RAFT_HEARTBEAT_MS", "1s", "expected an integer"),
         ("BAILIWICK_RAFT_HEARTBEAT_MS", "-1", "`raft.heartbeat_ms`: invalid value"),
         ("BAILIWICK_RAFT_HEARTBEAT_MS", "0", "must be greater than 0"),
+        ("BAILIWICK_PLAIN_LISTEN", "7430", "expected HOST:PORT"),
         ("BAILIWICK_CLUSTER", "", "the value is empty"),
         ("BAILIWICK_TLS_KEY", pem, "mount it as a file"),
         ("BAILIWICK_INITIAL_MEMBERS", "a.example", "expected NAME=HOST"),
@@ -176,6 +177,15 @@ fn an_error_names_its_variable() {
         assert!(error.contains(&format!("environment variable `{name}`")), "{error}");
         assert!(error.contains(expected) && !error.contains("secret"), "{error}");
     }
+}
+
+#[test]
+fn a_missing_tls_file_is_traced_to_its_variable() {
+    let present = [("BAILIWICK_TLS_CA", "/dev/null"), ("BAILIWICK_TLS_CERTIFICATE", "/dev/null")];
+    let variables: Variables = COMPLETE.into_iter().chain(present).collect();
+    let error = Config::resolve_for_serving(None, &variables, &Overrides::default()).unwrap_err();
+    let expected = "environment variable `BAILIWICK_TLS_KEY`: cannot read `tls.key` \"node.key\"";
+    assert!(error.to_string().starts_with(expected), "{error}");
 }
 
 #[test]
