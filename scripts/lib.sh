@@ -89,11 +89,16 @@ own_the_target() {
     flock --shared 9
 }
 
-# Provides the build prerequisites: Rust, a C++ compiler, libclang (for bindgen) and RocksDB.
-need_build_tools() {
+# Puts Cargo on the PATH.
+need_cargo() {
     # shellcheck source=/dev/null
     [ -f "$HOME/.cargo/env" ] && . "$HOME/.cargo/env"
     command -v cargo >/dev/null || fail "cargo not found${SUDO_USER:+ for root}: install Rust from https://rustup.rs"
+}
+
+# Provides the build prerequisites: Rust, a C++ compiler, libclang (for bindgen) and RocksDB.
+need_build_tools() {
+    need_cargo
     local missing=() wanted have
     wanted=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
     have=$(rustc --version | cut -d' ' -f2)
@@ -255,6 +260,19 @@ build_release() {
     )
     cp "$cache"/target/debug/bailiwick{,-node} "$cache/partial"
     mv "$cache/partial" "$cache/$commit"
+}
+
+# unprivileged HOME COMMAND…: runs a command as a new user would, with a fresh environment and in the
+# given home directory. Root runs it as `nobody`, and gives that directory to them.
+unprivileged() {
+    local home=$1 drop_root=()
+    shift
+    if [ "$(id -u)" = 0 ]; then
+        chown -R 65534:65534 "$home"
+        drop_root=(setpriv --reuid=65534 --regid=65534 --clear-groups)
+    fi
+    "${drop_root[@]}" env --ignore-environment --chdir="$home" HOME="$home" LANG=C.UTF-8 \
+        PATH="$home/.local/bin:/usr/bin:/bin" "$@" 9>&-
 }
 
 # Succeeds if the process is a bailiwick-node.

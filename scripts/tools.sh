@@ -87,3 +87,25 @@ need_gateways() {
     fi
     export PATH="$folder/envoy/_bin:$folder/bin:$PATH"
 }
+
+# need_commands COMMAND:PACKAGE…: installs the Debian packages of the commands that are missing.
+need_commands() {
+    local missing=() tool
+    for tool in "$@"; do
+        command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
+    done
+    [ ${#missing[@]} = 0 ] || install_packages --no-install-recommends "${missing[@]}"
+}
+
+# Installs what scripts/package needs.
+need_packaging_tools() {
+    need_commands dpkg-shlibdeps:dpkg-dev strip:binutils jq:jq xz:xz-utils
+    [ -d /usr/share/ca-certificates/mozilla ] || install_packages ca-certificates
+}
+
+# Installs the tools with which scripts/test-packages inspects and runs the packages.
+need_package_test_tools() {
+    case ":$PATH:" in *:/usr/sbin:*) ;; *) export PATH="$PATH:/usr/sbin" ;; esac
+    need_commands lintian:lintian systemd-analyze:systemd man:man-db zsh:zsh fish:fish \
+        podman:podman runc:runc newuidmap:uidmap dnsmasq:dnsmasq-base ip:iproute2 curl:curl jq:jq
+}
