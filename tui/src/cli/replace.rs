@@ -48,6 +48,13 @@ pub(crate) async fn replace<A: Api>(
     if let Some(confirmation) = confirmation {
         let typed = args.member.to_string();
         confirmation.ask(&replacement.lines, &typed, &typed, out)?;
+        // The member may have been started while the prompt was waiting.
+        if plan(context, &args.member).await?.old != replacement.old {
+            return Err(CliError::Local(
+                "the member has changed since the preview, so nothing was changed: repeat the command"
+                    .to_owned(),
+            ));
+        }
     }
     let repeat = "repeat the command to continue the replacement";
     match replacement.execute(context, args.wait, out).await {

@@ -151,6 +151,20 @@ fn a_replacement_is_previewed_and_confirmed() {
 }
 
 #[test]
+fn a_member_that_returns_during_the_prompt_is_not_replaced() {
+    thread_local!(static FAKE: Fake = without_node_2());
+    let start_and_confirm = || {
+        FAKE.with(|fake| fake.dead.borrow_mut().clear());
+        Ok("pod-2\n".to_owned())
+    };
+    FAKE.with(|fake| {
+        let seen = bailiwick_typing(fake, "cluster replace pod-2", start_and_confirm);
+        assert_eq!((seen.exit, made(fake)), (Exit::Failed, Vec::new()));
+        assert!(seen.stderr.contains("is running as a voter"), "{seen:?}");
+    });
+}
+
+#[test]
 fn an_addition_needs_consistent_addresses() {
     let fake = Fake::empty();
     for arguments in ["4", "4 --peer h4:7400", "pod-4 --client h4:7410"] {
