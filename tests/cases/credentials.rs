@@ -90,8 +90,15 @@ async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
     change(&cluster, "credential revoke pinned").await;
     assert!(!has_alarm(&cluster).await);
 
-    story.phase("a name survives the renewal, which ends the alarm");
+    story.phase("a name neither revives a revoked certificate nor demotes a registered one");
+    change(&cluster, &format!("{create} revoked --with-certificate {}", file.display())).await;
+    change(&cluster, "credential revoke revoked").await;
+    change(&cluster, "credential create metrics demoted --with-name CN:operator").await;
     change(&cluster, &format!("{create} named --with-name CN:gateway")).await;
+    assert_eq!(gateway_call(&cluster), 403);
+
+    story.phase("a name survives the renewal, which ends the alarm");
+    issue(&ca, directory, 3);
     assert_eq!(gateway_call(&cluster), 200);
     let before = listed_expiry(&cluster, "named");
     assert!(before.as_str() > tomorrow.as_str() && has_alarm(&cluster).await, "{before}");

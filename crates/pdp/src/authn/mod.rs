@@ -154,19 +154,26 @@ pub fn role_forbidden(role: PlatformRole) -> Error {
     Error::Forbidden(format!("this credential can only {}", role.task()))
 }
 
-/// The credentials that an identity matches, valid or not, in order of precedence. Names come before
-/// the fingerprint: only operators bind names, whereas any owner can register a public certificate.
+/// The credentials that an identity matches, valid or not, in order of precedence.
 fn credentials<'a>(
     state: &'a State,
     identity: &'a CallerIdentity,
 ) -> impl Iterator<Item = &'a Arc<Credential>> {
-    let with = |secret: Option<Secret>| {
-        secret.into_iter().filter_map(move |secret| state.credential_with(&secret))
-    };
+    let with = |secret: Secret| state.credential_with(&secret);
+    let by_token = identity.token_hash.map(Secret::TokenHash).and_then(with);
+    let registered =
+        identity.certificate_fingerprint.map(Secret::CertificateFingerprint).and_then(with);
     let names = identity.certificate.iter().flat_map(|certificate| &certificate.names);
-    with(identity.token_hash.map(Secret::TokenHash))
-        .chain(names.filter_map(|name| state.credential_named(name)))
-        .chain(with(identity.certificate_fingerprint.map(Secret::CertificateFingerprint)))
+    let named = names
+        .filter_map(|name| state.credential_named(name))
+        .filter(move |named| !registered.is_some_and(|registered| overrides(registered, named)));
+    by_token.into_iter().chain(named).chain(registered)
+}
+
+/// Whether the registration of a certificate, even a revoked one, excludes a name in it. Certificates
+/// are public, so an owner's registration must not affect a name outside the owner's organisation.
+fn overrides(registered: &Credential, named: &Credential) -> bool {
+    !registered.meta.created_by.starts_with("user:") || registered.kind.org() == named.kind.org()
 }
 
 fn explain_failure(state: &State, identity: &CallerIdentity) -> String {
