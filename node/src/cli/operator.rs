@@ -96,6 +96,12 @@ async fn request_token(config: &Config, options: &Options) -> Result<String, Box
         concat!("bailiwick-node operator ", env!("CARGO_PKG_VERSION")),
     );
     let connected = connect_to_peer(&Tcp, &addr, tls.peers(), Some(node), &hello).await?;
+    // An older node would ignore the lifetime, and create a credential that never expires.
+    if options.lasts.is_some() && connected.hello.versions.is_none() {
+        return Err(
+            "--lasts requires cluster version 2, but the running node is older: omit it".into()
+        );
+    }
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();
     let token = Token::generate();
     let request = OperatorRequest {

@@ -9,6 +9,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, RequestId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, NodeStatus, SubmitReply, SubmitRequest, encode_command};
 use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
 use bytes::Bytes;
@@ -121,6 +122,11 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
     let mut command =
         Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };
     if let Some(lasts_ms) = request.lasts_ms {
+        if view.state.cluster_version < ClusterVersion::V2 {
+            let message =
+                "--lasts requires cluster version 2: omit it, and revoke the credential later";
+            return Err(Error::BadRequest(message.to_owned()));
+        }
         command =
             command.with_expiry(Tick(request.request_id.made_at().0.saturating_add(lasts_ms)));
     }
