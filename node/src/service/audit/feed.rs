@@ -112,7 +112,7 @@ async fn locate(cx: &Context, receipt: &Receipt) -> Result<Start, Error> {
     // This node may only be lagging.
     if is_ahead(&cx.latest()) && is_ahead(&cx.read(&At::Linearizable).await?.view) {
         return Err(invalid(
-            "ahead of this cluster's history, so the cluster was created anew or runs on older \
+            "ahead of this cluster's history, so the cluster was created again or runs on older \
              data: check the profile or --nodes, or start again from the oldest entry",
         ));
     }
