@@ -23,8 +23,8 @@ pub enum DecryptError {
     NoIdentity,
     /// An identity file is missing or invalid.
     #[error(
-        "cannot use the identity file `{}` ({reason}): expected a file that `age-keygen` created",
-        file.display()
+        "cannot use the identity file {} ({reason}): expected a file that `age-keygen` created",
+        crate::shown(file)
     )]
     InvalidIdentity { file: PathBuf, reason: String },
     /// No identity matches a recipient.

@@ -99,3 +99,16 @@ fn an_unusable_recipient_is_located_but_not_quoted() {
     assert!(error(&[], &[comments]).contains("lists no recipient"));
     assert!(error(&[], &[directory.path().join("missing")]).contains("cannot read"));
 }
+
+#[test]
+fn a_private_key_in_place_of_a_path_is_not_shown() {
+    let key = x25519::Identity::generate().to_string().expose_secret().to_owned();
+    let as_path = [PathBuf::from(&key)];
+    let errors = [
+        reader(&b""[..], &as_path).err().unwrap().to_string(),
+        Recipients::load(&[], &as_path).err().unwrap().to_string(),
+    ];
+    for error in errors {
+        assert!(!error.contains(&key) && error.contains("pass the path of a file"), "{error}");
+    }
+}

@@ -149,6 +149,11 @@ fn credential(common: &Common) -> Result<Option<Credential>, CliError> {
 }
 
 pub(super) fn read_token(file: &Path) -> Result<Token, CliError> {
+    if file.to_string_lossy().starts_with("bw_") && !file.exists() {
+        let message = "expected the path of a token file, but got a token: save it in a file, or \
+                       set BAILIWICK_TOKEN";
+        return Err(CliError::Local(message.to_owned()));
+    }
     let text = std::fs::read_to_string(file)
         .map_err(|error| CliError::Local(format!("{}: {error}", file.display())))?;
     Token::parse(&text).map_err(|error| CliError::Local(format!("{}: {error}", file.display())))
@@ -157,6 +162,16 @@ pub(super) fn read_token(file: &Path) -> Result<Token, CliError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_token_in_place_of_its_file_is_not_shown() {
+        let token = Token::generate();
+        let error = read_token(Path::new(token.reveal())).unwrap_err().to_string();
+        assert!(
+            !error.contains(token.reveal()) && error.contains("path of a token file"),
+            "{error}"
+        );
+    }
 
     fn nowhere(_name: &str) -> Option<String> {
         None
