@@ -278,6 +278,9 @@ impl Data {
             Ok::<_, Fault>(Self { opened, usage, folders: Folders::start(&directory, moved)? })
         });
         let mut data = opening.await??;
+        if let Some(own) = data.opened.views.load().membership.membership().get_node(&config.node) {
+            node_id::check_data_owner(config, &own.peer)?;
+        }
         if data.opened.log.has_other_rules()? {
             info!(
                 "the Raft log was written under another rules version: replacing it with a \

@@ -6,7 +6,7 @@ use bailiwick_pdp::http::starting;
 use bailiwick_rpc::discovery::NO_ID;
 use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
-use bailiwick_storage::Identity;
+use bailiwick_storage::{Fault, FaultKind, Identity};
 use futures::FutureExt;
 use futures::future::{BoxFuture, select_all};
 use tokio::signal::unix::{SignalKind, signal};
@@ -47,6 +47,25 @@ pub(super) async fn resolve(
     }
 }
 
+/// Fails if the data belongs to another listed member. Nodes that share a certificate could otherwise
+/// start on each other's volumes. `logged_peer` is this node's address according to its data.
+pub(super) fn check_data_owner(config: &Config, logged_peer: &str) -> Result<(), Fault> {
+    let own = config.name.as_ref().zip(config.own_member());
+    let owner = config.listed_member(config.node, logged_peer);
+    match own.zip(owner) {
+        Some(((name, (_, own)), owner)) if own != owner => Err(Fault::new(
+            FaultKind::Stranger,
+            config.data.display().to_string(),
+            format_args!(
+                "this data directory belongs to node {}, the member at {}, not to `{name}`: start \
+                 each member on its own data directory",
+                config.node, owner.peer
+            ),
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
 /// The tasks of a waiting node. The client listener stays closed, so that clients fail over.
 async fn tasks(
     config: &Config,
@@ -78,4 +97,30 @@ async fn tasks(
         tasks.push(starting::serve(listener, None, NOT_READY).boxed());
     }
     Ok(tasks)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_data_of_another_listed_member_is_refused() {
+        let text = r#"
+            cluster = "dev"
+            name = "a"
+            data = "data"
+            peer_listen = "0.0.0.0:7400"
+            client_listen = "0.0.0.0:7410"
+            first_operator = "operator.pem"
+            initial_members = [
+                { name = "a", peer = "a:7400", client = "a:7410" },
+                { name = "b", peer = "b:7400", client = "b:7410" },
+            ]
+            tls = { ca = "ca.pem", certificate = "node.pem", key = "node.key" }
+        "#;
+        let config = Config { node: 7, ..toml::from_str(text).unwrap() };
+        assert_eq!(check_data_owner(&config, "a:7400"), Ok(()));
+        assert_eq!(check_data_owner(&config, "moved:7400"), Ok(()));
+        assert_eq!(check_data_owner(&config, "b:7400").unwrap_err().kind, FaultKind::Stranger);
+    }
 }
