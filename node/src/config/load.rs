@@ -123,9 +123,6 @@ impl Sources<'_> {
                 (None, None) => continue,
                 (None, Some(value)) => (variable, value),
                 (Some(given), Some(Ok(value))) if *given == value => (variable, Ok(value)),
-                (Some(given), Some(Err(reason))) if given.as_str() == Some("") => {
-                    (variable, Err(reason))
-                }
                 (Some(given), _) => (flag(), Ok(given.clone())),
             };
             let value = value.map_err(|reason| ConfigError { place: place.clone(), reason })?;

@@ -47,7 +47,8 @@ impl<N: Into<OsString>, V: Into<OsString>> FromIterator<(N, V)> for Variables {
     fn from_iter<I: IntoIterator<Item = (N, V)>>(pairs: I) -> Self {
         let own = pairs.into_iter().filter_map(|(name, value)| {
             let name = name.into().into_string().ok().filter(|name| name.starts_with(PREFIX))?;
-            Some((name, value.into()))
+            // Templates often leave a variable empty to mean that it is unset.
+            Some((name, value.into())).filter(|(_, value): &(_, OsString)| !value.is_empty())
         });
         Self(own.collect())
     }
@@ -61,9 +62,6 @@ fn is_service_link(name: &str) -> bool {
 
 fn parse(setting: &Setting, text: &OsStr) -> Result<Value, String> {
     let text = text.to_str().ok_or("the value is not valid UTF-8")?;
-    if text.is_empty() {
-        return Err("the value is empty: set one, or unset the variable".to_owned());
-    }
     // Later errors would quote the value as a path, and so write a private key to the log.
     if text.contains("-----BEGIN ") {
         return Err("the value is PEM data: mount it as a file, and set the path".to_owned());

@@ -42,13 +42,10 @@ impl<'a> Environment<'a> {
             return Ok(all);
         }
         // Guessing between two variables could send a change to the wrong cluster.
-        let mut others = [NODES, CA, TOKEN, TOKEN_FILE, CERTIFICATE].into_iter();
-        match others.find(|name| all.get(name).is_some()) {
-            Some(other) if flags.profile == all.get(PROFILE) => {
-                Err(CliError::Usage(format!("both {PROFILE} and {other} are set: unset one")))
-            }
-            Some(_) | None => Ok(none),
+        if all.get(NODES).is_some() && flags.profile == all.get(PROFILE) {
+            return Err(CliError::Usage(format!("both {PROFILE} and {NODES} are set: unset one")));
         }
+        Ok(none)
     }
 
     /// Returns the flags, with the nodes and the CA from the variables where no flag gives them.
@@ -177,6 +174,10 @@ mod tests {
         assert_eq!(
             connect(&prod, &[(PROFILE, "prod"), (NODES, "a:1")]).unwrap_err(),
             "both BAILIWICK_PROFILE and BAILIWICK_NODES are set: unset one"
+        );
+        assert_eq!(
+            connect(&prod, &[(PROFILE, "prod"), (TOKEN, "x")]).unwrap(),
+            "prod:1 prod-token"
         );
         let one_node = Common { nodes: vec!["c:1".to_owned()], ..Common::default() };
         assert_eq!(connect(&one_node, &CLUSTER).unwrap(), "c:1 secret");

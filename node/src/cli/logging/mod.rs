@@ -39,6 +39,8 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Format {
+    // An empty variable counts as unset.
+    #[value(alias = "")]
     Text,
     Json,
 }

@@ -158,6 +158,13 @@ fn flags_override_variables_which_override_the_file() {
 }
 
 #[test]
+fn an_empty_variable_is_unset() {
+    let empty = [("BAILIWICK_CLUSTER", ""), ("BAILIWICK_NAME", ""), ("BAILIWICK_TLS_PEER_CA", "")];
+    let text = |variables| resolve(Some(GOOD), variables).unwrap().to_toml().unwrap();
+    assert_eq!(text(&empty), text(&[]));
+}
+
+#[test]
 fn an_error_names_its_variable() {
     let pem = "-----BEGIN PRIVATE KEY-----\nsecret";
     for (name, value, expected) in [
@@ -165,7 +172,6 @@ fn an_error_names_its_variable() {
         ("BAILIWICK_RAFT_HEARTBEAT_MS", "-1", "`raft.heartbeat_ms`: invalid value"),
         ("BAILIWICK_RAFT_HEARTBEAT_MS", "0", "must be greater than 0"),
         ("BAILIWICK_PLAIN_LISTEN", "7430", "expected HOST:PORT"),
-        ("BAILIWICK_CLUSTER", "", "the value is empty"),
         ("BAILIWICK_TLS_KEY", pem, "mount it as a file"),
         ("BAILIWICK_INITIAL_MEMBERS", "a.example", "expected NAME=HOST"),
         ("BAILIWICK_INITIAL_MEMBERS", "1=a.example:7400", "expected NAME=HOST"),
