@@ -154,6 +154,12 @@ async fn limited_credentials_do_one_task_and_expire() {
         assert_eq!((backup.code == 0, file.exists()), (role == "backup", role == "backup"));
         let audit = run("audit list --json");
         assert_eq!(audit.stdout.contains("org create"), role == "audit", "{audit}");
+        let export = run(&format!("audit export {}.jsonl", file.display()));
+        assert_eq!(
+            export.code == 0 && !export.stderr.contains("only what"),
+            role == "audit",
+            "{export}"
+        );
         let token = std::fs::read_to_string(token_file(role)).expect("the token");
         let header = format!("Authorization: Bearer {}", token.trim());
         let expected = if role == "metrics" { 200 } else { 403 };

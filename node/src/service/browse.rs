@@ -2,6 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_policy::credential::PlatformRole;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::query::{self, ListQuery};
@@ -24,6 +25,9 @@ pub(super) async fn whoami(cx: Context) -> WhoAmI {
         CredentialKind::Invitation { user, .. } => ("invitation", Some(user), None),
     };
     let credential = view.state.credentials.get(&viewer.credential);
+    // The audit role can read nothing but the audit log, and sees all of that.
+    let sees_all = viewer.kind.role() == Some(PlatformRole::Audit)
+        || viewer.sees_all(&view.state, viewer.org().map_or("", |org| org.as_str()));
     WhoAmI {
         credential: viewer.credential.to_string(),
         label: viewer.label.to_string(),
@@ -33,7 +37,7 @@ pub(super) async fn whoami(cx: Context) -> WhoAmI {
         application: application.map(ToString::to_string),
         until: credential.and_then(|credential| credential.bounds.not_after),
         administers: Some(viewer.administers(&view.state)),
-        sees_all: Some(viewer.sees_all(&view.state, viewer.org().map_or("", |org| org.as_str()))),
+        sees_all: Some(sees_all),
         cluster: cx.service.cluster_name.clone(),
         node: cx.service.node,
         now: Some(now),
