@@ -98,7 +98,7 @@ async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores()
     let before_restores = create_zone(&shell, "b");
     let lines = reached(&cluster, &before_restores).await;
     assert_eq!(lines.len(), start + 3, "{lines:?}");
-    for (line, verb) in lines[start..].iter().zip(["add", "promote"]) {
+    for (line, verb) in lines[start..].iter().zip(["cluster add 4", "cluster promote 4"]) {
         assert!(text(line, "command").contains(verb) && line["reason"] == "ticket 42", "{line}");
     }
     drop(cluster.remove_node(fourth));

@@ -258,7 +258,10 @@ async fn membership_changes_are_in_the_audit_log() {
     let audit = cluster.node(follower).caller.audit(query).await.expect("the audit log");
     let entries = &audit.entries[1..];
     let commands: Vec<&str> = entries.iter().map(|entry| entry.command.as_str()).collect();
-    assert_eq!(commands, [&format!("add node 4 at {peer}"), "promote node 4", "cluster remove"]);
+    assert_eq!(
+        commands,
+        [&format!("cluster add 4 at {peer}"), "cluster promote 4", "cluster remove"]
+    );
     for entry in entries {
         assert_eq!(entry.actor.as_deref(), Some("operator-1"));
         assert_eq!(entry.reason.as_deref(), Some("growth"));

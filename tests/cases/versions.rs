@@ -128,7 +128,7 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
     let entry = operator.audit_entry(revision).await.expect("the entry");
     assert_eq!(
         (entry.command.as_str(), entry.reason.as_deref(), entry.changes_total),
-        ("upgrade cluster to version 2", Some("rolled"), 0)
+        ("cluster upgrade to version 2", Some("rolled"), 0)
     );
     let undo = cli.expect(1, &["undo", &revision.to_string()]);
     assert!(undo.stderr.contains("cluster operation"), "{undo}");

@@ -245,8 +245,7 @@ impl Log {
         base: Revision,
         head: Revision,
     ) -> Vec<String> {
-        const OPERATIONS: [&str; 5] =
-            ["upgrade cluster", "add node", "promote node", "remove node", "transfer leadership"];
+        const OPERATIONS: [&str; 3] = ["cluster upgrade", "cluster add", "cluster promote"];
         let written: BTreeSet<Revision> = self.written.iter().map(|write| write.revision).collect();
         let mut events = Vec::new();
         for revision in (base.0 + 1..=head.0).map(Revision).filter(|r| !written.contains(r)) {

@@ -8,7 +8,7 @@ use super::wait::{BOUND, until};
 /// The arguments that raise the cluster version.
 pub const UPGRADE: &[&str] = &["cluster", "upgrade", "--yes"];
 /// The command text of the resulting audit entry.
-pub const UPGRADE_EVENT: &str = "upgrade cluster to version 2";
+pub const UPGRADE_EVENT: &str = "cluster upgrade to version 2";
 
 /// Returns the cluster version, or `None` if `cluster status` reports none.
 pub fn cluster_version(cli: &Cli) -> Option<u64> {

@@ -48,7 +48,7 @@ pub(super) fn upgrade(fake: &Fake, request: UpgradeRequest) -> Result<UpgradeRep
             request_id: fake.new_request_id(),
             job: None,
             reason: request.reason.map(Into::into),
-            command: format!("upgrade cluster to version {to}").into(),
+            command: format!("cluster upgrade to version {to}").into(),
             changes: Vec::new(),
         });
         fake.changed.send_replace(revision);

@@ -222,7 +222,8 @@ impl Membership {
         match &planned.step {
             Step::Nothing => Ok(()),
             Step::Add(node) => {
-                self.audit(&format!("add node {id} at {}", node.peer), operation, deadline).await?;
+                self.audit(&format!("cluster add {id} at {}", node.peer), operation, deadline)
+                    .await?;
                 self.change(
                     ChangeMembers::AddNodes([(id, node.clone())].into()),
                     true,
@@ -232,13 +233,13 @@ impl Membership {
                 .await
             }
             Step::Correct(node) => {
-                self.audit(&format!("move node {id} to {}", node.peer), operation, deadline)
+                self.audit(&format!("cluster move {id} to {}", node.peer), operation, deadline)
                     .await?;
                 self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await?;
                 Err(retry(true, format!("node {id} has yet to be added at its new address {node}")))
             }
             Step::Promote => {
-                self.audit(&format!("promote node {id}"), operation, deadline).await?;
+                self.audit(&format!("cluster promote {id}"), operation, deadline).await?;
                 self.change(ChangeMembers::AddVoterIds(only), false, at, deadline).await
             }
             Step::RemoveLearner => {

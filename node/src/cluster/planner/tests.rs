@@ -432,7 +432,7 @@ async fn the_upgrade_and_membership_changes_are_audited_once() {
             assert_eq!(answer(upgrade).await, "revision 7");
         }
 
-        let added = event("add node 4");
+        let added = event("cluster add 4");
         for _ in 0..2 {
             let recorded = fixture.request(Request::Event(added.clone()));
             sleep(MS).await;

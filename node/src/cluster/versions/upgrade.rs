@@ -205,7 +205,7 @@ impl Upgrader {
             return Err(moved());
         }
         let (from, to) = (planned.from, planned.to);
-        let description = format!("upgrade cluster to version {to}");
+        let description = format!("cluster upgrade to version {to}");
         let actor = Actor::Credential(credential.clone());
         let event = Consensus::event(actor, &description, request.reason.as_deref(), at);
         let wait = deadline.saturating_duration_since(Instant::now());

@@ -137,8 +137,8 @@ fn an_entry_without_changes_reads_well() {
     let fake = upgradable();
     assert_eq!(done(&fake, "cluster upgrade --yes --reason rolled --json").field("revision"), "2");
     let list = done(&fake, "audit list").stdout;
-    assert!(list.contains("upgrade cluster to version 2") && list.contains("rolled"), "{list}");
+    assert!(list.contains("cluster upgrade to version 2") && list.contains("rolled"), "{list}");
     assert!(done(&fake, "audit show 2").stdout.ends_with("changes   0\n"));
     let event = done(&fake, "watch --from 1 --count 1").stdout;
-    assert_eq!(event, "2  operator  upgrade cluster to version 2\n");
+    assert_eq!(event, "2  operator  cluster upgrade to version 2\n");
 }

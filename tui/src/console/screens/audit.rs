@@ -338,15 +338,14 @@ fn describe(model: &Model, entry: &AuditEntry) -> String {
     }
 }
 
-/// Puts the description of a cluster operation, such as `add node 4`, into the past tense.
+/// Puts a cluster operation, such as `cluster add 4`, into the past tense.
 fn cluster_operation(command: &str) -> Option<String> {
-    let (verb, object) = command.split_once(' ')?;
+    let (verb, object) = command.strip_prefix("cluster ")?.split_once(' ')?;
     let past = match verb {
-        "upgrade" => "upgraded the",
-        "add" => "added",
-        "promote" => "promoted",
-        "remove" => "removed",
-        "transfer" => "transferred",
+        "upgrade" => "upgraded the cluster",
+        "add" => "added node",
+        "move" => "moved node",
+        "promote" => "promoted node",
         _ => return None,
     };
     Some(format!("{past} {object}"))
@@ -454,8 +453,8 @@ mod tests {
     #[test]
     fn cluster_operations_read_as_sentences() {
         for (command, sentence) in [
-            ("upgrade cluster to version 2", Some("upgraded the cluster to version 2")),
-            ("transfer leadership to node 2", Some("transferred leadership to node 2")),
+            ("cluster upgrade to version 2", Some("upgraded the cluster to version 2")),
+            ("cluster promote 4", Some("promoted node 4")),
             ("zone edit", None),
         ] {
             assert_eq!(cluster_operation(command).as_deref(), sentence);
