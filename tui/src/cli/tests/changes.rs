@@ -483,6 +483,7 @@ fn app_19_a_key_is_handed_over_also_by_a_command_that_is_interrupted() {
 #[test]
 fn a_credential_can_be_proved_by_a_certificate() {
     let fake = Fake::acme();
+    fake.state.borrow_mut().cluster_version = bailiwick_policy::version::ClusterVersion::V2;
     let authority = Authority::create("c").expect("an authority");
     let issued = authority.issue_operator("ines").expect("a certificate");
     let (file, _) = issued.write(fake.jobs.path(), "ines").expect("written");
@@ -497,7 +498,7 @@ fn a_credential_can_be_proved_by_a_certificate() {
         fake.state
             .borrow()
             .credential_with(&Secret::CertificateFingerprint(issued.fingerprint))
-            .is_some()
+            .is_some_and(|credential| credential.bounds.not_after.is_some())
     );
     let missing =
         bailiwick(&fake, "credential create operator other --with-certificate nowhere.pem");

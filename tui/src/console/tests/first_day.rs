@@ -94,7 +94,7 @@ fn what_people_lose_is_counted_and_starts_on_cancel() {
 /// A credential is created, and its token comes while Pending is left.
 fn with_token() -> Driver {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter p enter y");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter p enter y");
     assert!(driver.screen().contains("bw_"), "{}", driver.screen());
     driver
 }
@@ -180,7 +180,7 @@ fn quitting_over_a_token_while_more_is_staged_shows_it_again() {
     driver
         .press("3 A 4 tab tab tab n")
         .type_text("edge-1")
-        .press("enter enter p enter y esc ctrl-c");
+        .press("enter enter enter p enter y esc ctrl-c");
     assert!(driver.screen().contains("Quit?"), "{}", driver.screen());
     driver.press("enter");
     assert!(!driver.model.quit && driver.screen().contains("bw_"), "{}", driver.screen());
@@ -196,7 +196,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
     // It may have come into force.
     let mut driver = Driver::settled();
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter p enter y");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter p enter y");
     assert!(
         told(&driver).contains(" is unknown: ") && told(&driver).contains("edge-1: bw_"),
         "{}",
@@ -207,7 +207,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
 #[test]
 fn a_credential_for_everything_is_confirmed_with_a_warning() {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab N").type_text("night").press("enter enter p enter");
+    driver.press("4 tab tab tab N").type_text("night").press("enter enter enter p enter");
     assert_eq!(risk(&driver), Some(Risk::Plain), "{}", driver.screen());
     assert!(driver.screen().contains("full access to every organisation"), "{}", driver.screen());
 }

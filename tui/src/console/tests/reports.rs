@@ -657,7 +657,7 @@ fn a_token_is_shown_once_copied_and_in_no_dump() {
         .type_text("edge-1")
         .press("enter")
         .type_text("Edge gateway")
-        .press("enter p");
+        .press("enter enter p");
     assert_eq!(driver.model.view, View::Pending, "{}", driver.screen());
     assert!(!driver.screen().contains("bw_"));
     apply(&mut driver);
@@ -678,7 +678,7 @@ fn a_token_is_shown_once_copied_and_in_no_dump() {
 #[test]
 fn a_credential_is_revoked_by_typing_its_id() {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter");
+    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter");
     apply(&mut driver);
     driver.press("esc esc 1 4 tab tab tab /");
     driver.type_text("edge-1").press("enter d p enter").type_text("edge-1").press("enter");
