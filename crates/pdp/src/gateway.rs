@@ -26,7 +26,7 @@ use crate::{Error, Pdp};
 /// The subject for a call to an open endpoint whose caller is unknown or may do nothing else.
 const ANONYMOUS: Subject<'static> = Subject::Store("");
 /// Methods whose calls have no body.
-const BODILESS_METHODS: [&str; 2] = ["GET", "HEAD"];
+pub(crate) const BODILESS_METHODS: [&str; 2] = ["GET", "HEAD"];
 /// The longest list of places in a header. Many servers reject more than 8 KiB of headers.
 const PLACES_BYTES_MAX: usize = 6 * 1_024;
 
@@ -161,6 +161,11 @@ impl Refusal {
     /// Marks this refusal as a failed authentication of the connection's own client.
     pub fn of_client(self, reason: auth_log::Reason) -> Self {
         Self { auth_failure: Some(reason), ..self }
+    }
+
+    /// What is wrong, and how to correct it.
+    pub fn into_message(self) -> String {
+        self.message
     }
 
     /// Why the connection's own client failed to authenticate, if it did.

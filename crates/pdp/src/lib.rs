@@ -4,10 +4,11 @@
 //! cluster node implements. Every public operation of [`Pdp`] authenticates its caller and applies
 //! the caller's quotas before it does any work.
 //!
-//! Start at `check`, then read `gateway` and [`http`].
+//! Start at `check`, then read `gateway`, [`authzen`] and [`http`].
 
 pub mod admission;
 pub mod authn;
+pub mod authzen;
 pub mod check;
 pub mod consistency;
 pub mod decision_log;

@@ -40,10 +40,7 @@ impl Pdp {
             (None, Purpose::Enforce) => self.usage().decide(view, request),
             (None, Purpose::Inspect) => decide(&view.index, request),
         };
-        self.metrics().count_decision(decision.reason);
-        if self.stale_ms(read).is_some() {
-            self.metrics().stale_decisions.inc();
-        }
+        self.count(decision, read);
         // Probing for places outside one's scope is recorded; other hidden subjects are not.
         if purpose == Purpose::Enforce && hidden.is_none_or(|reason| reason == Reason::OutOfScope) {
             self.record(request, resource, read, decision, None);
@@ -51,8 +48,16 @@ impl Pdp {
         decision
     }
 
+    /// Counts a decision in the metrics.
+    pub(super) fn count(&self, decision: Decision, read: &ReadView) {
+        self.metrics().count_decision(decision.reason);
+        if self.stale_ms(read).is_some() {
+            self.metrics().stale_decisions.inc();
+        }
+    }
+
     /// Adds a denial to the deny feed, and a sample of all decisions to the decision log.
-    /// `vetoed` is the reason why a gateway denies a call that the policy permits.
+    /// `vetoed` is the reason why the caller is told to deny a call that the policy permits.
     pub(super) fn record(
         &self,
         request: &Request<'_>,
@@ -121,7 +126,8 @@ pub(super) fn hidden_reason(
 /// because it is the reason why such a path is denied.
 fn describe<'a>(request: &Request<'a>, resource: &'a str) -> (Cow<'a, str>, Cow<'a, str>) {
     match request.ask {
-        Ask::Endpoint { method, path } => {
+        Ask::Endpoint { method, .. } => {
+            let path = resource.strip_prefix("endpoint:").unwrap_or(resource);
             let kind =
                 query_once(path, "type").and_then(|kind| kind.parse::<ApplicationType>().ok());
             let path = path

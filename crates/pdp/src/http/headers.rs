@@ -1,6 +1,7 @@
-//! The headers that are exchanged with gateways, and their parsers.
+//! The headers that are exchanged with gateways and applications, and their parsers.
 
 use axum::http::{HeaderMap, HeaderValue};
+use axum::response::Response;
 use bailiwick_rpc::identity::fingerprint;
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::CertificateDer;
@@ -26,6 +27,22 @@ pub const PLACES: &str = "x-bailiwick-places";
 pub const WOULD_DENY: &str = "x-bailiwick-would-deny";
 /// The age of the policy in milliseconds, if the node could not confirm that it is current.
 pub const STALE: &str = "x-bailiwick-stale";
+/// An upper bound for the age of the policy in milliseconds, stale or not.
+pub const STALENESS: &str = "x-bailiwick-staleness-ms";
+/// The consistency level that an application requests.
+pub const CONSISTENCY: &str = "x-bailiwick-consistency";
+/// The organisation that a platform operator asks about.
+pub const ORG: &str = "x-bailiwick-org";
+/// The caller's identifier of a request.
+const REQUEST_ID: &str = "x-request-id";
+
+/// Copies the request's identifier, if it has one, to the response.
+pub fn echo_request_id(request: &HeaderMap, mut response: Response) -> Response {
+    if let Some(id) = request.get(REQUEST_ID) {
+        response.headers_mut().insert(REQUEST_ID, id.clone());
+    }
+    response
+}
 
 /// Reads a header that may occur at most once: given two, the gateway and the upstream could each
 /// trust a different one. An empty header counts as absent.

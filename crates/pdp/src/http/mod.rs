@@ -1,12 +1,14 @@
-//! The HTTP routes for gateways and health probes, and the listeners that serve a router.
+//! The HTTP routes for gateways, applications and health probes, and the listeners that serve a router.
 //!
 //! | Route | Module |
 //! |---|---|
 //! | `/authorize/…` | `forward_auth`: nginx, Traefik, Caddy, APISIX, Kong |
 //! | `/envoy.service.auth.v3.Authorization/Check` | `ext_authz`: Envoy, over gRPC |
+//! | `/access/v1/…`, `/.well-known/authzen-configuration` | [`authzen`]: applications |
 //! | `/livez`, `/readyz`, `/grpc.health.v1.Health/Check` | `health` |
 
 mod auth_log;
+pub mod authzen;
 pub mod envoy;
 mod ext_authz;
 mod forward_auth;
@@ -82,6 +84,7 @@ pub fn router(pdp: Pdp, more: Router) -> Router {
 pub fn router_without_checks(pdp: Pdp, more: Router) -> Router {
     let refusals = Router::new()
         .route("/authorize/{*rest}", any(refuse_remote_check))
+        .route("/access/{*rest}", any(refuse_remote_check))
         .route(ext_authz::PATH, any(refuse_remote_check));
     with_health_routes(refusals, pdp, more)
 }
@@ -106,11 +109,12 @@ fn grpc_timeout() -> TimeoutLayer {
     TimeoutLayer::with_status_code(StatusCode::REQUEST_TIMEOUT, GRPC_REQUEST_TIMEOUT)
 }
 
-async fn refuse_remote_check() -> Response {
-    plain_text(
+async fn refuse_remote_check(request: HeaderMap) -> Response {
+    let response = plain_text(
         StatusCode::FORBIDDEN,
         "plain HTTP serves checks only to loopback clients: connect to `web_listen` with HTTPS\n",
-    )
+    );
+    headers::echo_request_id(&request, response)
 }
 
 /// A response with a plain-text body.

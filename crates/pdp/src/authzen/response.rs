@@ -1,0 +1,133 @@
+//! The bodies of responses to evaluations. Revision and staleness are not in them, so that equal
+//! decisions have equal bodies.
+
+use bailiwick_policy::decision::{Decision, Reason, Request, Verdict};
+use bailiwick_policy::ids::Revision;
+use bailiwick_policy::state::State;
+use serde::Serialize;
+
+use super::OBLIGATION_TYPE;
+use super::request::MissingField;
+use crate::check::list_obligations;
+
+/// The reason for denying an action that the resource's type does not have.
+pub(crate) const ACTION_UNKNOWN: &str = "action_unknown";
+/// The reason for denying a permit with obligations to a caller that would ignore them.
+pub(crate) const OBLIGATIONS_UNSUPPORTED: &str = "obligations_unsupported";
+
+/// The result of a request for evaluations.
+pub(crate) struct EvaluationsReply {
+    pub body: EvaluationsBody,
+    pub revision: Revision,
+    pub staleness_ms: u64,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum EvaluationsBody {
+    Single(Answer),
+    Batch { evaluations: Vec<Answer> },
+}
+
+/// AuthZEN's Decision.
+#[derive(Default, Serialize)]
+pub(crate) struct Answer {
+    pub decision: bool,
+    #[serde(skip_serializing_if = "Context::is_empty")]
+    context: Context,
+}
+
+#[derive(Default, Serialize)]
+struct Context {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    would_deny: Option<&'static str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    obligations: Vec<Obligation>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<ItemError>,
+}
+
+impl Context {
+    fn is_empty(&self) -> bool {
+        let Self { reason, would_deny, obligations, error } = self;
+        reason.is_none() && would_deny.is_none() && obligations.is_empty() && error.is_none()
+    }
+}
+
+#[derive(Serialize)]
+struct ItemError {
+    status: u16,
+    message: String,
+}
+
+impl Answer {
+    /// The answer for a decision whose obligations, if any, the caller enforces.
+    pub fn new(decision: Decision, state: &State, request: &Request<'_>) -> Self {
+        Self {
+            decision: decision.verdict() == Verdict::Permit,
+            context: Context {
+                reason: Some(decision.reason.as_str()),
+                would_deny: decision.would_deny.map(Reason::as_str),
+                obligations: Obligation::list(decision, state, request),
+                error: None,
+            },
+        }
+    }
+
+    pub fn denied(reason: &'static str) -> Self {
+        Self { decision: false, context: Context { reason: Some(reason), ..Context::default() } }
+    }
+
+    /// The answer for an item of a batch that lacks a field.
+    pub fn incomplete(missing: MissingField) -> Self {
+        let error = Some(ItemError { status: 400, message: missing.to_string() });
+        Self { decision: false, context: Context { error, ..Context::default() } }
+    }
+
+    pub fn without_reasons(self) -> Self {
+        Self { context: Context { reason: None, would_deny: None, ..self.context }, ..self }
+    }
+
+    /// The number of places that the answer lists.
+    pub fn place_count(&self) -> usize {
+        Obligation::place_count(&self.context.obligations)
+    }
+}
+
+/// An obligation in the format of the draft obligations profile.
+#[derive(Debug, Serialize)]
+pub(super) struct Obligation {
+    id: String,
+    #[serde(rename = "type")]
+    kind: &'static str,
+    properties: ObligationProperties,
+}
+
+#[derive(Debug, Serialize)]
+struct ObligationProperties {
+    vendor: &'static str,
+    name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    places: Option<Vec<String>>,
+}
+
+impl Obligation {
+    pub fn list(decision: Decision, state: &State, request: &Request<'_>) -> Vec<Self> {
+        let (names, mut places) = list_obligations(decision, state, request);
+        let obligation = |name: String| {
+            let places = (name == "places").then(|| std::mem::take(&mut places));
+            Self {
+                id: name.clone(),
+                kind: OBLIGATION_TYPE,
+                properties: ObligationProperties { vendor: "bailiwick", name, places },
+            }
+        };
+        names.into_iter().map(obligation).collect()
+    }
+
+    pub fn place_count(obligations: &[Self]) -> usize {
+        obligations.iter().filter_map(|it| it.properties.places.as_ref()).map(Vec::len).sum()
+    }
+}

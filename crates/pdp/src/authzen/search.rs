@@ -1,0 +1,287 @@
+//! Searches: decides every candidate as an evaluation would, and lists the permitted ones in the
+//! order of their IDs. A search is a report, so it records neither uses nor denials.
+
+use std::ops::Bound;
+
+use bailiwick_policy::decide::decide;
+use bailiwick_policy::decision::{Request, Verdict};
+use bailiwick_policy::ids::{OrgCode, Revision, StoreCode, TillCode};
+use bailiwick_policy::report::who_can::SubjectKind;
+use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::At;
+use ring::digest::{SHA256, digest};
+use serde::Serialize;
+use serde_json::json;
+
+use super::Selection;
+use super::mapping::{self, ResourceType, Target};
+use super::page::{PageToken, invalid_token};
+use super::request::{Criteria, Entity, Properties, Search, SearchKind};
+use super::response::Obligation;
+use crate::Error;
+use crate::check::PLACES_MAX;
+use crate::consistency::ReadView;
+
+/// The hex digits of a search's digest that its page tokens contain.
+const DIGEST_CHARS: usize = 16;
+
+/// A parsed request for one page of a search.
+#[derive(Debug)]
+pub struct SearchRequest {
+    search: Search,
+    selection: Selection,
+    bytes: usize,
+}
+
+/// One page of a search. It serialises to the body of the response.
+#[derive(Debug, Serialize)]
+pub struct SearchReply {
+    page: PageFields,
+    results: Vec<SearchResult>,
+    #[serde(skip)]
+    pub(crate) revision: Revision,
+    #[serde(skip)]
+    pub(crate) staleness_ms: u64,
+}
+
+#[derive(Debug, Serialize)]
+struct PageFields {
+    next_token: String,
+    count: usize,
+}
+
+#[derive(Debug, Serialize)]
+struct SearchResult {
+    #[serde(flatten)]
+    key: ResultKey,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    obligations: Vec<Obligation>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+enum ResultKey {
+    Entity {
+        #[serde(rename = "type")]
+        kind: String,
+        id: String,
+    },
+    Action {
+        name: String,
+    },
+}
+
+/// A permitted candidate: its ID or name, and the obligations of its permit.
+type Match = (String, Vec<Obligation>);
+
+impl SearchRequest {
+    pub(crate) fn parse(
+        kind: SearchKind,
+        selection: Selection,
+        body: &[u8],
+    ) -> Result<Self, Error> {
+        Ok(Self { search: Search::parse(kind, body)?, selection, bytes: body.len() })
+    }
+
+    /// Whether the search lists subjects, rather than what one subject may do.
+    pub fn lists_subjects(&self) -> bool {
+        matches!(self.search.criteria, Criteria::Subject { .. })
+    }
+
+    /// The size of the request in bytes.
+    pub fn size(&self) -> usize {
+        self.bytes
+    }
+
+    /// The organisation that the request names.
+    pub fn org(&self) -> Option<&OrgCode> {
+        self.selection.org.as_ref()
+    }
+
+    /// The consistency level. A page token pins the revision.
+    pub fn at(&self) -> At {
+        match &self.search.page.token {
+            Some(token) => At::AtExactly(token.revision),
+            None => self.selection.at.clone(),
+        }
+    }
+
+    /// Computes the page from a view that satisfies [`Self::at`]. It can take long, and omits the
+    /// subjects and places that the viewer may not check.
+    pub fn run(
+        &self,
+        read: &ReadView,
+        viewer: &Viewer,
+        org: &OrgCode,
+    ) -> Result<SearchReply, Error> {
+        let (state, page) = (&read.view.state, &self.search.page);
+        let stored = state.orgs.get(org).ok_or_else(|| Error::org_not_found(org))?;
+        let digest = self.digest(state, org);
+        let mut after = match &page.token {
+            Some(token) if token.digest != digest => return Err(invalid_token()),
+            Some(token) => token.after.clone(),
+            None => String::new(),
+        };
+        let scan = Scan { search: &self.search, read, viewer, org: org.as_str(), stored };
+        let (matches, has_more) = scan.page(&after).unwrap_or_default();
+        if let Some((last, _)) = matches.last() {
+            after.clone_from(last);
+        }
+        let revision = read.view.revision;
+        let next = has_more.then_some(PageToken { revision, limit: page.limit, digest, after });
+        Ok(SearchReply {
+            page: PageFields {
+                next_token: next.map(|token| token.to_string()).unwrap_or_default(),
+                count: matches.len(),
+            },
+            results: matches.into_iter().map(|found| self.result(found)).collect(),
+            revision,
+            staleness_ms: read.staleness_ms(),
+        })
+    }
+
+    fn result(&self, (id, obligations): Match) -> SearchResult {
+        let key = match &self.search.criteria {
+            Criteria::Subject { kind, .. } | Criteria::Resource { kind, .. } => {
+                ResultKey::Entity { kind: kind.to_string(), id }
+            }
+            Criteria::Action { .. } => ResultKey::Action { name: id },
+        };
+        SearchResult { key, obligations }
+    }
+
+    /// Covers everything that the results depend on, except the revision. It includes the
+    /// incarnation, because revisions repeat after a restore.
+    fn digest(&self, state: &State, org: &OrgCode) -> String {
+        let Search { criteria, properties, accepts_obligations, page: _ } = &self.search;
+        let criteria: [&str; 5] = match criteria {
+            Criteria::Subject { kind, action, resource } => {
+                ["subject", kind, action, &resource.kind, &resource.id]
+            }
+            Criteria::Resource { subject, action, kind } => {
+                ["resource", &subject.kind, &subject.id, action, kind]
+            }
+            Criteria::Action { subject, resource } => {
+                ["action", &subject.kind, &subject.id, &resource.kind, &resource.id]
+            }
+        };
+        let Properties { place, created_by, assigned_to, body_type } = properties;
+        let properties = [place, created_by, assigned_to, body_type].map(|text| text.as_deref());
+        let cluster = state.cluster.as_ref().map(|cluster| (&*cluster.id, cluster.incarnation));
+        let text = json!([cluster, org, criteria, properties, accepts_obligations]).to_string();
+        let mut hex = hex::encode(digest(&SHA256, text.as_bytes()));
+        hex.truncate(DIGEST_CHARS);
+        hex
+    }
+}
+
+/// A search over one view.
+struct Scan<'a> {
+    search: &'a Search,
+    read: &'a ReadView,
+    viewer: &'a Viewer,
+    org: &'a str,
+    stored: &'a OrgState,
+}
+
+impl Scan<'_> {
+    /// The matches that follow `after`, and whether there are more. `None` if the criteria have an
+    /// unknown type, action or route.
+    fn page(&self, after: &str) -> Option<(Vec<Match>, bool)> {
+        let platform = &self.read.view.state.platform;
+        match &self.search.criteria {
+            Criteria::Subject { kind, action, resource } => {
+                let kind = mapping::subject_kind(kind)?;
+                let target =
+                    self.target(action, ResourceType::parse(&resource.kind), &resource.id)?;
+                let request = target.request(self.org)?;
+                let permit =
+                    |id: &str| self.permit(&request.by(mapping::subject_with_id(kind, id)));
+                Some(self.collect(subject_ids(self.stored, kind, after), permit))
+            }
+            Criteria::Resource { subject, action, kind } => {
+                // Paths cannot be enumerated, so endpoints are listed and decided as routes.
+                let kind = match ResourceType::parse(kind) {
+                    ResourceType::Endpoint => ResourceType::Route,
+                    other => other,
+                };
+                let ids = kind.ids(platform, self.stored, action).into_iter();
+                let permit = |id: &str| self.permit_of(subject, &self.target(action, kind, id)?);
+                Some(self.collect(ids.filter(|id| id.as_str() > after), permit))
+            }
+            Criteria::Action { subject, resource } => {
+                let kind = ResourceType::parse(&resource.kind);
+                let names = kind.actions(platform, self.stored).into_iter();
+                let permit =
+                    |name: &str| self.permit_of(subject, &self.target(name, kind, &resource.id)?);
+                Some(self.collect(names.filter(|name| name.as_str() > after), permit))
+            }
+        }
+    }
+
+    /// Fills a page. It ends early once it lists many places.
+    fn collect(
+        &self,
+        candidates: impl Iterator<Item = String>,
+        permit: impl Fn(&str) -> Option<Vec<Obligation>>,
+    ) -> (Vec<Match>, bool) {
+        let (mut matches, mut places) = (Vec::new(), 0);
+        for id in candidates {
+            let Some(obligations) = permit(&id) else { continue };
+            if matches.len() == self.search.page.limit || places > PLACES_MAX {
+                return (matches, true);
+            }
+            places += Obligation::place_count(&obligations);
+            matches.push((id, obligations));
+        }
+        (matches, false)
+    }
+
+    fn target(&self, action: &str, kind: ResourceType<'_>, id: &str) -> Option<Target> {
+        Target::new(&self.read.view.state, self.org, action, (kind, id), &self.search.properties)
+            .filter(|target| !target.is_unknown_route)
+    }
+
+    fn permit_of(&self, subject: &Entity, target: &Target) -> Option<Vec<Obligation>> {
+        let subject = mapping::subject(&self.read.view.state, self.org, subject)?;
+        self.permit(&target.request(self.org)?.by(subject))
+    }
+
+    /// The obligations of a request whose evaluation is `true`.
+    fn permit(&self, request: &Request<'_>) -> Option<Vec<Obligation>> {
+        let view = &self.read.view;
+        let decision = decide(&view.index, request);
+        let is_permitted = decision.verdict() == Verdict::Permit
+            && (self.search.accepts_obligations || decision.obligations.is_empty())
+            && self.viewer.may_check(&view.state, self.org, request.subject, request.context.place);
+        is_permitted.then(|| Obligation::list(decision, &view.state, request))
+    }
+}
+
+/// The IDs of the subjects of a kind that follow `after`.
+fn subject_ids<'a>(
+    org: &'a OrgState,
+    kind: SubjectKind,
+    after: &'a str,
+) -> Box<dyn Iterator<Item = String> + 'a> {
+    let range: (Bound<&str>, Bound<&str>) = (Bound::Excluded(after), Bound::Unbounded);
+    match kind {
+        SubjectKind::User => {
+            Box::new(org.users.range::<_, str>(range).map(|(id, _)| id.to_string()))
+        }
+        SubjectKind::Application => {
+            Box::new(org.applications.range::<_, str>(range).map(|(id, _)| id.to_string()))
+        }
+        SubjectKind::Store => {
+            Box::new(org.stores.range::<_, str>(range).map(|(code, _)| code.to_string()))
+        }
+        SubjectKind::Till => {
+            let last: Option<(StoreCode, TillCode)> = after
+                .rsplit_once('/')
+                .and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)));
+            let range = (last.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+            Box::new(org.tills.range(range).map(|((store, till), _)| format!("{store}/{till}")))
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! The HTTPS binding of AuthZEN 1.0. A handler authenticates its caller, then reads the body, and
+//! passes it to [`Pdp`] or to a [`Searcher`].
+
+mod body;
+mod discovery;
+mod failure;
+mod selection;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use axum::body::Body;
+use axum::extract::{Extension, Request, State};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, Method};
+use axum::response::{IntoResponse, Response};
+use axum::routing::any;
+use axum::{Json, Router};
+use bailiwick_policy::ids::Revision;
+use bailiwick_rpc::identity::CallerIdentity;
+use serde::Serialize;
+
+pub use discovery::{discovery, is_base_url};
+
+use super::{Connection, headers};
+use crate::admission::Tenant;
+use crate::authn::Principal;
+use crate::authzen::request::{Evaluations, SearchKind};
+use crate::authzen::{SearchReply, SearchRequest};
+use crate::{Error, Pdp};
+use failure::Failure;
+
+/// How long an evaluation may wait for a revision or for the leader. The caller then tries another
+/// node.
+const EVALUATION_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Each API with its path, and its parameter in the discovery document.
+const APIS: [(Api, &str, &str); 5] = [
+    (Api::Evaluation, "/access/v1/evaluation", "access_evaluation_endpoint"),
+    (Api::Evaluations, "/access/v1/evaluations", "access_evaluations_endpoint"),
+    (Api::Search(SearchKind::Subject), "/access/v1/search/subject", "search_subject_endpoint"),
+    (Api::Search(SearchKind::Resource), "/access/v1/search/resource", "search_resource_endpoint"),
+    (Api::Search(SearchKind::Action), "/access/v1/search/action", "search_action_endpoint"),
+];
+
+#[derive(Clone, Copy)]
+enum Api {
+    Evaluation,
+    Evaluations,
+    Search(SearchKind),
+}
+
+/// Serves searches, which are reports and have the authorization and quotas of reports.
+#[async_trait]
+pub trait Searcher: Send + Sync + 'static {
+    /// Authenticates and admits the caller, and runs the search.
+    async fn search(
+        &self,
+        caller: &CallerIdentity,
+        request: SearchRequest,
+    ) -> Result<SearchReply, Error>;
+}
+
+#[derive(Clone)]
+struct Backend {
+    pdp: Pdp,
+    searcher: Arc<dyn Searcher>,
+}
+
+/// The routes of evaluations and searches. They take keys, so only TLS and loopback clients may
+/// reach them.
+pub fn routes(pdp: Pdp, searcher: Arc<dyn Searcher>) -> Router {
+    let mut router = Router::<Backend>::new();
+    for (api, path, _) in APIS {
+        let handler =
+            move |State(backend): State<Backend>,
+                  Extension(connection): Extension<Connection>,
+                  request: Request| { handle(backend, connection, api, request) };
+        router = router.route(path, any(handler));
+    }
+    router.with_state(Backend { pdp, searcher })
+}
+
+async fn handle(backend: Backend, connection: Connection, api: Api, request: Request) -> Response {
+    let (head, body) = request.into_parts();
+    let response = backend.serve(&connection, api, &head, body).await.unwrap_or_else(|failure| {
+        if let Failure::Service(error) = &failure {
+            connection.record_error(&head.headers, error);
+        }
+        failure.into_response()
+    });
+    headers::echo_request_id(&head.headers, response)
+}
+
+impl Backend {
+    async fn serve(
+        &self,
+        connection: &Connection,
+        api: Api,
+        head: &Parts,
+        body: Body,
+    ) -> Result<Response, Failure> {
+        if head.method != Method::POST {
+            return Err(Failure::Method("POST"));
+        }
+        let (caller, principal) = self.authenticate(connection, &head.headers)?;
+        let tenant = Tenant::of(&principal);
+        let admission = self.pdp.admission();
+        admission.admit_connection(tenant, &connection.slot).map_err(Error::from)?;
+        let selection = selection::parse(&head.headers)?;
+        if selection.org.is_none() && tenant.org.is_none() {
+            let message = "missing header `X-Bailiwick-Org`: a platform operator must name the \
+                organisation";
+            return Err(Error::BadRequest(message.to_owned()).into());
+        }
+        let (body, memory) = body::read_json(admission, tenant, &head.headers, body).await?;
+        let request = match api {
+            Api::Evaluation => Evaluations::parse_single(&body)?,
+            Api::Evaluations => Evaluations::parse_batch(&body)?,
+            Api::Search(kind) => {
+                let request = SearchRequest::parse(kind, selection, &body)?;
+                drop((body, memory));
+                let reply = self.searcher.search(&caller, request).await?;
+                return Ok(self.respond(&reply, reply.revision, reply.staleness_ms));
+            }
+        };
+        // An operation reserves its own memory if it has to wait.
+        drop((body, memory));
+        let deadline = Instant::now() + EVALUATION_TIMEOUT;
+        let reply = self.pdp.evaluate(&caller, selection, request, deadline).await?;
+        Ok(self.respond(&reply.body, reply.revision, reply.staleness_ms))
+    }
+
+    fn authenticate(
+        &self,
+        connection: &Connection,
+        headers: &HeaderMap,
+    ) -> Result<(CallerIdentity, Principal), Error> {
+        let caller = connection.caller(headers)?;
+        if caller == CallerIdentity::default() {
+            return Err(Error::Unauthenticated(
+                "the request has no credential: send `Authorization: Bearer KEY`, or use a client \
+                 certificate"
+                    .to_owned(),
+            ));
+        }
+        let principal = self.pdp.authenticate(&caller)?;
+        Ok((caller, principal))
+    }
+
+    fn respond(&self, body: &impl Serialize, revision: Revision, staleness_ms: u64) -> Response {
+        let mut response = Json(body).into_response();
+        let fields = response.headers_mut();
+        fields.insert(headers::REVISION, revision.0.into());
+        fields.insert(headers::STALENESS, staleness_ms.into());
+        if self.pdp.reader().is_stale(staleness_ms) {
+            fields.insert(headers::STALE, staleness_ms.into());
+        }
+        response
+    }
+}
