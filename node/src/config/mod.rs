@@ -21,6 +21,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bailiwick_pdp::http::authzen::is_base_url;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 
@@ -75,8 +76,8 @@ pub struct Config {
     /// Address (`host:port`) of the client listener, which the CLI, the console and the client
     /// library connect to.
     pub client_listen: String,
-    /// Address (`host:port`) of the HTTP listener, which serves gateways (HTTP and gRPC) and
-    /// monitoring. If unset, the HTTP listener is disabled.
+    /// Address (`host:port`) of the HTTP listener, which serves gateways (HTTP and gRPC),
+    /// applications (AuthZEN) and monitoring. If unset, the HTTP listener is disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_listen: Option<String>,
     /// Address (`host:port`) of the plain HTTP listener, which serves `/livez`, `/readyz` and
@@ -84,6 +85,11 @@ pub struct Config {
     /// HTTP listener is disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_listen: Option<String>,
+    /// URL (`https://host` or `https://host:port`) at which applications reach the HTTP listener,
+    /// for the AuthZEN discovery document. If unset, the document names the host that each request
+    /// was sent to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub public_url: Option<String>,
     /// CA certificates (PEM) used to verify the TLS certificates of identity providers. If unset,
     /// the node uses the system's trust store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -244,6 +250,12 @@ impl Config {
                     "invalid `{key}` {address:?}: expected HOST:PORT, such as 0.0.0.0:7400"
                 ));
             }
+        }
+        if let Some(url) = self.public_url.as_ref().filter(|url| !is_base_url(url)) {
+            return Err(format!(
+                "invalid `public_url` {url:?}: expected https://HOST or https://HOST:PORT, without \
+                 a path"
+            ));
         }
         Ok(())
     }

@@ -171,15 +171,14 @@ async fn run(
     client_listeners.spawn("client listener", requests, serving);
 
     let http_server = http::Server::new(pdp.clone(), stop_clients.clone());
+    let public_url = config.public_url.as_deref();
     if let Some(listener) = listeners.http {
-        let router = http::router(pdp.clone(), api::http::routes(service.clone()));
+        let router = api::http::tls_router(&pdp, &service, public_url);
         let serving = http_server.clone().serve_tls(listener, tls.callers().clone(), router);
         client_listeners.spawn("HTTP listener", requests, serving);
     }
     if let Some(listener) = listeners.plain {
-        let routes = api::http::plain_routes(service.clone());
-        let local = http::router(pdp.clone(), routes.clone());
-        let remote = http::router_without_checks(pdp, routes);
+        let (local, remote) = api::http::plain_routers(&pdp, &service, public_url);
         let serving = http_server.serve_plain(listener, local, remote);
         client_listeners.spawn("plain HTTP listener", requests, serving);
     }

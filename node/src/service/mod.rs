@@ -21,6 +21,7 @@ mod preview;
 mod redact;
 mod reports;
 mod rights;
+mod search;
 mod status;
 #[cfg(test)]
 pub(crate) mod testing;

@@ -389,7 +389,8 @@ impl Fixture {
         .await
     }
 
-    async fn credential(&self, id: &str, kind: CredentialKind) -> Key {
+    /// Creates a credential of any kind that needs no command of its own.
+    pub async fn credential(&self, id: &str, kind: CredentialKind) -> Key {
         let key = Key::generate(id);
         let (label, secret) = (id.parse().unwrap(), Secret::TokenHash(key.token.hash()));
         self.commit(Command::CreateCredential { id: key.id.clone(), label, kind, secret }).await;

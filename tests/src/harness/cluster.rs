@@ -466,6 +466,7 @@ impl Cluster {
             client_listen: own.client.clone(),
             web_listen: Some(self.web[&id].clone()),
             plain_listen: None,
+            public_url: None,
             issuer_ca: self.settings.issuer_ca.clone(),
             tls: Tls { ca: self.ca(), certificate, key, ..Tls::default() },
             first_operator: self.operator.certificate.clone(),

@@ -1,35 +1,65 @@
-//! The node's HTTP routes, in addition to the check and health routes of `bailiwick_pdp::http`.
+//! The node's HTTP routers: the routes of `bailiwick_pdp::http`, and those that need the service
+//! layer.
 
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use axum::Router;
 use axum::extract::{Extension, State};
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::Limit;
-use bailiwick_pdp::http::{Connection, plain_text};
+use bailiwick_pdp::authzen::{SearchReply, SearchRequest};
+use bailiwick_pdp::http::authzen::{self, Searcher};
+use bailiwick_pdp::http::{Connection, plain_text, router, router_without_checks};
+use bailiwick_pdp::{Error, Pdp};
+use bailiwick_rpc::identity::CallerIdentity;
 use tokio::sync::Mutex;
 
 use crate::service::Service;
 
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// The routes that need the service layer.
-pub fn routes(service: Service) -> Router {
-    Router::new().route("/metrics", any(metrics)).with_state(service)
+/// All routes of the TLS listener.
+pub fn tls_router(pdp: &Pdp, service: &Service, public_url: Option<&str>) -> Router {
+    let routes = Router::new()
+        .route("/metrics", any(metrics))
+        .with_state(service.clone())
+        .merge(authzen::routes(pdp.clone(), Arc::new(service.clone())))
+        .merge(authzen::discovery(public_url));
+    router(pdp.clone(), routes)
 }
 
-/// The routes of the plain listener. `/metrics` takes no key there, since it would be sent
-/// unencrypted. Anonymous requests have no quota, so they are served one at a time.
-pub fn plain_routes(service: Service) -> Router {
+/// All routes of the plain listener, for loopback clients and for all others. `/metrics` takes no
+/// key there, since it would be sent unencrypted. Anonymous requests have no quota, so they are
+/// served one at a time.
+pub fn plain_routers(pdp: &Pdp, service: &Service, public_url: Option<&str>) -> (Router, Router) {
     let turn = Arc::new(Mutex::new(()));
-    Router::new().route("/metrics", any(anonymous_metrics)).with_state((service, turn))
+    let anonymous: Router =
+        Router::new().route("/metrics", any(anonymous_metrics)).with_state((service.clone(), turn));
+    let mut local =
+        anonymous.clone().merge(authzen::routes(pdp.clone(), Arc::new(service.clone())));
+    // Discovery must name an HTTPS URL, which this listener has only behind a proxy.
+    if public_url.is_some() {
+        local = local.merge(authzen::discovery(public_url));
+    }
+    (router(pdp.clone(), local), router_without_checks(pdp.clone(), anonymous))
+}
+
+#[async_trait]
+impl Searcher for Service {
+    async fn search(
+        &self,
+        caller: &CallerIdentity,
+        request: SearchRequest,
+    ) -> Result<SearchReply, Error> {
+        Service::search(self, caller, request).await
+    }
 }
 
 async fn anonymous_metrics(

@@ -235,6 +235,7 @@ fn new_config(
         client_listen: String::new(),
         web_listen: None,
         plain_listen: None,
+        public_url: None,
         issuer_ca: None,
         tls: Tls { ca: home.join("ca.pem"), certificate, key, ..Tls::default() },
         first_operator: operator.certificate.clone(),

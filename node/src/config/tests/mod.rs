@@ -129,6 +129,7 @@ fn nonsense_is_refused() {
         ("[tls]", no_time),
         ("[tls]", "shutdown_delay_ms = 30001\n[tls]"),
         ("[tls]", "serve_stale_ms = 5000\n[tls]"),
+        ("[tls]", "public_url = 'http://pdp.example'\n[tls]"),
     ] {
         assert!(load(&GOOD.replace(from, to)).is_err(), "{to}");
     }

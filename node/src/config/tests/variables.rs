@@ -34,7 +34,7 @@ fn candidates(kind: Kind) -> Vec<Value> {
     let member = r#"[{ id = 1, peer = "a.example:1", client = "a.example:2" }]"#;
     match kind {
         // Text that looks like a number must stay text.
-        Kind::Text => vec!["2024".into(), "other".into(), "a.example:1".into()],
+        Kind::Text => ["2024", "other", "a.example:1", "https://a.example"].map(Value::from).into(),
         Kind::Integer => [2, 50, 1_200, 20_000].map(Value::Integer).into(),
         Kind::Boolean => vec![true.into(), false.into()],
         Kind::Other => vec![member.parse().unwrap()],

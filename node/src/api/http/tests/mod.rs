@@ -1,5 +1,7 @@
 //! The HTTP routes over an in-memory service, without a listener.
 
+mod authzen;
+
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -26,8 +28,7 @@ async fn get(fixture: &Fixture, path: &str, headers: &[(&str, &str)]) -> Respons
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
-    let router =
-        bailiwick_pdp::http::router(fixture.pdp.clone(), super::routes(fixture.service.clone()));
+    let router = super::tls_router(&fixture.pdp, &fixture.service, None);
     router.oneshot(request.body(Body::empty()).unwrap()).await.unwrap()
 }
 
@@ -80,8 +81,7 @@ async fn metrics_tell_an_invalid_key_from_a_node_that_cannot_serve() {
 async fn remote_plain_clients_get_probes_and_anonymous_metrics_but_no_checks() {
     let fixture = Fixture::new(QUOTAS).await;
     let gateway = fixture.gateway().await;
-    let routes = super::plain_routes(fixture.service.clone());
-    let router = bailiwick_pdp::http::router_without_checks(fixture.pdp.clone(), routes);
+    let (_, router) = super::plain_routers(&fixture.pdp, &fixture.service, None);
     let get = async |path: &str| {
         let request = Request::get(path).body(Body::empty()).unwrap();
         let response = router.clone().oneshot(request).await.unwrap();
@@ -94,6 +94,11 @@ async fn remote_plain_clients_get_probes_and_anonymous_metrics_but_no_checks() {
         "/authorize/forwarded/trust=subject",
         "/authorize/request/orders",
         "/authorize/self/",
+        "/access/v1/evaluation",
+        "/access/v1/evaluations",
+        "/access/v1/search/subject",
+        "/access/v1/search/resource",
+        "/access/v1/search/action",
         "/envoy.service.auth.v3.Authorization/Check",
     ] {
         let (status, text) = get(path).await;
