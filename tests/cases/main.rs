@@ -9,6 +9,7 @@ mod support;
 mod abilities;
 mod apart;
 mod audit_feed;
+mod authzen;
 mod backup_jobs;
 mod backups;
 mod catch_up;

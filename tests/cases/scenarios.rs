@@ -1,6 +1,6 @@
 //! Runs the scripts of `tests/scenarios/`. Each question is asked on every path that has an answer: the reference
 //! evaluator and the index, both on the original state and on one restored from a snapshot, and tarpc on the leader and
-//! on a follower. All answers must agree before they are compared with the script. At the end, a node that was down all
+//! on a follower, the gateway routes and AuthZEN. All answers must agree before they are compared with the script. At the end, a node that was down all
 //! the time gets everything by snapshot, and must give the same answers to the last questions of every script.
 //!
 //! Every script has its own org, which it knows as `acme`. The commands are named like those of the command line. `question`
@@ -33,6 +33,7 @@ use tokio::runtime::Handle;
 
 use crate::support::settings;
 
+mod authzen;
 mod people;
 mod question;
 
@@ -67,7 +68,7 @@ async fn every_path_gives_the_answer_of_the_script() {
     scripts.sort();
     assert!(scripts.len() >= 12, "scripts: {scripts:?}");
     let mut last: Vec<Question> = Vec::new();
-    let (mut restores, mut gateways) = (0, 0);
+    let (mut restores, mut gateways, mut evaluations) = (0, 0, 0);
     for script in &scripts {
         story.phase(&script.display().to_string());
         let name = script.file_name().and_then(|name| name.to_str()).expect("a name of ASCII");
@@ -83,6 +84,7 @@ async fn every_path_gives_the_answer_of_the_script() {
         last.append(&mut scenario.asked);
         restores += scenario.restores;
         gateways += scenario.gateways;
+        evaluations += scenario.evaluations;
     }
 
     story.phase("a node that has missed all of it gets it by snapshot");
@@ -100,8 +102,9 @@ async fn every_path_gives_the_answer_of_the_script() {
         assert_eq!(said_by(&reply.expect("an answer")), asked.said, "{asked:?}");
     }
     assert!(gateways >= 100, "gateways were asked {gateways} times");
+    assert!(evaluations >= 200, "AuthZEN was asked {evaluations} times");
     println!(
-        "scenarios: {} scripts, each through reference, index, {restores} restored states, leader {leader} and follower {follower}; {gateways} answers to gateways; {} questions to node {down}, restored",
+        "scenarios: {} scripts, each through reference, index, {restores} restored states, leader {leader} and follower {follower}; {gateways} answers to gateways; {evaluations} AuthZEN evaluations; {} questions to node {down}, restored",
         scripts.len(),
         last.len()
     );
@@ -140,6 +143,9 @@ struct Scenario<'a> {
     /// A gateway of the org that asks the follower, present once the org exists; and the number of its answers.
     gateway: Option<Gateway>,
     gateways: usize,
+    /// The same credential as an AuthZEN client, and the number of its evaluations.
+    authzen: Option<Authzen>,
+    evaluations: usize,
     web: (String, PathBuf),
     /// What was asked since the last change.
     asked: Vec<Question>,
@@ -175,6 +181,8 @@ impl<'a> Scenario<'a> {
             receipt,
             gateway: None,
             gateways: 0,
+            authzen: None,
+            evaluations: 0,
             web,
             asked,
         }
@@ -265,6 +273,12 @@ impl<'a> Scenario<'a> {
                 self.gateways += 1;
             }
         }
+        if let Some((client, body)) = self.authzen.as_ref().zip(authzen::evaluation(&sent, &asked))
+        {
+            let answer = Handle::current().block_on(authzen::ask(client, &sent, body));
+            answers.push(("AuthZEN", said_by(&answer)));
+            self.evaluations += 1;
+        }
         if answers.windows(2).any(|pair| pair[0].1 != pair[1].1) {
             return Err(format!("the answers differ: {answers:?}").into());
         }
@@ -353,6 +367,7 @@ impl goldenscript::Runner for Scenario<'_> {
                 let answer = self.command(seed::org(org))?;
                 let (key, _) = Handle::current().block_on(Gateway::credential(self.leader, org));
                 self.gateway = Some(Gateway::new(&self.web.0, &self.web.1, Some(&key)));
+                self.authzen = Some(Authzen::new(&self.web.0, &self.web.1, key.reveal()));
                 Ok(answer)
             }
             ("zones", codes) => self.command(seed::zones(org, codes)),

@@ -117,6 +117,15 @@ async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
     let reply = survivor.check_many(batch).await.expect("a reply");
     assert!(reply.permits_fully(0) && reply.staleness_ms > BOUND_MS, "{reply:?}");
     assert_eq!(cli.expect(0, &ask_json).field("stale"), true);
+    let evaluation = serde_json::json!({
+        "subject": {"type": "till", "id": TILL.strip_prefix("till:")},
+        "action": {"name": "GET"},
+        "resource": {"type": "endpoint", "id": CUSTOMER},
+    });
+    let authzen = Authzen::new(&cluster.node(1).web_addr, &cluster.ca(), key.reveal());
+    let reply = authzen.post("evaluation", &[], &evaluation).await;
+    let age = reply.header("x-bailiwick-stale").and_then(|ms| ms.parse::<u64>().ok());
+    assert!(reply.text().contains(r#""decision":true"#) && age > Some(BOUND_MS), "{reply:?}");
     assert!(cli.expect(0, &ask).stdout.contains("\nstale: "));
     assert_eq!(metric(&cluster, 1, &key, "bailiwick_serving_stale").await, 1.0);
     assert!(metric(&cluster, 1, &key, "bailiwick_stale_decisions_total").await >= 6.0);

@@ -10,7 +10,7 @@
 //! - `cli` runs the command line, and the console in a `terminal`. `frames` finds whole frames in its output, `keys` translates
 //!   names of keys, and `picture` draws a screen for the docs.
 //! - `checks` and `stream` send checks and writes while a test does something else. `flood` attacks with the credential of an org.
-//! - `gateway` asks as gateways do, over the HTTP client in `web`.
+//! - `gateway` asks as gateways do, and `authzen` as applications do, over the HTTP client in `web`.
 //! - `nginx` runs the shipped gateway configuration. `slow_sync` delays a node's syncs.
 //! - `script` runs both programs from a shell.
 //! - `upgrade` raises the cluster version.
@@ -19,6 +19,7 @@
 //! - `stats` computes percentiles.
 
 pub mod ask;
+pub mod authzen;
 pub mod caller;
 pub mod checks;
 pub mod cli;
@@ -50,6 +51,7 @@ pub mod web;
 pub mod writes;
 
 pub use ask::{check_of, code, new_id};
+pub use authzen::Authzen;
 pub use caller::{CallFailed, Caller, Credential};
 pub use checks::CheckLoop;
 pub use cli::{Cli, Ran};
