@@ -1,5 +1,5 @@
-//! Imports CSV files (AG-40). The whole file is parsed and validated before anything is sent, and
-//! then applied in batches, each of which is atomic.
+//! Imports CSV files (AG-40) and OpenAPI documents. The whole file is parsed and validated before
+//! anything is sent, and then applied in batches, each of which is atomic.
 //!
 //! The steps are [`read`], [`validate()`] and [`batches`]. The same file and state always give the
 //! same batches, so that an interrupted import can be resumed.
@@ -10,6 +10,7 @@ pub mod degrees;
 mod error;
 mod match_users;
 mod notes;
+pub mod openapi;
 mod parse;
 mod rows;
 pub mod standard_sets;
@@ -47,10 +48,12 @@ pub enum ImportKind {
     Allocations,
     /// Users, and the user groups that they join.
     Users,
+    /// Endpoints, as the operations of an OpenAPI document.
+    OpenApi,
 }
 
 impl ImportKind {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Endpoints,
         Self::Zones,
         Self::Concepts,
@@ -58,9 +61,10 @@ impl ImportKind {
         Self::Tills,
         Self::Allocations,
         Self::Users,
+        Self::OpenApi,
     ];
 
-    /// The stable name of this kind, a plural noun.
+    /// The stable name of this kind.
     pub fn name(self) -> &'static str {
         match self {
             Self::Endpoints => "endpoints",
@@ -70,7 +74,13 @@ impl ImportKind {
             Self::Tills => "tills",
             Self::Allocations => "allocations",
             Self::Users => "users",
+            Self::OpenApi => "openapi",
         }
+    }
+
+    /// The plural noun for the objects that a file of this kind describes.
+    pub fn noun(self) -> &'static str {
+        if self == Self::OpenApi { Self::Endpoints.name() } else { self.name() }
     }
 
     /// The inverse of [`name`](Self::name).
@@ -84,7 +94,7 @@ impl ImportKind {
     }
 }
 
-/// The format of a CSV file.
+/// How a file is read.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Layout {
     /// The columns that have another name in the file.
@@ -93,6 +103,8 @@ pub struct Layout {
     pub delimiter: Option<u8>,
     /// UTF-8 if absent. A byte order mark takes precedence.
     pub encoding: Option<&'static Encoding>,
+    /// Applies only to OpenAPI documents.
+    pub openapi: openapi::Options,
 }
 
 impl Layout {
@@ -124,6 +136,7 @@ pub async fn read(
     layout.check(kind.columns(), kind.name())?;
     let mut file = parse::parse(kind, bytes, layout);
     batch::sort_parents_first(&mut file.rows, &mut file.lines);
+    openapi::keep_existing_settings(reader, org, &mut file).await?;
     let errors = match &mut file.rows {
         Rows::Users(rows) => match_users::match_users(reader, org, rows, &file.lines).await?,
         Rows::Allocations(rows) => {

@@ -114,7 +114,7 @@ pub(crate) fn field_path(path: &serde_ignored::Path<'_>) -> String {
     path.to_string().replace(".?", "")
 }
 
-fn convert(error: &ParserError) -> YamlError {
+pub(crate) fn convert(error: &ParserError) -> YamlError {
     let location = error.location().map(|at| Location { line: at.line(), column: at.column() });
     if exceeds_budget(error) {
         return YamlError::TooComplex(location);
@@ -152,7 +152,9 @@ fn convert(error: &ParserError) -> YamlError {
 
 fn exceeds_budget(error: &ParserError) -> bool {
     match error.without_snippet() {
-        ParserError::Budget { .. } => true,
+        ParserError::Budget { .. }
+        | ParserError::AliasReplayLimitExceeded { .. }
+        | ParserError::AliasReplayStackDepthExceeded { .. } => true,
         ParserError::AliasError { error, .. } => exceeds_budget(error),
         _ => false,
     }

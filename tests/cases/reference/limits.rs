@@ -26,6 +26,8 @@ const REQUESTS: &Limits = &[
     ("crates/rpc/src/api/change.rs", "COMMAND_LEVELS_MAX", "Maximum nesting depth of a command."),
     ("crates/rpc/src/api.rs", "READS_MAX", "Maximum number of objects that one change lists for conflict detection."),
     ("crates/admin/src/submit.rs", "BATCH_BYTES_MAX", "Maximum size of one batch of `import` or `apply`. Larger changes are split automatically."),
+    ("crates/admin/src/import/openapi.rs", "DOCUMENT_BYTES_MAX", "Maximum size of a document for `import openapi`."),
+    ("crates/admin/src/import/openapi.rs", "OPERATIONS_MAX", "Maximum number of operations in a document for `import openapi`."),
     ("crates/admin/src/policy_file.rs", "BATCH_CHANGES_MAX", "Maximum number of objects in one batch of `apply`. Each batch is applied atomically."),
     ("crates/rpc/src/api.rs", "PREVIEW_COMMANDS_MAX", "Maximum number of commands or batches in one preview or `explain --if`."),
     ("crates/admin/src/submit.rs", "PREVIEW_BYTES_MAX", "Maximum size of the commands in one preview."),

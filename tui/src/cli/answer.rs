@@ -136,6 +136,10 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         Action::Change(_) => return plan_change(api, request).await.map(Answer::Change),
         Action::Import(args) => {
             refuse_overwrite(args.errors.as_deref())?;
+            if args.file.as_deref().is_some_and(|file| import::is_stdin(args.kind, file)) {
+                let message = "the console cannot read standard input: specify a file";
+                return Err(CliError::Usage(message.to_owned()));
+            }
             if let Import { resume: Some(_), .. } = args {
                 out.line("resuming keeps the applied batches and sends the remaining ones")?;
                 (Exit::Done, Some(Tried { takes_access: true, ..Tried::default() }))

@@ -247,7 +247,7 @@ pub enum Subcommand {
     /// Show a permission matrix as a table, CSV or JSON
     #[command(subcommand, arg_required_else_help = true)]
     Matrix(MatrixVerb),
-    /// Import a CSV or TSV file; if any row is invalid, nothing is imported
+    /// Import a CSV, TSV or OpenAPI file; if any part is invalid, nothing is imported
     #[command(after_help = "\
 Columns (* = required):
   endpoints  method* path* resource class level name scopes all_scopes permissions open instance
@@ -264,10 +264,14 @@ Columns (* = required):
              places such as zone:north, separated by `;`. Places and groups are added to those
              that the user already has.
 
+`openapi` imports each operation as an endpoint. Its first tag is the resource, its operationId is
+the name, and its security requirements give the scopes.
+
 Examples:
   bailiwick --dev import stores stores.csv --map code=store_id --map name=address --dry-run
   bailiwick --dev import endpoints scopes.tsv --map scopes=scopes_any_of --dry-run
   bailiwick --dev import users users.csv --map email='E-mail' --dry-run
+  bailiwick --dev import openapi openapi.yaml --read-prefix /search --dry-run
   bailiwick --dev import endpoints --resume 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Import(Import),
     /// List the import jobs started on this machine and their progress

@@ -46,7 +46,8 @@ impl ImportError {
 pub struct RowError {
     /// The line on which the row starts, from 1.
     pub line: u64,
-    /// Bailiwick's name for the column if it has one, otherwise the file's.
+    /// Bailiwick's name for the column if it has one, otherwise the file's. For an OpenAPI
+    /// document, the operation, path or field.
     pub column: String,
     pub code: RowErrorCode,
     /// What is wrong, and how to fix it.
@@ -85,6 +86,8 @@ pub enum RowErrorCode {
     IdConflict,
     /// A store is marked as inheriting, but the row names a group other than the default.
     NotDefaultGroup,
+    /// The file is not a valid OpenAPI document, or is too large or complex.
+    InvalidOpenApi,
     /// The policy rejects the row with this code.
     Rejected(String),
 }
@@ -104,6 +107,7 @@ impl RowErrorCode {
             Self::ConflictingRows => "conflicting_rows",
             Self::IdConflict => "id_conflict",
             Self::NotDefaultGroup => "not_default_group",
+            Self::InvalidOpenApi => "invalid_openapi",
             Self::Rejected(code) => code,
         }
     }

@@ -8,6 +8,8 @@ use bailiwick_policy::impact::counted;
 use bailiwick_policy::path::TemplateNote;
 use serde::{Serialize, Serializer};
 
+use super::openapi::{self, Note};
+
 /// Maximum number of groups of similar names in the text form.
 const SIMILAR_SHOWN_MAX: usize = 20;
 
@@ -32,6 +34,8 @@ pub struct Notes {
     pub nulls: u64,
     /// The columns that are ignored.
     pub unused_columns: Vec<String>,
+    /// What was skipped or assumed; present only for an OpenAPI document.
+    pub openapi: Option<Vec<Note>>,
     templates: BTreeMap<TemplateNote, u64>,
     resources: BTreeMap<String, BTreeSet<String>>,
 }
@@ -64,7 +68,7 @@ impl Notes {
     pub fn lines(&self, noun: &str) -> Vec<String> {
         let mut first = format!(
             "{}: {}",
-            counted(self.rows, "row"),
+            counted(self.rows, if self.openapi.is_some() { "operation" } else { "row" }),
             counted(self.keys, noun.trim_end_matches('s'))
         );
         if self.repeats > 0 {
@@ -102,6 +106,7 @@ impl Notes {
                 self.resource_kept
             ));
         }
+        lines.extend(openapi::describe(self.openapi.as_deref().unwrap_or_default()));
         let similar = self.similar_resources();
         for names in similar.iter().take(SIMILAR_SHOWN_MAX) {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -135,6 +140,8 @@ impl Serialize for Notes {
             lines_above_header: u64,
             columns_not_read: &'a [String],
             nulls: u64,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            openapi: Option<&'a [Note]>,
         }
         let json = Json {
             rows: self.rows,
@@ -152,6 +159,7 @@ impl Serialize for Notes {
             lines_above_header: self.lines_above_header,
             columns_not_read: &self.unused_columns,
             nulls: self.nulls,
+            openapi: self.openapi.as_deref(),
         };
         json.serialize(serializer)
     }

@@ -8,7 +8,7 @@ use super::error::{RowError, RowErrorCode};
 use super::notes::Notes;
 use super::rows::{AllocationImport, Cells, Row, users::UserImport};
 use super::table::{self, Column, Record, Table};
-use super::{ImportKind, Layout};
+use super::{ImportKind, Layout, openapi};
 
 /// The rows of a file, one for each key.
 #[derive(Clone, Debug)]
@@ -48,7 +48,9 @@ pub struct ParsedFile {
     pub rows: Rows,
     /// The line of each row.
     pub lines: Vec<u64>,
-    /// Every key in the file, including those of invalid rows.
+    /// The operation of each row of an OpenAPI document, such as `GET /orders`.
+    pub operations: Vec<String>,
+    /// Every key in a CSV file, including those of invalid rows.
     pub keys: HashSet<String>,
     /// The errors that were found without validating the rows against the state.
     pub errors: Vec<RowError>,
@@ -65,6 +67,7 @@ pub fn columns(kind: ImportKind) -> &'static [Column] {
         ImportKind::Tills => TillRow::COLUMNS,
         ImportKind::Allocations => AllocationImport::COLUMNS,
         ImportKind::Users => UserImport::COLUMNS,
+        ImportKind::OpenApi => &[],
     }
 }
 
@@ -78,6 +81,7 @@ pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> ParsedFile {
         ImportKind::Tills => parse_as(kind, bytes, layout, Rows::Tills),
         ImportKind::Allocations => parse_as(kind, bytes, layout, Rows::Allocations),
         ImportKind::Users => parse_as(kind, bytes, layout, Rows::Users),
+        ImportKind::OpenApi => openapi::parse(bytes, layout),
     }
 }
 
@@ -110,6 +114,7 @@ fn parse_as<R: Row>(
         kind,
         rows: wrap(collector.rows),
         lines: collector.lines,
+        operations: Vec::new(),
         keys,
         errors: collector.errors,
         notes: collector.notes,

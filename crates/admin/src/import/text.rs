@@ -60,8 +60,8 @@ pub fn decode<'a>(
     Err(RowError::new(line, "encoding", RowErrorCode::InvalidEncoding, message))
 }
 
-/// Detects UTF-16 without a byte order mark: a header begins with two ASCII letters.
-fn unmarked_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
+/// Detects UTF-16 without a byte order mark: a file begins with two ASCII characters.
+pub fn unmarked_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
     match bytes {
         [1..=255, 0, 1..=255, 0, ..] => Some(UTF_16LE),
         [0, 1..=255, 0, 1..=255, ..] => Some(UTF_16BE),

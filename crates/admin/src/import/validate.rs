@@ -78,6 +78,11 @@ fn row_error(file: &ParsedFile, row: usize, rejection: RowFault) -> RowError {
     if column == "email" && code == RejectionCode::IdRetired.as_str() {
         message.push_str("; leave `id` empty to generate a new ID");
     }
+    let operation = file.operations.get(row).map(String::as_str);
+    if operation.is_some() && column == "resource" {
+        message.push_str(", or pass --resource-prefix");
+    }
+    let column = operation.unwrap_or(column);
     let line = file.lines.get(row).copied().unwrap_or(0);
     RowError::new(line, column, RowErrorCode::Rejected(code), message)
 }

@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use bailiwick_admin::import::{ImportKind, Layout};
-use bailiwick_policy::ids::RequestId;
+use bailiwick_admin::import::{ImportKind, Layout, openapi};
+use bailiwick_policy::ids::{RequestId, ResourceId};
+use bailiwick_policy::path;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use encoding_rs::Encoding;
@@ -27,7 +28,51 @@ pub struct LayoutFlags {
 
 impl From<&LayoutFlags> for Layout {
     fn from(flags: &LayoutFlags) -> Self {
-        Self { maps: flags.maps.clone(), delimiter: flags.delimiter, encoding: flags.encoding }
+        let LayoutFlags { maps, delimiter, encoding } = flags.clone();
+        Self { maps, delimiter, encoding, ..Self::default() }
+    }
+}
+
+/// How the operations of an OpenAPI document are mapped to endpoints.
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
+pub struct OpenApiFlags {
+    /// OpenAPI: put this path before every path, or `/` for none [default: the path of the first
+    /// server]
+    #[arg(long, value_name = "PATH", value_parser = parse_path, conflicts_with = "resume")]
+    pub base_path: Option<String>,
+    /// OpenAPI: give the level Read to POST operations at or below this path (repeatable)
+    #[arg(long, value_name = "PATH", value_parser = parse_path, conflicts_with = "resume")]
+    pub read_prefix: Vec<String>,
+    /// OpenAPI: put this text before the name of every resource
+    #[arg(long, value_name = "TEXT", value_parser = parse_prefix, conflicts_with = "resume")]
+    pub resource_prefix: Option<String>,
+    /// OpenAPI: open the operations that need no credentials to everyone, and close those that
+    /// need some
+    #[arg(long, conflicts_with = "resume")]
+    pub open_anonymous: bool,
+}
+
+impl From<&OpenApiFlags> for openapi::Options {
+    fn from(flags: &OpenApiFlags) -> Self {
+        let OpenApiFlags { base_path, read_prefix, resource_prefix, open_anonymous } =
+            flags.clone();
+        Self { base_path, read_prefixes: read_prefix, resource_prefix, open_anonymous }
+    }
+}
+
+fn parse_path(text: &str) -> Result<String, &'static str> {
+    let is_valid = path::template(text).is_ok_and(|template| template.matchable);
+    if is_valid && text.starts_with('/') && !text.contains('?') {
+        Ok(text.to_owned())
+    } else {
+        Err("expected a path that starts with `/`, without a host or query, such as `/api/v2`")
+    }
+}
+
+fn parse_prefix(text: &str) -> Result<String, &'static str> {
+    match format!("{text}x").parse::<ResourceId>() {
+        Ok(_) => Ok(text.to_owned()),
+        Err(error) => Err(error.cause),
     }
 }
 
@@ -40,6 +85,7 @@ fn kind_parser() -> impl TypedValueParser<Value = ImportKind> {
         ImportKind::Tills => "Tills",
         ImportKind::Allocations => "Access group allocations, one row per store",
         ImportKind::Users => "Users and their user group memberships",
+        ImportKind::OpenApi => "Endpoints from an OpenAPI 3.x or Swagger 2.0 document",
     };
     let values = ImportKind::ALL.map(|kind| PossibleValue::new(kind.name()).help(help(kind)));
     PossibleValuesParser::new(values)
@@ -52,12 +98,15 @@ pub struct Import {
     /// Kind of object in the file
     #[arg(value_parser = kind_parser())]
     pub kind: ImportKind,
-    /// CSV or TSV file
+    /// CSV or TSV file; for `openapi`, a JSON or YAML file, or `-` for standard input
     #[arg(required_unless_present = "resume")]
     pub file: Option<PathBuf>,
     /// The format of the file.
     #[command(flatten)]
     pub layout: LayoutFlags,
+    /// The mapping of an OpenAPI document.
+    #[command(flatten)]
+    pub openapi: OpenApiFlags,
     /// Validate every row and show the changes without applying them
     #[arg(long)]
     pub dry_run: bool,

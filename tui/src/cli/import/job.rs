@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use bailiwick_admin::import::{ImportKind, openapi};
 #[cfg(not(test))]
 use bailiwick_client::home::{environment, state_file};
 use bailiwick_policy::ids::{OrgCode, RequestId};
@@ -41,6 +42,9 @@ pub struct Job {
     /// The encoding of the text, if it was given.
     #[serde(default)]
     pub encoding: Option<String>,
+    /// The options of an OpenAPI import.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub openapi: Option<openapi::Options>,
     /// The reason, for the audit.
     #[serde(default)]
     pub reason: Option<String>,
@@ -54,14 +58,20 @@ pub struct Job {
 }
 
 impl Job {
+    /// Whether the file was standard input, which must be supplied again to resume the job.
+    pub fn read_stdin(&self) -> bool {
+        ImportKind::from_name(&self.kind).is_some_and(|kind| super::is_stdin(kind, &self.file))
+    }
+
     /// The command that goes on with the job.
     pub fn resume(&self) -> String {
         let propose = self.proposing.then_some("propose");
         let words = self.flags.iter().map(String::as_str).chain(propose);
         format!(
-            "bailiwick {}import {} --resume {}",
+            "bailiwick {}import {}{} --resume {}",
             words.map(|word| format!("{word} ")).collect::<String>(),
             self.kind,
+            if self.read_stdin() { " -" } else { "" },
             self.job
         )
     }
@@ -145,6 +155,7 @@ mod tests {
             maps: vec!["code=store_id".to_owned()],
             delimiter: Some(','),
             encoding: Some("windows-1252".to_owned()),
+            openapi: None,
             reason: None,
             batches: 3,
             applied: 1,

@@ -7,10 +7,12 @@ mod result;
 mod resume;
 mod send;
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
 use std::path::Path;
 
-use bailiwick_admin::import::{self, Batch, Layout, ParsedFile};
+use bailiwick_admin::import::openapi::DOCUMENT_BYTES_MAX;
+use bailiwick_admin::import::{self, Batch, ImportKind, Layout, ParsedFile};
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
 use bailiwick_policy::command::Command;
@@ -23,7 +25,7 @@ use sha2::{Digest, Sha256};
 pub use self::job::{Job, directory as jobs_directory};
 pub(crate) use self::result::ImportResult;
 use self::result::{EmptyFile, InvalidFile, LocatedError, Previewed, Validated};
-use super::args::Import;
+use super::args::{Import, OpenApiFlags};
 use super::context::Context;
 use super::escape::{safe, safe_json};
 use super::exit::CliError;
@@ -104,11 +106,22 @@ impl<'a> Source<'a> {
             context.writable()?;
         }
         let path = args.file.as_deref().ok_or_else(|| usage("no file specified"))?;
-        let layout = Layout::from(&args.layout);
+        if args.kind != ImportKind::OpenApi && args.openapi != OpenApiFlags::default() {
+            return Err(usage(
+                "--base-path, --read-prefix, --resource-prefix and --open-anonymous apply only to \
+                 `import openapi`",
+            ));
+        }
+        let layout = Layout { openapi: (&args.openapi).into(), ..Layout::from(&args.layout) };
+        if args.kind == ImportKind::OpenApi
+            && (!layout.maps.is_empty() || layout.delimiter.is_some())
+        {
+            return Err(usage("--map and --delimiter do not apply to `import openapi`"));
+        }
         layout
             .check(args.kind.columns(), args.kind.name())
             .map_err(|error| csv_error(path, error))?;
-        let bytes = read_file(path)?;
+        let bytes = read_source(args.kind, path)?;
         if args.errors.as_ref().is_some_and(|errors| is_same_file(errors, path)) {
             return Err(usage(
                 "--errors would overwrite the file being imported: specify a different file",
@@ -123,6 +136,26 @@ impl<'a> Source<'a> {
         }
         Ok(Self { path, bytes, sha256, layout })
     }
+}
+
+/// Whether a file argument stands for standard input.
+pub(crate) fn is_stdin(kind: ImportKind, path: &Path) -> bool {
+    kind == ImportKind::OpenApi && path.as_os_str() == "-"
+}
+
+/// Reads the file to import. Reading an OpenAPI document stops once it exceeds the size limit.
+fn read_source(kind: ImportKind, path: &Path) -> Result<Vec<u8>, CliError> {
+    if kind != ImportKind::OpenApi {
+        return read_file(path);
+    }
+    let (mut bytes, limit) = (Vec::new(), DOCUMENT_BYTES_MAX as u64 + 1);
+    let read = if is_stdin(kind, path) {
+        std::io::stdin().take(limit).read_to_end(&mut bytes)
+    } else {
+        File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes))
+    };
+    read.map_err(|error| file_error(path, error))?;
+    Ok(bytes)
 }
 
 async fn start<A: Api>(
@@ -154,7 +187,7 @@ async fn start<A: Api>(
         return Ok(ImportResult::Empty(EmptyFile::new(source.path)));
     }
     if !out.json {
-        for line in file.notes.lines(args.kind.name()) {
+        for line in file.notes.lines(args.kind.noun()) {
             out.note(&line)?;
         }
     }
@@ -191,7 +224,7 @@ fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply
         None => {
             let message = format!(
                 "no validation errors in {}, but {TOO_LARGE}",
-                counted(notes.keys, file.kind.name().trim_end_matches('s'))
+                counted(notes.keys, file.kind.noun().trim_end_matches('s'))
             );
             ImportResult::Validated(Validated { message, batches, notes })
         }
@@ -206,6 +239,7 @@ async fn new_job<A: Api>(
     batches: &[Batch],
 ) -> Result<Job, CliError> {
     let layout = &source.layout;
+    let absolute = fs::canonicalize(source.path).ok().filter(|_| !is_stdin(file.kind, source.path));
     Ok(Job {
         job: context.new_id().await?,
         cluster: Some(context.api.whoami().await?.cluster),
@@ -213,11 +247,12 @@ async fn new_job<A: Api>(
         proposing: context.proposing.is_some(),
         kind: file.kind.name().to_owned(),
         org,
-        file: fs::canonicalize(source.path).unwrap_or_else(|_| source.path.to_owned()),
+        file: absolute.unwrap_or_else(|| source.path.to_owned()),
         sha256: source.sha256.clone(),
         maps: layout.maps.iter().map(|map| format!("{}={}", map.ours, map.theirs)).collect(),
         delimiter: layout.delimiter.map(char::from),
         encoding: layout.encoding.map(|encoding| encoding.name().to_owned()),
+        openapi: (file.kind == ImportKind::OpenApi).then(|| layout.openapi.clone()),
         reason: context.common.reason.clone(),
         batches: batches.len(),
         applied: 0,

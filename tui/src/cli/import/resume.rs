@@ -7,12 +7,12 @@ use bailiwick_policy::limits::REQUEST_KEPT_MS;
 
 use super::job::Job;
 use super::result::ImportResult;
-use super::{digest, send};
+use super::{digest, read_source, send};
 use crate::api::Api;
 use crate::cli::args::Import;
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
-use crate::cli::input::{csv_error, file_error, read_file};
+use crate::cli::input::{csv_error, file_error};
 use crate::cli::out::Out;
 
 pub(super) async fn resume<A: Api>(
@@ -24,8 +24,14 @@ pub(super) async fn resume<A: Api>(
     context.writable()?;
     let job = Job::load(&send::directory(context)?, id)?;
     check_resumable(context, &job, args.kind.name()).await?;
+    if args.file.is_none() && job.read_stdin() {
+        return Err(CliError::Usage(format!(
+            "job {id} read standard input: pipe the same document into `{}`",
+            job.resume()
+        )));
+    }
     let path = args.file.as_deref().unwrap_or(&job.file);
-    let bytes = read_file(path)?;
+    let bytes = read_source(args.kind, path)?;
     if digest(&bytes) != job.sha256 {
         return Err(file_error(
             path,
@@ -87,5 +93,6 @@ fn layout(job: &Job) -> Result<Layout, ParseError> {
         maps: job.maps.iter().map(|text| parse_map(text)).collect::<Result<_, _>>()?,
         delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),
         encoding: job.encoding.as_deref().map(parse_encoding).transpose()?,
+        openapi: job.openapi.clone().unwrap_or_default(),
     })
 }

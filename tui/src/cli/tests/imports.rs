@@ -11,7 +11,7 @@ fn repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
-fn file(fake: &Fake, name: &str, text: &str) -> String {
+pub(super) fn file(fake: &Fake, name: &str, text: &str) -> String {
     let path = fake.jobs.path().join(name);
     std::fs::write(&path, text).expect("written");
     path.display().to_string()
@@ -26,7 +26,7 @@ fn count(fake: &Fake) -> usize {
 }
 
 /// The job that a run printed.
-fn job(stderr: &str) -> String {
+pub(super) fn job(stderr: &str) -> String {
     let line = stderr.lines().find(|line| line.starts_with("job ")).expect("a job");
     line.chars().skip(4).take(26).collect()
 }

@@ -12,6 +12,7 @@ mod exchange;
 mod help;
 mod imports;
 mod members;
+mod openapi;
 mod people;
 mod proposing;
 mod questions;

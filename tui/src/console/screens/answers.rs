@@ -231,6 +231,7 @@ fn import_args(kind: &FormEntry) -> Result<Import, String> {
         kind: kind.parse_required(one_of(ImportKind::ALL.map(|kind| (kind.name(), kind))))?,
         file: None,
         layout: args::LayoutFlags::default(),
+        openapi: args::OpenApiFlags::default(),
         dry_run: false,
         resume: None,
         errors: None,

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bailiwick_admin::import::ImportKind;
 
-use crate::cli::args::{Destination, Export, Import, LayoutFlags};
+use crate::cli::args::{Destination, Export, Import, LayoutFlags, OpenApiFlags};
 use crate::console::effect::Effects;
 use crate::console::screens::answers::none_runs;
 use crate::console::screens::prelude::*;
@@ -42,6 +42,7 @@ fn import(model: &mut Model, _: &mut Effects) {
             kind,
             file: Some(file.required()?.into()),
             layout: LayoutFlags { maps: maps.parse_list(parse_map)?, ..LayoutFlags::default() },
+            openapi: OpenApiFlags::default(),
             dry_run: false,
             resume: None,
             errors: None,
@@ -68,7 +69,7 @@ fn export(model: &mut Model, _: &mut Effects) {
             ImportKind::Zones => Export::Zones { to },
             ImportKind::Concepts => Export::Concepts { to },
             ImportKind::Users => Export::Users { to },
-            ImportKind::Endpoints => Export::Endpoints { to },
+            ImportKind::Endpoints | ImportKind::OpenApi => Export::Endpoints { to },
         }))
     };
     let title = format!("Export {}", kind.name());

@@ -1,0 +1,86 @@
+//! Converts an OpenAPI 3.x or Swagger 2.0 document to endpoint rows.
+//!
+//! `tree` parses the parts of the document that `shape` selects, and `convert` turns each operation
+//! into a row. `existing` then compares the rows with the organisation's catalogue.
+//!
+//! An operation that is left out could be authorized as another one: `/orders/export` would match
+//! `/orders/{id}`. An operation that cannot be read is therefore an error, not a note.
+
+mod convert;
+mod document;
+mod existing;
+mod notes;
+mod security;
+mod servers;
+mod shape;
+mod template;
+#[cfg(test)]
+mod tests;
+mod tree;
+
+use std::collections::HashSet;
+
+use serde::{Deserialize, Serialize};
+
+use self::document::Document;
+pub(super) use self::existing::keep_existing_settings;
+pub(super) use self::notes::describe;
+pub use self::notes::{Note, NoteCode};
+use super::error::{RowError, RowErrorCode};
+use super::parse::{ParsedFile, Rows};
+use super::{ImportKind, Layout, Notes};
+
+/// Maximum size of a document, which is held in memory.
+pub const DOCUMENT_BYTES_MAX: usize = 64 * 1024 * 1024;
+
+/// Maximum number of operations in a document. References can multiply those that it spells out.
+pub const OPERATIONS_MAX: usize = 50_000;
+
+/// How operations are mapped to endpoints.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Options {
+    /// Replaces the path of `servers`, or `basePath`.
+    pub base_path: Option<String>,
+    /// POST operations at or below these paths of the document get the level Read.
+    pub read_prefixes: Vec<String>,
+    /// Precedes the name of every resource.
+    pub resource_prefix: Option<String>,
+    /// Whether to open the operations that need no credentials, and close those that need some.
+    pub open_anonymous: bool,
+}
+
+/// Parses a document without consulting the state.
+pub(super) fn parse(bytes: &[u8], layout: &Layout) -> ParsedFile {
+    let empty = || ParsedFile {
+        kind: ImportKind::OpenApi,
+        rows: Rows::Endpoints(Vec::new()),
+        lines: Vec::new(),
+        operations: Vec::new(),
+        keys: HashSet::new(),
+        errors: Vec::new(),
+        notes: Notes::default(),
+    };
+    tree::parse(bytes, layout.encoding)
+        .and_then(Document::new)
+        .and_then(|document| convert::convert(&document, &layout.openapi, empty()))
+        .unwrap_or_else(|problem| ParsedFile { errors: vec![problem.at("document")], ..empty() })
+}
+
+/// An error whose place in the document the caller adds.
+#[derive(Clone, Debug)]
+struct Problem {
+    line: u64,
+    code: RowErrorCode,
+    message: String,
+}
+
+impl Problem {
+    fn new(line: u64, message: impl Into<String>) -> Self {
+        Self { line, code: RowErrorCode::InvalidOpenApi, message: message.into() }
+    }
+
+    fn at(self, place: &str) -> RowError {
+        RowError::new(self.line, place, self.code, self.message)
+    }
+}
