@@ -1,4 +1,4 @@
-//! The calls of the services, each with a time limit that suits it. `Client::read` takes any other.
+//! The calls of the services, each with a time limit that suits it.
 
 use std::time::Duration;
 

@@ -190,7 +190,7 @@ impl fmt::Display for CallFault {
 
 impl Client {
     /// Creates a client of a cluster. Reads the certificates, and connects only when the first call is made, unless it
-    /// probes. Must be called within a tokio runtime.
+    /// probes. Fails outside a Tokio runtime.
     pub fn connect(mut config: ClientConfig) -> Result<Self, ClientError> {
         for time in
             [&mut config.read_timeout, &mut config.attempt_timeout, &mut config.write_timeout]
@@ -206,6 +206,9 @@ impl Client {
             server_name_of(addr)?;
         }
         let tls = Arc::new(ArcSwap::new(tls_of(&config.ca, &config.credential)?));
+        let runtime = Handle::try_current().map_err(|_| {
+            ClientError::Setup("no Tokio runtime is running: create the client inside one".into())
+        })?;
         let count = config.nodes.len();
         let machine = Machine {
             failover: Failover::new(config.failover, count, rand::random::<u16>().into()),
@@ -216,7 +219,7 @@ impl Client {
         let nodes = config.nodes.iter().map(|_| NodeSlots::default()).collect();
         let inner = Arc::new(Inner {
             credential: ArcSwap::from_pointee(config.credential.clone()),
-            runtime: Handle::current(),
+            runtime,
             config,
             tls,
             nodes,
@@ -285,6 +288,7 @@ impl Client {
     }
 
     /// Sends a call to any node, and to another one if that fails. All reads are made with this.
+    #[doc(hidden)]
     pub async fn read<S, T, F, Fut>(&self, limits: TimeLimits, call: F) -> Result<T, ClientError>
     where
         S: Service,
@@ -388,6 +392,7 @@ impl Client {
     }
 
     /// Asks one node and no other.
+    #[doc(hidden)]
     pub async fn ask_node<S, T, F, Fut>(
         &self,
         place: usize,
