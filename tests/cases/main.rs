@@ -9,6 +9,7 @@ mod support;
 mod abilities;
 mod apart;
 mod audit_feed;
+mod authorizer;
 mod authzen;
 mod backup_jobs;
 mod backups;

@@ -1,36 +1,27 @@
-//! A client for a cluster of nodes, and the only crate that knows there is more than one. Callers see a single `Client`. If a
-//! node fails, a call takes longer; if the outcome of a write can't be found out, the result says so.
+//! The Rust client of Bailiwick, an authorization service.
 //!
-//! Read the modules in this order: `failover` chooses the next node and `write` tracks the state of one write; both are pure.
-//! `pool`, `arrivals` and `client` do the I/O. `calls` has a method for each call, `session` makes reads see earlier writes,
-//! and `health` describes the nodes for a display. `config`, `dev` and `profile` configure a client.
+//! | To | Use |
+//! |---|---|
+//! | Check access from an application | [`authz::Authorizer`], which needs no other Bailiwick crate |
+//! | Change or query the policy, or manage a cluster | [`Client`], with the types of `bailiwick-rpc` and `bailiwick-policy` |
 //!
-//! A service that asks whether something is permitted denies whatever isn't a full permit, errors included:
+//! Both run on Tokio and fail over between the nodes of a cluster.
 //!
-//! ```no_run
-//! use bailiwick_client::{Client, ClientConfig, Credential};
-//! use bailiwick_rpc::api::CheckRequest;
-//! use bailiwick_rpc::token::Token;
+//! # Example
 //!
-//! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-//! let nodes = vec!["n1.example.org:7001".to_owned(), "n2.example.org:7001".to_owned()];
-//! let token = Token::parse(&std::fs::read_to_string("service.token")?)?;
-//! let client = Client::connect(ClientConfig::for_service(nodes, "ca.pem".into(), Credential::Token(token)))?;
+//! This program is `examples/check.rs`. Its key belongs to an enforcement point credential.
 //!
-//! let request = CheckRequest {
-//!     subject: "till:north-7/1".to_owned(),
-//!     action: "GET".to_owned(),
-//!     resource: "/v2/tasks".to_owned(),
-//!     ..CheckRequest::default()
-//! };
-//! if !client.check(request).await.is_ok_and(|reply| reply.permits_fully()) {
-//!     return Err("not permitted".into());
-//! }
-//! # Ok(())
-//! # }
-//! ```
+#![doc = concat!("```no_run\n", include_str!("../examples/check.rs"), "```")]
 
+// Of the internals, `failover` chooses the next node and `write` tracks the state of one write;
+// both are pure. `pool`, `arrivals` and `client` do the I/O. Modules that are hidden from the
+// documentation stay public, because released programs use them.
+
+pub mod authz;
+
+#[doc(hidden)]
 pub mod failover;
+#[doc(hidden)]
 pub mod write;
 
 mod arrivals;
@@ -41,11 +32,15 @@ pub mod config;
 mod deprecated;
 pub mod error;
 pub mod health;
+#[doc(hidden)]
 pub mod pool;
 pub mod session;
 
+#[doc(hidden)]
 pub mod dev;
+#[doc(hidden)]
 pub mod home;
+#[doc(hidden)]
 pub mod profile;
 
 pub use client::{Change, Client, TimeLimits, new_request_id};
@@ -54,4 +49,5 @@ pub use config::{ClientConfig, Credential};
 pub use deprecated::Patience;
 pub use error::ClientError;
 pub use session::Session;
+#[doc(inline)]
 pub use write::{Committed, WriteOutcome};

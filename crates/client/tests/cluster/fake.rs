@@ -71,6 +71,12 @@ pub struct Truth {
     pub clock_offset_ms: i64,
     /// For each node id, the time until the deadline of each check that it received.
     pub check_timeouts: BTreeMap<u64, Vec<Duration>>,
+    /// The replies to all checks and all batches, if they are set.
+    pub check_reply: Option<Result<CheckReply, ApiError>>,
+    pub batch_reply: Option<CheckManyReply>,
+    /// The checks and the batches that the nodes received.
+    pub checks: Vec<CheckRequest>,
+    pub batches: Vec<CheckManyRequest>,
 }
 
 impl Truth {
@@ -300,11 +306,16 @@ fn unasked<T>() -> Result<T, ApiError> {
 }
 
 impl Check for Mind {
-    async fn check(self, context: Context, _: CheckRequest) -> Result<CheckReply, ApiError> {
+    async fn check(self, context: Context, request: CheckRequest) -> Result<CheckReply, ApiError> {
         let timeout = context.deadline.saturating_duration_since(Instant::now());
         self.truth
             .send_modify(|truth| truth.check_timeouts.entry(self.id).or_default().push(timeout));
+        self.truth.send_modify(|truth| truth.checks.push(request));
         let mood = self.mood().await?;
+        let scripted = self.truth.borrow().check_reply.clone();
+        if let Some(reply) = scripted {
+            return reply;
+        }
         if mood == Mood::Behind {
             tokio::time::sleep_until((context.deadline - Duration::from_millis(100)).into()).await;
         }
@@ -318,8 +329,14 @@ impl Check for Mind {
         })
     }
 
-    async fn check_many(self, _: Context, _: CheckManyRequest) -> Result<CheckManyReply, ApiError> {
-        unasked()
+    async fn check_many(
+        self,
+        _: Context,
+        request: CheckManyRequest,
+    ) -> Result<CheckManyReply, ApiError> {
+        self.truth.send_modify(|truth| truth.batches.push(request));
+        let scripted = self.truth.borrow().batch_reply.clone();
+        scripted.map_or_else(unasked, Ok)
     }
 
     async fn explain(self, _: Context, _: CheckRequest) -> Result<ExplainReply, ApiError> {

@@ -8,6 +8,7 @@
     reason = "in a test, a surprise is a failure"
 )]
 
+mod authz;
 mod failing_over;
 mod fake;
 mod sessions;
